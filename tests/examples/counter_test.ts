@@ -29,14 +29,14 @@ function wrongCounter(): StateMachine<number, number, null, number> {
   };
 }
 
-longTest("the mistake is found with the options in docs/testing.md, and told as it is told there", async () => {
+longTest("the mistake is found with the options in docs/guides/testing.md, and told as it is told there", async () => {
   const app = { machine: wrongCounter, command: () => 1, query: () => null };
   const { message, outcome, plan } = await assertRejects(
     () => simulate(app, { seeds: 10, faults: "chaos", seconds: 20 }),
     SimulationFailure,
   );
   const [story] = message.split("What happened last in it:");
-  assertStringIncludes(await Deno.readTextFile("docs/testing.md"), story);
+  assertStringIncludes(await Deno.readTextFile("docs/guides/testing.md"), story);
   assertLess(plan.events.length, outcome.plan.events.length);
   const again = await assertRejects(
     () => simulate(app, { seeds: [outcome.plan.seed], faults: "chaos", seconds: 20, shrinkRuns: 0 }),

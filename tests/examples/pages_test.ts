@@ -4,12 +4,13 @@
  *
  * @module
  */
+import { readdirSync } from "node:fs";
 import { systemClock } from "../../effects/runtime/clock/clock.ts";
 import { isGranted } from "../permissions.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 const PAGES = isGranted("read", "write", "net")
-  ? ["README.md", ...Array.from(Deno.readDirSync(new URL("docs", ROOT)), ({ name }) => `docs/${name}`).sort()]
+  ? ["README.md", ...readdirSync(new URL("docs", ROOT), { recursive: true }).map((name) => `docs/${name}`).sort()]
     .filter((name) => name.endsWith(".md"))
   : [];
 

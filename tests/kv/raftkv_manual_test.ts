@@ -1,5 +1,5 @@
 /**
- * docs/raftkv.md lists every command, path and limit that the code has, and no others.
+ * docs/guides/raftkv.md lists every command, path and limit that the code has, and no others.
  *
  * @module
  */
@@ -14,9 +14,9 @@ const test = testsThatNeed("read");
 
 /** The part of the manual below a heading, up to the next one of the same rank. */
 async function section(heading: string): Promise<string> {
-  const manual = await Deno.readTextFile(new URL("../../docs/raftkv.md", import.meta.url));
+  const manual = await Deno.readTextFile(new URL("../../docs/guides/raftkv.md", import.meta.url));
   const found = manual.split("\n## ").find((part) => part.startsWith(`${heading}\n`));
-  assert(found !== undefined, `docs/raftkv.md has no section "${heading}"`);
+  assert(found !== undefined, `docs/guides/raftkv.md has no section "${heading}"`);
   return found;
 }
 
@@ -25,7 +25,7 @@ function firstColumn(text: string): readonly string[] {
   return Array.from(text.matchAll(/^\| `([^`]+)`/gm), ([, code]) => code);
 }
 
-test("docs/raftkv.md lists every Redis command", async () => {
+test("docs/guides/raftkv.md lists every Redis command", async () => {
   const [tables] = (await section("Redis commands")).split("### Redis errors");
   const commands = allCommands().all.flatMap(({ name, arity, subcommands = [] }) => [
     ...(subcommands.length === 0 || arity === -1 ? [name] : []),
@@ -38,12 +38,12 @@ test("docs/raftkv.md lists every Redis command", async () => {
   assertEquals([...new Set(names)].sort(), commands.sort());
 });
 
-test("docs/raftkv.md lists every method of every HTTP path", async () => {
+test("docs/guides/raftkv.md lists every method of every HTTP path", async () => {
   const paths = ENDPOINTS.flatMap(({ route, handlers }) => [...handlers.keys()].map((method) => `${method} ${route}`));
   assertEquals([...firstColumn(await section("HTTP API"))].sort(), paths.sort());
 });
 
-test("docs/raftkv.md has the number of every limit", async () => {
+test("docs/guides/raftkv.md has the number of every limit", async () => {
   const limits = await section("Limits");
   for (const [name, value] of Object.entries({ ...DEFAULT_RESP_LIMITS, ...DEFAULT_LIMITS })) {
     const text = spell(name, value);

@@ -1,12 +1,12 @@
-/** What `docs/replay.md` shows of commands is what they write: all blocks that are marked as `console`. */
+/** What `docs/guides/replay.md` shows of commands is what they write: all blocks that are marked as `console`. */
 import { assert, assertEquals } from "@std/assert";
 import { testsThatNeed } from "../permissions.ts";
 import { ROOT, run } from "../cli/replay/command_line.ts";
 
-const PAGE = await Deno.readTextFile(`${ROOT}/docs/replay.md`).catch(() => "");
+const PAGE = await Deno.readTextFile(`${ROOT}/docs/guides/replay.md`).catch(() => "");
 
 for (const [, command, shown] of PAGE.matchAll(/^```console\n\$ deno task (.*)\n([\s\S]*?)^```$/gm)) {
-  testsThatNeed("read", "write")(`docs/replay.md shows what "${command}" writes`, async () => {
+  testsThatNeed("read", "write")(`docs/guides/replay.md shows what "${command}" writes`, async () => {
     const folder = await Deno.makeTempDir();
     try {
       const args = command.split(" ").map((part) =>

@@ -5,7 +5,7 @@
  */
 import { importsOf, listFiles } from "./cycles.ts";
 
-/** The layers, each with what it may import: itself and what stands above it. See docs/architecture.md. */
+/** The layers, each with what it may import: itself and what stands above it. See docs/guides/architecture.md. */
 const LAYERS = ["core", "effects/runtime", "effects/kv", "effects/replay", "effects/testing", "effects/cli"];
 
 /** Each import in the project at `root` that leads from a layer into a later one, in a sentence. */

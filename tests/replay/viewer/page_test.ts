@@ -379,7 +379,7 @@ for (const colorScheme of ["light", "dark"] as const) {
 }
 
 Deno.test(inBrowser(
-  "a node without power is down, what is sent to it says so, and the picture in docs/replay.md shows it",
+  "a node without power is down, what is sent to it says so, and the picture in docs/guides/replay.md shows it",
   (page) =>
     opened(page, async (timeline) => {
       const [down] = timeline.runs.filter(({ end }) => end === "cut");

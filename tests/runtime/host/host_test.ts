@@ -66,9 +66,9 @@ Deno.test("A host that takes its time", async (t) => {
   });
 });
 
-testsThatNeed("read")("docs/core.md shows the code of the host", async () => {
+testsThatNeed("read")("docs/reference/reducer.md shows the code of the host", async () => {
   const read = (path: string): Promise<string> => Deno.readTextFile(new URL(`../../../${path}`, import.meta.url));
   const code = await read("effects/runtime/host/host.ts");
   const shown = code.slice(code.indexOf("/** Carries out an outbox"), code.indexOf("/** The state machine does"));
-  assertStringIncludes(await read("docs/core.md"), shown.trim());
+  assertStringIncludes(await read("docs/reference/reducer.md"), shown.trim());
 });

@@ -1,4 +1,4 @@
-/** The table of checks in docs/testing.md has each of them, with its name, its sentence and those who apply it. */
+/** The table of checks in docs/guides/testing.md has each of them, with its name, its sentence and those who apply it. */
 import {
   assert,
   assertEquals,
@@ -46,7 +46,7 @@ async function textOf(path: string): Promise<string> {
 }
 
 async function rows(): Promise<readonly Row[]> {
-  const [, section] = (await textOf("docs/testing.md")).split("\n## What is checked\n");
+  const [, section] = (await textOf("docs/guides/testing.md")).split("\n## What is checked\n");
   const lines = section.split("\n## ")[0].split("\n").filter((line) => line.startsWith("| ")).slice(1);
   return lines.filter((line) => !/^\| :?-/.test(line)).map((line) => {
     const [name, sentence, source, code, by] = line.slice(2, -1).split(" | ").map((cell) => cell.trim());
@@ -124,7 +124,7 @@ test("every line says where its demand comes from, and who applies it", async ()
 });
 
 test("the invariants that guard a section of the paper are there", async () => {
-  const core = await textOf("docs/core.md");
+  const core = await textOf("docs/reference/reducer.md");
   const table = core.slice(core.indexOf("## Where the paper lives"), core.indexOf("## Glossary"));
   const guards = [...table.matchAll(/`([a-z]\w+)`/g)].map(([, name]) => name).filter((name) => name !== "core");
   assertGreater(guards.length, 20);
@@ -132,7 +132,7 @@ test("the invariants that guard a section of the paper are there", async () => {
 });
 
 test("the bounds of liveness that are written down are those of the code", async () => {
-  const page = await textOf("docs/testing.md");
+  const page = await textOf("docs/guides/testing.md");
   const [run, judge] = [
     await textOf("effects/testing/sim/run_plan.ts"),
     await textOf("effects/testing/sim/judge/recovery.ts"),

@@ -1,5 +1,5 @@
 /**
- * Hunts for all mutants and writes the table of them into docs/testing.md: `deno run -A tests/testing/mutants/table.ts`.
+ * Hunts for all mutants and writes the table of them into docs/guides/testing.md: `deno run -A tests/testing/mutants/table.ts`.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import type { Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 
 /** Where the table is. */
-export const PAGE = new URL("../../../docs/testing.md", import.meta.url);
+export const PAGE = new URL("../../../docs/guides/testing.md", import.meta.url);
 
 /** The table, from its first column to the empty line after it. */
 const TABLE = /^\| Fault [^]*?\n(?=\n)/m;

@@ -1,5 +1,5 @@
 /**
- * The list of mutants, their patches, and the table in docs/testing.md.
+ * The list of mutants, their patches, and the table in docs/guides/testing.md.
  *
  * @module
  */
@@ -33,7 +33,7 @@ test("there are at least 45 mutants, each with a name and a story of its own", (
   assertEquals(new Set(MUTANTS.map(({ story }) => story)).size, MUTANTS.length);
 });
 
-test("the table in docs/testing.md has exactly the mutants of the list", () => {
+test("the table in docs/guides/testing.md has exactly the mutants of the list", () => {
   const order = [...MUTANTS].sort((a, b) => a.area.localeCompare(b.area)); // it has one area after the other
   assertEquals(namesIn(Deno.readTextFileSync(PAGE)), order.map(({ name }) => name));
 });
