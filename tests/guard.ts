@@ -1,20 +1,32 @@
 /**
- * Loaded before every test file: no test runs for ever, and a run that is stopped leaves no process behind.
+ * Gives every test a timeout and kills the processes that a test file leaves behind. deno.json has no setting for
+ * either, so the stand-ins in `std/` import this module, which makes it apply to a plain `deno test` too.
  *
  * @module
  */
 
-/** More than any test needs, also on a busy machine. */
-const PATIENCE_MS = 600_000;
+/** Generous enough for the slowest long test on a busy machine. */
+const LONG_TIMEOUT_MS = 600_000;
+const TIMEOUT_MS = 120_000;
 
-let began = performance.now();
-Deno.test.beforeEach(() => void (began = performance.now()));
+/** Whether this run includes the long tests. */
+export const isLongRun: boolean = Deno.permissions.querySync({ name: "env" }).state === "granted" &&
+  Deno.env.get("RAFTFOLD_LONG") === "1";
 
-// What is thrown here ends the file, and the last test that was named is the one that hangs.
-const watch = setInterval(() => {
-  if (performance.now() - began > PATIENCE_MS) throw new Error(`A test takes more than ${PATIENCE_MS / 1000} seconds.`);
-}, 1_000);
-Deno.unrefTimer(watch);
+const { test } = Deno;
+Object.assign(Deno, { test: Object.assign(testWithTimeout, test) });
+
+/** Accepts every overload of `Deno.test`. */
+function testWithTimeout(...args: readonly (string | object)[]): void {
+  const fields = args.map((arg) =>
+    typeof arg === "string" ? { name: arg } : typeof arg === "function" ? { fn: arg } : arg
+  );
+  // Without a location, Deno would report every failure in this file.
+  const location = /file:\S+_test\.ts:\d+:\d+/.exec(new Error().stack ?? "")?.[0];
+  const defaults = { timeout: isLongRun ? LONG_TIMEOUT_MS : TIMEOUT_MS, [Symbol.for("Deno.test.location")]: location };
+  const definition: Deno.TestDefinition = Object.assign(defaults, ...fields);
+  test({ ...definition, name: definition.name ?? definition.fn.name });
+}
 
 const children = new Set<Deno.ChildProcess>();
 const { spawn } = Deno.Command.prototype;
@@ -25,25 +37,27 @@ Deno.Command.prototype.spawn = function (this: Deno.Command): Deno.ChildProcess 
   return child;
 };
 
-globalThis.addEventListener("unload", () => tell("SIGKILL"));
+globalThis.addEventListener("unload", () => signalChildren("SIGKILL"));
 
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  Deno.addSignalListener(signal, () => {
-    tell("SIGTERM", "SIGCONT"); // so that they end their own children; some tests have stopped theirs
-    setTimeout(() => {
-      tell("SIGKILL");
-      Deno.kill(Deno.pid, "SIGKILL"); // Deno.exit() is not for tests
-    }, 2_000);
-  });
+if (Deno.build.os !== "windows" && Deno.permissions.querySync({ name: "run" }).state === "granted") {
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    Deno.addSignalListener(signal, () => {
+      // SIGTERM lets a child stop its own children. SIGCONT wakes a child that a test has paused.
+      signalChildren("SIGTERM", "SIGCONT");
+      setTimeout(() => {
+        signalChildren("SIGKILL");
+        Deno.kill(Deno.pid, "SIGKILL"); // The test runner intercepts Deno.exit().
+      }, 2_000);
+    });
+  }
 }
 
-/** Sends signals to the processes that tests have left running. */
-function tell(...signals: readonly Deno.Signal[]): void {
+function signalChildren(...signals: readonly Deno.Signal[]): void {
   for (const child of children) {
     try {
       for (const signal of signals) child.kill(signal);
     } catch {
-      // It has ended by itself.
+      // The child has already exited.
     }
   }
 }

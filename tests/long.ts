@@ -1,23 +1,19 @@
 /**
- * What takes long. `deno task test` sets `RAFTFOLD_QUICK`, which leaves out a `longTest` and does a tenth of the `times`. Any
- * other run does all of it.
+ * Long tests run only with `RAFTFOLD_LONG=1`, which `deno task test:long` sets.
  *
  * @module
  */
-
+import { isLongRun } from "./guard.ts";
 import { isGranted } from "./permissions.ts";
 
-const QUICK = { name: "env", variable: "RAFTFOLD_QUICK" } as const;
+/** Whether this run includes the long tests. */
+export const isThorough: boolean = isLongRun;
 
-/** Whether this run has the time for everything. */
-export const isThorough: boolean = Deno.permissions.querySync(QUICK).state !== "granted" ||
-  Deno.env.get(QUICK.variable) === undefined;
-
-/** Registers a test that takes more than a second, and whose behaviour a shorter one covers as well. It may need any permission. */
+/** Registers a test that takes more than a second and may need any permission. A shorter test should cover the same behavior. */
 export const longTest: (name: string, fn: (t: Deno.TestContext) => void | Promise<void>) => void =
   isThorough && isGranted("read", "write", "run", "env", "net") ? Deno.test : Deno.test.ignore;
 
-/** How often something is tried: `all` times, or `few` times if there is little time. */
+/** The number of iterations: `all` in a long run, otherwise `few`. */
 export function times(all: number, few: number = Math.ceil(all / 10)): number {
   return isThorough ? all : few;
 }

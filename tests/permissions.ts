@@ -4,6 +4,7 @@
  *
  * @module
  */
+import "./guard.ts";
 
 /** What a test may need; of the network, this machine is enough. */
 export type Permission = "read" | "write" | "run" | "env" | "net";

@@ -39,8 +39,8 @@ longTest(
         "--http",
         "127.0.0.1:0",
       ];
-      const node = run(project.tasks.start.command.replace(/ start$/, ""), ...serve, "--data", `${clone}/1`);
-      const beside = run(project.tasks.explain.command, "--help");
+      const node = run(project.tasks.start.replace(/ start$/, ""), ...serve, "--data", `${clone}/1`);
+      const beside = run(project.tasks.explain, "--help");
       try {
         assertEquals(await beside.exited, { code: 0, signal: null });
         assertEquals(E.isRight(await node.ready), true, Deno.readTextFileSync(`${clone}/serve.log`));

@@ -51,28 +51,6 @@ const plugin: Deno.lint.Plugin = {
         };
       },
     },
-
-    "register-in-place": {
-      create(context) {
-        const file = pathToFileURL(context.filename).href;
-        if (!file.startsWith(TESTS) || file.endsWith("_test.ts")) return {};
-        return {
-          CallExpression(node) {
-            const { callee } = node;
-            if (
-              callee.type !== "MemberExpression" || !isNamed(callee.object, "Deno") || !isNamed(callee.property, "test")
-            ) {
-              return;
-            }
-            context.report({
-              node,
-              message: "Cannot call `Deno.test` in a helper: a failure would name this file in place of the test's.",
-              hint: "Return a function that the test file gives to `Deno.test`.",
-            });
-          },
-        };
-      },
-    },
   },
 };
 export default plugin;

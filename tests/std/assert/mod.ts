@@ -8,6 +8,7 @@
  *
  * @module
  */
+import "../../guard.ts";
 import nodeAssert from "node:assert/strict";
 import { inspect, isDeepStrictEqual } from "node:util";
 

@@ -8,7 +8,16 @@ import type { Patch } from "./mutant.ts";
 const ROOT = new URL("../../../", import.meta.url);
 
 /** What is copied: what the hunt imports, and what Deno wants to know. */
-const COPIED = ["core", "effects", "mod.ts", "deno.json", "import_map.json", "tests/std", "tests/testing/mutants"];
+const COPIED = [
+  "core",
+  "effects",
+  "mod.ts",
+  "deno.json",
+  "import_map.json",
+  "tests/guard.ts",
+  "tests/std",
+  "tests/testing/mutants",
+];
 
 /** A copy of the sources. */
 export class SourceCopy {
