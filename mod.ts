@@ -43,49 +43,5 @@
  *
  * @module
  */
-// What most programs need.
-export {
-  type Batch,
-  certificateName,
-  type ClientCodec,
-  clientHandler,
-  type Codec,
-  COMPACTION_LIMITS,
-  fileStorage,
-  jsonCodec,
-  jsonLogger,
-  type Logger,
-  memoryDisk,
-  memoryNetwork,
-  memoryStorage,
-  type NodeEvent,
-  type NodeSettings,
-  openBackup,
-  type ProposeError,
-  type RaftNode,
-  type ReadError,
-  type ReadOptions,
-  type RequestOptions,
-  restoreBackup,
-  seededRandom,
-  type Session,
-  SESSION_LIMITS,
-  silentLogger,
-  SimulatedClock,
-  StartFailure,
-  startNode,
-  type StateMachine,
-  type Status,
-  type StopReason,
-  systemClock,
-  systemDisk,
-  systemRandom,
-  tcpTransport,
-  textLogger,
-  type WatchEvent,
-  type WatchOptions,
-  type WhyRejected,
-} from "./effects/mod.ts";
-// Everything else. `npm/build.ts` has editors list it behind the names above.
 export * from "./core/mod.ts";
 export * from "./effects/mod.ts";

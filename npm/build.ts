@@ -6,7 +6,6 @@
  * @module
  */
 import { withPlainImports } from "../effects/replay/viewer/bundle.ts";
-import { markOthers } from "./main_types.ts";
 
 const ROOT = new URL("../", import.meta.url);
 const DIST = new URL("dist/", ROOT);
@@ -34,11 +33,9 @@ async function build(): Promise<void> {
   const unwanted = ["package.tgz", "effects/cli", "effects/cli.d.ts", "effects/cli.js"];
   for (const name of unwanted) await Deno.remove(new URL(name, DIST), { recursive: true });
   await rewrite(DIST, (text) => text.replace(/(new URL\("[^"]+)\.ts(", import\.meta\.url\))/g, "$1.js$2"));
-  const types = new URL("mod.d.ts", DIST);
-  await Deno.writeTextFile(types, await markOthers(await Deno.readTextFile(types), ROOT));
 
   for (const [name, source] of Object.entries(PROGRAMS)) {
-    await run(Deno.execPath(), "bundle", "--quiet", "--lock=deno.lock", "--output", `dist/command/${name}.js`, source);
+    await run(Deno.execPath(), "bundle", "--quiet", "--output", `dist/command/${name}.js`, source);
   }
   // Where they looked for each other in their folders, they lie side by side.
   await rewrite(
@@ -59,7 +56,7 @@ async function build(): Promise<void> {
   );
   // The interpreter of scripts is in the module that loads it, and not in anybody's `node_modules`.
   const lua = "effects/kv/redis/scripts/fengari";
-  await run(Deno.execPath(), "bundle", "--quiet", "--lock=deno.lock", "--output", `dist/${lua}.js`, `${lua}.ts`);
+  await run(Deno.execPath(), "bundle", "--quiet", "--output", `dist/${lua}.js`, `${lua}.ts`);
 }
 
 async function run(program: string, ...args: readonly string[]): Promise<void> {

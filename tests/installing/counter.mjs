@@ -1,4 +1,4 @@
-// What `.ci/installing` runs wherever it has installed the package: the reducer, three nodes with files and TCP, and a simulation.
+// A smoke test of the installed package: the reducer, three nodes with files and TCP, and a simulation.
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
@@ -42,7 +42,7 @@ const { requests } = await simulate(app, { seeds: 1, seconds: 2, faults: "calm" 
 const answers = [written, read].map((answer) => answer.right ?? answer.left);
 console.log(`a ${role}, ${JSON.stringify(answers)}${requests.answered > 0 ? ", and a simulation" : ""}`);
 
-/** An address on this machine that nobody uses. */
+/** Finds a free loopback port. */
 async function freeAddress() {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");

@@ -1,4 +1,4 @@
-// What `.ci/installing` runs where there is `node:sqlite`: a node of RaftKV with both of its servers.
+// A smoke test of the installed package: a RaftKV node with its HTTP and Redis servers. Needs `node:sqlite`.
 import { connect } from "node:net";
 import { mkdtempSync, rmSync } from "node:fs";
 import { fileStorage, startNode, systemClock, tcpTransport } from "@raftfold/raftfold";
@@ -25,7 +25,7 @@ let reply = "";
 for await (const chunk of client) reply += chunk;
 console.log(put.status, JSON.stringify(reply));
 
-// Where somebody listens already, a server says so.
+// Both servers must report an address that is in use.
 const taken = { listen: http.address, node, clock: systemClock, logger: { log() {} } };
 for (const start of [httpServer, respServer]) {
   console.log((await orThrow(start(taken)).listening).left.message.slice(0, 13));

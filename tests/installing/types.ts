@@ -1,4 +1,4 @@
-// What `.ci/installing` checks in projects for TypeScript: everything that the entry points export has types.
+// Type-checked against the installed package: no export may have the type `any`.
 import * as raftfold from "@raftfold/raftfold";
 import * as client from "@raftfold/raftfold/client";
 import * as core from "@raftfold/raftfold/core";
@@ -17,7 +17,7 @@ type Untyped<Module> = { [Name in keyof Module]: 0 extends 1 & Module[Name] ? Na
 
 const modules = { client, core, effects, explore, history, invariants, kv, log, raftfold, recording, replay, sim };
 
-/** What is missing here has lost its type. */
+/** The compiler reports each untyped export as a missing property. */
 export const untyped: { [Name in keyof typeof modules]: Record<Untyped<(typeof modules)[Name]>, never> } = {
   ...{ client: {}, core: {}, effects: {}, explore: {}, history: {}, invariants: {} },
   ...{ kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {} },
