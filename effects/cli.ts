@@ -1,11 +1,12 @@
 /**
- * The command line: every command is a part of this one program.
+ * The `raftfold` command line.
  *
  * @module
  */
 import { Command, CommanderError } from "commander";
 import project from "../deno.json" with { type: "json" };
 import { clusterCommands } from "./cli/cluster/cluster_commands.ts";
+import type { AnyCommand } from "./cli/command.ts";
 import { replayCommands } from "./cli/replay/replay_commands.ts";
 import { type ExitCode, parserExitCode } from "./cli/exit_code.ts";
 import { testingCommands } from "./cli/testing/testing_commands.ts";
@@ -14,26 +15,37 @@ import { type Output, processOutput } from "./cli/terminal/output.ts";
 export type { Bar, BarValues, Drawing } from "./cli/terminal/drawing.ts";
 export type { ExitCode, Output };
 
-/** Runs the program with `args`, and returns its exit code: 0 all is good, 1 something differs, 2 used in a wrong way. */
+const MAINTAINER_COMMANDS = new Set(["conform", "torture", "failover", "incidents", "bench", "bench-cluster"]);
+const isForUsers = ({ name }: AnyCommand): boolean => !MAINTAINER_COMMANDS.has(name);
+
+const COMMAND_GROUPS: Readonly<Record<string, readonly AnyCommand[]>> = {
+  "Replay and debug Raft:": replayCommands.filter(isForUsers),
+  "Run RaftKV:": clusterCommands,
+  "Test a state machine:": testingCommands.filter(isForUsers),
+  "For maintainers:": [...replayCommands, ...testingCommands].filter((command) => !isForUsers(command)),
+};
+
+/** Runs the command line and returns its exit code: 0 success, 1 a problem was found, 2 invalid usage or input. */
 export async function main(args: readonly string[], output: Output = processOutput()): Promise<ExitCode> {
   let code: ExitCode = 0;
   const done = (result: ExitCode): void => void (code = result);
   const program = new Command("raftfold")
     .description("Raft as one pure function, and a key-value store on it.")
     .version(project.version)
-    .addHelpText("after", "\nExit codes: 0 all is good, 1 something differs, 2 wrong use or bad input.")
+    .addHelpText("after", "\nExit codes: 0 success, 1 a problem was found, 2 invalid usage or input.")
     .exitOverride()
     .configureOutput({
       writeOut: (text) => output.out(text.trimEnd()),
       writeErr: (text) => output.err(text.trimEnd()),
-      // What follows keeps the parser from asking the environment, for which there is no permission.
+      // Fixed values keep commander from reading the environment, which most tasks have no permission for.
       getOutHasColors: () => false,
       getErrHasColors: () => false,
       getOutHelpWidth: () => 100,
       getErrHelpWidth: () => 100,
     });
-  for (const command of [...clusterCommands, ...testingCommands, ...replayCommands]) {
-    command.addTo(program, output, done);
+  for (const [heading, commands] of Object.entries(COMMAND_GROUPS)) {
+    program.commandsGroup(heading);
+    for (const command of commands) command.addTo(program, output, done);
   }
   try {
     await program.parseAsync(args, { from: "user" });

@@ -6,7 +6,7 @@
  */
 import "./guard.ts";
 
-/** What a test may need; of the network, this machine is enough. */
+/** A permission that a test needs. "net" means loopback. */
 export type Permission = "read" | "write" | "run" | "env" | "net";
 
 /** Whether this run grants all of `needs`. */
@@ -17,10 +17,7 @@ export function isGranted(...needs: readonly Permission[]): boolean {
   });
 }
 
-/**
- * `Deno.test`, or where this run does not grant all of `needs`, `Deno.test.ignore`. It is no function around them, because
- * Deno names the file that calls `Deno.test` when a test fails.
- */
+/** Returns `Deno.test`, or `Deno.test.ignore` if a permission is missing. */
 export function testsThatNeed(
   ...needs: readonly Permission[]
 ): (name: string, fn: (t: Deno.TestContext) => void | Promise<void>) => void {

@@ -1,5 +1,5 @@
 /**
- * Feature flags on three processes. Programs ask any of them for the flags, and hear at once when one is changed:
+ * Feature flags on three processes. Clients read the flags from any process and are notified of changes:
  *
  *     deno add npm:hono
  *     deno run -A feature_flags.ts 1      # and 2 and 3, in other terminals
@@ -7,8 +7,8 @@
  *     curl http://127.0.0.1:8002/flags
  *     curl -N http://127.0.0.1:8003/changes
  *
- * `/changes` begins with everything that was changed before. Whoever loses the connection asks another process, and says the id of
- * the last event in the header `Last-Event-ID`: then nothing is missed, and nothing told twice.
+ * `/changes` starts with all earlier changes. A client that reconnects to any process with `Last-Event-ID` receives
+ * each change exactly once.
  */
 import { text } from "node:stream/consumers";
 import * as E from "fp-ts/lib/Either.js";
@@ -27,7 +27,7 @@ export function featureFlags(): StateMachine<Flag, Change | null, null, readonly
   let flags = new Map<string, Change>();
 
   const apply = ({ name, on }: Flag, since: number): Change | null => {
-    if (flags.get(name)?.on === on) return null; // it is so already
+    if (flags.get(name)?.on === on) return null; // unchanged
     const change = { name, on, since };
     flags.set(name, change);
     return change;
@@ -36,7 +36,7 @@ export function featureFlags(): StateMachine<Flag, Change | null, null, readonly
   return {
     codec: { command: jsonCodec(Flag), reply: jsonCodec(t.union([Change, t.null])) },
     apply: ({ commands, time = 0 }) => commands.map((flag) => apply(flag, time)),
-    toWatchers: (_flag, change) => change, // those who watch hear of changes only
+    toWatchers: (_flag, change) => change, // null hides a no-op from watchers
     query: () => [...flags.values()],
     async *snapshot() {
       yield new TextEncoder().encode(JSON.stringify([...flags]));
@@ -75,9 +75,9 @@ if (import.meta.main) {
       stream.onAbort(() => left.abort());
       const after = Number(context.req.header("Last-Event-ID") ?? 0);
       for await (const event of node.watch({ after, snapshot: false, signal: left.signal })) {
-        // "Missed": the log does not reach back so far, and all flags take the place of the changes.
+        // After a "Missed" event the log no longer has the changes, so send all flags instead.
         const flags = event.type === "Applied" ? E.right([event.reply]) : await node.read(null);
-        if (E.isLeft(flags)) return; // the client asks again
+        if (E.isLeft(flags)) return; // the client reconnects
         await stream.writeSSE({ id: `${event.index}`, data: JSON.stringify(flags.right) });
       }
     }));

@@ -1,11 +1,11 @@
 /**
- * A job queue on three processes, each with a node, a worker, and a port for whoever has work:
+ * A job queue on three processes, each with a node, a worker and an HTTP port for producers:
  *
  *     deno run -A job_queue.ts 1      # and 2 and 3, in other terminals
  *     curl -d '{"type":"add","task":"cat.png"}' http://127.0.0.1:8001/propose
  *
- * A worker takes a task for five seconds. If it has not finished by then, another one gets the task, and the first one is refused:
- * no task is lost with the process that has it, and what is finished counts once.
+ * A worker leases a task for five seconds. When the lease expires, another worker gets the task and the first worker's
+ * result is rejected. A crash therefore loses no task, and each task counts as finished once.
  */
 import { text } from "node:stream/consumers";
 import * as E from "fp-ts/lib/Either.js";
@@ -49,7 +49,7 @@ export function jobQueue(): StateMachine<Command, Job | null, null, Counts> {
       return job;
     }
     const at = state.taken.findIndex(({ lease }) => lease === command.lease);
-    if (at < 0) return null; // the worker was too late, or says it again
+    if (at < 0) return null; // expired lease, or a retry
     state.finished++;
     return state.taken.splice(at, 1)[0];
   };
@@ -60,7 +60,7 @@ export function jobQueue(): StateMachine<Command, Job | null, null, Counts> {
       while (state.taken.length > 0 && state.taken[0].until <= time) state.waiting.push(state.taken.shift()!.task);
       return commands.map((command) => apply(command, time));
     },
-    due: () => state.taken[0]?.until ?? null, // has `apply` called then, even if nobody writes
+    due: () => state.taken[0]?.until ?? null, // `apply` runs at this time even without writes
     query: () => ({ waiting: state.waiting.length, taken: state.taken.length, finished: state.finished }),
     async *snapshot() {
       yield new TextEncoder().encode(JSON.stringify(state));
@@ -86,12 +86,12 @@ if (import.meta.main) {
   Deno.serve({ hostname: "127.0.0.1", port: 8000 + id }, clientHandler(node, { codec }));
 
   while (true) {
-    const seen = await node.read(null, { consistency: "stale" }); // asks this process only
+    const seen = await node.read(null, { consistency: "stale" }); // a local read
     const taken = E.isRight(seen) && seen.right.waiting > 0 ? await node.propose({ type: "take" }) : E.right(null);
     if (E.isRight(taken) && taken.right !== null) {
       const { lease, task } = taken.right;
       console.log(`Lease ${lease}: ${task}`); // the work
-      while (E.isLeft(await node.propose({ type: "finish", lease }))); // again, until it is certain
+      while (E.isLeft(await node.propose({ type: "finish", lease }))); // retry until the outcome is known
     } else await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }

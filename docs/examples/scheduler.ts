@@ -1,11 +1,11 @@
 /**
- * A scheduler on three processes: whichever node leads does what is to be done every minute, hour or day.
+ * A scheduler on three processes: the leader runs periodic jobs.
  *
  *     deno run -A scheduler.ts 1      # and 2 and 3, in other terminals
  *     curl -d '{"type":"schedule","name":"report","everyMs":60000}' http://127.0.0.1:8001/propose
  *
- * No run begins twice: that it begins is written down first, by a majority. If the leader's process ends in the middle of a run,
- * nobody knows how far it has come. It stays in the list of those that have begun (`read`), and the next leader does the others.
+ * No run starts twice, because its start is committed first. If the leader crashes during a run, that run stays in the
+ * `begun` list for inspection, and the next leader continues with the others.
  */
 import { text } from "node:stream/consumers";
 import * as E from "fp-ts/lib/Either.js";
@@ -58,8 +58,8 @@ export function scheduler(): StateMachine<Command, Run | null, null, Runs> {
       }
       return commands.map((command) => apply(command, time));
     },
-    due: () => jobs.length === 0 ? null : Math.min(...jobs.map(({ next }) => next)), // then `apply` is called
-    query: () => structuredClone(runs), // `runs` goes on to change
+    due: () => jobs.length === 0 ? null : Math.min(...jobs.map(({ next }) => next)), // `apply` runs at this time
+    query: () => structuredClone(runs), // a copy, because `apply` mutates `runs`
     async *snapshot() {
       yield new TextEncoder().encode(JSON.stringify({ jobs, runs }));
     },
@@ -84,9 +84,9 @@ if (import.meta.main) {
   Deno.serve({ hostname: "127.0.0.1", port: 8000 + id }, clientHandler(node, { codec }));
 
   const work = async (signal: AbortSignal): Promise<void> => {
-    const session = await node.openSession(); // sends a command until its reply is known, and has it applied once
+    const session = await node.openSession(); // retries each command and applies it once
     while (E.isRight(session) && !signal.aborted) {
-      const seen = await node.read(null, { consistency: "stale" }); // asks only this process
+      const seen = await node.read(null, { consistency: "stale" }); // a local read
       const isWaiting = E.isRight(seen) && seen.right.waiting.length > 0;
       const run = isWaiting ? await session.right.propose({ type: "begin" }) : E.right(null);
       if (E.isRight(run) && run.right !== null) {
@@ -95,5 +95,5 @@ if (import.meta.main) {
       } else await new Promise((resolve) => setTimeout(resolve, 50));
     }
   };
-  while (E.isRight(await node.whileLeader(work))); // goes on until the node stops
+  while (E.isRight(await node.whileLeader(work))); // until the node stops
 }

@@ -1,15 +1,15 @@
 /**
- * A command of the program: what it takes, said once, and what it does.
+ * Defines a CLI command: its parameters, help and handler.
  *
  * ```ts ignore
  * export const countCommand = command({
  *   name: "count",
  *   summary: "count the lines of a file",
  *   description: "Counts the lines of a file that is compressed or not.",
- *   examples: ["deno run -A effects/cli.ts count run.jsonl --most 10"],
+ *   examples: ["deno run -A effects/cli.ts count run.jsonl --max 10"],
  *   takes: {
  *     file: argument("<file>", "the file", text),
- *     most: withDefault("<n>", "stop here", positive, "1000"), // --most <n>
+ *     max: withDefault("<n>", "stop here", positive, "1000"), // --max <n>
  *     json,
  *   },
  *   load: async () => (await import("./count.ts")).count,
@@ -17,7 +17,7 @@
  * ```
  *
  * `count.ts`, which is loaded when the command is called, exports
- * `count({ file, most, json }, output): TaskEither<Problem, ExitCode>`. A test runs it as the program does, with
+ * `count({ file, max, json }, output): TaskEither<Problem, ExitCode>`. A test runs it as the program does, with
  * `countCommand.run({ file: "run.jsonl" }, output)`.
  *
  * @module
@@ -33,43 +33,44 @@ import { type ExitCode, exitCode } from "./exit_code.ts";
 import { dashed, type GivenFor, type Parameters, parseAll, type ValuesOf } from "./parameter.ts";
 import type { Output } from "./terminal/output.ts";
 
-/** What a command does with what it was given. */
-export type Work<A> = (given: A, output: Output) => TaskEither<Problem, ExitCode>;
+/** Executes a command with its parsed parameters. */
+export type Handler<A> = (given: A, output: Output) => TaskEither<Problem, ExitCode>;
 
-/** All about a command. */
+/** The definition of a command. */
 export interface CommandSettings<P extends Parameters> {
   readonly name: string;
-  /** What it does, in a few words for the list of all commands. */
+  /** A few words for the command list in `--help`. */
   readonly summary: string;
   readonly description: string;
-  /** Command lines that show how it is used. */
+  /** Example command lines for `--help`. */
   readonly examples: readonly string[];
-  /** Its options and arguments. */
+  /** The options and arguments. */
   readonly takes: P;
   /**
-   * Whether its first line on standard output says that it is ready, so that programs wait for one. Problems are then told on
-   * standard error only, also with `--json`.
+   * Whether the first line on stdout signals readiness. Errors then go to stderr only, even with `--json`, so that a
+   * waiting program cannot mistake one for that signal.
    */
   readonly saysReady?: boolean;
-  /** Loads what it does: the other commands do not wait for that. */
-  readonly load: () => Promise<Work<ValuesOf<P>>>;
+  /** Imports the handler lazily, which keeps the other commands' startup fast. */
+  readonly load: () => Promise<Handler<ValuesOf<P>>>;
 }
 
 /** A command that can be added to the program. */
 export interface AnyCommand {
-  /** Adds it; `done` is told its exit code. */
+  readonly name: string;
+  /** Registers the command. `done` receives its exit code. */
   readonly addTo: (program: Program, output: Output, done: (code: ExitCode) => void) => void;
 }
 
-/** A command. */
+/** A command that tests can also parse and run directly. */
 export interface CliCommand<P extends Parameters> extends AnyCommand {
-  /** Parses what was given on a command line. */
+  /** Parses raw command-line values. */
   readonly parse: (given: GivenFor<P>) => Either<Problem, ValuesOf<P>>;
-  /** Runs it with what was given on a command line. */
+  /** Runs the command with raw command-line values. */
   readonly run: (given: GivenFor<P>, output: Output) => Promise<ExitCode>;
 }
 
-/** The command with these `settings`. */
+/** Creates a command from its definition. */
 export function command<P extends Parameters>(settings: CommandSettings<P>): CliCommand<P> {
   const { load, saysReady = false, takes } = settings;
   const parse = (given: GivenFor<P>): Either<Problem, ValuesOf<P>> =>
@@ -80,6 +81,7 @@ export function command<P extends Parameters>(settings: CommandSettings<P>): Cli
       return E.isLeft(values) ? values : await (await load())(values.right, output)();
     });
   return {
+    name: settings.name,
     parse,
     run,
     addTo: (program, output, done) => add(settings, program, async (given) => done(await run(given, output))),

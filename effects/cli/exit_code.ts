@@ -1,7 +1,7 @@
 /**
- * How every command ends: the one place where what went wrong becomes words, an object for programs, and an exit code.
+ * Turns a command's result into an error message, a JSON error object and an exit code.
  *
- * A command is a `TaskEither` with its exit code on the right; what went wrong is on the left:
+ * A command is a `TaskEither` with a problem on the left and the exit code on the right:
  *
  * ```ts ignore
  * export const count = (file: string, options: CountOptions, output: Output): Promise<ExitCode> =>
@@ -26,16 +26,15 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { Problem } from "../runtime/problem.ts";
 import type { Output } from "./terminal/output.ts";
 
-/** 0: all is good; 1: something was found, differs or has failed; 2: wrong use, or input that cannot be used. */
+/** 0: success. 1: the command found a problem or failed. 2: invalid usage or input. */
 export type ExitCode = 0 | 1 | 2;
 
-/** The command was used in the right way, and has failed: exit code 1. Every other problem is exit code 2. */
+/** A failure despite correct usage: exit code 1. Every other problem gives exit code 2. */
 export class Failure extends Problem {
-  /** The name of the error. */
   override name = "Failure";
 }
 
-/** Runs a command. A problem is written as a line for people, and with `json` as an object on standard output, too. */
+/** Runs a command. Prints a problem to stderr, and with `json` also as an object to stdout. */
 export function exitCode(
   output: Output,
   { json = false }: { readonly json?: boolean } = {},
@@ -49,12 +48,12 @@ export function exitCode(
   };
 }
 
-/** The exit code where the parser of the command line ends the program: help and version are asked for, the rest is wrong use. */
+/** The exit code when commander ends the program: 0 after help or version, otherwise 2. */
 export function parserExitCode({ exitCode }: CommanderError): ExitCode {
   return exitCode === 0 ? 0 : 2;
 }
 
 function errorLine({ message, name, place }: Problem): string {
   const { file, at, unit } = place ?? {};
-  return JSON.stringify({ error: { kind: name, message, file, at, unit } }); // what is undefined is left out
+  return JSON.stringify({ error: { kind: name, message, file, at, unit } });
 }

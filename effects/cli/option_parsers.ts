@@ -1,5 +1,5 @@
 /**
- * What the text of an option means. A parser has on the left why the text cannot be used; the command adds the option's name.
+ * Parsers for option values. The command prefixes their errors with the option's name.
  *
  * @module
  */
@@ -9,52 +9,49 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { Address } from "../runtime/storage/storage.ts";
 import { parseAddress } from "../runtime/transport/address.ts";
 
-/** Parses a text; on the left why that is not possible, as in `"x" is not a whole number`. */
+/** Parses a string, or returns an error such as `"x" is not an integer`. */
 export type Parser<A> = (text: string) => Either<string, A>;
 
-/** From where to where a number may be. */
+/** Inclusive bounds of a number. */
 export interface Range {
-  /** The least; 0 if it is not given. */
+  /** The minimum. Default: 0. */
   readonly least?: number;
-  /** The most; without a limit if it is not given. */
+  /** The maximum. Default: none. */
   readonly most?: number;
 }
 
 export const text: Parser<string> = E.right;
 
-/** A whole number in `range`. */
 export function wholeNumber(range: Range = {}): Parser<number> {
-  return inRange(/^\d{1,15}$/, "whole number", range);
+  return inRange(/^\d{1,15}$/, "an integer", range);
 }
 
-/** A number in `range`, with or without decimals. */
 export function decimalNumber(range: Range = {}): Parser<number> {
-  return inRange(/^\d+(\.\d+)?$/, "number", range);
+  return inRange(/^\d+(\.\d+)?$/, "a number", range);
 }
 
-/** A whole number above 0. */
 export const positive: Parser<number> = wholeNumber({ least: 1 });
 
-/** A duration that timers take. */
+/** A positive duration of at most a day, which keeps timers from overflowing. */
 export const milliseconds: Parser<number> = (text) =>
-  pipe(positive(text), E.filterOrElse((ms) => ms <= DAY_MS, () => `"${text}" is more than a day`));
+  pipe(positive(text), E.filterOrElse((ms) => ms <= DAY_MS, () => `"${text}" is longer than the maximum of one day`));
 
 const DAY_MS = 86_400_000;
 
 export function oneOf<const A extends string>(values: readonly A[]): Parser<A> {
   return (text) =>
-    pipe(values.find((value) => value === text), E.fromNullable(`"${text}" is none of ${values.join(", ")}`));
+    pipe(values.find((value) => value === text), E.fromNullable(`"${text}" is not one of ${values.join(", ")}`));
 }
 
 export const address: Parser<Address> = (text) => pipe(parseAddress(text), E.map(() => text));
 
-/** Where a web page comes from: scheme, host and port; or `*` for anywhere. */
+/** A web origin (scheme, host and port), or `*` for any. */
 export const origin: Parser<string> = (text) =>
   text === "*" || URL.canParse(text) && new URL(text).origin === text
     ? E.right(text)
-    : E.left(`"${text}" is no origin, such as https://shop.example`);
+    : E.left(`"${text}" is not an origin such as https://shop.example`);
 
-/** Texts with commas between them, each parsed by `parse`. */
+/** A comma-separated list. */
 export function listOf<A>(parse: Parser<A>): Parser<readonly A[]> {
   return (text) =>
     pipe(text.split(",").map((part) => part.trim()).filter((part) => part !== ""), E.traverseArray(parse));
@@ -64,7 +61,13 @@ function inRange(pattern: RegExp, kind: string, { least = 0, most = Infinity }: 
   return (text) => {
     const number = pattern.test(text) ? Number(text) : NaN;
     if (number >= least && number <= most) return E.right(number);
-    const limits = most < Infinity ? ` from ${least} to ${most}` : least === 1 ? " above 0" : "";
-    return E.left(`"${text}" is not a ${kind}${limits}`);
+    const limits = most < Infinity
+      ? ` from ${least} to ${most}`
+      : least === 1
+      ? " above 0"
+      : least > 0
+      ? ` of at least ${least}`
+      : "";
+    return E.left(`"${text}" is not ${kind}${limits}`);
   };
 }

@@ -1,5 +1,5 @@
 /**
- * What a command takes: its options and arguments, each with the words of its help and its parser.
+ * Declares options and positional arguments, each with its help text and parser.
  *
  * @module
  */
@@ -8,34 +8,32 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Parser } from "./option_parsers.ts";
 
-/** What was given on the command line: a text, several, whether a flag was there; nothing at all. */
+/** A raw command-line value: a string, a list, a flag, or undefined if omitted. */
 export type Given = string | readonly string[] | boolean | undefined;
 
 /** An option or an argument. */
 export interface Parameter<A> {
-  /** How it is written: `--name` with what follows it, or only what stands for the argument. */
+  /** The syntax shown in help: `--name <value>`, or an argument's placeholder. */
   readonly usage: (name: string) => string;
-  /** What it is for. */
   readonly help: string;
-  /** Whether it is an option, which the command may need or which may be given several times, or an argument. */
   readonly type: "option" | "requiredOption" | "repeatedOption" | "argument";
-  /** What is parsed if nothing is given. */
+  /** The raw value to parse when the parameter is omitted. */
   readonly default?: string;
-  /** What `given` means; on the left why it cannot be used. */
+  /** Returns the parsed value or an error message. */
   readonly parse: (given: Given) => Either<string, A>;
 }
 
-/** `--name <value>`, without which the command does not run. */
+/** A required `--name <value>`. */
 export function required<A>(value: string, help: string, parse: Parser<A>): Parameter<A> {
   return { ...option(value, help), type: "requiredOption", parse: (given) => parse(textOf(given)) };
 }
 
-/** `--name <value>`, or nothing. */
+/** An optional `--name <value>`. */
 export function optional<A>(value: string, help: string, parse: Parser<A>): Parameter<A | undefined> {
   return { ...option(value, help), parse: (given) => given === undefined ? E.right(undefined) : parse(textOf(given)) };
 }
 
-/** `--name <value>`; `text` is parsed if it is not given. */
+/** `--name <value>`, with `text` as its default. */
 export function withDefault<A>(value: string, help: string, parse: Parser<A>, text: string): Parameter<A> {
   return { ...option(value, help), default: text, parse: (given) => parse(given === undefined ? text : textOf(given)) };
 }
@@ -45,7 +43,7 @@ export function repeated<A>(value: string, help: string, parse: Parser<A>): Para
   return { ...option(value, help), type: "repeatedOption", parse: (given) => E.traverseArray(parse)(textsOf(given)) };
 }
 
-/** `--name <values...>`: all that follows up to the next option. */
+/** `--name <values...>`, which consumes everything up to the next option. */
 export function optionList(values: string, help: string): Parameter<readonly string[]> {
   return { ...option(values, help), parse: (given) => E.right(textsOf(given)) };
 }
@@ -60,36 +58,36 @@ export function negatedFlag(help: string): Parameter<boolean> {
   return { ...option("", help), usage: (name) => `--no-${name}`, parse: (given) => E.right(given !== false) };
 }
 
-/** An argument, as `<file>`. */
+/** A positional argument such as `<file>`. */
 export function argument<A>(value: string, help: string, parse: Parser<A>): Parameter<A> {
   return { usage: () => value, help, type: "argument", parse: (given) => parse(textOf(given)) };
 }
 
-/** All arguments, as `<files...>`; as `[files...]` there may be none. */
+/** The remaining arguments: `<files...>` for at least one, `[files...]` for any number. */
 export function argumentList(value: string, help: string): Parameter<readonly string[]> {
   return { usage: () => value, help, type: "argument", parse: (given) => E.right(textsOf(given)) };
 }
 
 /** `--json`, which most commands take. */
-export const json: Parameter<boolean> = flag("write one JSON object");
+export const json: Parameter<boolean> = flag("print the result as one JSON object");
 
-/** What commands take, by the name in camel case: `electionMs` is `--election-ms`. */
+/** A command's parameters by camel-case name: `electionMs` is `--election-ms`. */
 export type Parameters = Readonly<Record<string, Parameter<unknown>>>;
 
-/** What `P` means when it is parsed. */
+/** The parsed values of the parameters `P`. */
 export type ValuesOf<P extends Parameters> = {
   readonly [K in keyof P]: P[K] extends Parameter<infer A> ? A : never;
 };
 
-/** What is given on a command line for `P`. */
+/** The raw values of the parameters `P`. */
 export type GivenFor<P extends Parameters> = { readonly [K in keyof P]?: Given };
 
-/** The name as it is written behind `--`. */
+/** Converts camel case to kebab case. */
 export function dashed(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** Parses all that a command takes; on the left a sentence about the first thing that is wrong. */
+/** Parses all parameters of a command, or returns the first error. */
 export function parseAll<P extends Parameters>(parameters: P, given: GivenFor<P>): Either<string, ValuesOf<P>> {
   const values: Record<string, unknown> = {};
   for (const [name, parameter] of Object.entries(parameters)) {

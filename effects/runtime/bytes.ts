@@ -5,7 +5,7 @@
  */
 import type { Bytes } from "../../core/entry.ts";
 
-/** Negative if `a` comes before `b`, 0 if they are equal, positive otherwise; a beginning comes before the whole. */
+/** Compares lexicographically: negative if `a` sorts first, 0 if equal, otherwise positive. A prefix sorts first. */
 export function compareBytes(a: Bytes, b: Bytes): number {
   const length = a.length < b.length ? a.length : b.length;
   for (let i = 0; i < length; i++) {
@@ -15,12 +15,10 @@ export function compareBytes(a: Bytes, b: Bytes): number {
   return a.length - b.length;
 }
 
-/** Whether both have the same bytes. */
 export function equalBytes(a: Bytes, b: Bytes): boolean {
   return a.length === b.length && compareBytes(a, b) === 0;
 }
 
-/** All of `parts`, one behind the other. */
 export function concatBytes(parts: readonly Bytes[]): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
@@ -31,7 +29,7 @@ export function concatBytes(parts: readonly Bytes[]): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** Bytes as base64: Node has no method for it up to version 24. */
+/** Encodes as base64, with a fallback for Node 24 and earlier. */
 export function toBase64(bytes: Bytes): string {
   if (typeof bytes.toBase64 === "function") return bytes.toBase64();
   let characters = "";
@@ -41,7 +39,7 @@ export function toBase64(bytes: Bytes): string {
   return btoa(characters);
 }
 
-/** The bytes that base64 stands for. Throws if it is none. */
+/** Decodes base64. Throws on invalid input. */
 export function fromBase64(text: string): Bytes {
   if (typeof Uint8Array.fromBase64 === "function") return Uint8Array.fromBase64(text);
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));

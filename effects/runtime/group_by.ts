@@ -4,7 +4,7 @@
  * @module
  */
 
-/** `items` by what `keyOf` says, in their order. */
+/** Groups `items` by key, preserving their order. */
 export function groupBy<K, A>(items: Iterable<A>, keyOf: (item: A) => K): Map<K, A[]> {
   const groups = new Map<K, A[]>();
   for (const item of items) {

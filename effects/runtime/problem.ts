@@ -1,8 +1,8 @@
 /**
- * The one way to fail. What can be expected to go wrong is a {@linkcode Problem}; it travels on the left of an `Either` or a
- * `TaskEither`. Any other exception is a defect, which nobody catches.
+ * Error handling. An expected failure is a {@linkcode Problem} on the left of an `Either` or `TaskEither`. Any other
+ * exception is a bug and is not caught.
  *
- * A function that promises to throw does so at its very end, with the problem that was on the left:
+ * A public function that is documented to throw unwraps the `Either` as its last step:
  *
  * ```ts ignore
  * export const openFolder = (path: string): TaskEither<Problem, Folder> =>
@@ -22,34 +22,34 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 
 /** A place in a file. */
 export interface Place {
-  /** The file. */
+  /** The file's path. */
   readonly file: string;
-  /** The position in it, from 0 in bytes or from 1 in lines. */
+  /** A byte offset (from 0) or a line number (from 1). */
   readonly at: number;
-  /** What is counted. */
+  /** The unit of `at`. */
   readonly unit: "byte" | "line";
 }
 
-/** The place as people write it: "file:12" for a line, "file at byte 12". */
+/** Formats a place as "file:12" or "file at byte 12". */
 export function describePlace({ file, at, unit }: Place): string {
   return unit === "line" ? `${file}:${at}` : `${file} at byte ${at}`;
 }
 
-/** Something that can be expected to go wrong. The message says what, where, and what to do. */
+/** An expected failure. The message says what went wrong, where, and what to do. */
 export class Problem extends Error {
-  /** What kind of problem it is, for programs. Each subclass has its own. */
+  /** The machine-readable kind of problem. Each subclass has its own. */
   override name: string = "Problem";
-  /** Where in a file it is, if it is about one. */
+  /** The position in a file that the problem refers to, if any. */
   readonly place: Place | null;
 
-  /** A problem; `message` is what people read. */
+  /** Creates a problem with a human-readable message. */
   constructor(message: string, place: Place | null = null) {
     super(message);
     this.place = place;
   }
 }
 
-/** What `work` returns; on the left the {@linkcode Problem} that it throws. Anything else that it throws stays an exception. */
+/** Runs `work` and returns a thrown {@linkcode Problem} as a `Left`. Rethrows other exceptions. */
 export function attempt<A>(work: () => A | Promise<A>): TaskEither<Problem, A> {
   return async () => {
     try {
@@ -60,7 +60,7 @@ export function attempt<A>(work: () => A | Promise<A>): TaskEither<Problem, A> {
   };
 }
 
-/** As {@linkcode attempt}, for work that does not wait. */
+/** The synchronous form of {@linkcode attempt}. */
 export function attemptNow<A>(work: () => A): Either<Problem, A> {
   try {
     return E.right(work());
@@ -74,13 +74,13 @@ function onLeft(error: unknown): Either<Problem, never> {
   throw error;
 }
 
-/** What is on the right; throws what is on the left. For functions that promise exceptions to their callers. */
+/** Returns the right value or throws the problem. */
 export function orThrow<A>(result: Either<Problem, A>): A {
   if (E.isLeft(result)) throw result.left;
   return result.right;
 }
 
-/** Why something was thrown, in the words of whoever threw it. */
+/** The message of a thrown value. */
 export function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

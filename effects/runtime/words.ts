@@ -1,5 +1,5 @@
 /**
- * Lists, nodes and the beginnings of sentences, as people write them.
+ * Formatting helpers for messages.
  *
  * @module
  */
@@ -16,7 +16,7 @@ export function nodesInWords(ids: readonly NodeId[]): string {
   return `${ids.length === 1 ? "node" : "nodes"} ${listInWords(ids)}`;
 }
 
-/** A sentence that begins with a capital letter. */
+/** Capitalizes the first letter. */
 export function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

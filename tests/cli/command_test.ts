@@ -1,4 +1,4 @@
-/** A command that is said once: what its help tells, what it reads, and what it refuses. */
+/** Help, parsing and validation that are derived from a command definition. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Command as Program, CommanderError } from "commander";
 import * as TE from "fp-ts/lib/TaskEither.js";
@@ -18,7 +18,7 @@ import {
 import { listOf, milliseconds, oneOf, positive, text } from "../../effects/cli/option_parsers.ts";
 import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
 
-/** A command that writes what it was given. */
+/** Prints its parsed parameters. */
 const echo = command({
   name: "echo",
   summary: "say it again",
@@ -42,7 +42,7 @@ const echo = command({
     }),
 });
 
-/** Runs the words as the program does. */
+/** Runs `echo` through commander. */
 async function run(...words: string[]): Promise<readonly [code: ExitCode | null, output: CapturedOutput]> {
   const output = new CapturedOutput();
   let code: ExitCode | null = null;
@@ -58,12 +58,12 @@ async function run(...words: string[]): Promise<readonly [code: ExitCode | null,
 
 const USUAL = { others: [], id: 1, electionMs: 1_000, at: [], leaseReads: false, view: true, json: false };
 
-Deno.test("what is not given has its default", async () => {
+Deno.test("omitted parameters get their defaults", async () => {
   const [code, { lines }] = await run("a", "--id", "1");
   assertEquals([code, JSON.parse(lines[0])], [0, { first: "a", ...USUAL }]);
 });
 
-Deno.test("everything that is given is read", async () => {
+Deno.test("every kind of parameter is parsed", async () => {
   const words = "a b c --id 7 --election-ms 50 --store memory --at 1,2 --at 3 --lease-reads --no-view --json";
   const [, { lines }] = await run(...words.split(" "));
   assertEquals(JSON.parse(lines[0]), {
@@ -79,7 +79,7 @@ Deno.test("everything that is given is read", async () => {
   });
 });
 
-Deno.test("what cannot be used is refused by its name, and nothing is done", async () => {
+Deno.test("an invalid value names its option and the handler does not run", async () => {
   const wrong: Record<string, string> = {
     "--id x": 'Cannot use --id: "x" is not a whole number above 0.',
     "--id 1 --election-ms 86400001": 'Cannot use --election-ms: "86400001" is more than a day.',
@@ -94,7 +94,7 @@ Deno.test("what cannot be used is refused by its name, and nothing is done", asy
   assertEquals(JSON.parse(lines[0]), { error: { kind: "BadInput", message: wrong["--id x"] } });
 });
 
-Deno.test("the help tells what the command takes", async () => {
+Deno.test("help lists the parameters and examples", async () => {
   const [code, { lines }] = await run("--help");
   const help = lines.join("\n").replace(/ +/g, " ");
   assertEquals(code, null);
@@ -110,7 +110,7 @@ Deno.test("the help tells what the command takes", async () => {
   ) assertStringIncludes(help, line);
 });
 
-Deno.test("a test runs a command as the program does", async () => {
+Deno.test("run() executes a command without commander", async () => {
   const output = new CapturedOutput();
   assertEquals(await echo.run({ first: "a", id: "1" }, output), 0);
   assertEquals(JSON.parse(output.lines[0]), { first: "a", ...USUAL });

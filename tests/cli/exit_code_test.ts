@@ -1,4 +1,3 @@
-/** How commands end, whatever goes wrong. */
 import { assertEquals, assertRejects } from "@std/assert";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { type ExitCode, exitCode, Failure } from "../../effects/cli/exit_code.ts";
@@ -19,7 +18,7 @@ Deno.test("a command without a problem ends with its own exit code", async () =>
   assertEquals(await endOf(TE.right(1), true), [1, [], []]);
 });
 
-Deno.test("wrong use is 2, a failure is 1, and people are told why", async () => {
+Deno.test("invalid usage exits with 2, a failure with 1, and both print the reason", async () => {
   assertEquals(await endOf(TE.left(new BadInput("no such file"))), [2, [], ["error: no such file"]]);
   assertEquals(await endOf(TE.left(new Failure("not found"))), [1, [], ["error: not found"]]);
 });
@@ -35,6 +34,6 @@ Deno.test("with --json a program gets the kind of the problem, and the place if 
   assertEquals(out, ['{"error":{"kind":"Failure","message":"not found"}}']);
 });
 
-Deno.test("a defect is no exit code", async () => {
+Deno.test("an unexpected exception is rethrown", async () => {
   await assertRejects(() => endOf(() => Promise.reject(new TypeError("a defect"))), TypeError, "a defect");
 });

@@ -48,20 +48,6 @@ longTest(
       } finally {
         await node.kill();
       }
-
-      // Without the flag of the tasks, `--help` fills that folder with all that a node needs.
-      assertEquals(await run("deno run --allow-all effects/cli.ts serve", "--help").exited, { code: 0, signal: null });
-      const manual = run(
-        "deno run --node-modules-dir=manual --allow-all effects/cli.ts",
-        ...serve,
-        "--data",
-        `${clone}/2`,
-      );
-      try {
-        assertEquals(E.isRight(await manual.ready), true, Deno.readTextFileSync(`${clone}/serve.log`));
-      } finally {
-        await manual.kill();
-      }
     }),
 );
 

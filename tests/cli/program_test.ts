@@ -1,4 +1,3 @@
-/** The program as a whole: its help, its version, and what is no command. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import project from "../../deno.json" with { type: "json" };
 import { main } from "../../effects/cli.ts";
@@ -12,7 +11,7 @@ async function run(...args: readonly string[]): Promise<End> {
   return [code, output.lines.join("\n"), output.errors.join("\n")];
 }
 
-Deno.test("who asks for help or for the version gets it, with exit code 0", async () => {
+Deno.test("--help and --version exit with 0", async () => {
   assertEquals(await run("--version"), [0, project.version, ""]);
   const [code, help, err] = await run("--help");
   assertEquals([code, err], [0, ""]);
@@ -21,14 +20,14 @@ Deno.test("who asks for help or for the version gets it, with exit code 0", asyn
   assertEquals(await run("help", "backup"), await run("backup", "--help"));
 });
 
-Deno.test("who names no command, or none that there is, is told so with exit code 2", async () => {
+Deno.test("a missing or unknown command exits with 2", async () => {
   const [code, out, err] = await run();
   assertEquals([code, out], [2, ""]);
   assertStringIncludes(err, "Usage: raftfold");
   assertEquals(await run("bakcup"), [2, "", "error: unknown command 'bakcup'\n(Did you mean backup?)"]);
 });
 
-Deno.test("view --json writes a line only when the page is there", async () => {
+Deno.test("view --json prints nothing to stdout when it fails to start", async () => {
   const [code, out, err] = await run("view", "nowhere.jsonl", "--json");
   assertEquals([code, out], [2, ""]);
   assertStringIncludes(err, "nowhere.jsonl");

@@ -10,7 +10,7 @@ export async function unpack(path: URL, folder: string): Promise<void> {
   const bytes = await new Response(stream).bytes();
   const text = (from: number, length: number): string =>
     new TextDecoder().decode(bytes.subarray(from, from + length)).replace(/\0.*$/s, "");
-  for (let at = 0; bytes[at] !== 0;) { // behind the last file are zeros
+  for (let at = 0; bytes[at] !== 0;) { // zero blocks end the archive
     const [name, size, type] = [text(at, 100), parseInt(text(at + 124, 12), 8), text(at + 156, 1)];
     const target = `${folder}/${name}`;
     const content = at + 512;

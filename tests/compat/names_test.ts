@@ -1,4 +1,4 @@
-/** Whatever a program, a script or a client could use in the first release is still there, under the same name. */
+/** Every released export, option, task, route and Redis command still exists. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { main } from "../../effects/cli.ts";

@@ -1,4 +1,4 @@
-/** What the first release has stored opens with all that is in it, and nodes go on with it. No sockets are needed for that. */
+/** Data written by released versions opens completely, and nodes continue from it. */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -36,21 +36,21 @@ import { inFolder } from "../testing/processes/fake.ts";
 import { unpack } from "./archive.ts";
 
 const test = testsThatNeed("read", "write");
-const PATIENT = { electionMs: 1000, heartbeatMs: 100, requestTimeoutMs: 30_000 };
+const TIMEOUTS = { electionMs: 1000, heartbeatMs: 100, requestTimeoutMs: 30_000 };
 
-test("a cluster with SQLite that was killed goes on with all that it had", () => clusterGoesOn("sqlite-killed"));
+test("a killed SQLite cluster restarts with all its data", () => verifyFixture("sqlite-killed"));
 longTest(
-  "a cluster with a store in memory that was stopped goes on with all that it had",
-  () => clusterGoesOn("memory-clean"),
+  "a cleanly stopped in-memory cluster restarts with all its data",
+  () => verifyFixture("memory-clean"),
 );
-longTest("a cluster with SQLite that was stopped goes on with all that it had", () => clusterGoesOn("sqlite-clean"));
+longTest("a cleanly stopped SQLite cluster restarts with all its data", () => verifyFixture("sqlite-clean"));
 longTest(
-  "a cluster with a store in memory that was killed goes on with all that it had",
-  () => clusterGoesOn("memory-killed"),
+  "a killed in-memory cluster restarts with all its data",
+  () => verifyFixture("memory-killed"),
 );
 
 longTest(
-  "a backup becomes a new cluster with all that is in it",
+  "a backup restores completely into a new cluster",
   () =>
     withStored<StoredCluster>("backup", async (folder, expected) => {
       const members = { 1: "one", 2: "two", 3: "three" };
@@ -60,7 +60,7 @@ longTest(
         const options = ["--new-cluster", "--id", id, "--cluster", cluster, "--data", `${folder}/${id}`];
         assertEquals(await main(["restore", `${folder}/backup`, ...options], output), 0, output.errors.join("\n"));
       }
-      await holds(folder, { ...expected, ids: [1, 2, 3], cluster, nodes: {} });
+      await verifyCluster(folder, { ...expected, ids: [1, 2, 3], cluster, nodes: {} });
     }),
 );
 
@@ -89,14 +89,14 @@ const SUMMARY = [
   ...["snapshotsMade", "snapshotsSent", "snapshotsInstalled"],
 ];
 
-test("a program that embeds nodes goes on with its data", () =>
+test("a program that embeds nodes restarts with all its data", () =>
   withStored<StoredLibrary>("library", async (folder, { keyed, nodes: before, state }) => {
     const network = memoryNetwork(systemClock, systemRandom);
     const cluster = { 1: "one", 2: "two", 3: "three" };
     const nodes = await Promise.all(
       Object.entries(cluster).map(([id, address]) =>
         startNode({
-          ...{ ...PATIENT, id: Number(id), cluster, logger: silentLogger, stateMachine: ledger() },
+          ...{ ...TIMEOUTS, id: Number(id), cluster, logger: silentLogger, stateMachine: ledger() },
           ...{ storage: fileStorage(`${folder}/${id}`), transport: network.transport(address) },
         })
       ),
@@ -116,7 +116,7 @@ test("a program that embeds nodes goes on with its data", () =>
     }
   }));
 
-/** What is known of the data of a cluster: each pair by the hash of its value. */
+/** The expected contents of a stored cluster, with a hash for each value. */
 interface StoredCluster {
   readonly ids: readonly number[];
   readonly cluster: string;
@@ -126,18 +126,18 @@ interface StoredCluster {
   readonly members?: Record<string, string>;
 }
 
-/** What is known of the data of a program that embeds nodes. */
+/** The expected contents of a library user's data directories. */
 interface StoredLibrary {
   readonly keyed: { readonly key: string; readonly command: Order; readonly reply: Account };
   readonly nodes: readonly { readonly id: number; readonly cluster: string; readonly incarnation: string }[];
   readonly state: Record<string, Account & { readonly note: string }>;
 }
 
-async function clusterGoesOn(name: string): Promise<void> {
-  await withStored<StoredCluster>(name, holds);
+async function verifyFixture(name: string): Promise<void> {
+  await withStored<StoredCluster>(name, verifyCluster);
 }
 
-/** Unpacks an archive, and has a look at it. */
+/** Unpacks a fixture and passes its directory and expected contents to `work`. */
 async function withStored<A>(name: string, work: (folder: string, expected: A) => Promise<void>): Promise<void> {
   await inFolder(async (folder) => {
     await unpack(new URL(`stored/${name}.tar.gz`, import.meta.url), folder);
@@ -145,8 +145,8 @@ async function withStored<A>(name: string, work: (folder: string, expected: A) =
   });
 }
 
-/** Starts the cluster with what is stored; and if there is time, once more with what was written then. */
-async function holds(folder: string, expected: StoredCluster): Promise<void> {
+/** Starts the stored cluster and verifies its data. A long run also restarts it to verify a new write. */
+async function verifyCluster(folder: string, expected: StoredCluster): Promise<void> {
   const [key, value] = [bytes("new"), bytes("written later")];
   await withCluster(folder, expected, async (nodes) => {
     for (const node of nodes) {
@@ -157,7 +157,7 @@ async function holds(folder: string, expected: StoredCluster): Promise<void> {
       }
       assertEquals(await pairsOf(node), expected.pairs, `node ${id}, which had applied ${applied}`);
     }
-    // Commands that were sent before with these keys change nothing now.
+    // The stored idempotency keys must still deduplicate these commands.
     const once: KvCommand = { ...SET, key: bytes("once"), value: bytes("first") };
     right(await nodes[0].propose(once, { idempotencyKey: "put once" }));
     const gone: KvCommand = { type: "Delete", cf: "default", keys: [bytes("gone")] };
@@ -194,9 +194,9 @@ async function withCluster(
     ids.map((id) => kind === "memory" ? memoryStore() : openSqlite(`${folder}/${id}/kv`)),
   );
   const nodes = await Promise.all(ids.map((id, i) => {
-    const address = members.get(id) ?? addressBehind(members, id);
+    const address = members.get(id) ?? joinedAddress(members, id);
     return startNode({
-      ...{ ...PATIENT, id, cluster: members, address, join: !members.has(id), logger: silentLogger },
+      ...{ ...TIMEOUTS, id, cluster: members, address, join: !members.has(id), logger: silentLogger },
       ...{ storage: fileStorage(`${folder}/${id}/raft`), transport: network.transport(address) },
       stateMachine: kvStateMachine(stores[i]),
     });
@@ -209,8 +209,8 @@ async function withCluster(
   }
 }
 
-/** Where the member is that joined later: its port follows those of the others. */
-function addressBehind(members: ReadonlyMap<number, string>, id: number): string {
+/** The address of a member that joined later. The fixture's ports are consecutive. */
+function joinedAddress(members: ReadonlyMap<number, string>, id: number): string {
   const [host, port] = (members.get(1) ?? "").split(":");
   return `${host}:${Number(port) + id - 1}`;
 }
@@ -241,7 +241,7 @@ type Order = t.TypeOf<typeof Order>;
 const Account = t.type({ sum: t.number, times: t.number });
 type Account = t.TypeOf<typeof Account>;
 
-/** The state machine of the program that embeds nodes: accounts, and what was said last of each. */
+/** The fixture's state machine: account balances, each with its latest note. */
 function ledger(): StateMachine<Order, Account, null, StoredLibrary["state"]> {
   let accounts: Record<string, Account & { readonly note: string }> = {};
   return {

@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { connect, jsonCodec } from "../../effects/runtime/client/mod.ts";
 
-// This project's compiler options have no browser in them, and no Node.
+// The project's compiler options include neither DOM nor Node types.
 interface Surroundings {
   readonly document?: { readonly body: { textContent: string }; readonly location: { readonly search: string } };
   readonly process?: { readonly argv: readonly string[] };
@@ -15,7 +15,7 @@ interface Surroundings {
 
 const number = jsonCodec(t.number);
 
-/** What nodes and clients of the counters agree on. */
+/** The codec shared by nodes and clients. */
 export const codec = { command: number, reply: number, query: jsonCodec(t.null), answer: number };
 
 const { document, process }: Surroundings = globalThis;

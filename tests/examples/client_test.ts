@@ -49,7 +49,7 @@ for (const [runtime, names] of Object.entries(PROGRAMS)) {
         await Promise.all([page, ...servers].map((server) => server.shutdown()));
         await Promise.all(nodes.map((node) => node.close()));
         await Deno.remove(folder, { recursive: true });
-        // Closed nodes may have sent messages; a timer that is set now is the last to ring.
+        // Drain the timers of in-flight messages, which the sanitizer would report.
         await new Promise<void>((resolve) => systemClock.after(20, resolve));
       }
     },

@@ -1,4 +1,4 @@
-/** A replicated counter: three nodes in one process; with files and TCP in the place of memory, on three machines. */
+/** A replicated counter on three in-memory nodes. */
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import {
@@ -28,7 +28,7 @@ export function counter(): StateMachine<number, number, null, number> {
   };
 }
 
-/** Starts three of them. */
+/** Starts a three-node cluster of counters. */
 export async function threeCounters(): Promise<readonly RaftNode<number, number, null, number>[]> {
   const network = memoryNetwork(systemClock, systemRandom);
   const cluster = { 1: "one", 2: "two", 3: "three" };

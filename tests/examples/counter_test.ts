@@ -1,4 +1,4 @@
-/** How to simulate a state machine of one's own, and what is said when it is wrong. */
+/** Simulates a user's state machine, and checks the report for a buggy one. */
 import { assertEquals, assertGreater, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
 import * as t from "io-ts";
 import { simulate, SimulationFailure } from "../../effects/testing/sim/simulate.ts";
@@ -6,14 +6,14 @@ import { jsonCodec, type StateMachine } from "../../mod.ts";
 import { counter } from "./counter.ts";
 import { longTest } from "../long.ts";
 
-longTest("the counter keeps its promises, whatever goes wrong", async () => {
+longTest("the counter stays linearizable under faults", async () => {
   const app = { machine: counter, command: () => 1, query: () => null };
   const { faults } = await simulate(app, { seeds: 5, faults: "chaos", seconds: 10 });
   assertGreater(faults.crashes, 0);
   assertGreater(faults.partitions, 0);
 });
 
-/** The counter with a mistake: what is restored is added to what was there before. */
+/** A buggy counter: `restore` adds to the current value instead of replacing it. */
 function wrongCounter(): StateMachine<number, number, null, number> {
   let value = 0;
   return {
@@ -29,7 +29,7 @@ function wrongCounter(): StateMachine<number, number, null, number> {
   };
 }
 
-longTest("the mistake is found with the options in docs/guides/testing.md, and told as it is told there", async () => {
+longTest("the simulator reports the bug as docs/guides/testing.md shows", async () => {
   const app = { machine: wrongCounter, command: () => 1, query: () => null };
   const { message, outcome, plan } = await assertRejects(
     () => simulate(app, { seeds: 10, faults: "chaos", seconds: 20 }),

@@ -1,8 +1,6 @@
 /**
- * The same module in Deno, Node, Bun and a browser: each elects a leader of three nodes and replicates an entry.
- *
- * A runtime that is not on this machine is skipped, which is said; a quick run leaves out the browser. Bun comes with `npm install bun`, a browser with
- * `apt-get install chromium`.
+ * Runs the reducer in Deno, Node, Bun and a browser. A missing runtime is skipped with a warning, and only long runs
+ * use the browser. Install them with `npm install bun` and `apt-get install chromium`.
  *
  * @module
  */

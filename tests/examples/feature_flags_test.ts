@@ -4,11 +4,11 @@ import { TextLineStream } from "../../effects/testing/processes/lines.ts";
 import { longTest } from "../long.ts";
 import { ThreeProcesses } from "./three_processes.ts";
 
-longTest("each change is told once, though the leader is killed", async () => {
+longTest("each change is delivered once across a leader crash", async () => {
   await using processes = await ThreeProcesses.start("feature_flags.ts");
   const told: string[] = [];
   let last = "0";
-  /** Listens to `url` until `count` changes were told. */
+  /** Reads events from `url` until `count` changes have arrived in total. */
   const listen = async (url: string, count: number): Promise<void> => {
     const { body } = await fetch(`${url}/changes`, { headers: { "Last-Event-ID": last } });
     const lines = body?.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream()) ?? [];
@@ -24,7 +24,7 @@ longTest("each change is told once, though the leader is killed", async () => {
     for (;;) {
       const { ok, body } = await fetch(`${url}/flags/${flag}`, { method: "PUT" });
       await body?.cancel();
-      if (ok) return; // otherwise it may have been set, and setting it again changes nothing
+      if (ok) return; // setting a flag is idempotent, so a retry is safe
     }
   };
   for (const flag of ["a/on", "b/on", "b/on"]) await set(processes.urls[0], flag);

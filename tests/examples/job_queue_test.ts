@@ -40,7 +40,7 @@ testsThatNeed("read", "write", "run", "net")("each job is finished once, though 
   processes.run(killed);
   const counts = async () => right(await producer.read(null, { timeoutMs: 60_000 }));
   while ((await counts()).finished < tasks.length) {
-    await new Promise<void>((resolve) => systemClock.after(100, resolve)); // a job of the dead process comes back with time
+    await new Promise<void>((resolve) => systemClock.after(100, resolve)); // the killed worker's lease must expire
   }
   producer.close();
   const other = connect({ nodes: [processes.urls[killed - 1]], codec });
@@ -53,7 +53,7 @@ testsThatNeed("read", "write", "run", "net")("each job is finished once, though 
   assertEquals(new Set(done.map(([, task]) => task)), new Set(tasks));
 });
 
-longTest("the job queue is the same on every node, whatever goes wrong", async () => {
+longTest("the job queue's replicas agree under faults", async () => {
   const command = ({ next }: { next(): number }): Parameters<typeof codec.command.encode>[0] => {
     const choice = next();
     if (choice < 0.4) return { type: "add", task: `task ${choice}` };

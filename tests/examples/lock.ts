@@ -1,4 +1,4 @@
-/** A replicated lock with fencing tokens: whoever is late with what the lock protected is refused by the resource itself. */
+/** A replicated lock with fencing tokens. The protected resource rejects writes from a former owner. */
 import * as t from "io-ts";
 import { jsonCodec, type StateMachine } from "../../mod.ts";
 
@@ -7,13 +7,15 @@ const Command = t.union([
   t.type({ type: t.literal("release"), owner: t.string, fence: t.number }),
 ]);
 
-/** `acquire` answers with a fence that grows with every owner, or null while the lock is held; `release` with its success. */
+/**
+ * `acquire` returns a fencing token, or null while another owner holds the lock. `release` returns null if it fails.
+ */
 export type LockCommand = t.TypeOf<typeof Command>;
 
-/** The fence of whoever holds the lock now. */
+/** The current owner's fencing token. */
 export type Fence = number | null;
 
-/** The lock. */
+/** Creates the lock's state machine. */
 export function lock(): StateMachine<LockCommand, Fence, null, Fence> {
   let state = { owner: "", fence: 0 };
   return {
@@ -39,10 +41,10 @@ export function lock(): StateMachine<LockCommand, Fence, null, Fence> {
   };
 }
 
-/** What the lock protects: it remembers the highest fence, and refuses whoever comes with a lower one. */
+/** A resource that rejects any fencing token below the highest it has seen. */
 export class Resource {
   #fence = 0;
-  /** What was written. */
+  /** The accepted writes. */
   readonly lines: string[] = [];
 
   /** Writes, unless a later owner has written already. */

@@ -49,13 +49,13 @@ Deno.test("the counter adds up, whichever node is asked", async () => {
   });
 });
 
-Deno.test("the lock has one owner, and whoever comes late is fenced off", async () => {
+Deno.test("the lock has one owner, and a former owner is fenced off", async () => {
   await onThreeNodes(lock, async (nodes, clock) => {
     const resource = new Resource();
     const acquire = (owner: string) => clock.waitFor(nodes[0].propose({ type: "acquire", owner }));
     assertEquals(await acquire("a"), E.right(1));
     assertEquals(await acquire("b"), E.right(null));
-    assertEquals(await acquire("a"), E.right(1)); // asking again is harmless
+    assertEquals(await acquire("a"), E.right(1)); // acquiring is idempotent
     assertEquals(resource.write("a was here", 1), true);
     assertEquals(await clock.waitFor(nodes[1].propose({ type: "release", owner: "a", fence: 1 })), E.right(1));
     assertEquals(await acquire("b"), E.right(2));

@@ -1,6 +1,6 @@
 /**
- * A node of a cluster in a process of its own, in Deno, Node or Bun. Its argument says which one; each line of its input is a number
- * to add, and each line that it writes the sum of all.
+ * A counter node for Deno, Node or Bun, configured by a JSON argument. It proposes each number on stdin and prints the
+ * sum.
  *
  * @module
  */
@@ -18,12 +18,10 @@ import {
   type TlsFiles,
 } from "../../mod.ts";
 
-/** Which node it is. */
 export interface MemberOptions {
   readonly id: NodeId;
-  /** Where all nodes are. */
   readonly cluster: Readonly<Record<NodeId, string>>;
-  /** Its data folder. */
+  /** The data directory. */
   readonly folder: string;
   readonly tls?: TlsFiles;
 }
@@ -37,7 +35,7 @@ const node = await startNode({
   stateMachine: sum(),
   electionMs: 300,
   heartbeatMs: 30,
-  compaction: { entries: 1, keep: 0 }, // whoever was down gets a snapshot
+  compaction: { entries: 1, keep: 0 }, // forces a restarted node to catch up by snapshot
 });
 
 let requests = 0;

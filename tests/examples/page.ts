@@ -5,7 +5,7 @@
  */
 import { replicate } from "./three_nodes.ts";
 
-// This project's compiler options have no browser in them, and a page is all that is needed of one.
+// The project's compiler options include no DOM types.
 declare const document: { readonly body: { textContent: string } };
 
 document.body.textContent = JSON.stringify(replicate("hello"));

@@ -1,5 +1,5 @@
 /**
- * Programs that may be on this machine or not.
+ * Finds and runs optional external programs.
  *
  * @module
  */
@@ -18,7 +18,7 @@ export async function find(names: readonly string[]): Promise<string | undefined
   return undefined;
 }
 
-/** What the program prints. */
+/** Runs a program and returns its stdout. */
 export async function run(program: string, args: readonly string[]): Promise<string> {
   const { success, stdout, stderr } = await new Deno.Command(program, { args: [...args], stdin: "null" }).output();
   const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);

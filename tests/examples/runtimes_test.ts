@@ -21,7 +21,7 @@ if (GRANTED && (NODE === undefined || BUN === undefined)) {
 }
 
 Deno.test({
-  name: "a cluster of Deno, Node and Bun replicates, is killed and goes on, and each reads what another has stored",
+  name: "a mixed Deno, Node and Bun cluster survives kills, and each runtime opens the others' data",
   ignore: NODE === undefined || BUN === undefined,
   async fn() {
     const certificates = makeFolder();
@@ -31,7 +31,7 @@ Deno.test({
     const running = new Map<NodeId, Member>();
     let sum = 0;
 
-    /** Starts node `id` in the runtime that is `by` places behind its own. */
+    /** Starts node `id`, with the assignment of runtimes rotated by `by`. */
     const start = (id: NodeId, by: number, options: Partial<MemberOptions> = {}): Member => {
       const cluster = Object.fromEntries(addresses.map((address, i) => [i + 1, address]));
       const member = { id, cluster, folder: `${folder}/${id}`, ...options };
@@ -57,7 +57,7 @@ Deno.test({
         assertStringIncludes(await start(id, 1).failure(), "another process has the folder open");
         await running.get(id)?.kill();
         running.delete(id);
-        await addEverywhere(); // needs both of the others, and so the one that was killed before
+        await addEverywhere(); // the quorum now includes the previously restarted node
         running.set(id, start(id, 0));
       }
       await stopAll();
@@ -86,7 +86,7 @@ class Member {
     this.#errors = new Response(this.#process.stderr).text();
   }
 
-  /** Has the cluster add a number, and returns the sum. */
+  /** Proposes a number and returns the sum. */
   async add(by: number): Promise<number> {
     await this.#input.write(new TextEncoder().encode(`${by}\n`));
     const { value, done } = await this.#sums.read();
@@ -94,7 +94,7 @@ class Member {
     return Number(value);
   }
 
-  /** What it says when it ends by itself. */
+  /** Waits for the process to exit and returns its stderr. */
   async failure(): Promise<string> {
     await this.#ended();
     return await this.#errors;
@@ -104,7 +104,7 @@ class Member {
     try {
       this.#process.kill("SIGKILL");
     } catch (error) {
-      if (!(error instanceof TypeError)) throw error; // else it has ended by itself
+      if (!(error instanceof TypeError)) throw error; // a TypeError means it has already exited
     }
     await this.#ended();
   }

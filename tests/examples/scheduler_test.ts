@@ -43,7 +43,7 @@ longTest(
   },
 );
 
-longTest("the scheduler is the same on every node, whatever goes wrong", async () => {
+longTest("the scheduler's replicas agree under faults", async () => {
   const command = ({ next }: { next(): number }): Parameters<typeof codec.command.encode>[0] => {
     const choice = next();
     if (choice < 0.6) return { type: "begin" };

@@ -1,8 +1,7 @@
 /**
- * Three nodes in one program: they elect a leader and replicate an entry with nothing but `step`.
+ * Three nodes elect a leader and replicate an entry using only `step`.
  *
- * The smallest host there can be: memory is the disk, so that what waits for a `Persist` is delivered at once, and a list
- * of messages is the network.
+ * This is a minimal host: every `Persist` completes immediately, and a queue is the network.
  *
  * @module
  */
@@ -21,9 +20,9 @@ import {
 
 const VOTERS: readonly NodeId[] = [1, 2, 3];
 
-/** How the nodes stand in the end. */
+/** The final state of the nodes. */
 export interface Outcome {
-  /** Who leads, by what each node knows; 0 for nobody. */
+  /** The leader that each node knows, or 0. */
   readonly leaders: readonly NodeId[];
   /** The commit index of each node. */
   readonly commits: readonly number[];

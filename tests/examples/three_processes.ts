@@ -1,6 +1,6 @@
 /**
- * Runs a program of `docs/examples` as its readers do: three processes, each with its number. Only the ports are others, elections
- * are quicker, and each process says when it leads.
+ * Runs a program from `docs/examples` as three processes, patched to use free ports and a short election timeout and to
+ * print when it becomes leader.
  *
  * @module
  */
@@ -15,11 +15,10 @@ const SAY_WHO_LEADS = `(async () => {
 })();
 `;
 
-/** A program, three times. */
 export class ThreeProcesses {
-  /** Where HTTP clients reach them. */
+  /** The HTTP URL of each process. */
   readonly urls: readonly string[];
-  /** What they have printed. */
+  /** The combined output of all processes. */
   readonly lines: string[] = [];
   readonly #folder: string;
   readonly #children = new Map<number, Deno.ChildProcess>();
@@ -31,7 +30,7 @@ export class ThreeProcesses {
     this.urls = urls;
   }
 
-  /** Starts `program` with the numbers 1, 2 and 3; resolves when one of them leads. `edit` may change it before. */
+  /** Starts `program` as nodes 1 to 3 and waits for a leader. `edit` patches its source first. */
   static async start(program: string, edit = (source: string): string => source): Promise<ThreeProcesses> {
     const ports = freeAddresses(6).map((address) => address.split(":")[1]);
     const [forPeers, forClients] = [ports.slice(0, 3), ports.slice(3)];
@@ -50,7 +49,7 @@ export class ThreeProcesses {
     return processes;
   }
 
-  /** Resolves when `holds` does, which is asked now, and again after each line. */
+  /** Waits until `holds` returns true, checking after each line of output. */
   async until(holds: () => boolean): Promise<void> {
     while (!holds()) {
       if (this.#children.size === 0) throw new Error(`No process runs any more:\n${this.lines.join("\n")}`);
@@ -58,12 +57,12 @@ export class ThreeProcesses {
     }
   }
 
-  /** Where clients reach the process that leads. */
+  /** The leader's HTTP URL. */
   get leader(): string {
     return this.urls[this.#leader - 1];
   }
 
-  /** Starts a process, or starts it again on the data that it had. */
+  /** Starts or restarts a process. */
   run(id: number): void {
     const config = fileURLToPath(new URL("deno.json", ROOT));
     const args = ["run", "--allow-all", "--no-check", "--quiet", `--config=${config}`, "program.ts", `${id}`];
@@ -77,21 +76,21 @@ export class ThreeProcesses {
     });
   }
 
-  /** Ends the process that leads (SIGKILL): it cannot do anything about it. Resolves with its number. */
+  /** Kills the leader with SIGKILL and returns its id. */
   async killLeader(): Promise<number> {
     const id = this.#leader;
     await this.#kill(id);
     return id;
   }
 
-  /** Ends all of them, and removes their data. */
+  /** Kills all processes and removes their data. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#children.keys()].map((id) => this.#kill(id)));
     await Promise.all(this.#reading);
     await Deno.remove(this.#folder, { recursive: true });
   }
 
-  /** Who has said so last; NaN if nobody leads yet. */
+  /** The latest leader's id, or NaN before the first election. */
   get #leader(): number {
     return Number(this.lines.findLast((line) => line.startsWith("leader "))?.split(" ")[1]);
   }

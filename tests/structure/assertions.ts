@@ -1,5 +1,5 @@
 /**
- * A linter for tests: where one fails, it says what it saw, and in which file it is, and it does so again.
+ * Lint rules for tests: a failure must show the actual values and be reproducible.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 
 const TESTS = new URL("../", import.meta.url).href;
 
-/** These say only that something was not true; every other assertion shows the values. */
+/** These assertions show no values when they fail. */
 const SILENT = new Set(["assert", "assertFalse"]);
 
 const plugin: Deno.lint.Plugin = {
@@ -21,11 +21,11 @@ const plugin: Deno.lint.Plugin = {
             const name = node.callee.type === "Identifier" ? node.callee.name : "";
             const [actual, expected] = node.arguments;
             if (SILENT.has(name) && node.arguments.length === 1) {
-              const message = `Cannot use \`${name}\` without a message: a failure would not say what was seen.`;
+              const message = `${name}() needs a message that shows the actual value.`;
               context.report({ node, message, hint: "Use assertEquals, assertGreater, … or add a message." });
             }
             if (name === "assertEquals" && node.arguments.length === 2 && isComparison(actual) && isBoolean(expected)) {
-              const message = "Cannot compare a comparison: a failure would say only that it was true or false.";
+              const message = "Asserting on a boolean expression hides the compared values.";
               context.report({ node, message, hint: "Use the assertion that compares by itself." });
             }
           },
@@ -45,7 +45,7 @@ const plugin: Deno.lint.Plugin = {
               return;
             }
             if (parameters?.type === "ObjectExpression" && parameters.properties.some(isSeed)) return;
-            const message = "Cannot test a property without a seed: each run would try something else.";
+            const message = "A property test needs a seed to be reproducible.";
             context.report({ node, message, hint: "Add `{ seed: 1 }`." });
           },
         };

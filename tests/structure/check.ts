@@ -1,14 +1,13 @@
 /**
- * Proves that `core/` is pure and that imports go one way, one line per check; exits 1 if any fails.
+ * Verifies that `core/` is pure and that imports point one way. Prints one line per check and exits with 1 if any
+ * fails.
  *
- * - compiler: with `lib` esnext and no other types there is no Deno, no console, no timer, no network.
- * - linter: what is left to be banned, see `plugin.ts`.
- * - cycles: no file needs itself, here or in `effects/`.
- * - layers: a layer imports only those above it.
- * - loopholes: no comment switches the compiler or the linter off.
- * - format, only with `--fmt`.
- *
- * The project checked is the one that this file is in.
+ * - compiler: `core/` compiles with only the esnext lib, so without Deno, console, timers or network.
+ * - linter: the rules in `plugin.ts`.
+ * - cycles: no import cycles in `core/` or `effects/`.
+ * - layers: no layer imports a later one.
+ * - loopholes: no comment in `core/` disables the compiler or linter.
+ * - format: only with `--fmt`.
  *
  * @module
  */
@@ -19,14 +18,14 @@ import { findWrongImports } from "./layers.ts";
 const ROOT = new URL("../../", import.meta.url);
 const CORE = new URL("core/", ROOT);
 
-/** A check finds problems, in lines for people; none means passed. */
+/** Returns the problems found, one per line. */
 type Check = () => Promise<string[]>;
 
 const checks: Record<string, Check> = {
-  // The one place for the versions of fp-ts is import_map.json; the lock of the project stays as it is.
+  // The import map pins fp-ts, the only package that core/ imports.
   compiler: () =>
     runDeno("check", "--config", "tests/structure/core.deno.json", "--import-map", "import_map.json", "core/"),
-  // Slow types are a matter of publishing, and judged over all entry points at once.
+  // `deno publish` checks slow types across all entry points.
   linter: () => runDeno("lint", "--rules-exclude=no-slow-types", "core/"),
   cycles: async () => (await Promise.all([CORE, new URL("effects/", ROOT)].map(findCycles))).flat(),
   layers: () => findWrongImports(ROOT),
@@ -44,7 +43,7 @@ if (import.meta.main) {
   if (results.some(([, problems]) => problems.length > 0)) Deno.exit(1);
 }
 
-/** Runs a command of this very Deno in the project; its output is the problem. */
+/** Runs a Deno subcommand and returns its output if it fails. */
 async function runDeno(...args: string[]): Promise<string[]> {
   const command = new Deno.Command(Deno.execPath(), { args, cwd: ROOT, env: { NO_COLOR: "1" } });
   const { success, stdout, stderr } = await command.output();
@@ -53,7 +52,7 @@ async function runDeno(...args: string[]): Promise<string[]> {
   return [`deno ${args.join(" ")}`, ...text.split("\n").filter((line) => line.trim() !== "")];
 }
 
-/** The comments that tell the compiler or the linter to look away, or to know more than `core/` may. */
+/** Finds comments that suppress a check or pull in extra types. */
 async function findLoopholes(): Promise<string[]> {
   const loophole = /deno-lint-ignore(?:-file)?|@(?:ts|deno)-[a-z-]+|<reference/;
   const found: string[] = [];

@@ -1,8 +1,5 @@
 /**
- * Finds cycles of imports.
- *
- * Imports of types count too: at run time they cause no harm, but whoever reads two files that need each other has to
- * read them as one.
+ * Finds import cycles. Type imports count too, because mutually dependent files cannot be read separately.
  *
  * @module
  */
@@ -43,7 +40,7 @@ function cyclesOf(graph: Graph): string[][] {
 /** The relative imports and re-exports of a source text, of values and of types, as URLs. */
 export function importsOf(source: string, file: string): string[] {
   const declared = /^[ \t]*(?:import|export)\b[^;"'`=]*?\bfrom\s*["'](\.[^"']+)["']/gm;
-  const bare = /\bimport\s*\(?\s*["'](\.[^"']+)["']/g; // for its effects, or dynamic, or as the type `import("…").X`
+  const bare = /\bimport\s*\(?\s*["'](\.[^"']+)["']/g; // side-effect, dynamic and type imports
   const code = withoutComments(source);
   const specifiers = [declared, bare].flatMap((pattern) =>
     [...code.matchAll(pattern)].map(([, specifier]) => specifier)

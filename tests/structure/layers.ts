@@ -5,10 +5,10 @@
  */
 import { importsOf, listFiles } from "./cycles.ts";
 
-/** The layers, each with what it may import: itself and what stands above it. See docs/guides/architecture.md. */
+/** A layer may import only itself and the layers before it. See docs/guides/architecture.md. */
 const LAYERS = ["core", "effects/runtime", "effects/kv", "effects/replay", "effects/testing", "effects/cli"];
 
-/** Each import in the project at `root` that leads from a layer into a later one, in a sentence. */
+/** Describes each import from a layer into a later one. */
 export async function findWrongImports(root: URL): Promise<string[]> {
   const problems: string[] = [];
   for (const [at, layer] of LAYERS.entries()) {

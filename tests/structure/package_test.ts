@@ -1,4 +1,4 @@
-/** The package for npm is the one for JSR. */
+/** The npm and JSR packages must match. */
 import { assertEquals } from "@std/assert";
 import imports from "../../import_map.json" with { type: "json" };
 import project from "../../deno.json" with { type: "json" };
@@ -13,7 +13,7 @@ Deno.test("package.json has the name, version and entry points of deno.json, but
   assertEquals(npm, { ...npm, description, license, name, version, exports: Object.fromEntries(built) });
 });
 
-Deno.test("whoever installs it gets the versions of fp-ts and io-ts that it is tested with, or compatible ones", () => {
+Deno.test("package.json depends on the tested versions of fp-ts and io-ts", () => {
   const { "fp-ts/": fpTs, "io-ts/": ioTs } = imports.imports;
   assertEquals(Object.entries(npm.dependencies).map(([name, range]) => `npm:/${name}@${range.replace("^", "")}/`), [
     fpTs,

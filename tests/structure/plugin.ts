@@ -1,8 +1,5 @@
 /**
- * A linter for `core/`: what the compiler lets pass although it would make the reducer impure or unsound.
- *
- * The rules judge only the files of the `core/` folder beside this `tests/` folder. `deno lint` loads them through
- * `deno.json`; cycles of imports, which a linter for single files cannot see, are the business of `cycles.ts`.
+ * Lint rules for `core/` that ban impure or unsound code which the compiler accepts.
  *
  * @module
  */
@@ -11,8 +8,8 @@ import { pathToFileURL } from "node:url";
 type Node = Deno.lint.Node;
 
 /**
- * The names through which a program gets at the world, or at code, time and memory that nobody handed to it. The
- * compiler knows most of them; what it alone refuses, like `process`, may be the name of something harmless here.
+ * Globals that give access to I/O, time, dynamic code or shared memory. `process` is left to the compiler, because it
+ * is also a plausible local name.
  */
 const AMBIENT = new Set([
   ...["Deno", "globalThis", "window", "require", "console", "fetch", "crypto", "performance"],
@@ -20,7 +17,7 @@ const AMBIENT = new Set([
   ...["eval", "Function", "WeakRef", "FinalizationRegistry", "SharedArrayBuffer", "Atomics", "Intl", "Temporal"],
 ]);
 
-/** These modules of fp-ts wrap what is ambient. */
+/** The fp-ts modules that perform side effects. */
 const IMPURE_FP_TS = /\/(Console|Date|Random)\b/;
 
 const CORE = new URL("../../core/", import.meta.url).href;
@@ -62,7 +59,7 @@ const plugin: Deno.lint.Plugin = {
         ImportDeclaration: (node) => judge(node, node.source.value),
         ExportAllDeclaration: (node) => judge(node, node.source.value),
         ExportNamedDeclaration: (node) => node.source && judge(node, node.source.value),
-        // `import("x")` as an expression and as a type; also where the specifier is no constant.
+        // Dynamic imports are rejected whatever their specifier.
         ImportExpression: (node) => judge(node, "expression"),
         TSImportType: (node) => judge(node, "type"),
         TSImportEqualsDeclaration: (node) => judge(node, "require"),

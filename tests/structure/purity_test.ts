@@ -7,7 +7,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { longTest } from "../long.ts";
 
-/** The files of the tiny core; `mod.ts` comes close to what is banned without being it. */
+/** A minimal pure project. `mod.ts` contains near misses of the banned patterns. */
 const PURE = {
   "core/mod.ts": `
     import * as O from "fp-ts/lib/Option.js";
@@ -38,7 +38,7 @@ const PURE = {
   "effects/cli/command.tsx": `export type { Vote } from "../testing/trial.ts";`,
 };
 
-/** What is added on top of `core/mod.ts`, and what each of the checks that fail has to say about it. */
+/** Code to prepend to `core/mod.ts`, and the message expected from each failing check. */
 interface Violation {
   readonly code: string;
   readonly files?: Record<string, string>;
@@ -124,7 +124,7 @@ const violations: Record<string, Violation> = {
     says: { layers: "Cannot import effects/mod.ts in effects/kv/a.ts" },
   },
 
-  // Each of these silences a check, so the check for loopholes has to speak.
+  // Each of these suppresses a check, which the loophole check must report.
   "a silenced file": {
     code: "// deno-lint-ignore-file\nexport const a = Date.now();",
     says: { loopholes: "deno-lint-ignore-file" },
@@ -139,7 +139,7 @@ const violations: Record<string, Violation> = {
   },
 };
 
-/** These change what is said about other files, so that each needs a project of its own. */
+/** These violations affect the diagnostics of other files, so each needs its own project. */
 const alone: Record<string, Violation> = {
   "an import of node:fs": linted("imports-stay-inside", `import "node:fs";`),
   "a lib of its own": {
@@ -148,7 +148,7 @@ const alone: Record<string, Violation> = {
   },
 };
 
-/** All others are in one project, each in a folder of `core/`: the check takes seconds. */
+/** The other violations share one project, because a check takes seconds. */
 let together: Promise<Checked> | undefined;
 
 for (const [i, [name, violation]] of Object.entries(violations).entries()) {
@@ -158,7 +158,7 @@ for (const [i, [name, violation]] of Object.entries(violations).entries()) {
   });
 }
 
-longTest("deno task check says nothing of a pure core beside them", async () => {
+longTest("deno task check reports nothing for the pure files in the same project", async () => {
   together ??= check(Object.assign({ ...PURE }, ...Object.values(violations).map((one, i) => filesOf(one, i))));
   assertFails(await together, { code: "", says: {} }, PURE);
 });
@@ -186,7 +186,7 @@ function linted(rule: string, code: string): Violation {
   return { code, says: { linter: `error[purity/${rule}]` } };
 }
 
-/** The files of a violation, those without a folder of their own in `core/caseN/`, where its code stands in front of the pure one. */
+/** The files of a violation. Bare file names go into `core/caseN/`. */
 function filesOf({ code, files = {} }: Violation, number: number): Record<string, string> {
   const own = Object.entries(files).map((
     [name, text],
@@ -198,7 +198,7 @@ function filesOf({ code, files = {} }: Violation, number: number): Record<string
   };
 }
 
-/** Asserts that exactly the checks that have something to say about these files object to them, and say it. */
+/** Asserts that exactly the expected checks fail for these files, with the expected messages. */
 function assertFails({ exitCode, output }: Checked, { says }: Violation, files: Record<string, string>): void {
   const said = new Map<string, string>();
   for (const block of output.split(/^(?=FAIL|ok)/m)) {
@@ -221,7 +221,6 @@ function assertFails({ exitCode, output }: Checked, { says }: Violation, files: 
   assertEquals(exitCode, 1);
 }
 
-/** What the check has said. */
 interface Checked {
   readonly exitCode: number;
   readonly output: string;

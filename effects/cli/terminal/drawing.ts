@@ -1,44 +1,44 @@
 /**
- * How a progress bar comes to the terminal. A test draws in another way, at times of its own.
+ * Renders progress bars. Tests substitute their own renderer and clock.
  *
  * @module
  */
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 
-/** What stands beside a bar. */
+/** The labels beside a progress bar. */
 export interface BarValues {
-  /** How much is done in a second. */
+  /** Items per second. */
   readonly rate: string;
-  /** How long the rest takes. */
+  /** The estimated remaining time. */
   readonly left: string;
 }
 
-/** A bar that is drawn. */
+/** A progress bar on screen. */
 export interface Bar {
-  /** Draws it for the first time; `total` is the amount of work. */
+  /** Shows the bar. `total` is the amount of work, in any unit. */
   start(total: number, done: number, values: BarValues): void;
-  /** Draws how far the work is now. */
+  /** Redraws the bar. */
   update(done: number, values: BarValues): void;
-  /** Takes it away. */
+  /** Removes the bar. */
   stop(): void;
 }
 
-/** Where bars are drawn. */
+/** A progress bar renderer. */
 export interface Drawing {
-  /** When it is. */
+  /** The clock for rates and estimates. */
   readonly clock: Pick<Clock, "now">;
-  /** Loads what draws. What comes of it makes a bar, without waiting for anything. */
+  /** Loads the rendering library and returns a synchronous factory for bars. */
   load(): Promise<() => Bar>;
   /** Clears the line of the bar. */
   clear(): void;
 }
 
-/** The terminal of this process. */
+/** Renders to this process's stderr. */
 export const onTerminal: Drawing = {
   clock: systemClock,
   async load() {
     const { default: cliProgress } = await import("cli-progress"); // most commands never need it
-    const format = "{bar} {percentage} % · {rate} a second · {left} left";
+    const format = "{bar} {percentage} % · {rate}/s · {left} left";
     return () =>
       new cliProgress.SingleBar({
         format: Deno.noColor ? format : format.replace("{bar}", "\x1b[36m{bar}\x1b[0m"),

@@ -1,21 +1,21 @@
 /**
- * Where a command writes, so that a test can read it.
+ * A command's output streams, which tests can capture.
  *
  * @module
  */
 import type { Drawing } from "./drawing.ts";
 
-/** Two streams of lines, and whether somebody is watching. */
+/** Line-based stdout and stderr. */
 export interface Output {
   /** Writes a line of the result. */
   readonly out: (line: string) => void;
-  /** Writes a line that is no part of the result. */
+  /** Writes a diagnostic line. */
   readonly err: (line: string) => void;
   /** Whether `err` goes to a terminal, where a progress bar can be drawn. */
   readonly terminal: boolean;
-  /** Whether `out` goes to a terminal: a bar would come between the lines of long results. */
+  /** Whether `out` goes to a terminal, where a progress bar would interleave with a long result. */
   readonly prints?: boolean;
-  /** How a bar is drawn; on the terminal of this process if it is not given. */
+  /** The progress bar renderer. Default: this process's terminal. */
   readonly drawing?: Drawing;
 }
 

@@ -7,10 +7,10 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { type Bar, type BarValues, type Drawing, onTerminal } from "./drawing.ts";
 import type { Output } from "./output.ts";
 
-/** Work that takes less than so many milliseconds has no bar. */
-const PATIENCE = 2_000;
+/** The bar appears only after this delay, so that quick commands do not flicker. */
+const BAR_DELAY_MS = 2_000;
 
-/** Does some work beside a bar, which is gone when the work is over; `total` is the amount of work, in any unit. */
+/** Runs `work` with a progress bar and removes the bar afterwards. `total` is the amount of work, in any unit. */
 export function withProgress<E, A>(
   output: Output,
   total: number,
@@ -26,7 +26,7 @@ export function withProgress<E, A>(
   };
 }
 
-/** How far some work is: a bar on a terminal, and nothing at all anywhere else or if the work is done at once. */
+/** Reports progress as a bar if stderr is a terminal, and otherwise stays silent. */
 export class Progress {
   readonly #drawing: Drawing;
   readonly #started: number;
@@ -45,20 +45,20 @@ export class Progress {
     this.#total = total;
   }
 
-  /** So much work is done; `steps` says how much was achieved by it. */
+  /** Reports `done` of the total. `steps` is the item count from which the rate is computed. */
   async update(done: number, steps: number): Promise<void> {
     if (!this.#isDue) return;
     await this.ready();
     this.show(done, steps);
   }
 
-  /** Work that never waits comes next: {@linkcode Progress.show} can draw from here on. */
+  /** Loads the renderer, so that synchronous work can call {@linkcode Progress.show}. */
   async ready(): Promise<void> {
     if (!this.#watched || this.#make !== undefined) return;
-    this.#make = await (this.#loading ??= this.#drawing.load()); // several calls load it once
+    this.#make = await (this.#loading ??= this.#drawing.load()); // concurrent calls share one load
   }
 
-  /** As {@linkcode Progress.update}, from within work that never waits; before that, be {@linkcode Progress.ready}. */
+  /** The synchronous form of {@linkcode Progress.update}. Await {@linkcode Progress.ready} first. */
   show(done: number, steps: number): void {
     if (this.#over || this.#make === undefined || !this.#isDue) return;
     const values = this.#values(done, steps);
@@ -67,12 +67,12 @@ export class Progress {
     this.#bar.start(this.#total, done, values);
   }
 
-  /** Makes room for a line of output; the bar comes again with the next update. */
+  /** Clears the bar before a line of output. The next update redraws it. */
   makeRoom(): void {
     if (this.#bar !== undefined) this.#drawing.clear();
   }
 
-  /** The work is over, one way or another. */
+  /** Removes the bar for good. */
   stop(): void {
     this.#over = true;
     this.#bar?.stop();
@@ -83,7 +83,7 @@ export class Progress {
   }
 
   get #isDue(): boolean {
-    return this.#watched && this.#elapsed >= PATIENCE;
+    return this.#watched && this.#elapsed >= BAR_DELAY_MS;
   }
 
   #values(done: number, steps: number): BarValues {

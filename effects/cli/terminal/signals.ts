@@ -1,34 +1,34 @@
 /**
- * How a process is told to end: by Ctrl-C or SIGTERM, or because the one that it belongs to has ended.
+ * Shutdown requests: Ctrl-C, SIGTERM, or the exit of the supervising process.
  *
  * @module
  */
 import { watchStarter } from "./starter.ts";
 
 export interface Signals {
-  /** Resolves with the first one. */
+  /** Resolves with the first signal. */
   readonly first: Promise<Deno.Signal>;
-  /** Listens no more: signals do what they usually do. */
+  /** Restores the default signal handling. */
   readonly close: () => void;
 }
 
 const SIGNALS: readonly Deno.Signal[] = ["SIGINT", "SIGTERM"];
 
 /**
- * Listens for Ctrl-C and SIGTERM. `again` is called when the same one comes a second time; the other one is no repetition, as
- * who has started the process at a terminal may pass on what it has heard there already.
+ * Listens for Ctrl-C and SIGTERM, and calls `again` when the same signal arrives twice. Two different signals do not
+ * count as a repeat, because a parent process may forward a Ctrl-C that this process has also received.
  */
 export function listenForSignals(again: () => void = () => {}): Signals {
   const first = Promise.withResolvers<Deno.Signal>();
   const listeners = SIGNALS.map((signal) => {
     let isRepeated = false;
-    const hear = (): void => {
+    const listener = (): void => {
       if (isRepeated) return again();
       isRepeated = true;
       first.resolve(signal);
     };
-    Deno.addSignalListener(signal, hear);
-    return () => Deno.removeSignalListener(signal, hear);
+    Deno.addSignalListener(signal, listener);
+    return () => Deno.removeSignalListener(signal, listener);
   });
   const unwatch = watchStarter(() => first.resolve("SIGTERM"));
   return {

@@ -1,8 +1,8 @@
 /**
- * The parent process: when it is gone, this one cannot be stopped through it any more.
+ * Detects the exit of the supervising process, so that nodes are not left running as orphans.
  *
- * A signal to `npx`, `npm start` or `npm run` ends npm and the shell that it has started, and leaves the program behind that was
- * asked for. The nodes of `start` belong to `start`, also if that is killed.
+ * npm does not forward signals: killing `npx`, `npm start` or `npm run` leaves the program running. The same applies to
+ * the nodes of a `start` command that is killed.
  *
  * @module
  */
@@ -10,13 +10,12 @@ import process from "node:process";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 
-/** The variable of the environment that names the process which this one belongs to. */
+/** The environment variable with the supervising process's id. */
 export const STARTER_VARIABLE = "RAFTFOLD_STARTER";
 
-/** How often it is looked whether the process is there, in milliseconds. */
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
-/** Calls `gone` when the process that this one belongs to has ended; what is returned looks no longer. */
+/** Calls `gone` when the supervising process has exited. Returns a function that stops watching. */
 export function watchStarter(gone: () => void): () => void {
   const starter = findStarter();
   if (O.isNone(starter)) return () => {};
@@ -24,7 +23,7 @@ export function watchStarter(gone: () => void): () => void {
     if (exists(starter.value)) return;
     clearInterval(timer);
     gone();
-  }, LOOK_MS);
+  }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);
 }
 
@@ -32,18 +31,15 @@ function findStarter(): Option<number> {
   if (!["env", "read", "run"].every((name) => isGranted(name as "env" | "read" | "run"))) return O.none;
   const named = Number(Deno.env.get(STARTER_VARIABLE));
   if (named > 0) return O.some(named);
-  return Deno.env.has("npm_command") ? npmAbove() : O.none;
+  return Deno.env.has("npm_command") ? findNpmAncestor() : O.none;
 }
 
 function isGranted(name: "env" | "read" | "run"): boolean {
   return Deno.permissions.querySync({ name }).state === "granted";
 }
 
-/**
- * The npm that has started this process, or what has started that, and so on. One that was put into a process group of its own is
- * to outlive npm.
- */
-function npmAbove(): Option<number> {
+/** Finds the nearest npm ancestor in this process group. A process in a group of its own is meant to outlive npm. */
+function findNpmAncestor(): Option<number> {
   let own: string | null = null;
   for (let at = Deno.pid; at > 1;) {
     const found = lookUp(at);
@@ -56,14 +52,14 @@ function npmAbove(): Option<number> {
   return O.none;
 }
 
-/** The parent, the group and the name of a process; undefined if it has ended, or the system has no such list. */
+/** Returns a process's parent, group and name, or undefined if it has exited or the platform cannot list processes. */
 function lookUp(pid: number): Record<string, string> | undefined {
   const [pattern, read] = Deno.build.os === "linux"
     ? [
       /^\d+ \((?<name>.*)\) \S+ (?<parent>\d+) (?<group>\d+)/s,
       () => Deno.readTextFileSync(`/proc/${pid}/stat`),
     ] as const
-    : [/^\s*(?<parent>\d+)\s+(?<group>\d+)\s+(?<name>.*)/, () => listed(pid)] as const;
+    : [/^\s*(?<parent>\d+)\s+(?<group>\d+)\s+(?<name>.*)/, () => runPs(pid)] as const;
   try {
     return pattern.exec(read())?.groups;
   } catch {
@@ -71,7 +67,7 @@ function lookUp(pid: number): Record<string, string> | undefined {
   }
 }
 
-function listed(pid: number): string {
+function runPs(pid: number): string {
   const { stdout } = new Deno.Command("ps", { args: ["-o", "ppid=,pgid=,command=", "-p", `${pid}`] }).outputSync();
   return new TextDecoder().decode(stdout);
 }

@@ -29,7 +29,7 @@ Deno.test("a bar comes after two seconds, with the rate and the time that is lef
   ]);
 });
 
-Deno.test("nothing is drawn or loaded where nobody watches", async () => {
+Deno.test("nothing is drawn or loaded without a terminal", async () => {
   const bars = new DrawnBars(10_000);
   const progress = progressOn(bars, false, 10);
   await progress.ready();
@@ -40,7 +40,7 @@ Deno.test("nothing is drawn or loaded where nobody watches", async () => {
   assertEquals([bars.drawn, bars.loads], [[], 0]);
 });
 
-Deno.test("work that never waits is shown once the bar is ready", async () => {
+Deno.test("synchronous work can draw after ready()", async () => {
   const bars = new DrawnBars();
   const progress = progressOn(bars, true, 10);
   await progress.ready();
@@ -51,7 +51,7 @@ Deno.test("work that never waits is shown once the bar is ready", async () => {
   assertEquals(bars.drawn.map(({ what }) => what), ["start", "update"]);
 });
 
-Deno.test("updates that come while the bar is loaded share it", async () => {
+Deno.test("concurrent updates load the renderer once", async () => {
   const bars = new DrawnBars();
   const progress = progressOn(bars, true, 10);
   bars.now = 3_000;
@@ -61,7 +61,7 @@ Deno.test("updates that come while the bar is loaded share it", async () => {
   assertEquals([bars.loads, bars.started], [1, 1]);
 });
 
-Deno.test("work that is over while the bar is loaded gets none", async () => {
+Deno.test("no bar appears if the work ends while the renderer loads", async () => {
   const bars = new DrawnBars();
   const progress = progressOn(bars, true, 10);
   bars.now = 3_000;
@@ -71,7 +71,7 @@ Deno.test("work that is over while the bar is loaded gets none", async () => {
   assertEquals(bars.drawn, []);
 });
 
-Deno.test("how long the rest takes is not known before anything is done, and is never less than nothing", async () => {
+Deno.test("the remaining time is unknown at first and never negative", async () => {
   const bars = new DrawnBars();
   const progress = progressOn(bars, true, 10);
   bars.now = 3_000;

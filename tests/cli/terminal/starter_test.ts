@@ -1,11 +1,11 @@
-/** A program notices that the process which it belongs to has ended. */
+/** A program shuts down when its supervising process exits. */
 import { assertEquals } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 
-const PROGRAM = decodeURIComponent(new URL("until_told.ts", import.meta.url).pathname);
+const PROGRAM = `${import.meta.dirname}/until_told.ts`;
 
-/** What npm calls `npx`, `npm start` and `npm run`. */
+/** The values of `npm_command` under `npx`, `npm start` and `npm run`. */
 const COMMANDS = ["exec", "start", "run"];
 
 for (const npm_command of COMMANDS) {
@@ -13,7 +13,7 @@ for (const npm_command of COMMANDS) {
     `SIGTERM to npm also ends what it has started with ${npm_command}`,
     () =>
       inFolder(async (folder) => {
-        // As npm does it: a shell between the two, and no signal passed on. A script has the name of its file.
+        // Imitates npm: a process named "npm" that runs the program through a shell and forwards no signal.
         await Deno.writeTextFile(`${folder}/npm`, '#!/bin/sh\nsh -c \'"$0" run -A --no-check "$1"; :\' "$@" & wait', {
           mode: 0o755,
         });

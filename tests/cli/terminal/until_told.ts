@@ -1,4 +1,4 @@
-/** A program that says that it runs, and then what has ended it. */
+/** Prints "runs", waits for a shutdown request, and prints the signal. */
 import { listenForSignals } from "../../../effects/cli/terminal/signals.ts";
 
 const signals = listenForSignals();

@@ -38,7 +38,7 @@ var model = porcupine.Model{
 	Init: func() any { return (*string)(nil) },
 	Step: func(state, input, _ any) (bool, any) {
 		found, asked := state.(*string), input.(operation)
-		told := func(output string) bool { // what nobody was told fits everything
+		told := func(output string) bool { // an unknown outcome matches any output
 			return asked.Ok == nil || asked.Output != nil && *asked.Output == output
 		}
 		switch asked.Op {
