@@ -21,11 +21,14 @@ function testWithTimeout(...args: readonly (string | object)[]): void {
   const fields = args.map((arg) =>
     typeof arg === "string" ? { name: arg } : typeof arg === "function" ? { fn: arg } : arg
   );
+  const definition: Deno.TestDefinition = Object.assign(
+    { timeout: isLongRun ? LONG_TIMEOUT_MS : TIMEOUT_MS },
+    ...fields,
+  );
   // Without a location, Deno would report every failure in this file.
   const location = /file:\S+_test\.ts:\d+:\d+/.exec(new Error().stack ?? "")?.[0];
-  const defaults = { timeout: isLongRun ? LONG_TIMEOUT_MS : TIMEOUT_MS, [Symbol.for("Deno.test.location")]: location };
-  const definition: Deno.TestDefinition = Object.assign(defaults, ...fields);
-  test({ ...definition, name: definition.name ?? definition.fn.name });
+  const fn = Object.assign(definition.fn, { [Symbol.for("Deno.test.location")]: location });
+  test({ ...definition, fn, name: definition.name ?? fn.name });
 }
 
 const children = new Set<Deno.ChildProcess>();

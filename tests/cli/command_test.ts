@@ -81,10 +81,10 @@ Deno.test("every kind of parameter is parsed", async () => {
 
 Deno.test("an invalid value names its option and the handler does not run", async () => {
   const wrong: Record<string, string> = {
-    "--id x": 'Cannot use --id: "x" is not a whole number above 0.',
-    "--id 1 --election-ms 86400001": 'Cannot use --election-ms: "86400001" is more than a day.',
-    "--id 1 --store redis": 'Cannot use --store: "redis" is none of sqlite, memory.',
-    "--id 1 --at 1,b": 'Cannot use --at: "b" is not a whole number above 0.',
+    "--id x": 'Cannot use --id: "x" is not an integer above 0.',
+    "--id 1 --election-ms 86400001": 'Cannot use --election-ms: "86400001" is longer than the maximum of one day.',
+    "--id 1 --store redis": 'Cannot use --store: "redis" is not one of sqlite, memory.',
+    "--id 1 --at 1,b": 'Cannot use --at: "b" is not an integer above 0.',
   };
   for (const [words, why] of Object.entries(wrong)) {
     const [code, { errors, lines }] = await run("a", ...words.split(" "));

@@ -107,12 +107,12 @@ test("wrong options end with exit code 2 and a sentence that helps", async (fold
     [[...usual, "--elections-ms", "5"], "unknown option '--elections-ms'"],
     [[...usual, "--election-ms", "5"], "it must be at least four times --heartbeat-ms"],
     [[...usual, "--tls-ca", "ca.pem"], "--tls-ca, --tls-cert and --tls-key belong together."],
-    [["start", "--nodes", "10", "--data", folder], 'Cannot use --nodes: "10" is not a whole number from 1 to 9.'],
+    [["start", "--nodes", "10", "--data", folder], 'Cannot use --nodes: "10" is not an integer from 1 to 9.'],
     [
       ["start", "--port", "65400", "--data", folder],
-      'Cannot use --port: "65400" is not a whole number from 1 to 65235.',
+      'Cannot use --port: "65400" is not an integer from 1 to 65235.',
     ],
-    [["start", "--store", "redis", "--data", folder], 'Cannot use --store: "redis" is none of sqlite, memory.'],
+    [["start", "--store", "redis", "--data", folder], 'Cannot use --store: "redis" is not one of sqlite, memory.'],
     [["start", "--data", "/dev/null/data"], "Cannot use --data: "],
   ];
   for (const [args, why] of wrong) {

@@ -123,8 +123,8 @@ Deno.test(withNodes("where nobody is at a terminal, nothing is done without --ye
 Deno.test(withNodes("wrong options are refused, and no folder is made", async (world) => {
   const wrong: readonly (readonly [RecoverGiven, string])[] = [
     [{ forceNewCluster: undefined }, "Cannot recover without --force-new-cluster: "],
-    [{ id: "0" }, 'Cannot use --id: "0" is not a whole number above 0.'],
-    [{ store: "redis" }, 'Cannot use --store: "redis" is none of sqlite, memory.'],
+    [{ id: "0" }, 'Cannot use --id: "0" is not an integer above 0.'],
+    [{ store: "redis" }, 'Cannot use --store: "redis" is not one of sqlite, memory.'],
     [{}, `Cannot recover: there is no folder ${world.path("2")}/raft. Name the folder that the node was started with.`],
   ];
   for (const [flags, why] of wrong) {

@@ -94,7 +94,7 @@ Deno.test(withNodes("wrong options are refused, with what to do", async (world) 
   await withBackup(world);
   const wrong: readonly (readonly [RestoreGiven, string])[] = [
     [{ newCluster: undefined }, "Cannot restore without --new-cluster"],
-    [{ id: "x" }, 'Cannot use --id: "x" is not a whole number above 0.'],
+    [{ id: "x" }, 'Cannot use --id: "x" is not an integer above 0.'],
     [{ cluster: "1=a" }, 'Cannot use --cluster: "a" is not host:port.'],
     [{ id: "3" }, "Cannot restore node 3: it is not in --cluster."],
   ];

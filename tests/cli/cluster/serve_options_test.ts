@@ -205,8 +205,8 @@ Deno.test("members without numbers are counted, and a list is checked", () => {
     ",": "Cannot use --cluster: name the first members as 1=host:port,2=host:port.",
     "1=a:1,1=b:2": "Cannot use --cluster: node 1 is named twice.",
     "2=a:1,b:2": "Cannot use --cluster: node 2 is named twice.",
-    "x=a:1": 'Cannot use --cluster: "x" is not a whole number above 0.',
-    "=a:1": 'Cannot use --cluster: "" is not a whole number above 0.',
+    "x=a:1": 'Cannot use --cluster: "x" is not an integer above 0.',
+    "=a:1": 'Cannot use --cluster: "" is not an integer above 0.',
     "1=::1:7001": 'Cannot use --cluster: "::1:7001" is not host:port; an IPv6 address stands in brackets: [::1]:7001.',
     "1=a": 'Cannot use --cluster: "a" is not host:port.',
     "1=": 'Cannot use --cluster: "" is not host:port.',
@@ -228,7 +228,7 @@ Deno.test("what is no whole number above 0 is refused", () => {
   };
   for (const [name, flag] of Object.entries(flags)) {
     for (const text of ["0", "-1", "1.5", "1e3", "", " 1", "x", "1234567890123456"]) {
-      assertEquals(refusalOf({ [name]: text }), `Cannot use ${flag}: "${text}" is not a whole number above 0.`);
+      assertEquals(refusalOf({ [name]: text }), `Cannot use ${flag}: "${text}" is not an integer above 0.`);
     }
   }
 });
@@ -236,10 +236,16 @@ Deno.test("what is no whole number above 0 is refused", () => {
 Deno.test("a duration that no timer takes is refused", () => {
   assertEquals(
     refusalOf({ cors: "https://shop.example/" }),
-    'Cannot use --cors: "https://shop.example/" is no origin, such as https://shop.example.',
+    'Cannot use --cors: "https://shop.example/" is not an origin such as https://shop.example.',
   );
-  assertEquals(refusalOf({ timeoutMs: "3000000000" }), 'Cannot use --timeout-ms: "3000000000" is more than a day.');
-  assertEquals(refusalOf({ electionMs: "86400001" }), 'Cannot use --election-ms: "86400001" is more than a day.');
+  assertEquals(
+    refusalOf({ timeoutMs: "3000000000" }),
+    'Cannot use --timeout-ms: "3000000000" is longer than the maximum of one day.',
+  );
+  assertEquals(
+    refusalOf({ electionMs: "86400001" }),
+    'Cannot use --election-ms: "86400001" is longer than the maximum of one day.',
+  );
 });
 
 Deno.test("an election timeout of less than four heartbeats is refused", () => {
@@ -283,12 +289,15 @@ Deno.test("an address that is none is refused", () => {
 });
 
 Deno.test("a word that is none of those that there are is refused", () => {
-  assertEquals(refusalOf({ store: "redis" }), 'Cannot use --store: "redis" is none of sqlite, memory.');
+  assertEquals(refusalOf({ store: "redis" }), 'Cannot use --store: "redis" is not one of sqlite, memory.');
   assertEquals(
     refusalOf({ recordPayloads: "all" }),
-    'Cannot use --record-payloads: "all" is none of full, hash, none.',
+    'Cannot use --record-payloads: "all" is not one of full, hash, none.',
   );
-  assertEquals(refusalOf({ logLevel: "INFO" }), 'Cannot use --log-level: "INFO" is none of debug, info, warn, error.');
+  assertEquals(
+    refusalOf({ logLevel: "INFO" }),
+    'Cannot use --log-level: "INFO" is not one of debug, info, warn, error.',
+  );
 });
 
 Deno.test("others are told no address that they cannot call", () => {

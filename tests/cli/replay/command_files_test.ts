@@ -72,13 +72,13 @@ test("numbers that make no sense together are wrong use", async () => {
     for (
       const [args, message] of [
         [["export", path, "--to", "mermaid", "--from", "5", "--to-step", "3"], "step 3 is before step 5"],
-        [["export", path, "--to", "mermaid", "--from", "0"], '--from: "0" is not a whole number above 0'],
+        [["export", path, "--to", "mermaid", "--from", "0"], '--from: "0" is not an integer above 0'],
         [["export", path, "--to", "mermaid", "--from", "9999"], "these recordings have the steps 1 to "],
         [
           ["shrink", path, "--check", `${folder}/check.js`, "--tries", "0"],
-          '--tries: "0" is not a whole number above 0',
+          '--tries: "0" is not an integer above 0',
         ],
-        [["shrink", path, "--check", `${folder}/check.js`, "--tries", "x"], '"x" is not a whole number'],
+        [["shrink", path, "--check", `${folder}/check.js`, "--tries", "x"], '"x" is not an integer'],
       ] as const
     ) {
       const { code, err } = await run(...args);

@@ -315,7 +315,7 @@ test("wrong use is an error with a sentence", async () => {
     const path = `${folder}/cut/1.jsonl`;
     for (
       const [args, message] of [
-        [["fork", path, "--at", "x"], '"x" is not a whole number'],
+        [["fork", path, "--at", "x"], '"x" is not an integer'],
         [["fork", path, "--at", "9999"], "Step 9999 is not in the run"],
         [["fork", path, "--at", "5", "--drop", "3"], "Step 3 cannot be changed"],
         [["fork", path, "--at", "5", "--insert", "{"], "this is no JSON"],

@@ -54,8 +54,8 @@ test("explain --ticket tells of it, of one node with --node, and says what is no
         "error: --ticket: the host of node 1 never asked for anything with ticket 2 in these recordings.",
       ],
       [{ ticket: "2", node: "7" }, 1, "error: --node: there is no node 7; these are recordings of nodes 1, 2 and 3."],
-      [{ ticket: "x" }, 2, 'error: Cannot use --ticket: "x" is not a whole number.'],
-      [{ ticket: "2", node: "x" }, 2, 'error: Cannot use --node: "x" is not a whole number.'],
+      [{ ticket: "x" }, 2, 'error: Cannot use --ticket: "x" is not an integer.'],
+      [{ ticket: "2", node: "x" }, 2, 'error: Cannot use --node: "x" is not an integer.'],
       [{ node: "1" }, 2, "error: --node goes with --ticket."],
       [
         { ticket: "2", step: "38" },

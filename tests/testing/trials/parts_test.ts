@@ -178,8 +178,8 @@ Deno.test("with lease reads, the network is left alone unless it is asked for", 
 
 for (
   const [flags, message] of [
-    [{ nodes: "0" }, '--nodes: "0" is not a whole number from 1 to 9'],
-    [{ nodes: "2.5" }, '--nodes: "2.5" is not a whole number'],
+    [{ nodes: "0" }, '--nodes: "0" is not an integer from 1 to 9'],
+    [{ nodes: "2.5" }, '--nodes: "2.5" is not an integer'],
     [{ minutes: "x" }, '--minutes: "x" is not a number'],
     [{ seed: "-1" }, "--seed"],
     [{ clients: "" }, "--clients"],
