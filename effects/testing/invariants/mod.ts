@@ -24,27 +24,8 @@
  *
  * @module
  */
-import { type Bounds, queuesEnd } from "./bounds.ts";
-import type { Check } from "../../replay/check.ts";
-import { CommittedEntries } from "./committed.ts";
-import { promisesAreKept } from "./durable_promises.ts";
-import { electionSafety, oneVotePerTerm } from "./elections.ts";
-import {
-  leaderAppendOnly,
-  leaderCompleteness,
-  leadersCountTheirOwnTerm,
-  matchesOnlyGrow,
-  oneChangeAtATime,
-} from "./leaders.ts";
-import { logMatching } from "./log_matching.ts";
-import { commitsHaveMajorities, electionsHaveMajorities } from "./majorities.ts";
-import { acknowledgementsAreVerified, everyRoleChangeIsExplained, nobodyObjects } from "./outboxes.ts";
-import { committedStays, nothingGoesBack, onlyDurableIsApplied } from "./monotonic.ts";
-import { readsAreLinearizable } from "./reads.ts";
-import { stateMachineSafety } from "./state_machine_safety.ts";
-import { onlyVotersCampaign, votersAreLoyal, votersWait } from "./voters.ts";
-
-export { type Bounds, judgeStatus, queuesEnd } from "./bounds.ts";
+export { allChecks } from "../../replay/invariants/all_checks.ts";
+export { type Bounds, judgeStatus, queuesEnd } from "../../replay/invariants/bounds.ts";
 export {
   type Check,
   type ClusterView,
@@ -54,18 +35,18 @@ export {
   violated,
   Violation,
 } from "../../replay/check.ts";
-export { type Commits, type Committed, CommittedEntries } from "./committed.ts";
-export { promisesAreKept } from "./durable_promises.ts";
-export { electionSafety, oneVotePerTerm } from "./elections.ts";
-export { describeEntry, isSameEntry, position } from "./entries.ts";
+export { type Commits, type Committed, CommittedEntries } from "../../replay/invariants/committed.ts";
+export { promisesAreKept } from "../../replay/invariants/durable_promises.ts";
+export { electionSafety, oneVotePerTerm } from "../../replay/invariants/elections.ts";
+export { describeEntry, isSameEntry, position } from "../../replay/invariants/entries.ts";
 export {
   leaderAppendOnly,
   leaderCompleteness,
   leadersCountTheirOwnTerm,
   matchesOnlyGrow,
   oneChangeAtATime,
-} from "./leaders.ts";
-export { logMatching } from "./log_matching.ts";
+} from "../../replay/invariants/leaders.ts";
+export { logMatching } from "../../replay/invariants/log_matching.ts";
 export {
   disputedTerm,
   firstConflict,
@@ -74,45 +55,15 @@ export {
   firstReplaced,
   holds,
   isAppendOnly,
-} from "./logs.ts";
-export { commitsHaveMajorities, electionsHaveMajorities } from "./majorities.ts";
+} from "../../replay/invariants/logs.ts";
+export { commitsHaveMajorities, electionsHaveMajorities } from "../../replay/invariants/majorities.ts";
 export {
   acknowledgementsAreVerified,
   everyRoleChangeIsExplained,
   everyTurnIsExplained,
   nobodyObjects,
-} from "./outboxes.ts";
-export { committedStays, nothingGoesBack, onlyDurableIsApplied } from "./monotonic.ts";
-export { type ReadOptions, readsAreLinearizable } from "./reads.ts";
-export { stateMachineSafety } from "./state_machine_safety.ts";
-export { onlyVotersCampaign, votersAreLoyal, votersWait } from "./voters.ts";
-
-/** Fresh checks for one run of one cluster, the queues of whose nodes stay within `bounds`. */
-export function allChecks(bounds: Bounds = {}): readonly Check[] {
-  const committed = new CommittedEntries();
-  return [
-    electionSafety(),
-    leaderAppendOnly(),
-    logMatching(),
-    leaderCompleteness(committed),
-    stateMachineSafety(),
-    nothingGoesBack(),
-    onlyDurableIsApplied(),
-    oneVotePerTerm(),
-    committedStays(committed),
-    electionsHaveMajorities(),
-    commitsHaveMajorities(),
-    leadersCountTheirOwnTerm(),
-    oneChangeAtATime(),
-    promisesAreKept(committed),
-    acknowledgementsAreVerified(),
-    everyRoleChangeIsExplained(),
-    nobodyObjects(),
-    readsAreLinearizable({ committed }),
-    votersWait(),
-    votersAreLoyal(),
-    onlyVotersCampaign(),
-    matchesOnlyGrow(),
-    queuesEnd(bounds),
-  ];
-}
+} from "../../replay/invariants/outboxes.ts";
+export { committedStays, nothingGoesBack, onlyDurableIsApplied } from "../../replay/invariants/monotonic.ts";
+export { type ReadOptions, readsAreLinearizable } from "../../replay/invariants/reads.ts";
+export { stateMachineSafety } from "../../replay/invariants/state_machine_safety.ts";
+export { onlyVotersCampaign, votersAreLoyal, votersWait } from "../../replay/invariants/voters.ts";

@@ -1,5 +1,5 @@
 /**
- * What can be said of a run while it happens: a check of `effects/testing/invariants/` that may also look at the disks and state
+ * What can be said of a run while it happens: a check of `effects/replay/invariants/` that may also look at the disks and state
  * machines of this simulation.
  *
  * @module

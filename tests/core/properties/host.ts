@@ -24,7 +24,7 @@ import { type DurableState, EMPTY_DISK } from "../../../effects/runtime/host/dur
 import { apply, flush, type Host as HostState, runEffects } from "../../../effects/runtime/host/host.ts";
 import { makeSnapshot, startHost } from "../../../effects/runtime/host/start_host.ts";
 import { idsOf, type Machine, machineOf } from "../../../effects/runtime/host/applied_state.ts";
-import { DISK_INVARIANTS } from "../../../effects/testing/invariants/disks.ts";
+import { DISK_INVARIANTS } from "../../../effects/replay/invariants/disks.ts";
 import { right } from "../../either.ts";
 import { violated } from "./check.ts";
 import { bytesOf, digestAfter, digestOf } from "./digest.ts";

@@ -9,7 +9,7 @@ import {
 } from "@std/assert";
 import { explore } from "../../../effects/testing/explore/mod.ts";
 import * as invariants from "../../../effects/testing/invariants/mod.ts";
-import * as wholeLogs from "../../../effects/testing/invariants/whole_logs.ts";
+import * as wholeLogs from "../../../effects/replay/invariants/whole_logs.ts";
 import { JUDGEMENTS } from "../../../effects/testing/sim/mod.ts";
 import { counter } from "../../examples/counter.ts";
 import { testsThatNeed } from "../../permissions.ts";

@@ -12,7 +12,7 @@ import {
   demandDurablePromise,
   demandDurableVotes,
   demandSoundWrite,
-} from "../../../effects/testing/invariants/disks.ts";
+} from "../../../effects/replay/invariants/disks.ts";
 import { ack, assertObjects, entry, follower, leader, logOf, vote } from "./history.ts";
 
 function hard(term: number, vote = 0, commit = 0): HardState {

@@ -12,7 +12,7 @@ import {
   demandDurablePromise,
   demandDurableVotes,
   DISK_INVARIANTS,
-} from "../../../../effects/testing/invariants/disks.ts";
+} from "../../../../effects/replay/invariants/disks.ts";
 import { describeEntry, isSameEntry, position } from "../../../../effects/testing/invariants/mod.ts";
 import { type Check, violated } from "../check.ts";
 import type { Host } from "../host.ts";

@@ -1,11 +1,11 @@
 /**
- * All checks: those of `effects/testing/invariants/`, and those that need the disks and state machines of this simulation.
+ * All checks: those of `effects/replay/invariants/`, and those that need the disks and state machines of this simulation.
  *
  * @module
  */
 import { allChecks as checksOfNodes } from "../../../../effects/testing/invariants/mod.ts";
 import type { Check } from "../check.ts";
-import { logsSayWhatTheyWrote, wholeLogsMatch } from "../../../../effects/testing/invariants/whole_logs.ts";
+import { logsSayWhatTheyWrote, wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";
 import { commitsAreDurable, electionsAreDurable, promisesAreDurable, stableIsDurable, writesAddUp } from "./disks.ts";
 import { appliesAreContiguous, configurationsAgree, statesAgree } from "./state_machines.ts";
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { type Check, electionSafety, stateMachineSafety } from "../../../../effects/testing/invariants/mod.ts";
-import { wholeLogsMatch } from "../../../../effects/testing/invariants/whole_logs.ts";
+import { wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";
 
 /** Fresh checks for one run. */
 export function checksOfTranscripts(): readonly Check[] {

@@ -5,7 +5,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { sameId } from "../../../core/entry.ts";
-import { type Check, violated } from "../../replay/check.ts";
+import { type Check, violated } from "../check.ts";
 
 /** Each change of role, term or leader is reported once, with the reason. */
 export function everyRoleChangeIsExplained(): Check {

@@ -5,7 +5,7 @@
  */
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { type Check, type HostView, violated } from "../../replay/check.ts";
+import { type Check, type HostView, violated } from "../check.ts";
 import { describeEntry, isSameEntry, position } from "./entries.ts";
 
 /**

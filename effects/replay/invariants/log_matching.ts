@@ -5,7 +5,7 @@
  */
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
-import { type Check, violated } from "../../replay/check.ts";
+import { type Check, violated } from "../check.ts";
 import { describeEntry, isSameEntry } from "./entries.ts";
 
 /** An entry that was once in a log. */

@@ -9,7 +9,7 @@ import { positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { AppendResponse, RequestVoteResponse } from "../../../core/message.ts";
 import type { Leader } from "../../../core/node.ts";
-import { type Check, type Stepped, violated } from "../../replay/check.ts";
+import { type Check, type Stepped, violated } from "../check.ts";
 
 /** A node is elected only by the votes of a majority (§5.2); in a joint configuration, of both majorities (§6). */
 export function electionsHaveMajorities(): Check {

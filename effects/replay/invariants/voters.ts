@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { isVoter } from "../../../core/configuration.ts";
 import type { RequestVote } from "../../../core/message.ts";
 import type { Effect, Outbox } from "../../../core/outbox.ts";
-import { type Check, violated } from "../../replay/check.ts";
+import { type Check, violated } from "../check.ts";
 
 /** A node that grants a vote restarts its election timer, so that the candidate has time to win (§5.2). */
 export function votersWait(): Check {

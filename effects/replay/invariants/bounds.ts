@@ -6,7 +6,7 @@
 import type { Inflights } from "../../../core/inflights.ts";
 import type { Common, Leader, Node } from "../../../core/node.ts";
 import type { Status } from "../../runtime/node/raft_node.ts";
-import { type Check, type Stepped, violated } from "../../replay/check.ts";
+import { type Check, type Stepped, violated } from "../check.ts";
 
 /** How much is too much. What is not given is not limited. */
 export interface Bounds {

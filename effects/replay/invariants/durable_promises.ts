@@ -10,7 +10,7 @@ import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState } from "../../../core/outbox.ts";
-import { type Check, violated } from "../../replay/check.ts";
+import { type Check, violated } from "../check.ts";
 import { CommittedEntries } from "./committed.ts";
 import { describeEntry, position } from "./entries.ts";
 import { holds } from "./logs.ts";
