@@ -1,36 +1,27 @@
-/**
- * The programs in README and `docs/` do what they assert. They are loaded like all test files, as one: `deno test --doc`
- * compiles everything that they import for each of them.
- *
- * @module
- */
-import { readdirSync } from "node:fs";
-import { systemClock } from "../../effects/runtime/clock/clock.ts";
+/** Checks the manual's links and imports. `tests/installing/jsr_test.ts` runs its examples from a user's project. */
+import { assertEquals, assertNotMatch } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { existsSync } from "node:fs";
 import { isGranted } from "../permissions.ts";
+import { readExamples, readPages, ROOT } from "./manual.ts";
 
-const ROOT = new URL("../../", import.meta.url);
-const PAGES = isGranted("read", "write", "net")
-  ? ["README.md", ...readdirSync(new URL("docs", ROOT), { recursive: true }).map((name) => `docs/${name}`).sort()]
-    .filter((name) => name.endsWith(".md"))
-  : [];
+describe("the manual", { ignore: !isGranted("read") }, () => {
+  it("has no example that imports a repository path", () => {
+    for (const { place, code } of readExamples()) assertNotMatch(code, / from "\./, place);
+  });
 
-for (const page of PAGES) {
-  const text = Deno.readTextFileSync(new URL(page, ROOT));
-  for (const { 1: code, index } of text.matchAll(/^```ts\n(.*?)^```$/gms)) {
-    const load = () => import(`data:application/typescript,${encodeURIComponent(withWholePaths(code, page))}`);
-    const line = text.slice(0, index).split("\n").length;
-    if (/^Deno\.test\(/m.test(code)) await load();
-    else {
-      Deno.test(`the program in line ${line} of ${page} does what it asserts`, async () => {
-        await load();
-        // Closed nodes may have sent messages; a timer that is set now is the last to ring.
-        await new Promise<void>((resolve) => systemClock.after(20, resolve));
-      });
-    }
-  }
-}
+  it("links only to files and headings that exist", () => {
+    const broken = readPages().flatMap(({ path, text }) =>
+      Array.from(text.replace(/^```.*?^```/gms, "").matchAll(/\]\((?!https?:)([^)\s]+)\)/g), ([, link]) => link)
+        .filter((link) => !resolves(new URL(link, new URL(path, ROOT)))).map((link) => `${path}: ${link}`)
+    );
+    assertEquals(broken, []);
+  });
+});
 
-/** Such a module has no place of its own, from which others could be found. */
-function withWholePaths(code: string, page: string): string {
-  return code.replace(/(?<= from ")\.[^"]*/g, (path) => new URL(path, new URL(page, ROOT)).href);
+function resolves(url: URL): boolean {
+  if (!existsSync(url)) return false;
+  if (url.hash === "") return true;
+  return Deno.readTextFileSync(url).matchAll(/^#+ (.*)/gm)
+    .some(([, heading]) => `#${heading.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-")}` === url.hash);
 }

@@ -1,0 +1,112 @@
+/** Publishes the package to a loopback registry and uses it through `jsr:` imports from an empty directory. */
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
+import { existsSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { freeAddresses } from "../../effects/testing/processes/ports.ts";
+import { readExamples, ROOT } from "../examples/manual.ts";
+import { isThorough } from "../long.ts";
+import { startRegistry } from "./registry.ts";
+
+const CLI = ["run", "-A", "jsr:@raftfold/raftfold/cli"];
+
+describe("the package from JSR", { ignore: !isThorough }, () => {
+  const examples = isThorough ? readExamples() : [];
+  const started: ReturnType<typeof spawn>[] = [];
+  let directory: string, project: string, registry: Deno.HttpServer<Deno.NetAddr>;
+
+  function spawn(args: string[], cwd = project) {
+    const env = { JSR_URL: `http://127.0.0.1:${registry.addr.port}/`, DENO_DIR: `${directory}/cache`, NO_COLOR: "1" };
+    const child = new Deno.Command(Deno.execPath(), { args, cwd, env, stdin: "null", stdout: "piped", stderr: "piped" })
+      .spawn();
+    const seen = { stdout: "", stderr: "", exited: false };
+    const collect = async (name: "stdout" | "stderr") => {
+      for await (const text of child[name].pipeThrough(new TextDecoderStream())) seen[name] += text;
+    };
+    const status = child.status.finally(() => seen.exited = true);
+    const done = Promise.all([status, collect("stdout"), collect("stderr")]).then(([{ code }]) => code);
+    const kill = () => {
+      if (!seen.exited) child.kill("SIGKILL");
+      return done;
+    };
+    return { seen, done, kill };
+  }
+
+  async function run(args: string[], cwd = project) {
+    const { seen, done } = spawn(args, cwd);
+    assertEquals(await done, 0, `deno ${args.join(" ")}\n${seen.stdout}${seen.stderr}`);
+    return seen.stdout;
+  }
+
+  async function until(condition: () => boolean | Promise<boolean>) {
+    for (let attempt = 0; !await condition(); attempt++) {
+      assert(attempt < 300, JSON.stringify(started.map(({ seen }) => seen)));
+      await delay(200);
+    }
+  }
+
+  beforeAll(async () => {
+    directory = await Deno.makeTempDir();
+    registry = startRegistry(directory);
+    await Deno.mkdir(project = `${directory}/project`);
+    await run(["publish", "--token=none", "--no-provenance", "--no-check", "--allow-dirty"], fileURLToPath(ROOT));
+    const imports = { "@std/assert": import.meta.resolve("../std/assert/mod.ts") };
+    await Deno.writeTextFile(`${project}/deno.json`, JSON.stringify({ imports }));
+    await run(["add", "jsr:@raftfold/raftfold", "npm:fp-ts@2.16.11", "npm:io-ts@2.2.22"]);
+    for (const [i, { code }] of examples.entries()) {
+      await Deno.mkdir(`${project}/${i}`);
+      await Deno.writeTextFile(`${project}/${i}/main.ts`, code);
+    }
+  });
+
+  afterEach(async () => void await Promise.all(started.splice(0).map(({ kill }) => kill())));
+
+  afterAll(async () => {
+    await registry.shutdown();
+    await Deno.remove(directory, { recursive: true });
+  });
+
+  it("type-checks every example of the manual", async () => void await run(["check", "."]));
+
+  for (const [i, { place, kind }] of examples.entries()) {
+    it(`runs the example at ${place}`, async () => {
+      const cwd = `${project}/${i}`;
+      if (kind !== "cluster") return void await run([kind === "test" ? "test" : "run", "-A", "main.ts"], cwd);
+      started.push(...["1", "2", "3"].map((id) => spawn(["run", "-A", "main.ts", id], cwd)));
+      await until(() => started.some(({ seen }) => seen.stdout !== ""));
+      for (const { seen, done } of started) if (seen.exited) assertEquals(await done, 0, seen.stderr);
+    });
+  }
+
+  it("replays a message log", async () => {
+    const vote = { type: "RequestVoteResponse", from: 2, to: 1, term: 1, granted: true };
+    const lines = [{ nodes: [1, 2, 3] }, { node: 1, type: "Campaign" }, vote];
+    await Deno.writeTextFile(`${project}/log.jsonl`, lines.map((line) => JSON.stringify(line)).join("\n"));
+    assertStringIncludes(await run([...CLI, "replay", "log.jsonl"]), "1 won");
+  });
+
+  it("keeps a write on SQLite when the leader of three nodes is killed", async () => {
+    const addresses = freeAddresses(6);
+    const cluster = [1, 2, 3].map((id) => `${id}=${addresses[id + 2]}`).join(",");
+    const request = async (i: number, path: string, init?: RequestInit) => {
+      const response = await fetch(`http://${addresses[i]}${path}`, init);
+      return { ok: response.ok, text: await response.text() };
+    };
+    for (const i of [0, 1, 2]) {
+      const options = [`--id=${i + 1}`, `--cluster=${cluster}`, `--data=data/${i}`, `--http=${addresses[i]}`];
+      started.push(spawn([...CLI, "serve", ...options]));
+    }
+    await until(() => started.every(({ seen }) => seen.stdout.includes('"ready":true')));
+    await until(async () => (await request(0, "/raw/default/a", { method: "PUT", body: "hello" })).ok);
+    assert(existsSync(`${project}/data/0/kv`), "the SQLite store's directory is missing");
+
+    let leader = -1;
+    await until(async () => {
+      const roles = await Promise.all([0, 1, 2].map(async (i) => JSON.parse((await request(i, "/status")).text).role));
+      return (leader = roles.indexOf("leader")) >= 0;
+    });
+    await started[leader].kill();
+    await until(async () => (await request((leader + 1) % 3, "/raw/default/a")).text === "hello");
+  });
+});
