@@ -8,9 +8,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
-import { diagnose, type Silence } from "../../runtime/diagnosis/diagnose.ts";
 import type { NodeReport } from "../../runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
@@ -20,7 +18,13 @@ import type { Problem } from "../../runtime/problem.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { type Answers, type AskingParts, askReports, type Unanswered } from "./ask_reports.ts";
+import {
+  type Answers,
+  type AskingParts,
+  askReports,
+  diagnoseAnswers,
+  type Unanswered,
+} from "../../runtime/diagnosis/ask_reports.ts";
 import { clientToken, headersWith, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
 import type { DoctorOptions } from "./doctor_options.ts";
 
@@ -55,7 +59,7 @@ export function doctor(
     }),
     TE.flatMapEither(checkAnswers),
     TE.map((answers): ExitCode => {
-      const findings = diagnose(answers.reports, silentIn(answers));
+      const findings = diagnoseAnswers(answers);
       output.out(json ? asJson(findings, answers) : asText(findings, answers));
       return findings.length === 0 ? 0 : 1;
     }),
@@ -96,10 +100,6 @@ function checkAnswers(answers: Answers): Either<Problem, Answers> {
   return other === undefined ? E.right(answers) : E.left(
     new BadInput(`Nodes ${reports[0].id} and ${other.id} are of different clusters: ask one cluster at a time.`),
   );
-}
-
-function silentIn({ unanswered }: Answers): ReadonlyMap<NodeId, Silence> {
-  return new Map(unanswered.flatMap(({ id, silence }) => id === null || silence === null ? [] : [[id, silence]]));
 }
 
 function asJson(findings: readonly Finding[], { reports, unanswered }: Answers): string {

@@ -5,4 +5,4 @@
  */
 
 /** As `deno.json` says it. */
-export const PROGRAM_VERSION = "0.1.0";
+export const PROGRAM_VERSION = "0.2.0";

@@ -8,11 +8,12 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Silence } from "../../runtime/diagnosis/diagnose.ts";
-import { decodeReport, type NodeReport } from "../../runtime/diagnosis/node_report.ts";
-import { readAtMost } from "../../runtime/http/read_at_most.ts";
-import { reasonOf } from "../../runtime/problem.ts";
-import type { Address } from "../../runtime/storage/storage.ts";
+import type { Finding } from "../findings/finding.ts";
+import { diagnose, type Silence } from "./diagnose.ts";
+import { decodeReport, type NodeReport } from "./node_report.ts";
+import { readAtMost } from "../http/read_at_most.ts";
+import { reasonOf } from "../problem.ts";
+import type { Address } from "../storage/storage.ts";
 
 /** How nodes are asked. */
 export interface AskingParts {
@@ -111,4 +112,12 @@ async function askOne(
       ? failed("it takes connections and does not answer", { silence: "mute" })
       : failed("nothing came back", { silence: "lost" });
   }
+}
+
+/** Diagnoses the cluster from its members' answers. */
+export function diagnoseAnswers({ reports, unanswered }: Answers): readonly Finding[] {
+  return diagnose(
+    reports,
+    new Map(unanswered.flatMap(({ id, silence }) => id === null || silence === null ? [] : [[id, silence]])),
+  );
 }
