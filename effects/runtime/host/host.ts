@@ -37,25 +37,31 @@ export type Notice = Exclude<Effect, Persist | Send | Apply | RestoreSnapshot>;
 /** A host after something has happened to it, the messages that come of it, for peers or for its own node, and notices. */
 export type HostStep = readonly [after: Host, messages: readonly Message[], notices: readonly Notice[]];
 
-/** Gives the node of `host` a message and does at once whatever comes of it. The messages are those for peers. */
+/** Steps the node and finishes all resulting disk and state machine work. The returned messages are for peers. */
 export function runHost(host: Host, message: Message): HostStep {
-  const inbox: Message[] = [message];
-  const sent: Message[] = [];
-  const notices: Notice[] = [];
-  let after = host;
-  while (inbox.length + after.queue.length + after.pending.length > 0) {
-    const next = inbox.shift();
-    const happened = next !== undefined ? tell(after, next) : after.queue.length > 0 ? flush(after) : apply(after);
-    after = happened[0];
-    for (const one of happened[1]) (isForPeer(one, host.id) ? sent : inbox).push(one);
-    notices.push(...happened[2]);
-  }
-  return [after, sent, notices];
+  return drainHost(tell(host, message));
 }
 
-/** The node takes a message (1). */
-export function tell(host: Host, message: Message): HostStep {
-  const [node, outbox] = step(host.node, message);
+/** Continues a step until the node's own messages, its writes and its applies are all done. */
+export function drainHost(first: HostStep, reducer: typeof step = step): HostStep {
+  const inbox: Message[] = [];
+  const sent: Message[] = [];
+  const notices: Notice[] = [];
+  for (let current = first;;) {
+    const [host, messages, newNotices] = current;
+    for (const message of messages) (isForPeer(message, host.id) ? sent : inbox).push(message);
+    notices.push(...newNotices);
+    const next = inbox.shift();
+    if (next !== undefined) current = tell(host, next, reducer);
+    else if (host.queue.length > 0) current = flush(host);
+    else if (host.pending.length > 0) current = apply(host);
+    else return [host, sent, notices];
+  }
+}
+
+/** Steps the node with one message (1). */
+export function tell(host: Host, message: Message, reducer: typeof step = step): HostStep {
+  const [node, outbox] = reducer(host.node, message);
   return runEffects({ ...host, node }, outbox);
 }
 
