@@ -1,21 +1,18 @@
 /**
- * A request on its way to the node.
+ * The context that RaftKV's HTTP handlers receive.
  *
  * @module
  */
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { Admission } from "../../runtime/http/admission.ts";
-import type { EventStreams } from "../../runtime/http/event_stream.ts";
+import type { HttpCall, HttpService } from "../../runtime/http/front_end.ts";
 import type { HttpProblem } from "../../runtime/http/http_problem.ts";
-import type { LargeReplies } from "../../runtime/http/large_replies.ts";
 import type { RaftNode, StopReason } from "../../runtime/node/raft_node.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
-import type { Span, Tracer } from "../../runtime/telemetry/tracer.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { HttpLimits } from "./limits.ts";
 
-/** What the server needs of a node of RaftKV. */
+/** The methods of a RaftKV node that the HTTP server uses. */
 export type KvNode = Pick<
   RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>,
   | "id"
@@ -30,46 +27,28 @@ export type KvNode = Pick<
   | "stopped"
 >;
 
-/** What all requests share. */
-export interface Service {
+/** State shared by all requests. */
+export interface Service extends HttpService {
   readonly node: KvNode;
-  /** Limits of each request. */
   readonly limits: HttpLimits;
-  /** Counts the requests that wait, and their bodies. */
-  readonly admission: Admission;
-  /** Answers with values, which may be large. */
-  readonly replies: LargeReplies;
-  /** Whoever watches. */
-  readonly streams: EventStreams;
-  /** What traces requests; undefined if nothing does. */
-  readonly tracer: Tracer | undefined;
+  readonly dataDir: string | undefined;
   /** Why the node has stopped; undefined while it runs. */
   stopped(): StopReason | undefined;
   metrics(): readonly Metric[];
 }
 
-export interface Call {
-  /** What all requests share. */
-  readonly service: Service;
-  readonly request: Request;
-  /** The variable parts of the path, percent-encoded as they came. */
-  readonly parts: readonly string[];
-  /** The query of the URL. */
-  readonly query: string;
-  /** The span, if somebody traces the request. */
-  readonly span: Span | undefined;
-}
+export type Call = HttpCall<Service>;
 
 /**
- * The outcome of a request. Handlers of single values say `E.match(E.left, f)` in place of `E.flatMap(f)`: the same, at 10 ns
- * in place of 800.
+ * The outcome of a request. Hot handlers use `E.match(E.left, f)`, which is equivalent to `E.flatMap(f)` but takes 10
+ * ns instead of 800.
  */
 export type HttpResult = TaskEither<HttpProblem, Response>;
 
-/** Serves one method of one path. */
+/** Handles one method of one route. */
 export type Handler = (call: Call) => HttpResult;
 
-/** Asks the node within the span of the request, so that the node's spans belong to it. */
+/** Calls the node inside the request's span, so that the node's spans become its children. */
 export function withinSpan<A>({ service, span }: Call, ask: (node: KvNode) => A): A {
   const { node, tracer } = service;
   return span === undefined || tracer === undefined ? ask(node) : tracer.within(span, () => ask(node));

@@ -1,9 +1,10 @@
 /**
- * The paths, with the function that answers each method.
+ * The routing table of RaftKV's HTTP API.
  *
  * @module
  */
-import type { Handler } from "./call.ts";
+import type { Endpoint, RouteMatch } from "../../runtime/http/front_end.ts";
+import type { Handler, Service } from "./call.ts";
 import { existing } from "./conditions.ts";
 import { getBackup } from "./endpoints/backup.ts";
 import { getDiagnosis } from "./endpoints/diagnosis.ts";
@@ -17,28 +18,8 @@ import { getHealth, getLeader, getMembers, getStatus } from "./endpoints/status.
 import { postTransaction } from "./endpoints/transaction.ts";
 import { getWatch } from "./endpoints/watch.ts";
 
-/** A path, or a pattern of paths. */
-export interface Endpoint {
-  /** The pattern: what the path is called in metrics and traces. */
-  readonly route: string;
-  /** Whether it needs no token. That is only for what a load balancer has to know. */
-  readonly open: boolean;
-  /** The handlers by method. `HEAD` is answered like `GET`. */
-  readonly handlers: ReadonlyMap<string, Handler>;
-}
-
-/** An endpoint, with the variable parts of the path, percent-encoded as they came. */
-export interface Match {
-  readonly endpoint: Endpoint;
-  /** The parts, in order. */
-  readonly parts: readonly string[];
-}
-
-/**
- * The endpoint for `path`; undefined if there is none. Paths are compared as they came, never resolved: a key may contain
- * slashes and dots.
- */
-export function findEndpoint(path: string): Match | undefined {
+/** Finds the endpoint for `path`. Paths are never normalized, because keys may contain slashes and dots. */
+export function findEndpoint(path: string): RouteMatch<Service> | undefined {
   const exact = EXACT.get(path);
   if (exact !== undefined) return { endpoint: exact, parts: NO_PARTS };
   if (path.startsWith("/raw/")) return findRaw(path.slice(5));
@@ -47,7 +28,7 @@ export function findEndpoint(path: string): Match | undefined {
   return undefined;
 }
 
-function findRaw(path: string): Match {
+function findRaw(path: string): RouteMatch<Service> {
   const slash = path.indexOf("/");
   if (slash < 0) return { endpoint: SCAN, parts: [path] };
   return { endpoint: RAW, parts: [path.slice(0, slash), path.slice(slash + 1)] };
@@ -60,14 +41,14 @@ const SCAN = endpoint("/raw/{cf}", { GET: existing(getScan), POST: postRaw });
 const KV = endpoint("/kv/{key}", { GET: getKv, PUT: putKv, DELETE: deleteKv });
 const MEMBER = endpoint("/members/{id}", { DELETE: existing(deleteMember) });
 
-export const ENDPOINTS: readonly Endpoint[] = [
+export const ENDPOINTS: readonly Endpoint<Service>[] = [
   RAW,
   SCAN,
   KV,
   MEMBER,
   endpoint("/status", { GET: existing(getStatus) }),
-  endpoint("/health", { GET: existing(getHealth) }, true),
-  endpoint("/leader", { GET: existing(getLeader) }, true),
+  endpoint("/health", { GET: existing(getHealth) }, { isPublic: true }),
+  endpoint("/leader", { GET: existing(getLeader) }, { isPublic: true }),
   endpoint("/members", { GET: existing(getMembers), POST: existing(postMembers) }),
   endpoint("/transfer", { POST: existing(postTransfer) }),
   endpoint("/metrics", { GET: existing(getMetrics) }),
@@ -77,11 +58,15 @@ export const ENDPOINTS: readonly Endpoint[] = [
   endpoint("/transaction", { POST: existing(postTransaction) }),
 ];
 
-/** The endpoints without variable parts, by their paths. */
-const EXACT: ReadonlyMap<string, Endpoint> = new Map(
+/** Endpoints without path parameters, by path. */
+const EXACT: ReadonlyMap<string, Endpoint<Service>> = new Map(
   ENDPOINTS.filter(({ route }) => !route.includes("{")).map((endpoint) => [endpoint.route, endpoint]),
 );
 
-function endpoint(route: string, handlers: Readonly<Record<string, Handler>>, open = false): Endpoint {
-  return { route, open, handlers: new Map(Object.entries(handlers)) };
+function endpoint(
+  route: string,
+  handlers: Readonly<Record<string, Handler>>,
+  options: Partial<Endpoint<Service>> = {},
+): Endpoint<Service> {
+  return { ...options, route, handlers: new Map(Object.entries(handlers)) };
 }

@@ -10,6 +10,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { Admission } from "../../runtime/http/admission.ts";
 import { EventStreams } from "../../runtime/http/event_stream.ts";
+import { frontEnd } from "../../runtime/http/front_end.ts";
 import { INTERNAL } from "../../runtime/http/http_problem.ts";
 import { LargeReplies } from "../../runtime/http/large_replies.ts";
 import { problemReply } from "../../runtime/http/reply.ts";
@@ -21,61 +22,71 @@ import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import { noTracer, type Tracer } from "../../runtime/telemetry/tracer.ts";
-import { formatAddress, parseAddress } from "../../runtime/transport/address.ts";
+import { formatAddress, isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
 import type { KvNode, Service } from "./call.ts";
-import { withOrigins } from "./cors.ts";
 import { HttpMetrics } from "./http_metrics.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { nodeMetrics } from "./node_metrics.ts";
 import { serveInNode, type Serving } from "./node_server.ts";
-import { requestHandler } from "./request_handler.ts";
+import { ENDPOINTS, findEndpoint } from "./routes.ts";
 
-/** How a server is set up. */
+/** Options of {@linkcode httpServer}. */
 export interface HttpServerOptions {
-  /** Where it listens: host:port; port 0 takes a free one. */
+  /** The `host:port` to listen on. Port 0 picks a free port. */
   readonly listen: Address;
-  /** The node that it serves. */
+  /** The node to serve. */
   readonly node: KvNode;
-  /** Time, for deadlines. */
+  /** The clock for timeouts, usually `systemClock`. */
   readonly clock: Clock;
-  /** The bearer token that clients need, asked for at every request, so that it can change; none if anybody may ask. */
+  /**
+   * Returns the bearer token that clients must send. Called on every request, so it can be rotated. Default: no token.
+   */
   readonly token?: () => Option<string>;
-  /** Web pages of these origins may ask, such as `https://shop.example`, or `*` for all; none if it is not given. */
+  /**
+   * Origins whose web pages may send requests (CORS), such as `https://shop.example`, or `*` for all. Default: none.
+   */
   readonly origins?: readonly string[];
-  /** Where events go; errors go to standard error if it is not given. */
+  /**
+   * `Host` names to serve without a token, or `*` for all. The check prevents DNS rebinding. Default: loopback names
+   * only if `listen` is a loopback address, otherwise every name.
+   */
+  readonly hosts?: readonly string[];
+  /** A directory on the node's data volume, whose free space `/status` reports. Default: free space is not reported. */
+  readonly dataDir?: string;
+  /** Receives log events. Default: errors go to standard error. */
   readonly logger?: Logger;
-  /** What traces requests; nothing if it is not given. */
+  /** Traces requests. Default: no tracing. */
   readonly tracer?: Tracer;
-  /** Limits other than {@linkcode DEFAULT_LIMITS}. */
+  /** Overrides for {@linkcode DEFAULT_LIMITS}. */
   readonly limits?: Partial<HttpLimits>;
-  /** Further metrics for `/metrics`, besides those of the node and of this server. */
+  /** Returns additional metrics for `/metrics`. */
   readonly metrics?: () => readonly Metric[];
-  /** Certificate and private key as PEM, for HTTPS. Certificates of clients cannot be asked for: use the token. */
+  /** A PEM certificate and private key, to serve HTTPS. Client certificates are not supported: use the token. */
   readonly tls?: { readonly certificate: string; readonly key: string };
 }
 
-/** A server that runs. */
+/** A running HTTP server. */
 export interface HttpServer {
-  /** Where it listens: host:port, with the real port; in Node and Bun that is known when it is `listening`. */
+  /** The bound `host:port`. In Node and Bun, port 0 is replaced by the real port once `listening` resolves. */
   readonly address: Address;
   /**
-   * Resolves to its address when it listens; on the left why it cannot, and then it is closed. In Deno it listens from the
-   * start: if it cannot, there is no server.
+   * Resolves with the address once the server is listening, or with the error, in which case the server is closed. In
+   * Deno, `httpServer` itself returns such errors.
    */
   readonly listening: Promise<Either<Problem, Address>>;
   /**
-   * Takes no more requests, ends what watchers hear, and resolves when requests under way are answered, or after `graceMs`
-   * (5,000). What is still under way then is answered when the node is closed.
+   * Stops accepting requests and ends all watches. Resolves when the requests in flight are answered, or after
+   * `graceMs` (default 5,000). Any that remain are answered when the node closes.
    */
   close(options?: { readonly graceMs?: number }): Promise<void>;
-  /** Closes every connection without a request: clients that need one connect again. Requests under way are answered. */
+  /** Closes idle keep-alive connections. Requests in flight are still answered. */
   closeIdle(): void;
 }
 
-/** Serves HTTP clients of a node; on the left why it cannot listen. */
+/** Starts RaftKV's HTTP API for a node. Returns a `Left` if the address cannot be bound. */
 export function httpServer(options: HttpServerOptions): Either<Problem, HttpServer> {
-  const { listen, clock, logger = errorLogger, token = () => O.none, tls } = options;
+  const { listen, clock, hosts = [], origins = [], logger = errorLogger, token = () => O.none, tls } = options;
   const at = parseAddress(listen);
   if (E.isLeft(at)) return cannotListen(listen, at.left);
   const metrics = new HttpMetrics();
@@ -84,11 +95,26 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
     ...at.right,
     onListen: () => {},
     onError: (error: unknown) => {
-      logger.log("error", "A request failed outside of its handler.", { error: String(error) });
+      logger.log("error", "An HTTP request failed outside its handler.", { error: String(error) });
       return problemReply(INTERNAL);
     },
   };
-  const handler = withOrigins(options.origins ?? [], requestHandler({ service, token, metrics, clock, logger }));
+  const handle = frontEnd({
+    service,
+    access: { token, hosts, origins, insecure: !isLoopback(at.right.hostname) },
+    findEndpoint,
+    pathHint: `Valid paths: ${ENDPOINTS.map(({ route }) => route).join(", ")}.`,
+    clock,
+    logger,
+    onCompleted({ method, ms, problem, route, status }) {
+      metrics.observe(method, route, status, ms / 1_000);
+      if (problem?.error.type !== "Overloaded") return;
+      // Requests shed by this server never reach the node, so its journal would miss them.
+      service.node.journal.goesOn({ type: "FailedRequests", refused: { Overloaded: 1 }, undecided: 0, index: null });
+    },
+  });
+  // The listen address already decides which machines can connect, so the client's address is not looked up.
+  const handler = (request: Request): Promise<Response> => handle(request);
   const serve = (port: number): Serving => {
     const options = { ...settings, port, ...tls === undefined ? {} : { cert: tls.certificate, key: tls.key } };
     return "Deno" in globalThis ? Deno.serve(options, handler) : serveInNode(options, handler);
@@ -107,7 +133,10 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
   }
 }
 
-function serviceOf({ node, clock, limits, tracer, metrics }: HttpServerOptions, counted: HttpMetrics): Service {
+function serviceOf(
+  { node, clock, dataDir, limits, tracer, metrics }: HttpServerOptions,
+  counted: HttpMetrics,
+): Service {
   const all: HttpLimits = { ...DEFAULT_LIMITS, ...limits };
   const admission = new Admission(all, clock);
   const replies = new LargeReplies(all, clock);
@@ -116,6 +145,7 @@ function serviceOf({ node, clock, limits, tracer, metrics }: HttpServerOptions, 
   node.stopped.then((stopped) => void (reason = stopped));
   return {
     node,
+    dataDir,
     limits: all,
     admission,
     replies,
@@ -130,7 +160,6 @@ function serviceOf({ node, clock, limits, tracer, metrics }: HttpServerOptions, 
   };
 }
 
-/** What a server that runs needs. */
 interface RunningParts {
   readonly listen: Address;
   readonly service: Pick<Service, "admission" | "streams">;
@@ -138,23 +167,25 @@ interface RunningParts {
   readonly logger: Logger;
 }
 
-/** Listens, and can begin anew: Deno's server closes connections without a request only when it is shut down. */
+/**
+ * A server that can restart its listener, because shutting down is the only way to make Deno close idle connections.
+ */
 class RunningServer implements HttpServer {
   readonly #serve: (port: number) => Serving;
   readonly #parts: RunningParts;
   #server: Serving | null;
   #last: Serving;
-  /** Earlier ones, which answer their last requests. */
+  /** Previous listeners that are still draining their requests. */
   readonly #ending = new Set<Promise<void>>();
   #isClosed = false;
   readonly listening: Promise<Either<Problem, Address>>;
 
-  /** Listens at `port`. Throws if that is not possible. */
+  /** Throws if the port cannot be bound. */
   constructor(serve: (port: number) => Serving, port: number, parts: RunningParts) {
     this.#serve = serve;
     this.#parts = parts;
     const server = this.#server = this.#last = serve(port);
-    // Before it is watched, so that one that cannot listen does not begin again.
+    // Registered before `#watch`, so that a failed first bind is not retried.
     this.listening = Promise.resolve(server.listening).then(() => E.right(this.address), (error) => {
       this.#isClosed = true;
       return cannotListen(parts.listen, error, parts.logger);
@@ -182,17 +213,17 @@ class RunningServer implements HttpServer {
   }
 
   closeIdle(): void {
-    if (this.#server === null) return; // it is about to listen again
+    if (this.#server === null) return; // a restart is already in progress
     const { port } = this.#server.addr;
     this.#end();
     this.#listenAgain(port);
   }
 
-  /** Begins anew when `server` fails. */
+  /** Restarts the listener if `server` fails. */
   #watch(server: Serving): void {
-    server.finished.catch((error) => { // it could not accept a connection, for example because too many files are open
+    server.finished.catch((error) => { // accept failed, for example with EMFILE
       if (this.#isClosed) return;
-      this.#parts.logger.log("error", "The server for HTTP clients has failed, and begins again.", {
+      this.#parts.logger.log("error", "The HTTP server failed and is restarting.", {
         error: String(error),
       });
       if (this.#server !== server) return;
@@ -203,13 +234,13 @@ class RunningServer implements HttpServer {
 
   #end(): void {
     if (this.#server === null) return;
-    const ending = this.#server.shutdown().catch(() => {}); // what has failed has said so
+    const ending = this.#server.shutdown().catch(() => {}); // `#watch` logs failures
     this.#server = null;
     this.#ending.add(ending);
     void ending.then(() => this.#ending.delete(ending));
   }
 
-  /** The system takes a moment to give the port back. */
+  /** Retries until the bind succeeds: the OS takes a moment to release the port. */
   #listenAgain(port: number): void {
     if (this.#isClosed) return;
     const { clock, logger } = this.#parts;
@@ -217,14 +248,14 @@ class RunningServer implements HttpServer {
       this.#watch(this.#server = this.#last = this.#serve(port));
     } catch (error) {
       if (!(error instanceof Error && "code" in error && error.code === "EADDRINUSE")) {
-        logger.log("error", "The server for HTTP clients cannot listen again yet.", { error: String(error) });
+        logger.log("error", "The HTTP server cannot bind its port; retrying.", { error: String(error) });
       }
       clock.after(LISTEN_AGAIN_MS, () => this.#listenAgain(port));
     }
   }
 }
 
-/** Between two tries to listen again, in milliseconds. */
+/** The delay between bind attempts. */
 const LISTEN_AGAIN_MS = 5;
 
 const GRACE_MS = 5_000;

@@ -1,48 +1,42 @@
 /**
- * A node's answers to the clients of its state machine, as a function from `Request` to `Response`: it fits `Deno.serve`, hono
- * and others.
+ * Serves a state machine's clients as a `Request` to `Response` function, for `Deno.serve`, `Bun.serve` or hono.
  *
  * @module
  */
-import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { Admission } from "../http/admission.ts";
 import { EventStreams } from "../http/event_stream.ts";
-import { type HttpProblem, INTERNAL, problem, withClue } from "../http/http_problem.ts";
+import { frontEnd } from "../http/front_end.ts";
 import { LargeReplies } from "../http/large_replies.ts";
 import { REQUEST_LIMITS, type RequestLimits } from "../http/limits.ts";
-import { emptyReply, problemReply } from "../http/reply.ts";
 import { errorLogger } from "../logging/error_logger.ts";
 import type { Logger } from "../logging/logger.ts";
-import { limitRepeats } from "../logging/repeats.ts";
-import { reasonOf } from "../problem.ts";
-import { accessFor, type AccessOptions } from "./access.ts";
+import { type AccessOptions, accessRules } from "./access.ts";
 import type { ClientCodec } from "./client_codec.ts";
-import { ENDPOINTS, type ServedNode } from "./endpoints.ts";
+import { clientEndpoints, type ServedNode } from "./endpoints.ts";
 import { LEADER_HEADER, leaderAddress } from "./leader_address.ts";
 
-/** What clients are served with. */
+/** Options of {@linkcode clientHandler}. */
 export interface ClientHandlerOptions<Command, Reply, Query = never, Answer = never> extends AccessOptions {
-  /** How commands and replies travel, and queries and answers: what the state machine and the clients have as `codec`. */
+  /** Serializes commands, replies, queries and answers. Clients must use the same codec. */
   readonly codec: ClientCodec<Command, Reply, Query, Answer>;
-  /** Limits other than the usual ones. */
+  /** Overrides for the default request limits. */
   readonly limits?: Partial<Omit<RequestLimits, "maxUrlLength" | "maxTimeoutMs">>;
-  /** Where events go; if it is not given, errors go to standard error. */
+  /** Receives log events. Default: errors go to standard error. */
   readonly logger?: Logger;
-  /** Time, for deadlines. */
+  /** The clock for timeouts. Default: `systemClock`. */
   readonly clock?: Clock;
 }
 
 /**
- * Answers a request; never rejects. `connection` is what the server says of the connection, as a second argument or as hono's
- * `c.env`: without a token, clients on other machines are told by it.
+ * Handles a request and never rejects. `connection` is the second argument of `Deno.serve` or `Bun.serve`, or hono's
+ * `c.env`. Without a token, it is used to refuse clients on other machines.
  */
 export type ClientHandler = (request: Request, connection?: unknown) => Promise<Response>;
 
 /**
- * Serves the clients of `node`, whatever stands in their URLs before the last part. Throws if there is no token where it should be.
+ * Creates the HTTP handler for the clients of `node`. It can be mounted under any path prefix. Throws if a configured
+ * token is missing or empty.
  *
  * @example
  * ```ts ignore
@@ -55,48 +49,29 @@ export function clientHandler<Command, Reply, Query, Answer>(
 ): ClientHandler {
   const { clock = systemClock, codec, logger = errorLogger } = options;
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };
-  const access = accessFor(options, clock, logger);
+  const access = accessRules(options, clock, logger);
   const admission = new Admission(limits, clock);
   void node.stopped.then(() => admission.close());
   const streams = new EventStreams(node, clock, limits.maxWatchers);
   const replies = new LargeReplies(limits, clock);
   const service = { node, codec, limits, admission, replies, streams };
   const leader = leaderAddress(node, clock);
-  const refusals = limitRepeats(logger, { clock, everyMs: 10_000 });
-
-  const answer = async (request: Request, connection: unknown): Promise<Either<HttpProblem, Response>> => {
-    const refused = access.refuse(request, connection);
-    if (O.isSome(refused)) return E.left(refused.value);
-    if (request.method === "OPTIONS") return E.right(emptyReply());
-    const { pathname, search } = new URL(request.url);
-    const endpoint = ENDPOINTS.get(pathname.slice(pathname.lastIndexOf("/") + 1));
-    if (endpoint === undefined) return E.left(UNKNOWN_PATH);
-    if (endpoint.method !== request.method) return E.left(wrongMethod(endpoint.method));
-    return await endpoint.answer({ service, request, query: search.slice(1) })();
-  };
-
+  const endpoints = clientEndpoints<Command, Reply, Query, Answer>();
+  const handle = frontEnd({
+    service,
+    access,
+    clock,
+    logger,
+    pathHint: `The last segment must be one of ${endpoints.map(({ route }) => route.slice(1)).join(", ")}.`,
+    findEndpoint(path) {
+      const endpoint = endpoints.find(({ route }) => path.endsWith(route));
+      return endpoint && { endpoint, parts: [] };
+    },
+  });
   return async (request, connection) => {
-    const answered = await answer(request, connection).catch((error): Either<HttpProblem, Response> => {
-      logger.log("error", "A request of a client failed because of a defect.", { error: reasonOf(error) });
-      return E.left(INTERNAL);
-    });
-    const response = E.isRight(answered) ? answered.right : problemReply(withClue(answered.left, { clock, node }));
-    if (response.status === 401 || response.status === 403) {
-      refusals.log("warn", "A client that may not ask was refused.", { status: response.status });
-    }
-    for (const [name, value] of access.headers(request)) response.headers.set(name, value);
-    const elsewhere = leader();
-    if (elsewhere !== undefined) response.headers.set(LEADER_HEADER, elsewhere);
+    const response = await handle(request, connection);
+    const address = leader();
+    if (address !== undefined) response.headers.set(LEADER_HEADER, address);
     return response;
   };
-}
-
-const UNKNOWN_PATH = problem(
-  404,
-  "UnknownPath",
-  `Cannot find the path: its last part is one of ${[...ENDPOINTS.keys()].join(", ")}.`,
-);
-
-function wrongMethod(allow: string): HttpProblem {
-  return problem(405, "MethodNotAllowed", `Cannot use this method here: there is ${allow}.`, { headers: { allow } });
 }

@@ -1,13 +1,13 @@
 /**
- * What clients can ask of a node, by the last part of the path.
+ * The endpoints of `clientHandler`, selected by the last path segment.
  *
  * ```text
  * POST propose   a command; answered with its reply       ?timeoutMs=, header Idempotency-Key
  * POST read      a query; answered with its answer        ?timeoutMs=, ?consistency=linearizable|stale
- * GET  watch     what is applied, as server-sent events   ?after=, ?snapshot=true|false, header Last-Event-ID
+ * GET  watch     applied commands as server-sent events   ?after=, ?snapshot=true|false, header Last-Event-ID
  * ```
  *
- * Bodies are what the codec makes of the values.
+ * Bodies are encoded with the codec.
  *
  * @module
  */
@@ -17,11 +17,8 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
-import type { Admission } from "../http/admission.ts";
+import type { Endpoint, HttpCall, HttpService } from "../http/front_end.ts";
 import { badRequest, type HttpProblem, problem } from "../http/http_problem.ts";
-import type { EventStreams } from "../http/event_stream.ts";
-import type { LargeReplies } from "../http/large_replies.ts";
-import type { RequestLimits } from "../http/limits.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import { both, choice, type Parameters, parseQuery } from "../http/query_string.ts";
 import { readOptions, writeOptions } from "../http/request_options.ts";
@@ -31,47 +28,28 @@ import { reasonOf } from "../problem.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import { encodeWatchEvents } from "./watch_codec.ts";
 
-/** What clients need of a node. */
+/** The methods of a node that `clientHandler` uses. */
 export type ServedNode<Command, Reply, Query, Answer> = Pick<
   RaftNode<Command, Reply, Query, Answer>,
   "id" | "propose" | "read" | "status" | "stopped" | "watch"
 >;
 
-/** What all requests share. */
-export interface Service<Command, Reply, Query, Answer> {
+interface Service<Command, Reply, Query, Answer> extends HttpService {
   readonly node: ServedNode<Command, Reply, Query, Answer>;
   readonly codec: ClientCodec<Command, Reply, Query, Answer>;
-  readonly limits: RequestLimits;
-  /** Counts the requests that wait, and their bodies. */
-  readonly admission: Admission;
-  /** Answers with what the node says, which may be large. */
-  readonly replies: LargeReplies;
-  /** Whoever watches. */
-  readonly streams: EventStreams;
 }
 
-/** A request that may be answered. */
-export interface Call<Command, Reply, Query, Answer> {
-  readonly service: Service<Command, Reply, Query, Answer>;
-  readonly request: Request;
-  /** The query of the URL. */
-  readonly query: string;
-}
+type Call<Command, Reply, Query, Answer> = HttpCall<Service<Command, Reply, Query, Answer>>;
 
-/** Answers requests of one method to one path. */
-export interface Endpoint {
-  readonly method: "GET" | "POST";
-  answer<Command, Reply, Query, Answer>(
-    call: Call<Command, Reply, Query, Answer>,
-  ): TaskEither<HttpProblem, Response>;
+export function clientEndpoints<Command, Reply, Query, Answer>(): readonly Endpoint<
+  Service<Command, Reply, Query, Answer>
+>[] {
+  return [
+    { route: "/propose", handlers: new Map([["POST", propose]]) },
+    { route: "/read", handlers: new Map([["POST", read]]) },
+    { route: "/watch", handlers: new Map([["GET", watch]]) },
+  ];
 }
-
-/** All of them. */
-export const ENDPOINTS: ReadonlyMap<string, Endpoint> = new Map<string, Endpoint>([
-  ["propose", { method: "POST", answer: propose }],
-  ["read", { method: "POST", answer: read }],
-  ["watch", { method: "GET", answer: watch }],
-]);
 
 function propose<Command, Reply, Query, Answer>(
   call: Call<Command, Reply, Query, Answer>,
@@ -103,7 +81,7 @@ function read<Command, Reply, Query, Answer>(
   );
 }
 
-const NO_QUERIES = problem(404, "UnknownPath", "Cannot read: the codec of this node has no `query` and `answer`.");
+const NO_QUERIES = problem(404, "UnknownPath", "Cannot read: this node's codec has no `query` and `answer`.");
 
 function watch<Command, Reply, Query, Answer>(
   { query, request, service }: Call<Command, Reply, Query, Answer>,
@@ -115,6 +93,7 @@ function watch<Command, Reply, Query, Answer>(
     E.flatMap(([snapshot, given]) => {
       const after = given ?? node.status().applied;
       return streams.reply(
+        request,
         `${after}`,
         (signal) => encodeWatchEvents(node.watch({ after, snapshot: snapshot === "true", signal }), codec),
       );
@@ -123,7 +102,7 @@ function watch<Command, Reply, Query, Answer>(
   );
 }
 
-/** The last event that the client knows. A browser repeats its URL; what it says in the header is newer. */
+/** The position to resume from. The header wins, because `EventSource` reconnects with its original URL. */
 function afterOf({ headers }: Request, parameters: Parameters): Either<HttpProblem, number | undefined> {
   const id = headers.get("last-event-id") ?? parameters.get("after");
   if (id === undefined) return E.right(undefined);
@@ -132,7 +111,7 @@ function afterOf({ headers }: Request, parameters: Parameters): Either<HttpProbl
 
 const NO_INDEX = badRequest("Cannot go on after this event: its id is an index of the log.");
 
-/** Has the node answer what is in the body. (Each `flatMap` would cost a tenth of a small request.) */
+/** Decodes the body, calls the node and encodes the result. Avoids `flatMap`, which adds 10 % to a small request. */
 function ask<Command, Reply, Query, Answer, Asked, Told>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
   { from, kind, to }: { readonly kind: RequestKind; readonly from: Codec<Asked>; readonly to: Codec<Told> },
@@ -159,7 +138,7 @@ function encoded<A>(codec: Codec<A>, value: A): Either<HttpProblem, Bytes> {
     () => codec.encode(value),
     (error): HttpProblem => ({
       status: 500,
-      error: { type: "Unknown", message: `Cannot write the answer: ${reasonOf(error)}`, executed: "perhaps" },
+      error: { type: "Unknown", message: `Cannot encode the response: ${reasonOf(error)}`, executed: "perhaps" },
     }),
   );
 }

@@ -9,7 +9,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../clock/clock.ts";
 import type { RaftNode } from "../node/raft_node.ts";
 import { type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
-import { streamReply } from "./reply.ts";
+import { streamReply, textReply } from "./reply.ts";
 
 /** An event; without data, it is only remembered how far the client has come. */
 export interface ServerEvent {
@@ -62,7 +62,12 @@ export class EventStreams {
    * Answers with what `listen` tells, until that ends or the client leaves; on the left if there are too many. The client gets
    * `begin`, an id, at once.
    */
-  reply(begin: string, listen: (signal: AbortSignal) => AsyncIterable<ServerEvent>): Either<HttpProblem, Response> {
+  reply(
+    request: Request,
+    begin: string,
+    listen: (signal: AbortSignal) => AsyncIterable<ServerEvent>,
+  ): Either<HttpProblem, Response> {
+    if (request.method === "HEAD") return E.right(textReply("", HEADERS["content-type"]));
     if (this.#isClosed || this.#open.size >= this.#most) return E.left(TOO_MANY);
     const stream = new EventStream(begin);
     this.#open.add(stream);

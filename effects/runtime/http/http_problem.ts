@@ -1,9 +1,8 @@
 /**
- * Errors as HTTP clients see them.
+ * HTTP error responses: `{"error": {"type", "message", "executed", …}}`.
  *
- * Every error is a JSON object `{"error": {"type", "message", …}}`. `executed` in it says whether the request may have had
- * an effect: `"no"` means that it has none and never will, `"perhaps"` that this server does not know. Where the request is not
- * to blame, `node`, `at` and perhaps `index` say where the cause can be looked for.
+ * `executed` is `"no"` if the request had no effect and never will, and `"perhaps"` if the outcome is unknown.
+ * Server-side failures also carry `node`, `at` and sometimes `index`, to locate them in logs and recordings.
  *
  * @module
  */
@@ -12,84 +11,83 @@ import { type Clock, dateOf } from "../clock/clock.ts";
 import type { WhyRejected } from "../node/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 
-/** The kinds of errors. */
+/** The `type` field of an HTTP error. */
 export type HttpProblemType =
-  /** The request is not well formed. */
+  /** The request is malformed. */
   | "BadRequest"
-  /** There is no such path, column family or key. */
+  /** The path, column family or key does not exist. */
   | "UnknownPath"
   | "UnknownFamily"
   | "KeyNotFound"
-  /** The path has other methods: see `Allow`. */
+  /** The path does not support the method; see the `Allow` header. */
   | "MethodNotAllowed"
   /** The bearer token is missing or wrong. */
   | "Unauthorized"
-  /** Without a token, only this machine may ask; and a web page only if its origin may. */
+  /** The client's address, Host or Origin is not allowed. */
   | "Forbidden"
-  /** A limit of this server. */
+  /** The request exceeds a server limit. */
   | "BodyTooLarge"
   | "BodyTimeout"
   | "UrlTooLong"
   | "UnsupportedMediaType"
   | "Overloaded"
-  /** A condition of the request did not hold. */
+  /** A precondition of the request failed. */
   | "PreconditionFailed"
-  /** An operation does not fit the value that is there. */
+  /** The operation is invalid for the stored value. */
   | "OperationFailed"
-  /** A key or value is no UTF-8: ask with `encoding=base64`. */
+  /** A key or value is not valid UTF-8; use `encoding=base64`. */
   | "NotUtf8"
-  /** A member of the cluster may be too old for it. */
+  /** A member may run a release that does not support the request. */
   | "NotUnderstood"
-  /** This node does not lead. */
+  /** This node is not the leader. */
   | "NotLeader"
-  /** The node has no leader, or has stopped. */
+  /** The node has no leader, has not caught up, or has stopped. */
   | "Unhealthy"
-  /** The three ways in which a node fails to answer. */
+  /** The three types of `ProposeError`. */
   | "Rejected"
   | "Unknown"
   | "Timeout"
-  /** A defect of this server. */
+  /** A bug in the server. */
   | "Internal";
 
 export interface LeaderHint {
   readonly id: NodeId;
-  /** Where HTTP clients reach it; where that is not known, its peers. */
+  /** The leader's HTTP address if known, otherwise its peer address. */
   readonly address?: Address | null;
 }
 
 export interface HttpProblemDetail {
   readonly type: HttpProblemType;
-  /** What happened and what to do, in a sentence. */
+  /** A description for people. Programs should use `type` and `reason`. */
   readonly message: string;
   /** Whether the request may have had an effect. */
   readonly executed: "no" | "perhaps";
-  /** Why the node rejected it. */
+  /** Why the node rejected the request. */
   readonly reason?: WhyRejected;
-  /** Who leads, or null; where it matters. */
+  /** The current leader, or null if unknown. Set for `Rejected` and `NotLeader`. */
   readonly leader?: LeaderHint | null;
-  /** The column families that there are. */
+  /** The valid column families. */
   readonly families?: readonly string[];
-  /** The member of the body that it is about, such as `if.0`. */
+  /** The field of the request body that caused the error, such as `if.0`. */
   readonly member?: string;
-  /** Where the command was appended to the log, if that is known. */
+  /** The log index of the command, if known. */
   readonly index?: number;
-  /** Who has answered, and when (ISO 8601). */
+  /** The responding node and the time of the failure (ISO 8601). */
   readonly node?: NodeId;
   readonly at?: string;
 }
 
-/** An answer that is an error. */
+/** An HTTP error response. */
 export interface HttpProblem {
   readonly status: number;
   readonly error: HttpProblemDetail;
-  /** Headers beside the usual ones. */
+  /** Additional response headers. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** What is there at once, or a moment later. */
 export type Awaitable<A> = A | Promise<A>;
 
-/** A problem with `message`, without any effect. */
+/** Creates the error for a request that was not executed. */
 export function problem(
   status: number,
   type: HttpProblemType,
@@ -105,10 +103,10 @@ export function problem(
   return { status, error: { type, message, executed: "no", ...rest }, headers };
 }
 
-/** Errors for which the request is not to blame. */
+/** Errors that the client did not cause. */
 const FAILURES: ReadonlySet<HttpProblemType> = new Set(["Rejected", "Unknown", "Timeout", "Overloaded", "Internal"]);
 
-/** The problem as a client is told it by `node`, at the time of `clock`: with what leads to the cause. */
+/** Adds the node id and the time to a server-side failure, so that operators can look up its cause. */
 export function withClue(
   problem: HttpProblem,
   { clock, node }: { readonly clock: Pick<Clock, "now" | "date">; readonly node: { readonly id: NodeId } },
@@ -118,22 +116,25 @@ export function withClue(
   return { ...problem, error: { ...error, node: node.id, at: new Date(dateOf(clock)).toISOString() } };
 }
 
-/** The request is not well formed. */
 export function badRequest(message: string): HttpProblem {
   return problem(400, "BadRequest", message);
 }
 
-/** Asks the client to wait for a moment before it tries again. */
+/** Quotes client input for an error message, truncating long values. */
+export function quote(input: string): string {
+  return JSON.stringify(input.length > 64 ? `${input.slice(0, 64)}…` : input);
+}
+
 export const RETRY_AFTER: Readonly<Record<string, string>> = { "retry-after": "1" };
 
 const NO_HEADERS: Readonly<Record<string, string>> = {};
 
-/** A defect of this server; whether the request was executed before it showed is not known. */
+/** The response to an unexpected exception, which may have been thrown after the request took effect. */
 export const INTERNAL: HttpProblem = {
   status: 500,
   error: {
     type: "Internal",
-    message: "Cannot answer because of a defect; the node's log says more.",
+    message: "Internal server error. See the node's log for details.",
     executed: "perhaps",
   },
 };

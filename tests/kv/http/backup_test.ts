@@ -29,7 +29,7 @@ serverTest("a transfer that breaks off on this side cannot be taken for a backup
 serverTest("the file is closed when the client goes away", async ({ server, node }) => {
   node.file = new FakeFile(new Uint8Array(64 << 20)); // more than the buffers between the two hold
   const connection = await connect(server);
-  await connection.write(new TextEncoder().encode("GET /backup HTTP/1.1\r\nHost: x\r\n\r\n"));
+  await connection.write(new TextEncoder().encode("GET /backup HTTP/1.1\r\nHost: localhost\r\n\r\n"));
   assertGreater(await connection.read(new Uint8Array(1_000)) ?? 0, 0);
   connection.close();
   while (node.file.closed === 0) await new Promise((resolve) => setImmediate(resolve));

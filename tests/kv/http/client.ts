@@ -66,7 +66,7 @@ export async function assertProblem(
   const body: { readonly error: HttpProblemDetail } = JSON.parse(text);
   assertEquals(Object.keys(body), ["error"]);
   assertEquals(body.error.type, type, text);
-  assert(/^Cannot .*\.$/s.test(body.error.message), body.error.message);
+  assert(/^\S.* .*\.$/s.test(body.error.message), body.error.message);
   assert(!/\bat \S+:\d+:\d+/.test(text), "an answer shows a stack trace");
   return body.error;
 }

@@ -1,7 +1,8 @@
 /** Web pages of other origins: what their browsers need to let them ask. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { assertProblem, serverTest, type Subject } from "./client.ts";
+import { assertProblem, exchange, serverTest, type Subject } from "./client.ts";
+import { ENDPOINTS } from "../../../effects/kv/http/routes.ts";
 
 const SHOP = "https://shop.example";
 
@@ -16,9 +17,9 @@ function allowed({ headers }: Response): string | null {
 serverTest("no page of another origin may ask if nothing is said", async (subject) => {
   const refused = await preflight(subject, SHOP);
   assertEquals(allowed(refused), null);
-  await assertProblem(refused, 405, "MethodNotAllowed");
-  const answer = await subject.ask("GET", "/leader", { headers: { origin: SHOP } });
-  assertEquals([allowed(answer), (await answer.json()).id], [null, 1]);
+  await assertProblem(refused, 403, "Forbidden");
+  await assertProblem(await subject.ask("PUT", "/raw/default/a", { headers: { origin: SHOP } }), 403, "Forbidden");
+  assertEquals(subject.node.asked, []);
 });
 
 serverTest("pages of an origin that was named may ask, with the token, and read every answer", async (subject) => {
@@ -51,3 +52,15 @@ serverTest("pages of other origins than those may not", async (subject) => {
 serverTest("all pages may ask where * is said", async (subject) => {
   assertEquals(allowed(await preflight(subject, SHOP)), SHOP);
 }, { origins: ["*"] });
+
+async function statusFor({ server }: Subject, path: string, host: string): Promise<number> {
+  const response = await exchange(server, `GET ${path} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`);
+  return Number(response.split(" ")[1]);
+}
+
+serverTest("without a token, every route refuses a Host that is not listed", async (subject) => {
+  for (const { route } of ENDPOINTS) {
+    assertEquals(await statusFor(subject, route.replace(/[{}]/g, ""), "page.example:8001"), 403, route);
+  }
+  assertEquals(await statusFor(subject, "/status", "kv.example:8001"), 200);
+}, { hosts: ["kv.example"] });

@@ -34,7 +34,8 @@ serverTest("a body that announces too many bytes is refused before it is read", 
   );
   assertEquals(error.message, "Cannot take a body of more than 10 bytes.");
   // Nothing of the body is ever sent here.
-  const head = "PUT /raw/default/a HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999999\r\nConnection: close\r\n\r\n";
+  const head =
+    "PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 99999999999\r\nConnection: close\r\n\r\n";
   assertStringIncludes(await exchange(server, head), "HTTP/1.1 413 ");
   assertEquals(node.asked.length, 1);
 }, { limits: { maxBodySize: 10 } });
@@ -118,7 +119,7 @@ serverTest("a URL that is too long is refused", async ({ ask }) => {
 }, { limits: { maxUrlLength: 50 } });
 
 serverTest("headers that are too large or too many are refused by the server below", async ({ server }) => {
-  const head = "GET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n";
+  const head = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n";
   assertStringIncludes(
     await exchange(server, `${head}X: ${"x".repeat(1_000_000)}\r\n\r\n`).catch(() => " 400 "),
     " 400 ",
@@ -131,7 +132,7 @@ const clock = new ManualClock();
 serverTest("a body that does not come in time is a 408, in one piece and in chunks", async ({ server, ask, node }) => {
   for (const framing of ["Content-Length: 5\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n"]) {
     const connection = await connect(server);
-    await connection.write(new TextEncoder().encode(`PUT /raw/default/a HTTP/1.1\r\nHost: x\r\n${framing}`));
+    await connection.write(new TextEncoder().encode(`PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\n${framing}`));
     await waitForBuffered(ask, (bytes) => bytes !== "0");
     clock.advance(1_999);
     clock.advance(1);
@@ -148,7 +149,7 @@ serverTest("a body that does not come in time is a 408, in one piece and in chun
 serverTest("a body that breaks off leaves nothing behind", async ({ server, ask, node }) => {
   for (const framing of ["Content-Length: 5\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n"]) {
     const connection = await connect(server);
-    await connection.write(new TextEncoder().encode(`PUT /raw/default/a HTTP/1.1\r\nHost: x\r\n${framing}`));
+    await connection.write(new TextEncoder().encode(`PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\n${framing}`));
     await waitForBuffered(ask, (bytes) => bytes !== "0");
     connection.close();
     await waitForBuffered(ask, (bytes) => bytes === "0");
@@ -158,7 +159,7 @@ serverTest("a body that breaks off leaves nothing behind", async ({ server, ask,
 
 serverTest("chunks that are none end the connection", async ({ server, node }) => {
   const head =
-    "PUT /raw/default/a HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\nabc\r\n";
+    "PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\nabc\r\n";
   assertEquals(await exchange(server, head), "");
   assertEquals(node.asked, []);
 });

@@ -103,7 +103,7 @@ serverTest("the answers of the server allow no page of another origin anything",
   const headers = { origin: "https://example.org", "access-control-request-method": "POST" };
   const response = await ask("OPTIONS", "/members", { headers });
   assertEquals([...response.headers.keys()].filter((name) => name.startsWith("access-control")), []);
-  await assertProblem(response, 405, "MethodNotAllowed");
+  await assertProblem(response, 403, "Forbidden");
 });
 
 serverTest("DELETE /members/{id} removes one node", async ({ ask, node }) => {

@@ -75,7 +75,8 @@ serverTest("a key is the percent-decoded bytes behind the slash, whatever they a
   ];
   for (const [path, key] of keys) {
     node.asked.length = 0;
-    const head = `PUT /raw/default/${path} HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nConnection: close\r\n\r\n1`;
+    const head =
+      `PUT /raw/default/${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nConnection: close\r\n\r\n1`;
     assertEquals((await exchange(server, head)).split("\r\n")[0], "HTTP/1.1 204 No Content", path);
     const [asked] = node.asked;
     assertEquals(asked.type === "propose" && asked.command.type === "Set" && [...asked.command.key], key, path);
@@ -84,7 +85,7 @@ serverTest("a key is the percent-decoded bytes behind the slash, whatever they a
 
 serverTest("a key that cannot be decoded is refused", async ({ server, ask }) => {
   for (const path of ["%", "%1", "%zz", "a%2", "%1g"]) {
-    const head = `GET /raw/default/${path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`;
+    const head = `GET /raw/default/${path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`;
     assertEquals((await exchange(server, head)).split("\r\n")[0], "HTTP/1.1 400 Bad Request", path);
   }
   await assertProblem(await ask("GET", "/raw/default/a?encoding=base64"), 400, "BadRequest");

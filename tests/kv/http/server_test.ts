@@ -71,7 +71,10 @@ serverTest("HEAD is GET without a body", async ({ ask }) => {
 });
 
 serverTest("a request in absolute form is understood", async ({ server }) => {
-  const answer = await exchange(server, "GET http://elsewhere/leader HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+  const answer = await exchange(
+    server,
+    "GET http://localhost/leader HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
+  );
   assertStringIncludes(answer, '{"id":1,"term":7}');
 });
 
@@ -86,7 +89,7 @@ test("a defect is a 500 without details, and the log has them", async () => {
       assert(Math.abs(Date.parse(`${at}`) - Date.now()) < 60_000, `${at}`);
       assertEquals(error, {
         type: "Internal",
-        message: "Cannot answer because of a defect; the node's log says more.",
+        message: "Internal server error. See the node's log for details.",
         executed: "perhaps",
         node: 1,
       });
@@ -95,7 +98,7 @@ test("a defect is a 500 without details, and the log has them", async () => {
     assertEquals((await ask("PUT", "/raw/default/a")).status, 204);
   });
   const errors = logger.events.filter(([level]) => level === "error");
-  assertEquals(errors.map(([, message]) => message), Array(3).fill("A request failed because of a defect."));
+  assertEquals(errors.map(([, message]) => message), Array(3).fill("An HTTP request failed with an internal error."));
   assertEquals(errors[1][2]?.route, "/raw/{cf}/{key}");
   assertStringIncludes(String(errors[1][2]?.error), "the inner workings");
 });
@@ -112,7 +115,7 @@ test("what a program hands in may throw; it is a defect all the same", async () 
     assertEquals((await assertProblem(await ask("PUT", "/raw/default/a"), 500, "Internal")).executed, "perhaps");
   });
   assertEquals(logger.events, [
-    ["error", "A request failed outside of its handler.", { error: "Error: the inner workings" }],
+    ["error", "An HTTP request failed outside its handler.", { error: "Error: the inner workings" }],
   ]);
 });
 
@@ -139,11 +142,11 @@ test("what is logged has neither token, nor key, nor value", async () => {
     }
   });
   assertEquals(logger.events.map(([level, message, fields]) => [level, message, fields?.status]), [
-    ["debug", "A request was answered.", 204],
-    ["debug", "A request was answered.", 200],
-    ["warn", "A request without the right token was refused.", undefined],
-    ["debug", "A request was answered.", 401],
-    ["debug", "A request was answered.", 401], // the warning is not repeated within ten seconds
+    ["debug", "Served an HTTP request.", 204],
+    ["debug", "Served an HTTP request.", 200],
+    ["warn", "Denied an HTTP request: missing or wrong token.", 401],
+    ["debug", "Served an HTTP request.", 401],
+    ["debug", "Served an HTTP request.", 401], // the warning is not repeated within ten seconds
   ]);
   assertNotMatch(
     JSON.stringify(logger.events.map(([, m, f]) => [m, { ...f, ms: 0 }])),
@@ -202,7 +205,7 @@ test("closeIdle() closes connections without a request, and the server goes on a
   await withServer({ listen }, async ({ server }) => {
     const [hostname, port] = server.address.split(":");
     const idle = await Promise.all([1, 2, 3].map(() => Deno.connect({ hostname, port: Number(port) })));
-    await idle[0].write(new TextEncoder().encode("GET /leader HTTP/1.1\r\nhost: a\r\n\r\n"));
+    await idle[0].write(new TextEncoder().encode("GET /leader HTTP/1.1\r\nhost: localhost\r\n\r\n"));
     await idle[0].read(new Uint8Array(1_000));
     server.closeIdle();
     for (const connection of idle) {
@@ -238,7 +241,7 @@ test("close() does not wait for connections that are idle", async () => {
   await withServer({}, async ({ server }) => {
     const silent = await connect(server);
     const idle = await connect(server);
-    await idle.write(new TextEncoder().encode("GET /leader HTTP/1.1\r\nHost: x\r\n\r\n"));
+    await idle.write(new TextEncoder().encode("GET /leader HTTP/1.1\r\nHost: localhost\r\n\r\n"));
     await idle.read(new Uint8Array(1_000));
     await server.close();
     silent.close();

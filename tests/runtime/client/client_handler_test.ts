@@ -151,7 +151,7 @@ Deno.test("with a token, or `insecure`, clients from everywhere are served", asy
       assertEquals(told.status, status, authorization);
     }
     assertEquals((await ask("POST", "/nowhere")).status, 401);
-    assertEquals(warnings, ["A client that may not ask was refused."]); // once in a while
+    assertEquals(warnings, ["Denied an HTTP request: missing or wrong token."]); // once in a while
   });
 });
 

@@ -30,7 +30,7 @@ function readerOf(response: Response): () => Promise<string | undefined> {
 Deno.test("events are written with their ids, and every line of their data", async () => {
   const { clock, node } = subject();
   const all = events({ id: "2", data: "a\nb" }, { id: "3" }, { data: "c" });
-  const response = right(new EventStreams(node, clock, 1).reply("1", () => all));
+  const response = right(new EventStreams(node, clock, 1).reply(new Request("http://localhost/watch"), "1", () => all));
   assertEquals(await response.text(), "id: 1\n\nid: 2\ndata: a\ndata: b\n\ndata: c\n\n");
 });
 
@@ -41,10 +41,13 @@ Deno.test("nothing is gathered for a client that does not read", async () => {
     for (;;) yield { data: `${told++}`.padEnd(1_000) };
   }
   const streams = new EventStreams(node, clock, 1);
-  const response = right(streams.reply("0", endless));
+  const response = right(streams.reply(new Request("http://localhost/watch"), "0", endless));
   await clock.advance(1_000);
   assertLess(told, 100);
-  assertEquals([left(streams.reply("0", endless)).status, streams.size], [429, 1]);
+  assertEquals([left(streams.reply(new Request("http://localhost/watch"), "0", endless)).status, streams.size], [
+    429,
+    1,
+  ]);
   await response.body?.cancel();
   await clock.advance(1);
   assertEquals(streams.size, 0);
@@ -52,7 +55,9 @@ Deno.test("nothing is gathered for a client that does not read", async () => {
 
 Deno.test("a quiet stream says how far it has come, and ends when the node has lost the others", async () => {
   const { clock, node } = subject();
-  const read = readerOf(right(new EventStreams(node, clock, 1).reply("7", silence)));
+  const read = readerOf(
+    right(new EventStreams(node, clock, 1).reply(new Request("http://localhost/watch"), "7", silence)),
+  );
   assertEquals(await read(), "id: 7\n\n");
   assertEquals(await clock.waitFor(read(), 16_000), ": nothing new\nid: 7\n\n");
   node.isLost = true;
@@ -62,8 +67,11 @@ Deno.test("a quiet stream says how far it has come, and ends when the node has l
 Deno.test("streams end when their server closes", async () => {
   const { clock, node } = subject();
   const streams = new EventStreams(node, clock, 2);
-  const response = right(streams.reply("7", silence));
+  const response = right(streams.reply(new Request("http://localhost/watch"), "7", silence));
   streams.close();
   assertEquals(await response.text(), "id: 7\n\n");
-  assert(left(streams.reply("7", silence)).status === 429, "a server that closes takes no more");
+  assert(
+    left(streams.reply(new Request("http://localhost/watch"), "7", silence)).status === 429,
+    "a server that closes takes no more",
+  );
 });

@@ -26,7 +26,6 @@ import type { Bytes } from "../../../../core/entry.ts";
 import type { ServerEvent } from "../../../runtime/http/event_stream.ts";
 import { badRequest, type HttpProblem } from "../../../runtime/http/http_problem.ts";
 import { both, choice, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
-import { textReply } from "../../../runtime/http/reply.ts";
 import { type AllDeleted, type KeyChange, keyChanges } from "../../machine/key_changes.ts";
 import type { ColumnFamily } from "../../store/pair.ts";
 import type { Call, HttpResult, KvNode } from "../call.ts";
@@ -41,9 +40,7 @@ export function getWatch(call: Call): HttpResult {
     parseQuery(call.query, ["cf", "prefix", "after", "encoding"]),
     E.flatMap((parameters) => both(wantedOf(call, parameters), positionOf(call, parameters))),
     E.flatMap(([wanted, from]) =>
-      call.request.method === "HEAD"
-        ? E.right(textReply("", "text/event-stream"))
-        : streams.reply(from.id, (signal) => changesAfter(node, from, wanted, signal))
+      streams.reply(call.request, from.id, (signal) => changesAfter(node, from, wanted, signal))
     ),
     TE.fromEither,
   );

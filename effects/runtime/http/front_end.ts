@@ -1,0 +1,172 @@
+/**
+ * The HTTP front end of both `clientHandler` and RaftKV: access checks, dispatch, error responses, tracing and logging.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import type { NodeId } from "../../../core/entry.ts";
+import type { Clock } from "../clock/clock.ts";
+import type { Logger } from "../logging/logger.ts";
+import { limitRepeats } from "../logging/repeats.ts";
+import type { Span, Tracer } from "../telemetry/tracer.ts";
+import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
+import type { Admission } from "./admission.ts";
+import type { EventStreams } from "./event_stream.ts";
+import { badRequest, type HttpProblem, INTERNAL, problem, quote, withClue } from "./http_problem.ts";
+import type { LargeReplies } from "./large_replies.ts";
+import type { RequestLimits } from "./limits.ts";
+import { splitOnce } from "./query_string.ts";
+import { emptyReply, problemReply } from "./reply.ts";
+
+/** State shared by all requests to one node. */
+export interface HttpService {
+  readonly node: { readonly id: NodeId };
+  readonly limits: RequestLimits;
+  readonly admission: Admission;
+  readonly replies: LargeReplies;
+  readonly streams: EventStreams;
+  /** Undefined when tracing is off. */
+  readonly tracer?: Tracer;
+}
+
+/** A request that passed the access checks, as its handler receives it. */
+export interface HttpCall<Service> {
+  readonly service: Service;
+  readonly request: Request;
+  /** The path parameters, still percent-encoded. */
+  readonly parts: readonly string[];
+  /** The query string, without the `?`. */
+  readonly query: string;
+  readonly span: Span | undefined;
+}
+
+export type HttpHandler<Service> = (call: HttpCall<Service>) => TaskEither<HttpProblem, Response>;
+
+export interface Endpoint<Service> {
+  /** The path pattern, used as a label in metrics and traces. */
+  readonly route: string;
+  /** Handlers by method. The `GET` handler also serves `HEAD`. */
+  readonly handlers: ReadonlyMap<string, HttpHandler<Service>>;
+  /** Whether it is served without the token, as health probes are. */
+  readonly isPublic?: boolean;
+}
+
+export interface RouteMatch<Service> {
+  readonly endpoint: Endpoint<Service>;
+  readonly parts: readonly string[];
+}
+
+export interface CompletedRequest {
+  readonly method: string;
+  readonly route: string;
+  readonly status: number;
+  readonly ms: number;
+  readonly problem: HttpProblem | undefined;
+}
+
+export interface FrontEndOptions<Service> {
+  readonly service: Service;
+  readonly access: AccessRules;
+  readonly findEndpoint: (path: string) => RouteMatch<Service> | undefined;
+  /** Completes the 404 message: a sentence that names the valid paths. */
+  readonly pathHint: string;
+  readonly onCompleted?: (request: CompletedRequest) => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Creates a request handler that never rejects. */
+export function frontEnd<Service extends HttpService>(
+  options: FrontEndOptions<Service>,
+): (request: Request, connection?: unknown) => Promise<Response> {
+  const { clock, findEndpoint, logger, onCompleted, service } = options;
+  const policy = new AccessPolicy(options.access);
+  const denials = limitRepeats(logger, { clock, everyMs: 10_000 });
+  return async (request, connection) => {
+    const startedAt = clock.now();
+    const { authority, path, query } = splitUrl(request.url);
+    const { endpoint, parts = [] } = findEndpoint(path) ?? {};
+    const route = endpoint?.route ?? "other";
+    const method = KNOWN_METHODS.has(request.method) ? request.method : "OTHER";
+    const span = service.tracer?.request(`${method} ${route}`, request.headers.get("traceparent") ?? undefined);
+    let result: Either<HttpProblem, Response>;
+    try {
+      const needsToken = !endpoint?.isPublic && !isPreflight(request);
+      const denied = policy.check({ request, authority, connection, needsToken });
+      result = O.isSome(denied)
+        ? E.left(denied.value)
+        : await dispatch(options, path, endpoint, { service, request, parts, query, span });
+    } catch (thrown) {
+      const error = thrown instanceof Error ? thrown.stack ?? thrown.message : String(thrown);
+      logger.log("error", "An HTTP request failed with an internal error.", { method, route, error });
+      result = E.left(INTERNAL);
+    }
+    const response = E.isRight(result)
+      ? result.right
+      : problemReply(withClue(result.left, { clock, node: service.node }));
+    policy.addCorsHeaders(request, authority, response);
+
+    const { status } = response;
+    const ms = clock.now() - startedAt;
+    const completed = { method, route, status, ms, problem: E.isLeft(result) ? result.left : undefined };
+    onCompleted?.(completed);
+    if (span !== undefined) endSpan(span, completed);
+    if (status === 401) denials.log("warn", "Denied an HTTP request: missing or wrong token.", { route, status });
+    if (status === 403) {
+      denials.log("warn", "Denied an HTTP request: client, Host or Origin not allowed.", { route, status });
+    }
+    logger.log("debug", "Served an HTTP request.", { method, route, status, ms });
+    return response;
+  };
+}
+
+/** Other methods share one label, so that clients cannot inflate the cardinality of the metrics. */
+const KNOWN_METHODS = new Set(["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PATCH"]);
+
+function dispatch<Service extends HttpService>(
+  { pathHint }: FrontEndOptions<Service>,
+  path: string,
+  endpoint: Endpoint<Service> | undefined,
+  call: HttpCall<Service>,
+): Either<HttpProblem, Response> | Promise<Either<HttpProblem, Response>> {
+  const { query, request, service: { limits: { maxUrlLength } } } = call;
+  if (isPreflight(request)) return E.right(emptyReply());
+  const length = path.length + query.length;
+  if (length > maxUrlLength) {
+    return E.left(problem(414, "UrlTooLong", `The URL must be at most ${maxUrlLength} characters, got ${length}.`));
+  }
+  if (endpoint === undefined) return E.left(problem(404, "UnknownPath", `Unknown path. ${pathHint}`));
+  // RFC 9110 §14.5: ignoring the header would store a fragment as the whole value.
+  if (request.headers.has("content-range")) {
+    return E.left(badRequest("Content-Range is not supported. Send the whole value."));
+  }
+  const handler = endpoint.handlers.get(request.method === "HEAD" ? "GET" : request.method);
+  return handler?.(call)() ?? E.left(methodNotAllowed(request.method, [...endpoint.handlers.keys()]));
+}
+
+/** Does not use `URL`, which would normalize the dots and slashes in keys. */
+function splitUrl(url: string): { readonly authority: string; readonly path: string; readonly query: string } {
+  const start = url.indexOf("://") + 3;
+  const slash = url.indexOf("/", start);
+  if (slash < 0) return { authority: url.slice(start), path: "/", query: "" };
+  const [path, query] = splitOnce(url.slice(slash), "?");
+  return { authority: url.slice(start, slash), path, query };
+}
+
+function methodNotAllowed(method: string, methods: readonly string[]): HttpProblem {
+  const allow = (methods.includes("GET") ? ["HEAD", ...methods] : methods).toSorted().join(", ");
+  return problem(405, "MethodNotAllowed", `This path supports ${allow}, got ${quote(method)}.`, { headers: { allow } });
+}
+
+/** The attribute names follow OpenTelemetry's HTTP semantic conventions. */
+function endSpan(span: Span, { method, problem, route, status }: CompletedRequest): void {
+  span.set("http.request.method", method);
+  span.set("http.route", route);
+  span.set("http.response.status_code", status);
+  if (problem !== undefined) span.set("error.type", problem.error.reason ?? problem.error.type);
+  if (problem !== undefined && status >= 500) span.fail(problem.error.message);
+  span.end();
+}

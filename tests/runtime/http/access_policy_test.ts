@@ -1,0 +1,54 @@
+import { assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import * as O from "fp-ts/lib/Option.js";
+import { AccessPolicy, type AccessRules } from "../../../effects/runtime/http/access_policy.ts";
+
+function statusOf(authority: string, rules: Partial<AccessRules> = {}, headers: HeadersInit = {}): number {
+  const policy = new AccessPolicy({ token: () => O.none, insecure: false, hosts: [], origins: [], ...rules });
+  const request = new Request("http://localhost/", { headers });
+  return O.toUndefined(policy.check({ request, authority, connection: undefined, needsToken: true }))?.status ?? 200;
+}
+
+describe("AccessPolicy", () => {
+  it("serves loopback names in any spelling", () => {
+    for (const host of ["localhost", "LocalHost.:80", "127.0.0.2:1", "[::1]:8001", "app.localhost"]) {
+      assertEquals(statusOf(host), 200, host);
+    }
+  });
+
+  it("refuses names that only resemble loopback", () => {
+    for (
+      const host of ["localhost.page.example", "127.0.0.1.page.example", "notlocalhost", "localhost:1@a.example", ""]
+    ) {
+      assertEquals(statusOf(host), 403, host);
+    }
+  });
+
+  it("refuses a rebinding page although its request is same-origin", () => {
+    const headers = { origin: "http://page.example", "sec-fetch-site": "same-origin" };
+    assertEquals(statusOf("page.example", {}, headers), 403);
+  });
+
+  it("serves a same-origin page behind a proxy that rewrites Host", () => {
+    const from = (site: string) => statusOf("127.0.0.1", {}, { origin: "https://app.example", "sec-fetch-site": site });
+    assertEquals(["same-origin", "same-site", "cross-site"].map(from), [200, 403, 403]);
+  });
+
+  it("matches listed hosts regardless of case and port", () => {
+    const hosts = ["KV.example:80"];
+    assertEquals([statusOf("kv.example:8001", { hosts }), statusOf("a.kv.example", { hosts })], [200, 403]);
+    assertEquals(statusOf("kv.example", { hosts: ["*"] }), 200);
+  });
+
+  it("restricts an insecure node to IP addresses and the listed hosts, if any are listed", () => {
+    const names = ["kv.example", "192.0.2.1:80", "[2001:db8::1]:80", "page.example"];
+    assertEquals(names.map((name) => statusOf(name, { insecure: true })), [200, 200, 200, 200]);
+    assertEquals(names.map((name) => statusOf(name, { insecure: true, hosts: ["kv.example"] })), [200, 200, 200, 403]);
+  });
+
+  it("checks the token instead of the Host when there is one", () => {
+    const rules = { token: () => O.some("secret") };
+    assertEquals(statusOf("kv.example", rules, { authorization: "Bearer secret" }), 200);
+    assertEquals(statusOf("localhost", rules), 401);
+  });
+});
