@@ -1,5 +1,5 @@
 /**
- * The time that `--at`, `--from` and `--to` mean in a recording.
+ * Resolves `--at`, `--from` and `--to` to a time range in a recording.
  *
  * @module
  */
@@ -14,20 +14,18 @@ import type { Problem } from "../../runtime/problem.ts";
 import { NotFound } from "./failures.ts";
 import type { ExplainOptions } from "./options.ts";
 
-/** The options that say a time. */
 export type TimeOptions = Pick<ExplainOptions, "at" | "from" | "to">;
 
-/** What is told around a time that is more exact than a minute, in milliseconds before and after it. */
+/** The context shown before and after a time that is more precise than a minute. */
 const AROUND = 2_000;
 const MINUTE = 60_000;
 const DAY = 86_400_000;
 
-/** Whether a time is asked for. */
 export function asksForTime({ at, from, to }: TimeOptions): boolean {
   return (at ?? from ?? to) !== undefined;
 }
 
-/** The range that is meant. `--at a..b` is the same as `--from a --to b`. */
+/** Resolves the options to a range. `--at a..b` equals `--from a --to b`. */
 export function chosenTime(timeline: Timeline, { at, from, to }: TimeOptions): Either<Problem, TimeRange> {
   const extent = extentOf(timeline);
   if (extent === null || extent.from === extent.to) {
@@ -60,22 +58,22 @@ export function rangeInWords({ from, to }: TimeRange, timeline: Timeline): strin
   return `${timeText(from, extent)} to ${timeText(to, extent)}${isDated(extent) ? " UTC" : ""}`;
 }
 
-/** The same with what is around it, as far as that is in the recordings; a minute is enough by itself. */
+/** Adds context on both sides of a range shorter than a minute, staying within `extent`. */
 function widened({ from, to }: TimeRange, extent: TimeRange): TimeRange {
   return to - from < MINUTE - 1
     ? { from: Math.max(from - AROUND, extent.from), to: Math.min(to + AROUND, extent.to) }
     : { from, to };
 }
 
-/** A time as it was typed, and where. */
+/** A time argument and the option that it was given for. */
 interface Typed {
   readonly text: string;
   readonly option: string;
 }
 
 /**
- * The moment that is meant: the only one in the recordings, or the one that is nearest to them. Behind the moment `after`, it
- * is the next one within half a day.
+ * Resolves a time to its only occurrence in the recordings, or else to the nearest one. With `after`, prefers the next
+ * occurrence within 12 hours.
  */
 function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange): Either<Problem, TimeRange> {
   const seconds = /^\s*(\d+(?:\.\d+)?)\s*s?\s*$/.exec(text)?.[1];
@@ -103,7 +101,6 @@ function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange)
   return nearest === undefined ? E.left(outside(text, extent, option)) : E.right(nearest);
 }
 
-/** So many days are named. */
 const MOST_DAYS = 5;
 
 function outside(text: string, extent: TimeRange, option: string): NotFound {
@@ -111,7 +108,7 @@ function outside(text: string, extent: TimeRange, option: string): NotFound {
   return new NotFound(`${option}: ${text} is not in these recordings, which go ${extentText(extent)}${hint}.`);
 }
 
-/** The offset with which a time would be in the recordings, if there is only one. */
+/** Suggests a UTC offset if exactly one puts the time inside the recordings. */
 function offsetHint(text: string, extent: TimeRange): string {
   if (/[+-]\d\d:?\d\d\s*$|Z\s*$/i.test(text)) return "";
   const offsets = Array.from({ length: 27 }, (_, i) => i - 12).filter((hours) => hours !== 0)

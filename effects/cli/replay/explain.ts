@@ -1,5 +1,5 @@
 /**
- * `explain`: says in sentences why something happened.
+ * The `explain` command: describes what happened in a run, and why.
  *
  * @module
  */
@@ -28,13 +28,16 @@ import { bytesOf, openNodes, readTimeline } from "./open_nodes.ts";
 import type { ExplainOptions } from "./options.ts";
 import { type LogReport, readLogs } from "./read_logs.ts";
 
-/** A timeline, and what is said before everything else about it. */
+/** A timeline, with the chapters to print before its explanation. */
 interface Told {
   readonly timeline: Timeline;
   readonly preface: readonly Chapter[];
 }
 
-/** Explains recordings. 0: done; 1: what was asked for is not there, or they do not replay; 2: something cannot be read. */
+/**
+ * Runs `explain`. Exits with 1 if the subject is not found or the replay diverges, and with 2 if the input is
+ * unreadable.
+ */
 export function explain(options: ExplainOptions, output: Output): TaskEither<Problem, ExitCode> {
   const { data, files, json, run } = options;
   return pipe(
@@ -61,7 +64,7 @@ function chaptersOf(
   options: ExplainOptions,
   words: DescribeOptions,
 ): TaskEither<Problem, readonly Chapter[]> {
-  // The module with the words may fail on a command.
+  // The user's `--data` module may throw.
   const answer = attemptNow(() => answerTo(timeline, options, words));
   if (E.isLeft(answer)) return TE.left(answer.left);
   if (answer.right !== null) return TE.fromEither(answer.right);
@@ -99,23 +102,23 @@ function checkOptions(
   return E.right(undefined);
 }
 
-/** The commands in so many bytes of recordings fit into memory. */
+/** Above this recording size, payloads are dropped unless the query needs them. */
 const MANY_BYTES = 1 << 26;
 
-/** Whether the answer says what was in commands. The story of a whole recording does not, and may be that of many of them. */
+/** Whether the query needs command payloads. The overview does not. */
 function asksForCommands(options: ExplainOptions): boolean {
   const { clientError, index, key, step, ticket } = options;
   return [clientError, index, key, step, ticket].some((asked) => asked !== undefined) || asksForTime(options);
 }
 
-/** The timeline under the version that is asked for; if that departs from what was recorded, it says so. */
+/** Builds the timeline with the reducer given by `--with`, and adds a preface if that diverges from the recording. */
 function timelineOf(
   recordings: readonly OpenRecording[],
   options: ExplainOptions,
   output: Output,
 ): TaskEither<Problem, Told> {
   const { with: other } = options;
-  // Short commands are read faster as they are.
+  // For small recordings, hashing the payloads costs more than keeping them.
   const withoutPayloads = !asksForCommands(options) && bytesOf(recordings) > MANY_BYTES;
   const plain = (timeline: Timeline): Told => ({ timeline, preface: [] });
   if (other === undefined) return pipe(readTimeline(recordings, { withoutPayloads }, output), TE.map(plain));
@@ -140,7 +143,7 @@ function timelineOf(
   );
 }
 
-/** The default export of a module, asked before the one for the commands of RaftKV. */
+/** Loads the `--data` module. Its default export is tried before the RaftKV describer. */
 function describerIn(specifier: string): TaskEither<Problem, DescribeOptions> {
   return pipe(
     loadModule(specifier),

@@ -1,5 +1,5 @@
 /**
- * What `explain` tells for each of its options.
+ * Builds the output of `explain` for each kind of query.
  *
  * @module
  */
@@ -30,13 +30,13 @@ import type { LogReport } from "./read_logs.ts";
 import type { ExplainOptions } from "./options.ts";
 import { listInWords, nodesInWords } from "../../runtime/words.ts";
 
-/** A part of an explanation. */
+/** A titled section of an explanation. */
 export interface Chapter {
   readonly title: string;
   readonly sentences: readonly Sentence[];
 }
 
-/** What is told of `timeline`, if anything certain is asked for; otherwise `storyOf` tells what happened. */
+/** Answers a query for a key, error, index, term, step or ticket. Returns null if there is no such query. */
 export function answerTo(
   timeline: Timeline,
   options: ExplainOptions,
@@ -76,10 +76,10 @@ export function answerTo(
   return null;
 }
 
-/** Of so many terms the end of a long story is told in full. */
+/** The overview explains this many of the latest terms in full. */
 const MOST_TERMS = 6;
 
-/** What happened, in a range of time if one is given: first what was wrong, with what the logs say of it. */
+/** The overview of a timeline or time range, starting with the findings and related log messages. */
 export function storyOf(
   timeline: Timeline,
   { findings, logs, range }: {
@@ -107,7 +107,7 @@ export function storyOf(
   return chapters.filter(({ sentences }) => sentences.length > 0);
 }
 
-/** The writes of a key; at an index or in a range of time, if one is given. */
+/** The writes to a key, optionally filtered by index or time. */
 function writesOfKey(
   timeline: Timeline,
   { index, key, ...options }: Pick<ExplainOptions, "index"> & TimeOptions & { readonly key: string },
@@ -139,7 +139,7 @@ function writesOfKey(
   return notFound(`--key: no write of ${found.key} is in these recordings. ${hint}`);
 }
 
-/** What became of the request of a client, by the text of its error. */
+/** Explains a client's request, identified by its error message. */
 function requestOf(timeline: Timeline, text: string, words: DescribeOptions): Either<Problem, Chapter> {
   const { clues, meaning, sentences } = explainClientError(timeline, text, words);
   if (sentences.length > 0) return E.right({ title: `Found by ${clues.join(", ")}`, sentences });
@@ -155,10 +155,9 @@ function requestOf(timeline: Timeline, text: string, words: DescribeOptions): Ei
   return notFound(`--client-error: ${said}Nothing of ${clues.join(", ")} is in these recordings${whole}.`);
 }
 
-/** So many similar keys are named. */
 const MOST_SIMILAR = 5;
 
-/** The step that is meant: `12` over all nodes, `2:12` of the last run of node 2 that has it. */
+/** Resolves `--step`: `12` is a timeline step, and `2:12` is step 12 in the latest run of node 2 that has one. */
 function numberOf(timeline: Timeline, text: string): Either<Problem, number> {
   const [, node, step] = /^(?:(\d+):)?(\d+)$/.exec(text) ?? [];
   if (step === undefined) return E.left(new BadInput(`--step: "${text}" is neither a step nor <node>:<step>.`));
@@ -186,7 +185,7 @@ function ofNode(timeline: Timeline, node: number, step: number): Either<Problem,
   );
 }
 
-/** The steps that have a ticket: on every node, or on one. */
+/** The steps that submitted `ticket`, optionally on one node. */
 function stepsOf(timeline: Timeline, ticket: number, node: number | undefined): Either<Problem, readonly number[]> {
   if (node !== undefined && !timeline.nodes.includes(node)) {
     return notFound(`--node: there is no node ${node}; these are recordings of ${nodesInWords(timeline.nodes)}.`);

@@ -18,19 +18,19 @@ import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 
-/** What the logs say. */
+/** The evidence found in node logs. */
 export interface LogReport {
   readonly elsewhere: KnownElsewhere;
-  /** Errors at other times, and how much was read. */
+  /** Errors that match no finding, and the line counts. */
   readonly rest: readonly Sentence[];
 }
 
-/** So many lines are told of each finding, and of what is at other times. */
+/** The maximum number of log lines shown per finding. */
 const TOLD = 5;
-/** Logs count from so many milliseconds before a recording up to as many behind it. */
+/** Log lines up to this long before or after the recordings are included. */
 const AROUND = 60_000;
 
-/** Reads the logs at `paths`, for what they say of `findings`, and of other times in `range`: that of the recordings if it is null. */
+/** Reads the logs at `paths` and matches their lines to `findings`. A null `range` means the whole timeline. */
 export function readLogs(
   timeline: Timeline,
   paths: readonly string[],

@@ -1,5 +1,5 @@
 /**
- * Where else a client's request was proposed: clients try again when they hear nothing.
+ * Finds the retries of a client request: other proposals that carry the same request.
  *
  * @module
  */
@@ -17,17 +17,17 @@ import { capital, listInWords } from "../../runtime/words.ts";
 
 /** The other attempts of a request. */
 export interface Attempts {
-  /** What the requests have in common: a client's name for it, or only their bytes. */
+  /** The request's session and sequence number or idempotency key; null if attempts are matched by their bytes. */
   readonly request: string | null;
-  /** Whether the one that these are besides has a position. */
+  /** Whether the attempt being explained was appended to a log. */
   readonly isPlaced: boolean;
-  /** The other positions of the logs that hold it, with the step that proposed it there, if that is recorded. */
+  /** Other log positions that hold the request, each with the step that proposed it, if recorded. */
   readonly places: readonly (EntryId & { readonly asked: number | null })[];
-  /** The steps of attempts that came to nothing, by why. */
+  /** The steps of attempts that were never appended, grouped by reason. */
   readonly vain: ReadonlyMap<string, readonly number[]>;
 }
 
-/** The attempts of the request in `entry` besides the one that was `first` known in a step, or is at the position `own`. */
+/** Finds the attempts of the request in `entry`, excluding the one proposed in step `first` or stored at `own`. */
 export function otherAttempts(
   timeline: Timeline,
   entry: Proposal,
@@ -51,7 +51,6 @@ export function otherAttempts(
   return search;
 }
 
-/** Says of the other attempts. */
 export function narrateAttempts({ isPlaced, places, request, vain }: Attempts, narrator: Narrator): void {
   const what = request === null ? "The same bytes were" : `${capital(request)} was`;
   for (const [why, steps] of vain) {
@@ -71,7 +70,7 @@ export function narrateAttempts({ isPlaced, places, request, vain }: Attempts, n
   narrator.say(1, `${where}${once}.`, places.map(({ asked }) => asked));
 }
 
-/** So many other positions of a request are listed. */
+/** The maximum number of other log positions listed. */
 const MOST_PLACES = 5;
 const PROPOSE = MESSAGE_TYPES.code("Propose");
 const FORWARDED = MESSAGE_TYPES.code("ForwardedPropose");
@@ -92,7 +91,7 @@ class Search implements Attempts {
     this.request = type === "normal" ? kvRequestIn(data) : null;
   }
 
-  /** Whether other entries can be told to be the same request. */
+  /** False for empty or unrecorded payloads, which cannot be compared. */
   get isPossible(): boolean {
     return this.#data.length > 0 && !(this.#data instanceof LeftOut);
   }
@@ -138,7 +137,7 @@ class Search implements Attempts {
   }
 }
 
-/** Why a proposal got no place in a log: the end of a sentence; null if that is not known. */
+/** Why a proposal was never appended, as a clause; null if the recordings do not show it. */
 export function whyNowhere({ lost, refused, rejected }: ProposalEnd): string | null {
   if (rejected !== null) return describeRejection(rejected);
   if (refused !== null) return `the input is refused: ${describeObjection(refused)}`;

@@ -1,5 +1,5 @@
 /**
- * The way back of a proposal: whether the host that was asked for it could answer its client.
+ * Explains whether the node that received a proposal could reply to its client.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import type { Copy, EntryHistory, IndexHistory } from "./entry_history.ts";
 import type { ProposalEnd, ProposalHistory } from "./proposal.ts";
 import type { Narrator } from "./sentence.ts";
 
-/** Says whether the client of `proposal`, which ended as `entry`, could be answered. */
+/** Reports whether the client of `proposal`, which was appended as `entry`, could get a reply. */
 export function narrateAnswer(
   timeline: Timeline,
   { proposal, end }: { readonly proposal: ProposalHistory; readonly end: ProposalEnd },
@@ -53,7 +53,7 @@ export function narrateAnswer(
   narrator.say(1, `${whose} could not answer its client in these recordings: its node did not report it as applied.`);
 }
 
-/** An empty entry is there, but what was asked for is not. */
+/** A rejected configuration change is replaced by an empty entry. */
 function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: ProposalEnd, narrator: Narrator): void {
   const how = hops.length === 0
     ? `heard in step ${step}, with ticket ${ticket}, that its change was rejected.`
@@ -63,14 +63,14 @@ function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: Prop
 
 const NO_TICKET = "No ticket comes back with what was forwarded";
 
-/** The step in which `node` reported the entry as applied, in this run of it; null if it did not. */
+/** The step in which `node` reported the entry as applied during `run`, or null. */
 function appliedOn(timeline: Timeline, { copies }: EntryHistory, node: NodeId, run: number): number | null {
   const isHere = (copy: Copy): copy is Copy & { applied: number } =>
     copy.node === node && copy.applied !== null && copy.applied > 0 && timeline.step(copy.applied).run === run;
   return copies.find(isHere)?.applied ?? null;
 }
 
-/** What `node` applied at the index of the entry in its place. */
+/** The different entry that `node` applied at the same index, or null. */
 function instead(
   timeline: Timeline,
   { entries }: IndexHistory,
@@ -84,7 +84,7 @@ function instead(
   return null;
 }
 
-/** The last step of a run of `node` that has certainly ended; null if it may go on. */
+/** The last step of a run that is known to have ended; null if the node may still be running. */
 function endOfRun({ runs }: Timeline, node: NodeId, run: number): number | null {
   const mine = runs.filter((one) => one.node === node && one.first > 0);
   const last = mine.findLast((one) => one.run === run);

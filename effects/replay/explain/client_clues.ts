@@ -1,6 +1,5 @@
 /**
- * What the text that a client got, or a line of its log, tells about the request: when and where it failed, and which key it was
- * about.
+ * Extracts the time, node, key and outcome of a failed request from a client's error message or log line.
  *
  * @module
  */
@@ -8,29 +7,28 @@ import type { NodeId } from "../../../core/entry.ts";
 import { clueIn } from "../../runtime/findings/clue.ts";
 import { timesIn, type TypedTime } from "./typed_time.ts";
 
-/** What is found in a text. */
+/** The details found in an error message. */
 export interface ClientClues {
-  /** Where the command stands in the log, if the error says so. */
+  /** The log index of the command, if the error includes it. */
   readonly index: number | null;
-  /** The node that has answered. */
+  /** The node that replied. */
   readonly node: NodeId | null;
   /** When the request failed. */
   readonly time: TypedTime | null;
-  /** How long it took, in milliseconds. */
+  /** The request's duration in milliseconds. */
   readonly tookMs: number | null;
-  /** What stands where a key belongs (behind a command, in a path, behind the word `key`), or looks like one, as `k41` does. */
+  /** Likely keys: words after a command name or `key`, URL path segments, and identifiers such as `k41`. */
   readonly keys: readonly string[];
-  /** All other words: one of them may be a key. */
+  /** All words of the text, tried as keys if none of `keys` was written. */
   readonly words: readonly string[];
-  /** Whether the error says that the request had an effect; null if it says nothing of that. */
+  /** Whether the request was executed according to the error; null if the error does not say. */
   readonly executed: "no" | "perhaps" | null;
-  /** Why it was rejected, as in `REJECTED NoLeader`. */
+  /** The rejection reason, as in `REJECTED NoLeader`. */
   readonly reason: string | null;
-  /** Whether the request was to read only. */
+  /** Whether the request was read-only. */
   readonly isRead: boolean;
 }
 
-/** What is found in `text`. */
 export function cluesIn(text: string): ClientClues {
   const { index = null, node = null } = clueIn(text);
   const words = wordsIn(text);
@@ -47,7 +45,7 @@ export function cluesIn(text: string): ClientClues {
   };
 }
 
-/** The errors of RaftKV, and those that clients make themselves. The first that fits counts. */
+/** Patterns for RaftKV errors and client-side network errors. The first match wins. */
 const EXECUTED: readonly (readonly ["no" | "perhaps", RegExp])[] = [
   ["perhaps", /perhaps executed|executed"?\s*[:=]\s*"?perhaps|\b(?:UNKNOWN|TIMEOUT)\b/],
   [
@@ -66,7 +64,7 @@ const READ =
 const WRITE =
   /\b(?:SET|PUT|POST|DELETE|DEL|MSET|INCR|DECR|INCRBY|DECRBY|APPEND|EXPIRE|EVAL|EVALSHA|EXEC)\b|perhaps executed/;
 
-/** The first time that something took: `1507 ms`, `1.5 s`, `"ms":1507`. */
+/** The first duration in the text, in milliseconds: `1507 ms`, `1.5 s`, `"ms":1507`. */
 function tookIn(text: string): number | null {
   const [, number, unit] = /(?<![\d.:])(\d+(?:\.\d+)?)\s*(ms|msec|milliseconds?|s|secs?|seconds?)\b/i.exec(text) ?? [];
   const inMs = /\b(?:ms|\w*(?:_ms|Ms|Millis)|elapsed|duration|took)"?\s*[:=]\s*(\d+(?:\.\d+)?)(?![\d.]*\s*s)/.exec(text)
@@ -75,7 +73,7 @@ function tookIn(text: string): number | null {
   return Number(number) * (unit.toLowerCase().startsWith("m") ? 1 : 1000);
 }
 
-/** The words of a text; those in quotes are one, and as many as they are. */
+/** Splits text into words. A quoted phrase yields both the whole phrase and its words. */
 function wordsIn(text: string): readonly string[] {
   const words = text.match(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"'()[\]{},;]+/g) ?? [];
   const all = words.flatMap((word) => {
@@ -86,7 +84,7 @@ function wordsIn(text: string): readonly string[] {
   return [...new Set(all.filter((word) => word !== ""))];
 }
 
-/** A word, and without the punctuation behind it, which may be a part of it. */
+/** Returns the word with and without trailing punctuation, which may be part of a key. */
 function withBare(word: string): readonly string[] {
   const bare = word.replace(/[.:]+$/, "");
   return bare === word ? [word] : [word, bare];
@@ -102,5 +100,5 @@ function keysIn(text: string, words: readonly string[]): readonly string[] {
   return [...new Set([...paths, ...behind, ...named, ...likeNames])];
 }
 
-/** A command as people write it. */
+/** An upper-case command name, such as SET. */
 const COMMAND = /^[A-Z]{3,12}$/;

@@ -1,5 +1,5 @@
 /**
- * What became of a request whose client got an error: found by what the client knows of it.
+ * Finds a failed request in the recordings from the client's error message, and explains its outcome.
  *
  * @module
  */
@@ -18,23 +18,23 @@ import { stepInWords } from "./step.ts";
 import { extentOf, extentText, type TimeRange } from "./times.ts";
 import { rangesOf } from "./typed_time.ts";
 
-/** Clocks of clients and nodes may differ by so much, in milliseconds. */
+/** The tolerated clock skew between clients and nodes. */
 const CLOCKS = 2_000;
-/** A request without a known length began at most so long before it failed. */
+/** The assumed duration of a request when the error gives none. */
 const LONGEST = 30_000;
 const HOUR = 3_600_000;
 
-/** What the text of an error has led to. */
+/** The explanation of a client error. */
 export interface ClientErrorStory {
-  /** What the error says of the request, in a sentence; empty if it says nothing of that. */
+  /** One sentence on whether the request was executed according to the error; empty if the error does not say. */
   readonly meaning: string;
-  /** What was found in the text: `key "k41"`, `00:46:17.586`. */
+  /** The details that identified the request: `key "k41"`, `00:46:17.586`. */
   readonly clues: readonly string[];
-  /** What became of the request; empty if the recordings do not tell. */
+  /** The request's outcome; empty if the request is not in the recordings. */
   readonly sentences: readonly Sentence[];
 }
 
-/** Explains what became of the request of a client that got `text`, or has written it into its log. */
+/** Explains the outcome of the request that `text`, an error message or a client's log line, refers to. */
 export function explainClientError(timeline: Timeline, text: string, options: DescribeOptions = {}): ClientErrorStory {
   const clues = cluesIn(text);
   const { executed, index, isRead, node, reason, time, tookMs } = clues;
@@ -84,7 +84,7 @@ const MEANINGS = {
   read: "The request was to read: it has changed nothing, and is not in the log.",
 } as const;
 
-/** The entries that stood at an index. */
+/** Every entry that any node held at `index`. */
 function writesAt(timeline: Timeline, index: number, options: DescribeOptions): readonly KeyWrite[] {
   return historyOf(timeline, index).entries.map(({ appended, entry }) => {
     const step = appended?.step ?? null;
@@ -93,7 +93,7 @@ function writesAt(timeline: Timeline, index: number, options: DescribeOptions): 
   });
 }
 
-/** When requests were rejected for `reason`; nothing if none were. */
+/** Lists the requests that were rejected for `reason`. */
 function rejectionsFor(timeline: Timeline, reason: string): readonly Sentence[] {
   const narrator = new Narrator();
   const { marks } = timeline.columns;
@@ -110,10 +110,11 @@ function rejectionsFor(timeline: Timeline, reason: string): readonly Sentence[] 
   return narrator.sentences;
 }
 
-/** So many rejections are listed. */
 const TOLD = 10;
 
-/** When the request may have failed: the time in the text, in UTC, or else in the only zone in which the recordings have it. */
+/**
+ * Candidate failure times: the timestamp read as UTC, or else in the only time zone that puts it inside the recordings.
+ */
 function timesOf(timeline: Timeline, { time }: ClientClues): readonly TimeRange[] {
   const extent = extentOf(timeline);
   if (time === null || extent === null) return [];
@@ -125,7 +126,7 @@ function timesOf(timeline: Timeline, { time }: ClientClues): readonly TimeRange[
   return shifted.length === 1 ? shifted : [];
 }
 
-/** Those of `writes` that fit to when the request failed, and to how long it took: whoever gave up has waited. */
+/** Narrows `writes` by failure time and duration. If the client timed out, slow writes are preferred. */
 function likeliest(
   timeline: Timeline,
   writes: readonly KeyWrite[],

@@ -1,5 +1,5 @@
 /**
- * Why an entry is committed, or is not; and who applied it.
+ * Explains why an entry is or is not committed, and which nodes applied it.
  *
  * @module
  */
@@ -13,7 +13,6 @@ import { hasVoteQuorum } from "./majority.ts";
 import { type Narrator, when } from "./sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
-/** Says why the entry is committed, or why not. */
 export function narrateCommit(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
   const committed = history.copies.filter((copy) => copy.committed !== null);
   if (committed.length === 0) return narrateWhyNot(timeline, history, all, narrator);
@@ -45,7 +44,7 @@ function holdersIn(node: Node, index: number): readonly NodeId[] {
   return configuration.members.filter((id, i) => voters.includes(id) && progress[i].match >= index);
 }
 
-/** Those whose acknowledgement counts: in a joint configuration, of both halves (§6). */
+/** All voters, including the outgoing ones of a joint configuration (§6). */
 function votersIn({ voters, votersOutgoing }: ConfigurationIds): readonly NodeId[] {
   return [...new Set([...voters, ...votersOutgoing])].sort((a, b) => a - b);
 }
@@ -118,7 +117,7 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
   }
 }
 
-/** Says which state machines have applied the entry. */
+/** Reports which nodes applied the entry. */
 export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHistory, narrator: Narrator): void {
   const done = copies.filter((copy): copy is Copy & { applied: number } => (copy.applied ?? 0) > 0);
   if (done.length > 0) {
@@ -142,7 +141,7 @@ export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHisto
   }
 }
 
-/** What the configuration is with a change, where nothing else was applied with it. */
+/** Reports the resulting configuration, unless later entries in the same batch may have changed it again. */
 function narrateConfiguration({ applied, configuration }: Node, { index }: EntryId, narrator: Narrator): void {
   if (applied === index) narrator.say(2, `The configuration is then: ${describeConfiguration(configuration)}.`);
 }

@@ -1,5 +1,5 @@
 /**
- * Who has an entry, how they got it, and who does not and why.
+ * Explains how an entry was replicated: which nodes hold it, and why the others do not.
  *
  * @module
  */
@@ -11,7 +11,6 @@ import { type Narrator, stepsInWords } from "./sentence.ts";
 import { whyAllUnheard } from "./describe_fate.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-/** Says of every node whether it has the entry. */
 export function narrateCopies(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
   const { copies, sends, acks, appended } = history;
   for (const copy of copies) narrateCopy(timeline, copy, history, narrator);
@@ -31,7 +30,10 @@ export function narrateCopies(timeline: Timeline, history: EntryHistory, narrato
   }
 }
 
-/** What the leader knew of a node to which it sent nothing: at the end, or when it appended the entry if that is past. */
+/**
+ * Explains from the leader's progress for node `id` why the entry was not sent. Uses the final state if the leader is
+ * still in office, and otherwise its state when it appended the entry.
+ */
 function whyNotSent(timeline: Timeline, id: NodeId, { leader, step }: NonNullable<EntryHistory["appended"]>): string {
   const then = timeline.after(step);
   const now = timeline.state(timeline.length).get(leader);

@@ -1,5 +1,5 @@
 /**
- * What an entry holds, in a few words.
+ * Short descriptions of log entries.
  *
  * @module
  */
@@ -13,18 +13,18 @@ import { many } from "../timeline/describe.ts";
 import { describeKvData } from "./kv_data.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-/** Says in a few words what the data of an entry is; null if it does not know. */
+/** Returns a short description of an entry's data, or null if the data is not recognized. */
 export type Describer = (data: Bytes) => string | null;
 
 /** How to describe entries. */
 export interface DescribeOptions {
-  /** Says what the commands in the log are; if it is not given, those of RaftKV are recognized. */
+  /** Describes the application's commands. Default: recognizes RaftKV commands. */
   readonly describe?: Describer;
 }
 
 /**
- * What an entry is: the command, as far as `describe` knows it, or the change of the configuration; in terms of
- * `configuration`, the one before it, if it is given.
+ * Describes an entry's command or configuration change. `configuration`, the one before the entry, lets the description
+ * distinguish promoting a learner from adding a voter.
  */
 export function describeEntry(
   entry: Proposal,
@@ -43,7 +43,7 @@ export function describeEntry(
   return data instanceof LeftOut ? `${bytes}, which the recording leaves out` : describe(data) ?? bytes;
 }
 
-/** What a change does to a configuration: the end of a sentence. */
+/** Describes a configuration change as a verb phrase: `adds node 4 as a learner`. */
 export function describeConfChange(change: ConfChange, before?: ConfigurationIds): string {
   if (leavesJoint(change)) return "leaves the joint configuration";
   const all = change.changes.filter(({ id }) => id !== 0).map((one) => describeOneChange(one, before));

@@ -1,5 +1,5 @@
 /**
- * What became of a proposal, from the step of any node that received it, whether it ever got a place in a log or not.
+ * Explains the outcome of a proposal, starting from any step that received it.
  *
  * @module
  */
@@ -14,10 +14,10 @@ import { type Narrator, when } from "./sentence.ts";
 import { narrateAsker, narrateLost, NO_ANSWER, routeInWords } from "./describe_route.ts";
 import { capital } from "../../runtime/words.ts";
 
-/** At most so many entries of a proposal are described. */
+/** The maximum number of entries described per proposal. */
 const TOLD = 3;
 
-/** Says what is proposed in step `number`, and by whom; nothing if it is about something else. */
+/** Reports the content and origin of the proposal in step `number`. Does nothing for other steps. */
 export function narrateProposed(
   timeline: Timeline,
   number: number,
@@ -34,7 +34,7 @@ export function narrateProposed(
   if (entries.length > 0) narrator.say(1, `It holds ${what.join("; ")}${more}.`);
 }
 
-/** Says what became of the proposal that a node received in step `number`; nothing if it received something else. */
+/** Reports the outcome of the proposal in step `number`. Does nothing for other steps. */
 export function narrateProposal(timeline: Timeline, number: number, narrator: Narrator): void {
   const proposal = proposalAt(timeline, number);
   if (proposal === null) return;

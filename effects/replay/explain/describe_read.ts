@@ -1,5 +1,5 @@
 /**
- * What became of a read, from the step of any node that received it.
+ * Explains the outcome of a ReadIndex request, starting from any step that received it.
  *
  * @module
  */
@@ -12,13 +12,13 @@ import { type Narrator, stepsInWords, when } from "./sentence.ts";
 import { narrateAsker, narrateLost, NO_ANSWER, routeInWords } from "./describe_route.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 
-/** Says who has asked for the read that a node received in step `number`; nothing if it is about something else. */
+/** Reports the origin of the read in step `number`. Does nothing for other steps. */
 export function narrateReader(timeline: Timeline, number: number, narrator: Narrator): void {
   const read = readAt(timeline, number);
   if (read !== null) narrateAsker(read, number, narrator);
 }
 
-/** Says what became of the read that a node received in step `number`; nothing if it received something else. */
+/** Reports the outcome of the read in step `number`. Does nothing for other steps. */
 export function narrateRead(timeline: Timeline, number: number, narrator: Narrator): void {
   const read = readAt(timeline, number);
   if (read === null) return;
@@ -80,7 +80,7 @@ function narrateRound(
   }
 }
 
-/** Why a node has not confirmed that it follows. */
+/** Explains why the leader got no heartbeat response from node `id`. */
 function narrateSilent(timeline: Timeline, id: NodeId, heartbeats: readonly Question[], narrator: Narrator): void {
   const mine = heartbeats.filter(({ to }) => to === id);
   const steps = mine.map(({ sent }) => sent);
@@ -129,7 +129,7 @@ function whyAtOnce(timeline: Timeline, step: number): string {
   return configuration.voters.length === 1 ? "nobody else votes" : `it has a lease (${options.readOnlyOption})`;
 }
 
-/** When the host could answer: everything up to the index has to be applied there. */
+/** Reports when the read could be served, which requires the node to have applied the read index. */
 function narrateServed(
   timeline: Timeline,
   { from, index, node, ticket }: {

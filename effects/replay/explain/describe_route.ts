@@ -1,5 +1,5 @@
 /**
- * The way of a request in words.
+ * Describes how a request was forwarded between nodes.
  *
  * @module
  */
@@ -11,10 +11,10 @@ import type { Narrator } from "./sentence.ts";
 import type { Hop } from "./route.ts";
 import { capital } from "../../runtime/words.ts";
 
-/** A host does not learn what became of a request that its node has forwarded. */
+/** Raft does not report the failure of a forwarded request to the node that forwarded it. */
 export const NO_ANSWER = "Nobody tells its host: it waits until its deadline.";
 
-/** `node 3 forwarded it to node 2, which forwarded it in step 40 to leader 1`; `last` is what the last of them is. */
+/** `node 3 forwarded it to node 2, which forwarded it in step 40 to leader 1`. `last` labels the final receiver. */
 export function routeInWords(hops: readonly Hop[], last: "leader" | "node" = "leader"): string {
   return hops.map(({ from, sent, to }, i) => {
     const whom = `${i === hops.length - 1 ? last : "node"} ${to}`;
@@ -22,7 +22,7 @@ export function routeInWords(hops: readonly Hop[], last: "leader" | "node" = "le
   }).join(", ");
 }
 
-/** Says which host has asked for what a node was told of in step `number`; nothing if it is that step, or not recorded. */
+/** Reports where the request in step `number` originated, if that was another recorded step. */
 export function narrateAsker(
   { asked, node, ticket }: { readonly asked: number | null; readonly node: NodeId; readonly ticket: Ticket | null },
   number: number,
@@ -32,7 +32,7 @@ export function narrateAsker(
   narrator.say(1, `The host of node ${node} had asked for it in step ${asked}, with ticket ${ticket}.`, [asked]);
 }
 
-/** Says that the last message of a route was lost. */
+/** Reports that the last hop of a route has no recorded receipt. */
 export function narrateLost(timeline: Timeline, hops: readonly Hop[], lost: Hop, narrator: Narrator): void {
   const sent = hops.length === 1 ? ` in step ${lost.sent}` : "";
   const way = capital(routeInWords(hops, "node"));

@@ -1,5 +1,5 @@
 /**
- * Who campaigned, who voted for whom, and who led: taken from the steps of a timeline in which roles change.
+ * Extracts campaigns, votes and leaders from the role changes in a timeline.
  *
  * @module
  */
@@ -17,24 +17,24 @@ import { countUpTo } from "../timeline/ascending.ts";
 import { describeVoteRefusal, many, position } from "../timeline/describe.ts";
 import { laterRun } from "./run_end.ts";
 
-/** What a voter had to say to a campaign. */
+/** One voter's response to a vote request. */
 export interface Answer {
   readonly voter: NodeId;
-  /** The step in which the question arrived; null if it never did. */
+  /** The step in which the voter received the request, or null. */
   readonly asked: number | null;
-  /** What the voter answered; null if it gave no answer, or was never asked. */
+  /** Whether the vote was granted; null if there is no known response. */
   readonly granted: boolean | null;
-  /** Why it refused or said nothing. */
+  /** Why the voter refused or ignored the request. */
   readonly why: string;
-  /** The step in which the candidate got the answer; null if it never did. */
+  /** The step in which the candidate received the response, or null. */
   readonly heard: number | null;
-  /** Whether it is known at all what the voter did with the question. */
+  /** Whether the voter's recording covers the request. */
   readonly known: boolean;
-  /** What became of the question. */
+  /** The delivery outcome of the request. */
   readonly fate: Fate;
 }
 
-/** What became of a campaign. */
+/** The outcome of a campaign. */
 export type CampaignEnd =
   | { readonly how: "won"; readonly step: number }
   | { readonly how: "lost"; readonly step: number }
@@ -43,42 +43,39 @@ export type CampaignEnd =
   | { readonly how: "stopped"; readonly step: number }
   | { readonly how: "open" };
 
-/** A node asks for votes. */
+/** One election or pre-vote round of one candidate. */
 export interface Campaign {
   readonly node: NodeId;
-  /** The term that it wants to lead. */
+  /** The term that the candidate wants to lead. */
   readonly term: number;
-  /** Whether it asks only what the others would answer. */
   readonly preVote: boolean;
-  /** The step in which it begins. */
+  /** The step in which the campaign started. */
   readonly step: number;
   readonly reason: RoleChangeReason;
-  /** Its log at that moment. */
+  /** The candidate's last log position, as `index/term`. */
   readonly last: string;
-  /** The answers of the others. */
   readonly answers: readonly Answer[];
-  /** What became of it. */
   readonly end: CampaignEnd;
 }
 
 export interface Leadership {
   readonly node: NodeId;
   readonly term: number;
-  /** The step in which it was elected; null if it led when the recordings begin. */
+  /** The step in which the node was elected; null if it already led when the recordings begin. */
   readonly from: number | null;
-  /** The step in which it stopped leading, and why; null if it leads at the end. */
+  /** When and why the node stopped leading; null if it still leads at the end. */
   readonly until:
     | { readonly step: number; readonly why: RoleChangeReason | "stopped"; readonly run: TimelineRun }
     | null;
 }
 
-/** What happened about elections. */
+/** All campaigns and leaders of a timeline. */
 export interface Elections {
-  /** The campaigns, in the order in which they begin. */
+  /** In start order. */
   readonly campaigns: readonly Campaign[];
-  /** The leaders, in the order in which they were elected. */
+  /** In election order. */
   readonly leaderships: readonly Leadership[];
-  /** The terms in which a node was after some step. */
+  /** The terms that at least one node entered. A failed pre-vote enters none. */
   readonly entered: ReadonlySet<number>;
 }
 
@@ -89,7 +86,6 @@ interface RoleChangeStep {
   readonly change: RoleChanged;
 }
 
-/** The elections in a timeline. */
 export function electionsOf(timeline: Timeline): Elections {
   const all = roleChangesOf(timeline);
   const roleChanges = groupBy(all, ({ node }) => node);
@@ -174,7 +170,7 @@ function campaignOf(
   };
 }
 
-/** What the candidate itself has heard of a voter whose recording is missing. */
+/** Finds a voter's response in the candidate's recording, for voters that have no recording. */
 function heardOf(
   timeline: Timeline,
   { end, node, step, type, voter }: Pick<Campaign, "end" | "node" | "step"> & Pick<Answer, "voter"> & {
@@ -214,12 +210,12 @@ function leadershipOf(
   if (roleChange !== null) {
     return { node, term, from, until: { step: roleChange.step, why: roleChange.change.reason, run } };
   }
-  // Where the last recording of a leader ends, it may well go on to lead; unless another one was elected later.
+  // A leader may outlive its recording, so it counts as stopped only if it restarted or has a successor.
   const stopped = laterRun(timeline, run) !== undefined || isFollowed(run, term, roleChanges);
   return { node, term, from, until: stopped ? { step: run.last, why: "stopped", run } : null };
 }
 
-/** Whether another leader was elected behind the end of a run. */
+/** Whether a leader of a later term was elected after the run ended. */
 function isFollowed({ last }: TimelineRun, term: number, roleChanges: RoleChangesByNode): boolean {
   for (const own of roleChanges.values()) {
     for (const { change } of own.slice(firstBehind(own, last))) {
@@ -229,7 +225,7 @@ function isFollowed({ last }: TimelineRun, term: number, roleChanges: RoleChange
   return false;
 }
 
-/** A question for a vote on its way. */
+/** A vote request and its delivery outcome. */
 interface Question {
   readonly message: RequestVote | RequestPreVote;
   readonly to: NodeId;
@@ -256,7 +252,7 @@ function isAnswer(message: { readonly type: string }): message is Extract<PeerMe
   return message.type === "RequestVoteResponse" || message.type === "RequestPreVoteResponse";
 }
 
-/** Why a voter says nothing to a question for its vote. */
+/** Why a voter ignores a vote request. */
 export function whySilent(before: Node, message: RequestVote | RequestPreVote): string {
   const { term, lead, electionElapsed, options } = before;
   if (message.term < term) return `it is in term ${term} already`;

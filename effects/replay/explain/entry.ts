@@ -1,5 +1,5 @@
 /**
- * What became of the proposal at an index, from the client to the state machines; and why it is committed, or is not.
+ * Explains the life of a log entry: proposal, replication, commit and apply.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { narrateOrigin, type Origin } from "./origin.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 
-/** Explains what became of the entries at an index. */
+/** Explains every entry that any node held at `index`: its origin, replication, commit and application. */
 export function explainIndex(timeline: Timeline, index: number, options: DescribeOptions = {}): readonly Sentence[] {
   const history = historyOf(timeline, index);
   const narrator = new Narrator();
@@ -32,7 +32,7 @@ export function explainIndex(timeline: Timeline, index: number, options: Describ
   return narrator.sentences;
 }
 
-/** Whether anything is known of an index: a node has held an entry there, or a snapshot covers it. */
+/** Whether any node held an entry at `index`, or a snapshot that covers it. */
 export function knowsIndex(timeline: Timeline, index: number): boolean {
   const reaches = ({ log }: Node): boolean => log.last.index >= index;
   const ends = [...timeline.state(0).values(), ...timeline.state(timeline.length).values()];
@@ -69,7 +69,7 @@ function narrateEntry(
   narrateFate(timeline, { all, entry, origin }, narrator);
 }
 
-/** Says what became of an entry, and what its client could learn. */
+/** Reports an entry's replication, commit and application, and the reply to its client. */
 export function narrateFate(
   timeline: Timeline,
   { all, entry, origin }: { readonly all: IndexHistory; readonly entry: EntryHistory; readonly origin: Origin | null },

@@ -1,5 +1,5 @@
 /**
- * What became of the entries at one index: who wrote, sent, acknowledged, committed and applied them.
+ * Collects the steps that wrote, sent, acknowledged, committed and applied the entries at one index.
  *
  * @module
  */
@@ -9,59 +9,59 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
 
-/** A message with the entry, or one that acknowledges it. */
+/** A message that carries or acknowledges the entry. */
 export interface Transport {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The step that sent it. */
+  /** The sending step. */
   readonly sent: number;
-  /** The step that received it; null if none did. */
+  /** The receiving step, or null. */
   readonly received: number | null;
-  /** What became of it. */
   readonly fate: Fate;
 }
 
-/** The entry on one node. */
+/**
+ * One node's copy of the entry. Each event is a step number: 0 if it precedes the recording, null if it never happened.
+ */
 export interface Copy {
   readonly node: NodeId;
-  /** The step that wrote it; null if it was there from the beginning. */
+  /** When the node appended the entry; null if the run started with it. */
   readonly written: number | null;
-  /** The step in which the node heard that it is durable; null if it did not. */
+  /** When the disk reported the entry as durable. */
   durable: number | null;
-  /** The step in which the node learned that it is committed. */
+  /** When the node learned that the entry is committed. */
   committed: number | null;
-  /** The step in which it was handed over to be applied. */
+  /** When the entry was passed to the state machine. */
   handed: number | null;
-  /** The step in which it was reported as applied. */
+  /** When the state machine reported the entry as applied. */
   applied: number | null;
-  /** The step that replaced it by another one. */
+  /** When a conflicting entry overwrote this one. */
   replaced: number | null;
-  /** The first step after the start in which it was gone: the node had crashed before it was durable. */
+  /** The first step after a crash that lost the entry before it was durable. */
   lost: number | null;
 }
 
-/** The entry that a leader of one term made at the index. */
+/** The history of one entry, identified by index and term. */
 export interface EntryHistory {
   readonly entry: Entry;
-  /** The step in which its leader appended it, and who that was; null if it was there from the beginning. */
+  /** The leader and step that created the entry; null if that step is not recorded. */
   readonly appended: { readonly step: number; readonly leader: NodeId } | null;
-  /** The copies, one for each time that a node wrote it. */
+  /** One copy for each time a node appended the entry. */
   readonly copies: Copy[];
-  /** The messages that carried it. */
+  /** The appends that carried the entry. */
   readonly sends: Transport[];
-  /** The messages by which others acknowledged it. */
+  /** The responses that acknowledged the entry. */
   readonly acks: Transport[];
 }
 
-/** The history of an index. */
+/** The history of all entries at one index. */
 export interface IndexHistory {
-  /** The entries that were there, in the order in which they appear. */
+  /** In order of first appearance. */
   readonly entries: readonly EntryHistory[];
-  /** Nodes that took over a snapshot that covers the index, and in which step. */
+  /** The nodes that skipped the index by installing a snapshot. */
   readonly covered: readonly { readonly node: NodeId; readonly step: number }[];
 }
 
-/** The history of `index`. */
 export function historyOf(timeline: Timeline, index: number): IndexHistory {
   const collector = new Collector(index);
   for (const node of timeline.nodes) collector.begin(timeline.state(0).get(node));
@@ -72,7 +72,7 @@ export function historyOf(timeline: Timeline, index: number): IndexHistory {
   return collector;
 }
 
-/** Whether the log of a node reaches to the index, or a message may speak of it. */
+/** Whether the node's log is long enough for its step to involve `index`. */
 function mayConcern({ log }: Node, index: number): boolean {
   return log.last.index >= index || log.snapshot.index >= index || log.last.index + 1 >= index;
 }
@@ -81,7 +81,7 @@ class Collector implements IndexHistory {
   readonly entries: EntryHistory[] = [];
   readonly covered: { node: NodeId; step: number }[] = [];
   readonly #index: number;
-  /** What each node held last, and in which run. */
+  /** Each node's latest entry at the index, and the run in which it was seen. */
   readonly #last = new Map<NodeId, { readonly run: number | null; readonly entry: Entry | null }>();
 
   constructor(index: number) {
@@ -110,7 +110,7 @@ class Collector implements IndexHistory {
     if (has !== null || had !== null || this.entries.length > 0) this.#messages(step, before);
   }
 
-  /** What a crash has taken from a node, or what is there again. */
+  /** Detects an entry that was lost or reappeared across a restart. */
   #startedAgain({ node, number, run }: TimelineStep, before: Node): void {
     const last = this.#last.get(node);
     if (last === undefined || last.run === run) return;
@@ -165,7 +165,7 @@ class Collector implements IndexHistory {
     }
   }
 
-  /** The entry that a node acknowledges with the answer to `message`. */
+  /** The entry that the node acknowledges in its response to `message`. */
   #acknowledged(message: Message, before: Node): EntryHistory | null {
     if (message.type !== "Append") return null;
     const sent = message.entries.find(({ index }) => index === this.#index) ?? this.#entryIn(before);
@@ -199,7 +199,7 @@ const NOTHING = {
   lost: null,
 };
 
-/** The copy that a node begins with. */
+/** The copy that a node holds at the start of a run. */
 function foundOn({ applied, commit, id, stable }: Node, index: number): Copy {
   const done = (upTo: number): number | null => upTo >= index ? 0 : null;
   return {

@@ -1,5 +1,5 @@
 /**
- * What was wrong at certain times.
+ * Selects findings by time.
  *
  * @module
  */

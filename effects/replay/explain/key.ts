@@ -1,5 +1,5 @@
 /**
- * What became of the writes of a key: the way from what people know to the log.
+ * Explains the outcome of the writes to a key.
  *
  * @module
  */
@@ -14,14 +14,12 @@ import { findingsIn } from "./findings_in.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 import { extentOf, type TimeRange, timeText } from "./times.ts";
 
-/** So many writes are listed. */
 const TOLD = 20;
-/** A write that takes longer has a cause. */
+/** Writes that take at least this long count as slow, and their cause is looked up. */
 export const LONG_MS = 200;
-/** So many causes are told. */
 const CAUSES = 3;
 
-/** Says what became of the writes of a key, the newest first; of the only one, everything. */
+/** Lists the outcome of each write to a key, newest first. A single write is explained in full. */
 export function explainKey(
   timeline: Timeline,
   { leftOut, writes }: Pick<KeyWrites, "leftOut" | "writes">,
@@ -61,24 +59,23 @@ export function explainKey(
   return narrator.sentences;
 }
 
-/** What became of a write. */
+/** The outcome of a write. */
 export interface WriteFate {
-  /** A sentence. */
+  /** The outcome as a sentence. */
   readonly text: string;
-  /** The step that shows it; null if there is none. */
+  /** The step that decided the outcome, or null. */
   readonly step: number | null;
-  /** How long it took until it was committed, in milliseconds; `Infinity` if it was not, and null if that is not known. */
+  /** Commit latency in milliseconds: `Infinity` if never committed, null if unknown. */
   readonly took: number | null;
 }
 
-/** `00:46:16.079 index 80`. */
+/** Formats a write's time and position: `00:46:16.079 index 80`. */
 function placeOf(timeline: Timeline, { at, id }: KeyWrite): string {
   const extent = extentOf(timeline);
   const time = at === null || extent === null ? "" : `${timeText(at, extent)} `;
   return `${time}${id === null ? "in no log" : `index ${id.index}`}`;
 }
 
-/** What became of a write, by what is known of it. */
 export function fateOf(timeline: Timeline, { at, id, step, vain }: Omit<KeyWrite, "what">): WriteFate {
   const never = (text: string, step: number | null = null): WriteFate => ({ text, step, took: Infinity });
   if (id === null) return never(vain === null ? "What became of it is not recorded." : `It has no effect: ${vain}.`);
@@ -97,11 +94,11 @@ export function fateOf(timeline: Timeline, { at, id, step, vain }: Omit<KeyWrite
   return { text: `It ${judged.step === null ? "is" : "was"} committed${after}.`, step: judged.step, took };
 }
 
-/** The term of the entry that was committed somewhere. */
+/** The entry that was committed at an index. */
 interface Judged {
-  /** Null if a snapshot had taken its place already. */
+  /** Null if the entry was already compacted. */
   readonly term: number | null;
-  /** The first step that knew it; null if it was known before the recordings begin. */
+  /** The first step in which a node knew of the commit; null if that precedes the recordings. */
   readonly step: number | null;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Which proposals were to change a key, and what became of them.
+ * Finds the proposals that write a key.
  *
  * @module
  */
@@ -17,36 +17,39 @@ import { keysMeantBy, keyText } from "./typed_key.ts";
 
 const UTF_8 = new TextEncoder();
 const LATIN_1 = new TextDecoder("latin1");
-/** Our sentences end a long key with this sign. */
+/** Our output truncates long keys with an ellipsis, and users paste them back. */
 const CUT = keyText(UTF_8.encode("…"));
 
-/** A proposal that was to change a key. */
+/** A proposal that writes a key. */
 export interface KeyWrite {
-  /** What it was to do, in a few words. */
+  /** A short description of the command. */
   readonly what: string;
-  /** Where it stands in the logs; null if it never got there. */
+  /** The log position; null if the proposal was never appended. */
   readonly id: EntryId | null;
-  /** The step in which it was proposed, or first seen; null if a log held it before. */
+  /** The step that proposed or first received the write; null if a run started with it in the log. */
   readonly step: number | null;
-  /** When that was; null if it is not known. */
+  /** The time of that step, if known. */
   readonly at: number | null;
-  /** Why it is in no log: the end of a sentence; null if it is, or if nobody knows. */
+  /** Why the proposal was never appended; null if it was appended or the reason is unknown. */
   readonly vain: string | null;
 }
 
 /** The writes of a key. */
 export interface KeyWrites {
-  /** The key as it is in the log, in quotes; as it was typed, if there are none. */
+  /** The quoted key as stored in the log, or as typed if nothing writes it. */
   readonly key: string;
-  /** The newest first. */
+  /** Newest first. */
   readonly writes: readonly KeyWrite[];
-  /** How many commands were not recorded: each could be one. */
+  /** The number of commands whose payload was not recorded. Any of them could write the key. */
   readonly leftOut: number;
 }
 
-/** What an entry does to the key that is meant. */
+/** A match between an entry and the requested key. */
 interface Mention {
-  /** Which reading of the typed key it is, from 0: the likeliest. `Infinity` where it is about every key. */
+  /**
+   * The rank of the matching interpretation of the typed key (0 is the likeliest); `Infinity` for commands that affect
+   * all keys.
+   */
   readonly reading: number;
   readonly key: string;
   readonly what: string;
@@ -54,13 +57,13 @@ interface Mention {
 
 /** How to find the writes of a key. */
 export interface KeyOptions extends DescribeOptions {
-  /** Whether only commands of RaftKV count, and not the words for others. */
+  /** Match only keys of RaftKV commands, not words in other payloads. */
   readonly onlyKeys?: boolean;
 }
 
 /**
- * The writes of the key that is `typed` as people type it, as far as they are recorded; of several that may be meant, the first
- * one that was written.
+ * Finds the recorded writes to a key as a user typed it. If the input has several interpretations, the first one that
+ * was written is used.
  */
 export function writesOf(
   timeline: Timeline,
@@ -99,7 +102,7 @@ export function writesOf(
   return { key: named?.mention.key ?? quoted(UTF_8.encode(texts[0] ?? "")), writes, leftOut };
 }
 
-/** The keys in the recordings that look like the one that is `typed`, at most `most`. */
+/** Returns up to `limit` recorded keys that resemble `typed`. */
 export function similarKeys(timeline: Timeline, typed: string, most: number): readonly string[] {
   const wanted = keysMeantBy(typed).map((key) => key.toLowerCase());
   const similar = new Set<string>();
@@ -116,7 +119,7 @@ export function similarKeys(timeline: Timeline, typed: string, most: number): re
   return [...similar];
 }
 
-/** The places that a proposal got, or why it got none. */
+/** The log positions of a proposal, or the reason why it was not appended. */
 function writesIn(timeline: Timeline, { id, nth, step }: Proposed, what: string): readonly KeyWrite[] {
   const at = step === null ? null : timeline.step(step).at;
   const proposal = step === null || id !== null ? null : proposalAt(timeline, step);
@@ -129,7 +132,7 @@ function writesIn(timeline: Timeline, { id, nth, step }: Proposed, what: string)
   });
 }
 
-/** Finds the keys in the data of entries: in commands of RaftKV, in the words for others, or in data that is text. */
+/** Returns a matcher that finds the keys in RaftKV commands, in `describe` output, or in text payloads. */
 function mentionsOf(
   typed: readonly string[],
   { describe, onlyKeys = false }: KeyOptions,
@@ -142,7 +145,7 @@ function mentionsOf(
       one === text || (one.endsWith(CUT) && text.startsWith(one.slice(0, -CUT.length)))
     );
   };
-  // To take every byte for a character is quick; to find out whether they are text is not.
+  // A Latin-1 substring search is a cheap filter before the slower UTF-8 validation.
   const needles = typed.map((text) => LATIN_1.decode(UTF_8.encode(text)));
   const mayName = (data: Bytes): boolean => {
     const text = onlyKeys ? "" : LATIN_1.decode(data);
@@ -181,7 +184,7 @@ function hasWord(text: string, word: string): boolean {
 
 const WORD = /[\p{L}\p{N}_]/u;
 
-/** Data that is text, in quotes. */
+/** Returns the data as a quoted string, or null if it is not printable UTF-8. */
 function textIn(data: Bytes): string | null {
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(data);
@@ -195,5 +198,5 @@ function cut(words: string): string {
   return words.length > MOST_SHOWN ? `${words.slice(0, MOST_SHOWN)}…` : words;
 }
 
-/** So many characters are shown of what another program has written. */
+/** The maximum number of characters shown of a payload that is not a RaftKV command. */
 const MOST_SHOWN = 120;

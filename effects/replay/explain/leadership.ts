@@ -20,7 +20,9 @@ import { beginning, between, Narrator, type Sentence, stepsInWords, when } from 
 import { narrateSilence } from "./silence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
-/** Explains all terms with a campaign or a leader; of more than `most`, those before are summed up. */
+/**
+ * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.
+ */
 export function explainLeadership(timeline: Timeline, most = Infinity): readonly Sentence[] {
   const elections = electionsOf(timeline);
   const narrator = new Narrator();
@@ -44,7 +46,7 @@ export function explainLeadership(timeline: Timeline, most = Infinity): readonly
   return narrator.sentences;
 }
 
-/** Explains the terms one by one; consecutive terms without a leader are summed up. */
+/** Groups consecutive leaderless terms. Each term with a leader is a group of its own. */
 function stretchesOf(elections: Elections): readonly (readonly number[])[] {
   const stretches: number[][] = [];
   let vain: number[] = [];
@@ -96,7 +98,7 @@ export function termsIn(timeline: Timeline): readonly number[] {
   return termsOf(electionsOf(timeline));
 }
 
-/** Explains one term. */
+/** Explains the campaigns, votes and leader of one term. */
 export function explainTerm(timeline: Timeline, term: number): readonly Sentence[] {
   const elections = electionsOf(timeline);
   const narrator = new Narrator();
@@ -139,7 +141,7 @@ function narrateTerm(
     ? campaigns.filter(({ end }) => end.how === "won")
     : campaigns;
   const leaderships = elections.leaderships.filter((leadership) => leadership.term === term);
-  // A pre-candidate does not enter the term that it asks for, so that no node may be in that term.
+  // A pre-candidate does not enter the term that it asks for, so possibly no node did.
   const entered = leaderships.length > 0 || elections.entered.has(term);
   narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which nobody entered`);
   const left = campaigns.length - told.length;
@@ -160,7 +162,7 @@ function narrateTerm(
   }
 }
 
-/** Of a term with more campaigns, a short story tells only of those that were won. */
+/** If a term has more campaigns than this, the overview shows only the successful ones. */
 const MOST_CAMPAIGNS = 4;
 
 function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator): void {
@@ -216,7 +218,7 @@ function narrateAnswers(
   }
 }
 
-/** Whom the question never reached, by why. */
+/** Reports the voters with no recorded receipt of the vote request, grouped by reason. */
 function narrateUnasked(timeline: Timeline, answers: readonly Answer[], narrator: Narrator): void {
   const unknown = answers.filter(({ heard, known }) => !known && heard === null);
   for (const { fate, voter } of unknown) {
@@ -234,7 +236,7 @@ function narrateUnasked(timeline: Timeline, answers: readonly Answer[], narrator
 
 function narrateEnd(timeline: Timeline, node: NodeId, end: CampaignEnd, narrator: Narrator): void {
   switch (end.how) {
-    case "won": // the next campaign, or the leadership, tells of it
+    case "won": // reported with the next campaign or the leadership
       return;
     case "lost":
       return narrator.say(2, `It gives up in step ${end.step}: a majority has refused.`, [end.step]);

@@ -1,5 +1,5 @@
 /**
- * Lines of the logs of nodes, in both forms that `serve` writes, whatever collectors have put around them.
+ * Parses the text and JSON log lines of `serve`, ignoring prefixes added by log collectors.
  *
  * @module
  */
@@ -7,17 +7,17 @@ import type { NodeId } from "../../../core/entry.ts";
 
 /** An event in the log of a node. */
 export interface LogEvent {
-  /** When, in milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly at: number;
-  /** Who has written it; null if the line does not say so. */
+  /** The node that logged the event, if the line names it. */
   readonly node: NodeId | null;
   readonly level: string;
   readonly message: string;
-  /** What the event carries besides, without the node. */
+  /** The remaining structured fields. */
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** What a line is: an event, the word that a node is ready, or null for what no node writes. */
+/** An event, a node's ready message, or null for a line that no node wrote. */
 export type LogLine = LogEvent | { readonly ready: NodeId } | null;
 
 const TEXT = /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z) (debug|info|warn|error) +(.*)$/;
@@ -25,7 +25,6 @@ const FIELD = / ([\w.]+)=("(?:[^"\\]|\\.)*"|[^\s"=]+)/g;
 // deno-lint-ignore no-control-regex
 const COLORS = /\x1b\[\d*m/g;
 
-/** Reads a line. */
 export function parseLogLine(text: string): LogLine {
   const line = text.includes("\x1b") ? text.replaceAll(COLORS, "") : text;
   const begin = line.search(/\{"(?:time|level|ready|log|message)":/);
@@ -47,7 +46,7 @@ function fromJson(text: string): LogLine {
   } catch {
     return null;
   }
-  if (typeof value.log === "string") return parseLogLine(value.log.trimEnd()); // Docker's own files
+  if (typeof value.log === "string") return parseLogLine(value.log.trimEnd()); // Docker's json-file log driver
   return value.ready === true && typeof value.id === "number" ? { ready: value.id } : eventOf(value);
 }
 

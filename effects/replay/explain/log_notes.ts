@@ -1,6 +1,6 @@
 /**
- * What the logs of the nodes say of what happened: their warnings and errors by the times in which something did. Only as many
- * kinds of lines are kept as are told, however long the logs are.
+ * Groups the warnings and errors in node logs by the incident that they coincide with. Memory is bounded: repeated
+ * lines are counted, and the number of distinct lines is limited.
  *
  * @module
  */
@@ -9,66 +9,64 @@ import { type LogEvent, parseLogLine } from "./log_line.ts";
 import { type TimeRange, timeText } from "./times.ts";
 import { overlap } from "./typed_time.ts";
 
-/** Lines of one kind. */
+/** A log message and its repetitions. */
 export interface LogNote {
-  /** Who has written them; null if they do not say so. */
+  /** The node that logged the message, if known. */
   readonly node: NodeId | null;
   readonly level: string;
-  /** The sentence, with what the first of them carries besides. */
+  /** The message with the fields of its first occurrence. */
   readonly text: string;
-  /** When the first one was written. */
+  /** The time of the first occurrence. */
   readonly at: number;
-  /** The kind of incident that it tells of, if it does. */
+  /** The type of finding that the message reports, if any. */
   readonly finding: string | null;
-  /** From when to when that was, or when the line was written. */
+  /** The duration of that finding, or else the time of the line. */
   readonly range: TimeRange;
-  /** How many there are. */
   count: number;
 }
 
-/** So many kinds of lines are kept for each time. */
+/** The maximum number of distinct messages kept per incident. */
 const MOST_KINDS = 100;
-/** Nodes and their logs may differ by so much, in milliseconds. */
+/** The tolerated difference between recording times and log timestamps. */
 const AROUND = 1_000;
-/** So many characters of a line are shown. */
 const SHOWN = 500;
 
-/** A time in which something happened, and to whom. */
+/** An incident: its time range and the affected nodes. */
 export interface LogSubject extends TimeRange {
   readonly nodes: readonly NodeId[];
-  /** The kind of incident. */
+  /** The type of the finding. */
   readonly finding: string;
 }
 
-/** Collects what logs say of some incidents, and of other times. */
+/** Collects log messages for each incident, and those that match no incident. */
 export class LogNotes {
-  /** How many lines nodes have written. */
+  /** The number of lines written by nodes. */
   known = 0;
-  /** How many lines others have written. */
+  /** The number of unrecognized lines. */
   foreign = 0;
   readonly #subjects: readonly LogSubject[];
   readonly #notes: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
   readonly #whole: TimeRange;
 
-  /** Nothing is known yet of `subjects`. What is outside of `whole` does not count. */
+  /** Lines outside the time range `whole` are ignored. */
   constructor(subjects: readonly LogSubject[], whole: TimeRange) {
     this.#subjects = subjects;
     this.#whole = whole;
     this.#notes = subjects.map(() => new Map());
   }
 
-  /** What was said of the incident with this index: errors first, then what its own nodes said. */
+  /** The messages for incident `index`: errors first, then those of the affected nodes. */
   of(index: number): readonly LogNote[] {
     return sorted(this.#notes[index], this.#subjects[index].nodes);
   }
 
-  /** Incidents that only logs tell of, and what was said at other times. */
+  /** Incidents that appear only in the logs, and messages that match no incident. */
   get elsewhere(): readonly LogNote[] {
     return sorted(this.#elsewhere, []);
   }
 
-  /** Takes the lines of one file, in order. */
+  /** Reads the lines of one file, in order. */
   async read(lines: AsyncIterable<readonly string[]>): Promise<void> {
     let [node, last]: [NodeId | null, number | null] = [null, null];
     let dying: string | null = null;
@@ -78,7 +76,7 @@ export class LogNotes {
         const line = parseLogLine(text);
         if (line === null) {
           this.foreign++;
-          // What ends a process has no time: it happened between the lines around it.
+          // A crash message has no timestamp, so it is dated between the surrounding lines.
           if (dying === null && DYING.test(text)) dying = text.trim();
           continue;
         }
@@ -125,22 +123,22 @@ export class LogNotes {
       overlap(note.range, { from: subject.from - AROUND, to: subject.to + AROUND }) ? [{ i, ...subject }] : []
     );
     const own = then.filter(({ nodes }) => note.node !== null && nodes.includes(note.node));
-    // What the recordings show as well needs no second word.
+    // Skip findings that the recordings already show.
     if (note.finding !== null && own.some(({ finding }) => finding === note.finding)) return;
-    // An incident of a node to which nothing else happened then stands by itself.
+    // A finding about an otherwise unaffected node is a separate incident.
     const [subject] = own.length > 0 || note.finding !== null ? own : then;
     count(subject === undefined ? this.#elsewhere : this.#notes[subject.i], note, kind);
   }
 }
 
-/** A note in a sentence: `00:46:16.163 log of node 1: A sync of the log was slow (ms 227), 3 times.` */
+/** Formats a note: `00:46:16.163 log of node 1: <message> (ms 227), 3 times.` */
 export function noteInWords({ at, count, node, text }: LogNote, extent: TimeRange): string {
   const whose = node === null ? "a log" : `log of node ${node}`;
   const times = count === 1 ? "" : `, ${count} times`;
   return `${timeText(at, extent)} ${whose}: ${text.replace(/\.$/, "")}${times}${text.endsWith("…") ? "" : "."}`;
 }
 
-/** What processes say when they end in another way than they should. Why a node has stopped, its log says as well. */
+/** Matches the output of a crashing process. A node's own stop error is excluded, because the node also logs it. */
 const DYING =
   /\b(?:uncaught|fatal|panic|out of memory|heap limit|segmentation fault|killed|core dumped|oom)\b|^error: (?!The node has stopped)/i;
 

@@ -1,5 +1,5 @@
 /**
- * What is odd in a timeline besides elections.
+ * Lists the anomalies in a timeline, other than elections.
  *
  * @module
  */
@@ -10,12 +10,12 @@ import { replacedIn } from "./replaced.ts";
 import { Narrator, type Sentence, stepsInWords, when } from "./sentence.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-/** At most so many of one kind are described in full. */
+/** The maximum number of anomalies of one kind that are described in full. */
 const TOLD = 5;
-/** At most so many links with lost messages are listed, those with the most first. */
+/** The maximum number of lossy links listed, worst first. */
 const TOLD_WAYS = 8;
 
-/** What is odd: refused inputs, faults, writes without an effect, lost messages, followers that are behind, runs without an end. */
+/** Lists refused inputs, faults, overwritten entries, lost messages, lagging followers and crashes. */
 export function explainOddities(timeline: Timeline): readonly Sentence[] {
   const narrator = new Narrator();
   narrateObjections(timeline, narrator);
@@ -96,7 +96,7 @@ function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
   );
 }
 
-/** A network that loses messages and a node that does not run are told apart: they ask for other remedies. */
+/** Network loss and a stopped receiver are reported separately, because their remedies differ. */
 function narrateLosses(timeline: Timeline, narrator: Narrator): void {
   const lost = new Map<string, number[]>();
   const down = new Map<string, number[]>();
@@ -111,7 +111,7 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
   narrateMost(down, (rest) => `came while one of ${many(rest, "other node")} was down`, narrator);
 }
 
-/** Those with the most messages, and how many the others are. */
+/** Lists the largest groups of messages and summarizes the rest. */
 function narrateMost(
   ways: ReadonlyMap<string, readonly number[]>,
   others: (rest: number) => string,
@@ -148,7 +148,7 @@ function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
   }
 }
 
-/** What is left undone at the end. */
+/** Reports uncommitted entries and lagging followers at the end of the timeline. */
 function narrateEnding(timeline: Timeline, narrator: Narrator): void {
   const states = timeline.state(timeline.length);
   for (

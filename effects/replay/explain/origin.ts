@@ -1,6 +1,5 @@
 /**
- * Where an entry comes from: the host that asked for it, the nodes that passed it on, the leader that appended it; and what
- * became of other attempts of the same request.
+ * Explains the origin of an entry: who proposed, forwarded and appended it, and whether the request was retried.
  *
  * @module
  */
@@ -14,21 +13,21 @@ import { proposalAt, type ProposalEnd, type ProposalHistory } from "./proposal.t
 import { type Narrator, when } from "./sentence.ts";
 import { routeInWords } from "./describe_route.ts";
 
-/** The proposal that an entry was, and how that ended. */
+/** The proposal that produced an entry. */
 export interface Origin {
   readonly proposal: ProposalHistory;
-  /** Its end at the leader that appended the entry. */
+  /** The proposal's outcome on the leader that appended the entry. */
   readonly end: ProposalEnd;
 }
 
-/** The proposal that was appended in `step`; null if the leader appended something by itself. */
+/** The proposal appended in `step`; null if the leader created the entry itself. */
 export function originIn(timeline: Timeline, step: number): Origin | null {
   const proposal = proposalAt(timeline, step);
   const end = proposal?.ends.find((one) => one.step === step);
   return proposal === null || end === undefined ? null : { proposal, end };
 }
 
-/** Says where an entry comes from; what is known of the proposal that it was, if it was one. */
+/** Reports the origin of an entry, and returns its proposal if it had one. */
 export function narrateOrigin(
   timeline: Timeline,
   { appended, entry }: EntryHistory,
@@ -73,7 +72,7 @@ function batchOf({ end: { appended }, proposal: { entries } }: Origin): string {
   return `, as one of ${entries.length} entries, ${appended.first} to ${appended.first + entries.length - 1}`;
 }
 
-/** A change of the configuration that had to wait leaves an empty entry. */
+/** A rejected configuration change leaves an empty entry in the log. */
 function narrateReplaced(
   timeline: Timeline,
   { end, proposal }: Origin,
@@ -88,7 +87,7 @@ function narrateReplaced(
   narrator.say(1, `It stands for ${what}, and was rejected: ${describeRejection(end.rejected)}.`);
 }
 
-/** A message that was there twice is appended twice. */
+/** A forwarded proposal that the network duplicated is appended twice. */
 function narrateDuplicates({ end, proposal: { ends } }: Origin, { index }: EntryId, narrator: Narrator): void {
   for (const other of ends) {
     if (other === end || other.appended === null || end.appended === null) continue;

@@ -1,6 +1,5 @@
 /**
- * What became of a proposal: which step was asked for it, who passed it on, and where in the log it is, or why it is not
- * there.
+ * Traces a proposal from its submission through forwarding to its log position or rejection.
  *
  * @module
  */
@@ -11,48 +10,46 @@ import type { RefusedReason, RejectReason } from "../../../core/outbox.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { arrivalsOf, askerOf, firstStepOf, type Hop } from "./route.ts";
 
-/** A proposal, from the step in which a host asked for it. */
+/** The history of one proposal. */
 export interface ProposalHistory {
-  /** The node whose host has asked. */
+  /** The node on which the proposal was submitted. */
   readonly node: NodeId;
-  /** The step in which it was asked; null if it is not in the recordings. */
+  /** The step of the submission; null if not recorded. */
   readonly asked: number | null;
-  /** The ticket of that host; null if the step is not in the recordings. */
+  /** The ticket of the submission; null if not recorded. */
   readonly ticket: Ticket | null;
-  /** The first step that knew of it: the one in which it was asked, if that is in the recordings. */
+  /** The first recorded step that handled the proposal. */
   readonly first: number;
-  /** What was proposed. */
   readonly entries: readonly Proposal[];
-  /** What became of it: once, unless a message that passed it on was there twice. */
+  /** One outcome, or several if the network duplicated a forwarding message. */
   readonly ends: readonly ProposalEnd[];
 }
 
-/** How a proposal ended, and the way to there. */
+/** The outcome of a proposal, and its route. */
 export interface ProposalEnd {
-  /** The nodes that passed it on, in order. */
+  /** The forwarding messages, in order. */
   readonly hops: readonly Hop[];
-  /** Whether the message that passed it on was there before. */
+  /** Whether this outcome results from a duplicated message. */
   readonly again: boolean;
-  /** The last step in which a node received it. */
+  /** The last step that received the proposal. */
   readonly step: number;
-  /** The node of that step. */
+  /** The node that last received the proposal. */
   readonly node: NodeId;
-  /** Where it is in the log; null if it is not there. */
+  /** The log position; null if the proposal was not appended. */
   readonly appended: { readonly first: number; readonly term: number } | null;
-  /** Why it, or a change of the configuration in it, was rejected. */
+  /** Why the proposal, or a configuration change in it, was rejected. */
   readonly rejected: RejectReason | null;
-  /** Why it was refused. */
+  /** Why the reducer refused the message as invalid. */
   readonly refused: RefusedReason | null;
-  /** The message that got nowhere, as far as it is known. */
+  /** The forwarding message that has no recorded receipt, if any. */
   readonly lost: Hop | null;
 }
 
-/** Whether a message is a proposal. */
 export function isProposal(message: Message): message is Propose | ForwardedPropose {
   return message.type === "Propose" || message.type === "ForwardedPropose";
 }
 
-/** The history of the proposal that a node received in step `number`; null if that step is about something else. */
+/** The history of the proposal received in step `number`; null for other steps. */
 export function proposalAt(timeline: Timeline, number: number): ProposalHistory | null {
   const first = timeline.step(firstStepOf(timeline, number, "ForwardedPropose"));
   const { message } = first;
@@ -92,7 +89,7 @@ function isOf(timeline: Timeline, step: number, ticket: O.Option<Ticket>): boole
   return message.type === "Propose" ? O.isSome(ticket) && ticket.value === message.ticket : O.isNone(ticket);
 }
 
-/** Where a leader has appended what it received in `step`; null if it has not. */
+/** The position at which the leader appended the proposal of `step`, or null. */
 function appendedIn(timeline: Timeline, step: number): ProposalEnd["appended"] {
   const [before, after] = [timeline.before(step), timeline.after(step)];
   const first = before.log.last.index + 1;

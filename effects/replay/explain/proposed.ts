@@ -1,5 +1,5 @@
 /**
- * Everything that hosts have proposed, and what was in the logs without that being recorded.
+ * Enumerates all proposals in a timeline, including entries whose proposal was not recorded.
  *
  * @module
  */
@@ -8,15 +8,14 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { isProposal } from "./proposal.ts";
 
-/** Something that was proposed, or stands in a log. */
+/** A proposal or an existing log entry. */
 export interface Proposed {
-  /** What it is. */
   readonly entry: Proposal;
-  /** Where it stands; null if that is known only from what became of the proposal. */
+  /** The log position; null for a proposal, which must be traced to find it. */
   readonly id: EntryId | null;
-  /** The step that received it; null if a log held it when a run began. */
+  /** The step that received the entry; null if a run started with it in the log. */
   readonly step: number | null;
-  /** Its place among what was proposed together, from 0. */
+  /** The zero-based position within the proposal's batch. */
   readonly nth: number;
 }
 
@@ -24,12 +23,12 @@ const PROPOSE = MESSAGE_TYPES.code("Propose");
 const FORWARDED = MESSAGE_TYPES.code("ForwardedPropose");
 const APPEND = MESSAGE_TYPES.code("Append");
 
-/** All of it, at last what was in the logs already; what stands in several logs comes several times. */
+/** Yields proposals in step order, then the initial logs. An entry that several logs hold is yielded once per log. */
 export function* everyProposed(timeline: Timeline): Generator<Proposed> {
   const { cause, message: types } = timeline.columns;
   for (let number = 1; number <= timeline.length; number++) {
     const type = types[number - 1];
-    // What a recorded node has sent was in its log, or was proposed to it.
+    // Skip messages from recorded nodes: their entries were already seen on the sender.
     if (type !== PROPOSE && (cause[number - 1] !== 0 || (type !== FORWARDED && type !== APPEND))) continue;
     const { message } = timeline.step(number);
     if (message.type === "Append") {

@@ -1,6 +1,6 @@
 /**
- * What became of a read: which node was asked, who passed it on, how the leader made sure that it still leads, and at which
- * index the read may be served.
+ * Traces a ReadIndex request: its forwarding, the heartbeat round that confirms leadership, and the resulting read
+ * index.
  *
  * @module
  */
@@ -13,61 +13,60 @@ import { equalBytes } from "../../runtime/bytes.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
 import { arrivalsOf, askerOf, firstStepOf, type Hop } from "./route.ts";
 
-/** A read, from the step in which a host asked for it. */
+/** The history of one read. */
 export interface ReadHistory {
-  /** The node whose host has asked. */
+  /** The node on which the read was submitted. */
   readonly node: NodeId;
-  /** The step in which it was asked; null if it is not in the recordings. */
+  /** The step of the submission; null if not recorded. */
   readonly asked: number | null;
-  /** The ticket of that host; null if the step is not in the recordings. */
+  /** The ticket of the submission; null if not recorded. */
   readonly ticket: Ticket | null;
-  /** What became of it: once, unless a message that passed it on was there twice. */
+  /** One outcome, or several if the network duplicated a forwarding message. */
   readonly ends: readonly ReadEnd[];
 }
 
-/** How a read ended, and the way to there. */
+/** The outcome of a read, and its route. */
 export interface ReadEnd {
-  /** The nodes that passed it on, in order. */
+  /** The forwarding messages, in order. */
   readonly hops: readonly Hop[];
-  /** The last step in which a node received the request, and that node. */
+  /** The last step that received the request. */
   readonly step: number;
-  /** The node of that step. */
+  /** The node that last received the request. */
   readonly node: NodeId;
-  /** The message that got nowhere, as far as it is known. */
+  /** The forwarding message that has no recorded receipt, if any. */
   readonly lost: Hop | null;
-  /** Whether the leader had to keep it until something of its own term was committed (§8). */
+  /** Whether the leader deferred the read until it had committed an entry of its term (§8). */
   readonly held: boolean;
-  /** The step in which the leader began to ask a quorum; null if it needed none, or did not come to it. */
+  /** The step that started the heartbeat round; null if there was none. */
   readonly round: number | null;
-  /** The heartbeats that asked, in order. */
+  /** The heartbeats sent for this read, in order. */
   readonly heartbeats: readonly Question[];
-  /** The answers to them that arrived. */
+  /** The heartbeat responses that the leader received. */
   readonly confirmed: readonly { readonly from: NodeId; readonly step: number }[];
-  /** The step that answered, with the index from which on the read may be served. */
+  /** The step that answered the read, and the read index. */
   readonly answered: { readonly step: number; readonly index: number } | null;
-  /** The step that rejected it, and why. */
+  /** The step that rejected the read, and why. */
   readonly rejected: { readonly step: number; readonly reason: RejectReason } | null;
-  /** The step in which the leader stepped down with the read. */
+  /** The step in which the leader stepped down while the read was pending. */
   readonly dropped: number | null;
-  /** The message that took the answer back; null if the leader's own host has asked, or there is no answer. */
+  /** The response to a forwarded read; null for local or unanswered reads. */
   readonly back: Delivery | null;
 }
 
-/** A heartbeat that asks a node whether it still follows. */
+/** A heartbeat sent to confirm leadership. */
 export interface Question {
   readonly to: NodeId;
-  /** The step that sent it. */
+  /** The sending step. */
   readonly sent: number;
-  /** The step that received it; null if none did. */
+  /** The receiving step, or null. */
   readonly received: number | null;
 }
 
-/** Whether a message asks for a read. */
 export function isRead(message: Message): message is ReadIndex | ForwardedReadIndex {
   return message.type === "ReadIndex" || message.type === "ForwardedReadIndex";
 }
 
-/** The history of the read that a node received, or got the answer to, in step `number`; null if it is about something else. */
+/** The history of the read whose request or response arrived in step `number`; null for other steps. */
 export function readAt(timeline: Timeline, number: number): ReadHistory | null {
   const request = requestOf(timeline, number);
   if (request === null) return null;
@@ -86,7 +85,7 @@ export function readAt(timeline: Timeline, number: number): ReadHistory | null {
   };
 }
 
-/** The step with the request that the message of step `number` is, or answers. */
+/** The step of the read request that step `number` received or got the response to. */
 function requestOf(timeline: Timeline, number: number): number | null {
   const { message, node, run } = timeline.step(number);
   if (isRead(message)) return number;
@@ -117,12 +116,12 @@ function nothing(timeline: Timeline, hops: readonly Hop[], step: number): ReadEn
   };
 }
 
-/** Follows the leader from the step in which it was asked. */
+/** Follows a read through the leader's steps. */
 class Round {
   readonly #timeline: Timeline;
   readonly #request: ReadRequest;
   readonly #first: number;
-  /** The position among the reads of this term of office; null until it has one. */
+  /** The read's sequence number in the leader's term; null until it is assigned. */
   #position: number | null = null;
   #end: { -readonly [K in keyof ReadEnd]: ReadEnd[K] };
   readonly #heartbeats: Question[] = [];
@@ -147,7 +146,7 @@ class Round {
     return this.#end;
   }
 
-  /** Whether nothing more becomes of it behind step `number`. */
+  /** Processes step `number` and returns whether the read's outcome is final. */
   #isOver(number: number): boolean {
     const timeline = this.#timeline;
     const { message, outbox } = timeline.step(number);
@@ -163,7 +162,7 @@ class Round {
     return this.#end.dropped !== null || (this.#position === null && !this.#isHeld(after));
   }
 
-  /** Takes note of the heartbeats that ask for it. */
+  /** Records the heartbeats that this step sends for the read. */
   #asks(number: number, after: Node): void {
     if (this.#position === null) {
       this.#end.held ||= this.#isHeld(after);

@@ -1,5 +1,5 @@
 /**
- * Proposed entries that have no effect, because others were committed in their places.
+ * Finds proposed entries that were overwritten by a different committed entry.
  *
  * @module
  */
@@ -7,14 +7,14 @@ import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { position } from "../timeline/describe.ts";
 
-/** An entry that has no effect. */
+/** An overwritten entry. */
 export interface Replaced {
   readonly entry: EntryId;
-  /** The first step after which a node knew that another one is committed in its place. */
+  /** The first step after which a node knew that a different entry is committed at the index. */
   readonly step: number;
 }
 
-/** The entries that have no effect, in the order of their places. */
+/** The overwritten entries, in log order. */
 export function replacedIn(timeline: Timeline): readonly Replaced[] {
   const undecided = undecidedIn(timeline);
   const { commit } = timeline.columns;
@@ -31,8 +31,8 @@ export function replacedIn(timeline: Timeline): readonly Replaced[] {
 }
 
 /**
- * What was proposed and not known to be committed when a node left a term or stopped. Nothing else can be replaced: within
- * a term a log agrees with its leader's as far as that has written to it. So only the ends of terms need a replay.
+ * The entries that were uncommitted when a node left a term or stopped. Only these can be overwritten, because a leader
+ * never contradicts itself within a term. So only the last step of each term needs a replay.
  */
 function undecidedIn(timeline: Timeline): readonly EntryId[] {
   const found = new Map<string, EntryId>();
@@ -41,7 +41,7 @@ function undecidedIn(timeline: Timeline): readonly EntryId[] {
     const { commit, id, log } = timeline.after(step);
     const last = lasts.get(id);
     lasts.set(id, log.last);
-    // A log that ends alike is the same log (§5.3).
+    // Logs with the same last index and term are identical (§5.3).
     if (last?.index === log.last.index && last.term === log.last.term) continue;
     for (let index = Math.max(log.first, commit + 1); index <= log.last.index; index++) {
       const entry = log.at(index);
@@ -51,7 +51,7 @@ function undecidedIn(timeline: Timeline): readonly EntryId[] {
   return [...found.values()].sort((a, b) => a.index - b.index || a.term - b.term);
 }
 
-/** Not what a leader begins its term with, nor what stands for a change that was rejected. */
+/** Excludes a new leader's no-op entry and the placeholder of a rejected configuration change. */
 function isProposed({ data, type }: Entry): boolean {
   return type !== "empty" && (type !== "normal" || data.length > 0);
 }

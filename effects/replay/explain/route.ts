@@ -1,5 +1,5 @@
 /**
- * The way of a request from the node whose host was asked to the node that dealt with it.
+ * Traces a request from the node that received it to the node that handled it.
  *
  * @module
  */
@@ -7,33 +7,31 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
 
-/** A request that one node passed on to another. */
+/** One forwarding of a request. */
 export interface Hop {
-  /** The node that passed it on. */
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The step that did. */
+  /** The sending step. */
   readonly sent: number;
-  /** The step that got it; null if none did. */
+  /** The receiving step, or null. */
   readonly received: number | null;
-  /** What became of the message. */
   readonly fate: Fate;
 }
 
-/** Where a request has come to: a step that did something else with it than to pass it on, or one whose message got nowhere. */
+/** The end of a route: a step that handled the request, or whose forwarding message has no recorded receipt. */
 export interface Arrival {
-  /** The nodes that passed it on, in order. */
+  /** The forwarding messages, in order. */
   readonly hops: readonly Hop[];
-  /** The last step in which a node received it. */
+  /** The last step that received the request. */
   readonly step: number;
-  /** Whether it received it once more: the message was there twice. */
+  /** Whether this route results from a duplicated message. */
   readonly again: boolean;
 }
 
-/** What carries a request from node to node. */
+/** The message types that forward a request. */
 export type Forwarded = "ForwardedPropose" | "ForwardedReadIndex";
 
-/** Where the request that a node received in step `first` has come to; a message that was there twice has two ends. */
+/** The ends of the routes of the request in step `first`. A duplicated message yields two. */
 export function arrivalsOf(timeline: Timeline, first: number, type: Forwarded): readonly Arrival[] {
   const arrivals: Arrival[] = [];
   follow(timeline, { hops: [], step: first, again: false }, type, arrivals);
@@ -69,14 +67,14 @@ function hopOf({ node, number }: TimelineStep, { fate, received, to }: Delivery)
   return { from: node, to, sent: number, received, fate };
 }
 
-/** The first step that knew of the request that a node received in step `number`: its host's, if that is recorded. */
+/** The earliest recorded step on the route of the request in step `number`. */
 export function firstStepOf(timeline: Timeline, number: number, type: Forwarded): number {
   let first = timeline.step(number);
   while (first.message.type === type && first.cause !== null) first = timeline.step(first.cause);
   return first.number;
 }
 
-/** The node whose host has asked for what `message` carries. */
+/** The node on which the request in `message` was submitted. */
 export function askerOf({ message, node }: { readonly message: Message; readonly node: NodeId }): NodeId {
   return "from" in message ? message.from : node;
 }

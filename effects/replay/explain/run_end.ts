@@ -6,7 +6,7 @@
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import { many } from "../timeline/describe.ts";
 
-/** The next run of the node, which shows that this one has certainly ended; undefined if there is none. */
+/** The node's next run, if any. It proves that the given run ended. */
 export function laterRun(
   { runs }: Pick<Timeline, "runs">,
   { last, node }: Pick<TimelineRun, "last" | "node">,
@@ -15,8 +15,8 @@ export function laterRun(
 }
 
 /**
- * How a run ended, `at` a place: `crashed after step 54; it started again in step 90`. A node that is there again later has
- * certainly crashed; of another one that is unknown.
+ * Describes how a run ended: `crashed after step 54; it restarted in step 90`. Without a later run, a crash cannot be
+ * distinguished from the end of the recording.
  */
 export function runEndInWords(
   { runs }: Pick<Timeline, "runs">,

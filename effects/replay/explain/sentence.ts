@@ -1,45 +1,44 @@
 /**
- * What an explanation consists of: sentences that name the steps in which what they say happened.
+ * Explanations are lists of indented sentences, each linked to the steps that it mentions.
  *
  * @module
  */
 import type { Timeline } from "../timeline/timeline.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-/** A sentence. */
+/** One line of an explanation. */
 export interface Sentence {
-  /** The sentence. */
+  /** The text, without indentation. */
   readonly text: string;
-  /** How far it is indented: it says more about the last one with a lower depth. */
+  /** The indentation level. A sentence elaborates on the previous one with a lower level. */
   readonly depth: number;
-  /** The steps that it names. */
+  /** The numbers of the steps that the text mentions. */
   readonly steps: readonly number[];
 }
 
-/** Sentences while they are being written. */
+/** Accumulates the sentences of an explanation. */
 export class Narrator {
-  /** What was said so far. */
   readonly sentences: Sentence[];
   readonly #depth: number;
 
-  /** Goes on behind `sentences`, where every depth is `depth` more. */
+  /** Appends to `sentences`, adding `depth` to every indentation level. */
   constructor(sentences: Sentence[] = [], depth = 0) {
     this.sentences = sentences;
     this.#depth = depth;
   }
 
-  /** Says something that names `steps`. */
+  /** Adds a sentence that mentions `steps`. */
   say(depth: number, text: string, steps: readonly (number | null)[] = []): void {
     this.sentences.push({ depth: this.#depth + depth, text, steps: steps.filter((step) => step !== null) });
   }
 
-  /** Goes on with what is said being `depth` deeper. */
+  /** Returns a narrator that appends to the same list, indented by `depth` more levels. */
   deeper(depth: number): Narrator {
     return new Narrator(this.sentences, this.#depth + depth);
   }
 }
 
-/** Sentences as lines. */
+/** Formats sentences as lines, indented by two spaces per level. */
 export function linesOfSentences(sentences: readonly Sentence[]): readonly string[] {
   return sentences.map(({ depth, text }) => `${"  ".repeat(depth)}${text}`);
 }
@@ -51,10 +50,10 @@ export function stepsInWords(steps: readonly number[]): string {
   return `steps ${steps.slice(0, 3).join(", ")} and ${steps.length - 3} more up to ${steps[steps.length - 1]}`;
 }
 
-/** The beginning of the time that people write with a date. */
+/** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
 const EPOCH_TIMES = 1e11;
 
-/** When a step happened: ` (at 1.250 s)`, or with the time of day if that is recorded; nothing if no times are. */
+/** Formats the time of a step as ` (at 1.250 s)` or as a time of day. Empty if no times are recorded. */
 export function when(timeline: Timeline, step: number): string {
   const at = timeline.step(step).at;
   if (at === null || timeline.length === 0) return "";
@@ -63,13 +62,13 @@ export function when(timeline: Timeline, step: number): string {
   return since === 0 && timeline.step(timeline.length).at === at ? "" : ` (at ${(since / 1000).toFixed(3)} s)`;
 }
 
-/** When a timeline begins, if its recordings say the time of day: ` from 2026-03-01T02:13:00.000Z on`. */
+/** Formats the start of a timeline: ` from 2026-03-01T02:13:00.000Z on`. Empty if no dates are recorded. */
 export function beginning(timeline: Timeline): string {
   const at = timeline.length === 0 ? null : timeline.step(1).at;
   return at === null || at <= EPOCH_TIMES ? "" : ` from ${new Date(at).toISOString()} on`;
 }
 
-/** How long it was from one step to another: `12 steps, 0.310 s`. */
+/** Formats the distance between two steps: `12 steps, 0.310 s`. */
 export function between(timeline: Timeline, from: number, to: number): string {
   const steps = `${(to - from).toLocaleString("en")} ${to - from === 1 ? "step" : "steps"}`;
   const [a, b] = [timeline.step(from).at, timeline.step(to).at];

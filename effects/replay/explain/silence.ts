@@ -1,5 +1,5 @@
 /**
- * Why a follower heard nothing from its leader: what the leader did meanwhile, and what became of what it sent.
+ * Explains an election timeout: what the leader did in the meantime, and what happened to its messages.
  *
  * @module
  */
@@ -11,7 +11,6 @@ import { many } from "../timeline/describe.ts";
 import { runEndInWords } from "./run_end.ts";
 import { between, type Narrator, stepsInWords } from "./sentence.ts";
 
-/** Why a follower heard of no leader. */
 export function narrateSilence(timeline: Timeline, node: NodeId, step: number, narrator: Narrator): void {
   const { lead } = timeline.before(step);
   if (O.isNone(lead)) return narrator.say(2, "It knew of no leader.");
@@ -32,7 +31,7 @@ export function narrateSilence(timeline: Timeline, node: NodeId, step: number, n
   narrateLeaderMeanwhile(timeline, { leader, node, from: heard ?? 0, to: step }, narrator);
 }
 
-/** A stretch of steps in which a follower heard nothing of its leader. */
+/** A range of steps in which a follower received nothing from its leader. */
 interface Silence {
   readonly leader: NodeId;
   readonly node: NodeId;
@@ -83,7 +82,7 @@ function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: 
     const how = runEndInWords(timeline, ended, ` after step ${ended.last}`);
     narrator.say(2, `Leader ${leader} ${how}.`, [ended.last]);
   } else if (!isTimed(timeline, from, to)) {
-    return; // without times it is not known what the leader did at the same time
+    return; // without timestamps, the steps of two nodes cannot be aligned
   } else if (taken === 0) {
     narrator.say(2, `Leader ${leader} did nothing at all meanwhile: it stood still, or its clock did.`);
   } else if (lost.length + late.length + down.length === 0) {

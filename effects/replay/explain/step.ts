@@ -26,7 +26,7 @@ import { narrateRead, narrateReader } from "./describe_read.ts";
 import { Narrator, type Sentence, when } from "./sentence.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
-/** Explains a step. */
+/** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
 export function explainStep(timeline: Timeline, number: number, options: DescribeOptions = {}): readonly Sentence[] {
   const narrator = new Narrator();
   const step = timeline.step(number);
@@ -44,7 +44,7 @@ export function explainStep(timeline: Timeline, number: number, options: Describ
   return narrator.sentences;
 }
 
-/** Which step it is, and the input of the node in it. */
+/** One sentence that identifies a step and its input. */
 export function stepInWords(timeline: Timeline, number: number): string {
   const { message, node, run, step } = timeline.step(number);
   return `Step ${number}${when(timeline, number)} is step ${step} in run ${run} of node ${node}: ${
@@ -52,7 +52,7 @@ export function stepInWords(timeline: Timeline, number: number): string {
   }.`;
 }
 
-/** A node in a sentence. */
+/** Describes a node's role, term, vote, log and configuration in one line. */
 export function describeNode({ role, term, lead, vote, log, commit, applied, stable, configuration }: Node): string {
   const voted = O.isSome(vote) ? `its vote for ${vote.value}` : "its vote not given";
   const writing = stable < log.last.index ? `, durable to ${stable}` : "";
@@ -83,7 +83,7 @@ function narrateSender(timeline: Timeline, { cause, message, node, number }: Tim
   }
 }
 
-/** Why it came out as it did, where that is not seen from what changed. */
+/** Reports the reasons that the state changes alone do not show. */
 function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: Node, narrator: Narrator): void {
   for (const effect of outbox) {
     if (effect.type !== "RoleChanged") continue;
@@ -131,7 +131,7 @@ function narrateChanges(before: Node, after: Node, narrator: Narrator, options: 
   }
 }
 
-/** An entry that came or went: what it is, and not its bytes. Null if something else has changed. */
+/** Describes an added or removed entry by its command instead of its bytes. Returns null for other changes. */
 function describeEntryChange({ path }: Difference, before: Node, after: Node, options: DescribeOptions): string | null {
   const [, text] = /^log\.(\d+)$/.exec(path) ?? [];
   if (text === undefined) return null;

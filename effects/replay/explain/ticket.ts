@@ -1,5 +1,5 @@
 /**
- * What became of what a host asked for, by the ticket that it gave it.
+ * Finds and explains requests by ticket, the id that the host assigns to each request.
  *
  * @module
  */
@@ -12,7 +12,6 @@ import type { DescribeOptions } from "./describe_entry.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 import { explainStep, stepInWords } from "./step.ts";
 
-/** So many steps are listed. */
 const TOLD = 20;
 
 const WITH_TICKET: ReadonlySet<number> = new Set([
@@ -21,7 +20,7 @@ const WITH_TICKET: ReadonlySet<number> = new Set([
   MESSAGE_TYPES.code("TransferLeader"),
 ]);
 
-/** The steps in which hosts asked for something with `ticket`; if `asked` is given, only the host of that node. */
+/** The steps that submitted a request with `ticket`, on node `asked` or, by default, on any node. */
 export function stepsWithTicket(timeline: Timeline, ticket: Ticket, asked: NodeId | null = null): readonly number[] {
   const { message: types, node: nodes } = timeline.columns;
   const position = asked === null ? null : timeline.nodes.indexOf(asked);
@@ -34,7 +33,7 @@ export function stepsWithTicket(timeline: Timeline, ticket: Ticket, asked: NodeI
   return steps;
 }
 
-/** Explains the only one of `steps`; of several, lists them. */
+/** Explains a single step in full, or lists several. */
 export function explainTicket(
   timeline: Timeline,
   steps: readonly number[],

@@ -1,5 +1,5 @@
 /**
- * What happened at a time: who led, which requests were rejected, and which writes had to wait.
+ * Explains a time range: its leaders, rejected requests and slow writes.
  *
  * @module
  */
@@ -21,18 +21,18 @@ import { Narrator, type Sentence, stepsInWords } from "./sentence.ts";
 import { extentOf, type TimeRange, timeText } from "./times.ts";
 import { type WriteWait, writeWaitsIn } from "./write_waits.ts";
 
-/** So many of the longest are told. */
+/** The maximum number of slow writes listed. */
 const TOLD = 5;
 
-/** What is known of a time already. */
+/** Information about the range that the caller already has. */
 export interface KnownRange {
-  /** What was wrong then; it is looked for if it is not given. */
+  /** The findings in the range. Computed if omitted. */
   readonly findings?: readonly Finding[];
-  /** What logs say. */
+  /** Evidence from the nodes' logs. */
   readonly elsewhere?: KnownElsewhere | undefined;
 }
 
-/** Says what happened in `range`, which has to be one of a timeline with times: first what was wrong. */
+/** Explains `range`, starting with its findings. The timeline must have timestamps. */
 export function explainRange(
   timeline: Timeline,
   range: TimeRange,
@@ -69,7 +69,7 @@ function narrateLeaders(timeline: Timeline, range: TimeRange, narrator: Narrator
   }
 }
 
-/** The leaders that nodes knew of in `range`, by their terms: some may have no recording. */
+/** The leader of each term according to the nodes' states in `range`, including leaders without a recording. */
 function leadersHeardOf(timeline: Timeline, range: TimeRange): readonly (readonly [number, NodeId])[] {
   const { at, marks } = timeline.columns;
   const begin = countUpTo(timeline.length, (i) => at[i], range.from - 1);

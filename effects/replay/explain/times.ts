@@ -1,21 +1,21 @@
 /**
- * The times of a timeline as people say them: a time of day in UTC, as in the logs of the nodes, or seconds since the first
- * step where nobody recorded the date.
+ * Formats timeline times: as UTC time of day, like node logs, or as seconds since the first step if no date is
+ * recorded.
  *
  * @module
  */
 import type { Timeline } from "../timeline/timeline.ts";
 
-/** From when to when something was, in the milliseconds of {@linkcode Timeline}. */
+/** An inclusive range, in the milliseconds of {@linkcode Timeline}. */
 export interface TimeRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** The beginning of the time that people write with a date. */
+/** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
 const EPOCH_TIMES = 1e11;
 
-/** From the first to the last step; null if there are no times. */
+/** The time range from the first step to the last; null if no times are recorded. */
 export function extentOf(timeline: Timeline): TimeRange | null {
   if (timeline.length === 0) return null;
   const [from, to] = [timeline.step(1).at, timeline.step(timeline.length).at];

@@ -1,5 +1,5 @@
 /**
- * A key as people type it: as it is, in quotes, with the escapes of `redis-cli` and of our own sentences, or as in a URL.
+ * Interprets a key from the command line: verbatim, quoted, escaped as by `redis-cli` or `explain`, or URL-encoded.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { asLatin1 } from "../../kv/redis/words.ts";
 import { splitInline } from "../../kv/redis/inline.ts";
 
-/** The keys that `typed` can mean, the likeliest first; each byte is one character. */
+/** The possible interpretations of `typed` as Latin-1 strings, likeliest first. */
 export function keysMeantBy(typed: string): readonly string[] {
   const trimmed = typed.trim();
   const inner = /^(["'`“„«‘‚])(.*)["'`”“»’‘]$/su.exec(trimmed)?.[2];
@@ -23,7 +23,7 @@ export function keysMeantBy(typed: string): readonly string[] {
   return [...new Set(readings.flatMap((key) => key === null || key.length === 0 ? [] : [asCharacters(key)]))];
 }
 
-/** Bytes as a text that can be compared and looked up: each one is a character. */
+/** Converts a key to a Latin-1 string, for comparison and lookup. */
 export function keyText(key: Bytes): string {
   return asLatin1(key);
 }
@@ -34,7 +34,9 @@ function asCharacters(key: string | Bytes): string {
   return keyText(typeof key === "string" ? UTF_8.encode(key) : key);
 }
 
-/** The only word of a line in quotes, as `redis-cli` reads it; `\u{…}` is how our sentences write what does not show. */
+/**
+ * Parses one quoted word as `redis-cli` does. Also accepts `\u{…}`, which `explain` prints for invisible characters.
+ */
 function unescaped(text: string): Bytes | null {
   if (!text.startsWith('"')) return null;
   const line = text.replaceAll(/\\u\{([0-9a-f]{1,6})\}/gi, (escape, code) => {

@@ -8,13 +8,13 @@ import { dayOf, isDated, type TimeRange } from "./times.ts";
 
 /** A time that may lack its date. */
 export interface TypedTime {
-  /** The text that says it. */
+  /** The source text. */
   readonly text: string;
-  /** The date, as far as it is given; null if it is not. */
+  /** Null if the text has no date. */
   readonly date: { readonly year: number | null; readonly month: number; readonly day: number } | null;
   /** Milliseconds since midnight UTC; with a date in another zone, they may be less than 0 or more than a day. */
   readonly ms: number;
-  /** How exact it is, in milliseconds: a minute, a second, a part of one. */
+  /** The precision in milliseconds, such as 60,000 for `00:46`. */
   readonly length: number;
 }
 
@@ -53,12 +53,12 @@ export function timesIn(text: string): readonly TypedTime[] {
   return times.sort((a, b) => Number(b.date !== null) - Number(a.date !== null) || a.length - b.length);
 }
 
-/** Where in the recordings a time can be; without a date, once for each day. */
+/** The ranges within `extent` that `time` can refer to: one per day if it has no date. */
 export function rangesOf(time: TypedTime, extent: TimeRange): readonly TimeRange[] {
   return rangesAround(time, extent).filter((range) => overlap(range, extent));
 }
 
-/** The same, with those around the recordings: the only one of a full date; or else one for each year or day, up to the next one. */
+/** Like {@linkcode rangesOf}, but includes the candidates just before and after `extent`. */
 export function rangesAround({ date, length, ms }: TypedTime, extent: TimeRange): readonly TimeRange[] {
   if (!isDated(extent)) return [];
   const on = (day: number): TimeRange => ({ from: day + ms, to: day + ms + length - 1 });
@@ -72,7 +72,6 @@ export function rangesAround({ date, length, ms }: TypedTime, extent: TimeRange)
   return years.map((year) => on(Date.UTC(year, month - 1, day)));
 }
 
-/** Whether two ranges have a moment in common. */
 export function overlap(a: TimeRange, b: TimeRange): boolean {
   return a.from <= b.to && b.from <= a.to;
 }
@@ -100,7 +99,7 @@ function dateIn(found: Readonly<Record<string, string | undefined>>): TypedTime[
     : { year: year === undefined ? null : Number(year), month, day };
 }
 
-/** The first three decimals. */
+/** Converts the fractional digits of a second to milliseconds. */
 function thousandths(decimals: string): number {
   return Number(decimals.padEnd(3, "0").slice(0, 3));
 }

@@ -1,5 +1,5 @@
 /**
- * How long the writes around a time had to wait until they were committed.
+ * Measures the commit latency of the writes in a time range.
  *
  * @module
  */
@@ -12,24 +12,23 @@ import type { TimeRange } from "./times.ts";
 
 /** Writes that a leader appended together. */
 export interface WriteWait {
-  /** The first of them. */
+  /** The position of the first entry. */
   readonly id: EntryId;
-  /** How many they are. */
   readonly count: number;
-  /** The step in which the leader appended them. */
+  /** The step in which the leader appended the entries. */
   readonly step: number;
-  /** When that was. */
+  /** The time of the append. */
   readonly from: number;
-  /** When a node first knew something to be committed there; null if none did. */
+  /** When any node's commit index first covered the entries, or null. */
   readonly to: number | null;
-  /** Whether that was something else, so that they have no effect. */
+  /** Whether different entries were committed at these indexes. */
   readonly isReplaced: boolean;
 }
 
 const PROPOSALS: ReadonlySet<number> = new Set([MESSAGE_TYPES.code("Propose"), MESSAGE_TYPES.code("ForwardedPropose")]);
 const LEADER = ROLE_NAMES.code("leader");
 
-/** The writes that were under way in `range`, in the order in which they were appended. */
+/** The writes that were in flight during `range`, in append order. */
 export function writeWaitsIn(timeline: Timeline, range: TimeRange): readonly WriteWait[] {
   const { at, message, role } = timeline.columns;
   const isAppending = (i: number): boolean => PROPOSALS.has(message[i]) && role[i] === LEADER;
@@ -41,7 +40,7 @@ export function writeWaitsIn(timeline: Timeline, range: TimeRange): readonly Wri
     const wait = isAppending(i) ? waitIn(timeline, i + 1, committed) : null;
     if (wait !== null) waits.push(wait);
   }
-  // Those before it that still waited: what a leader appends is committed in order.
+  // Add earlier writes that were still pending. Entries commit in order, so stop at the first committed one.
   for (let i = begin - 1; i >= 0; i--) {
     const wait = isAppending(i) ? waitIn(timeline, i + 1, committed) : null;
     if (wait === null) continue;
@@ -51,7 +50,7 @@ export function writeWaitsIn(timeline: Timeline, range: TimeRange): readonly Wri
   return waits;
 }
 
-/** The steps in which more was committed than any node knew before. */
+/** The steps that raised the highest commit index in the cluster. */
 interface Commits {
   readonly steps: readonly number[];
   readonly indexes: readonly number[];

@@ -1,10 +1,10 @@
 /**
- * Finds places in numbers that ascend.
+ * Binary search in ascending sequences.
  *
  * @module
  */
 
-/** How many of `length` ascending numbers are at most `limit`; `at` says the number at an index. */
+/** Counts the values that are at most `limit`. `at` returns the value at an index. */
 export function countUpTo(length: number, at: (index: number) => number, limit: number): number {
   let [low, high] = [0, length];
   while (low < high) {
@@ -15,7 +15,7 @@ export function countUpTo(length: number, at: (index: number) => number, limit: 
   return low;
 }
 
-/** The index of the last of them that is at most `limit`; 0 if none is. */
+/** The index of the last value that is at most `limit`, or 0 if there is none. */
 export function lastUpTo(length: number, at: (index: number) => number, limit: number): number {
   return Math.max(0, countUpTo(length, at, limit) - 1);
 }

@@ -1,6 +1,6 @@
 /**
- * Steps of one node that follow each other, packed: the state before them, and their messages as bytes. What they come to
- * is computed on demand.
+ * A block stores consecutive steps of one node as an initial state plus encoded messages. Later states and outboxes are
+ * recomputed on demand.
  *
  * @module
  */
@@ -16,16 +16,16 @@ import { WireError } from "../../runtime/wire/wire_error.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 
 export interface Block {
-  /** The position of the first of them among the steps of the node, from 0. */
+  /** The zero-based position of the first step in the node's track. */
   readonly first: number;
-  /** How many they are. */
+  /** The number of steps. */
   readonly length: number;
-  /** The state before them. */
+  /** The state before the first step. */
   readonly node: Node;
   readonly bytes: Bytes;
-  /** What is left out of them. */
+  /** How much of each payload is stored. */
   readonly payloads: Payloads;
-  /** Messages that bytes cannot hold, by their position in the block: nodes refuse them. */
+  /** Invalid messages that the wire format cannot encode, by position in the block. */
   readonly odd: ReadonlyMap<number, Message> | null;
 }
 
@@ -41,7 +41,7 @@ export class BlockWriter {
   #node: Node | null = null;
   #odd: Map<number, Message> | null = null;
 
-  /** How many messages the open block has. */
+  /** The number of messages in the current block. */
   get length(): number {
     return this.#length;
   }
@@ -57,7 +57,6 @@ export class BlockWriter {
     this.#writer.reset();
   }
 
-  /** Adds a message. */
   add(message: Message): void {
     const at = this.#writer.length;
     try {
@@ -71,7 +70,7 @@ export class BlockWriter {
     this.#length++;
   }
 
-  /** The block; null if there is none, or nothing in it. */
+  /** Finishes the current block. Returns null if it is empty. */
   end(): Block | null {
     const node = this.#node;
     if (node === null || this.#length === 0) return null;
@@ -89,7 +88,6 @@ export class OpenBlock {
   readonly #steps: Step[] = [];
   readonly #step: (node: Node, message: Message) => Step;
 
-  /** Nothing is replayed yet. */
   constructor(readonly block: Block, step: (node: Node, message: Message) => Step) {
     this.#step = step;
     this.#reader = new Reader(block.bytes);
@@ -110,12 +108,11 @@ export class OpenBlock {
     return at === 0 ? this.block.node : this.#stepAt(at - 1)[0];
   }
 
-  /** The state after it. */
+  /** The state after the step at position `at`. */
   after(at: number): Node {
     return this.#stepAt(at)[0];
   }
 
-  /** What it wanted done. */
   outbox(at: number): Outbox {
     return this.#stepAt(at)[1];
   }

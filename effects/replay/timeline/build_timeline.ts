@@ -1,5 +1,5 @@
 /**
- * Puts a timeline together from the records of several recordings. It needs no files, so that it runs in a browser too.
+ * Builds a timeline from the records of several recordings. Uses no file system, so it also runs in browsers.
  *
  * @module
  */
@@ -27,12 +27,12 @@ import { order, orderByPlaces } from "./order.ts";
 import { Track } from "./track.ts";
 import { timelineOf } from "./packed_timeline.ts";
 
-/** A state is kept for every so many steps of a node. */
+/** The default number of steps between stored states of a node. */
 export const KEEP_EVERY = 256;
 
 export type { NodeRecording as TimelineSource } from "../open/read_recordings.ts";
 
-/** The timeline of `sources`, or the first thing that is wrong with them. */
+/** Replays `sources` and merges them into a timeline. Returns the first error as a `Left`. */
 export function buildTimeline(
   sources: readonly NodeRecording[],
   options: TimelineOptions = {},
@@ -54,28 +54,28 @@ async function readTimeline(sources: readonly NodeRecording[], options: Timeline
   if (tracks.length === 0) throw new BadInput("There is no recording with a state to begin at.");
   const { step = coreStep } = options;
   const timed = sources.every(({ timed }) => timed ?? true);
-  // Only the lines of one file are in the order in which they happened.
+  // Record order reflects real order only within a single file.
   const files = new Set(tracks.map(({ runs }) => runs[0].place.file));
   const inOrder = files.size === 1 && sources.every(({ sequenced }) => sequenced);
   return timelineOf(tracks, (inOrder ? orderByPlaces : order)(tracks, keys.size), { inOrder, timed, step });
 }
 
-/** What is known of the cluster from the recordings before. */
+/** The cluster name and node ids of the recordings read so far. */
 interface Known {
   name: string | null;
   readonly nodes: Set<NodeId>;
 }
 
-/** Follows the records of one node. */
+/** Replays one node's records into a track. */
 class TrackReading {
   readonly #replayer: Replayer;
   #track: Track | null = null;
   #segment: SegmentRecord | null = null;
-  /** When the run was begun, if that is known. */
+  /** The start of the run in Unix milliseconds, if recorded. */
   #began: number | null = null;
-  /** Whether the state is known with which the run, or the part of it behind a gap, begins. */
+  /** Whether an initial state has been read since the run started or the last gap. */
   #known = false;
-  /** Whether the run goes on in a state that was set from outside: nothing was left out. */
+  /** Whether the next state follows a zero-step gap, which replaces the state without ending the run. */
   #isSet = false;
   readonly #cluster: Known;
   readonly #options: TimelineOptions;

@@ -1,33 +1,33 @@
 /**
- * Puts the times of all runs on one clock. Each recording knows the milliseconds since its run began, and perhaps the time
- * of day at which that was. Messages say more: none is received before it was sent.
+ * Aligns the clocks of all runs. A recording has times relative to its run's start, and possibly the wall-clock start
+ * time. Messages constrain the offsets, because none is received before it is sent.
  *
  * @module
  */
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Track, TrackRun } from "./track.ts";
 
-/** A message that was certainly received by this step, and sent by that one. */
+/** A send and a receipt that certainly belong to the same message. */
 export interface Pair {
-  /** The run that sent it, as its position among all runs. */
+  /** The index of the sending run. */
   readonly from: number;
-  /** When, on its own clock. */
+  /** The send time on the sender's clock. */
   readonly sent: number;
-  /** The run that received it. */
+  /** The index of the receiving run. */
   readonly to: number;
-  /** When, on its own clock. */
+  /** The receipt time on the receiver's clock. */
   readonly received: number;
 }
 
-/** What is known of when a run began, on the clock of all. */
+/** Bounds on a run's start time on the shared clock. */
 interface Bounds {
   least: number;
   most: number;
 }
 
 /**
- * The times of the steps of a track on its own clock. In older recordings a record has one time, that of its first step: the
- * others are spread up to the next record, but not over a pause between the two.
+ * The step times of a track on its own clock. Before format 1.2, only the first step of a record has a time. The other
+ * steps are spread evenly up to the next record, excluding any pause.
  */
 export function ownTimes(track: Track): Float64Array<ArrayBuffer> {
   const times = track.times.finish();
@@ -45,24 +45,24 @@ export function ownTimes(track: Track): Float64Array<ArrayBuffer> {
   return times;
 }
 
-/** Older recorders wrote after so many milliseconds, or later if the disk was slow: the ticks of the node tell it. */
+/** The flush interval of older recorders. A slow disk delayed the flush, which the number of ticks reveals. */
 const STEPS_MS = 100;
 
 const TICK = MESSAGE_TYPES.code("Tick");
 
-/** Whether a step is a tick, and none that made up for a missed one: those come together. */
+/** Whether a step is a regular tick. Catch-up ticks directly follow another tick. */
 function isTimely({ tags }: Track, local: number): boolean {
   return tags.at(local) === TICK && tags.at(local - 1) !== TICK;
 }
 
-/** About how many milliseconds a tick of the node lasts. */
+/** Estimates the node's tick interval in milliseconds. */
 function tickOf({ tags }: Track, times: Float64Array, { behind, first }: Pick<TrackRun, "behind" | "first">): number {
   let ticks = 0;
   for (let i = first; i < behind; i++) if (tags.at(i) === TICK) ticks++;
   return ticks === 0 ? 0 : (times[behind - 1] - times[first]) / ticks;
 }
 
-/** Where the clock of every run stands, in what has to be added to its times; `runs` are those of each track in order. */
+/** Returns the offset from each run's clock to the shared clock. `runs` lists each track's runs in order. */
 export function offsetsOf(
   runs: readonly TrackRun[],
   lasts: readonly number[],
@@ -71,7 +71,7 @@ export function offsetsOf(
 ): readonly number[] {
   const ways = waysOf(runs.length, pairs);
   const offsets = new Array<number>(runs.length).fill(NaN);
-  /** Whether a run has exchanged messages with one that has its place. */
+  /** Whether each run exchanged messages with a run whose offset is known. */
   const talks = new Array<boolean>(runs.length).fill(false);
   for (let placed = 0; placed < runs.length; placed++) {
     const next = nextRun(offsets, talks, before);
@@ -82,8 +82,8 @@ export function offsetsOf(
 }
 
 /**
- * The same offsets as most clocks have them: `firsts` are the first runs of the tracks. A clock that is wrong by minutes must not be
- * that of all because it was looked at first.
+ * Shifts all offsets to the median wall clock, so that a wrong clock does not become the reference just because it was
+ * processed first. `firsts` holds the index of each track's first run.
  */
 export function byMost(
   runs: readonly TrackRun[],
@@ -98,16 +98,16 @@ export function byMost(
   return Math.abs(most) < WRONG_MS ? offsets : offsets.map((offset) => offset + most);
 }
 
-/** A clock that differs by less is not wrong. */
+/** Smaller clock differences are ignored. */
 const WRONG_MS = 1_000;
 
-/** The shortest times from a send in one run to the receipt in another one and back, as far as their own clocks can tell. */
+/** The minimum apparent message delay between two runs in each direction, including their clock offset. */
 interface Way {
   there: number;
   back: number;
 }
 
-/** For each run the ways to those with which it has exchanged messages. */
+/** For each run, the delays to every run with which it exchanged messages. */
 function waysOf(count: number, pairs: Iterable<Pair>): readonly ReadonlyMap<number, Way>[] {
   const ways = Array.from({ length: count }, () => new Map<number, Way>());
   for (const { from, sent, to, received } of pairs) {
@@ -127,7 +127,7 @@ function wayTo(ways: Map<number, Way>, other: number): Way {
   return way;
 }
 
-/** A run that has exchanged messages with one that has its place; else the one after such a run of the same node; else any. */
+/** Picks the next run to align, preferring one that exchanged messages with an aligned run, then a successor of one. */
 function nextRun(
   offsets: readonly number[],
   talks: readonly boolean[],
@@ -154,7 +154,7 @@ function placeOf(
   ways: ReadonlyMap<number, Way>,
 ): number {
   const previous = before[run];
-  // A part of a run behind a gap has the clock of the part before.
+  // A run keeps its clock across a gap in the recording.
   if (previous !== null && runs[previous].run === runs[run].run && runs[previous].end === "gap") {
     return offsets[previous];
   }
@@ -168,13 +168,15 @@ function placeOf(
   return within(bounds, runs[run].began, runs[run].isExact ?? false);
 }
 
-/** The time of day if it is possible; else the middle of what is. */
+/**
+ * Clamps the recorded start time to the bounds. Uses their midpoint if there is no such time or the bounds conflict.
+ */
 function within({ least, most }: Bounds, began: number | null, isExact: boolean): number {
   const middle = Number.isFinite(least) && Number.isFinite(most) ? (least + most) / 2 : null;
   if (began === null || (middle !== null && least > most)) {
     return middle ?? (Number.isFinite(least) ? least : Number.isFinite(most) ? most : 0);
   }
-  // An older recorder looked at the time of day a while later than at its clock: it is near the middle.
+  // Older recorders sampled the wall clock late, so stay closer to the midpoint.
   const margin = isExact || middle === null ? 0 : (most - least) / 4;
   return Math.min(Math.max(began, least + margin), most - margin);
 }

@@ -1,5 +1,5 @@
 /**
- * The columns of a timeline: those of all its nodes, in the order of the timeline.
+ * Merges the per-node columns into timeline order.
  *
  * @module
  */
@@ -9,7 +9,6 @@ import type { NodeUptime } from "./node_uptime.ts";
 import type { Ordered } from "./order.ts";
 import type { Track } from "./track.ts";
 
-/** The columns of `tracks` in the order `ordered`. */
 export function columnsOf(
   { uptime, ordered, timed, tracks }: {
     readonly tracks: readonly Track[];
@@ -43,7 +42,7 @@ export function columnsOf(
   return { node, message, cause: ordered.cause, at, role, term, commit, marks };
 }
 
-/** What findings rest on. */
+/** Builds the columns that diagnosis needs. */
 export function evidenceOf(
   tracks: readonly Track[],
   { fates: { bases, received, sent }, local, track }: Ordered,
@@ -61,7 +60,7 @@ export function evidenceOf(
   return { from, unapplied, messages: { sent, to, received, waits } };
 }
 
-/** Marks the steps that sent what was never received, as far as that is known. */
+/** Marks the steps that sent a message known not to have been received. */
 function markLost(
   marks: Uint8Array,
   { fates, numbers }: Ordered,

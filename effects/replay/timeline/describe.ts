@@ -1,5 +1,5 @@
 /**
- * Messages, effects and reasons in a few words, for every text about a run.
+ * Short descriptions of messages, effects and reasons, shared by all replay output.
  *
  * @module
  */
@@ -18,23 +18,23 @@ export function position({ index, term }: EntryId): string {
   return `${index}/${term}`;
 }
 
-/** Positions that follow each other, from the first to the last one. */
+/** Formats consecutive log positions, abbreviating more than three to the first and last. */
 export function positions(entries: readonly EntryId[]): string {
   if (entries.length <= 3) return entries.map(position).join(" ");
   return `${position(entries[0])} … ${position(entries[entries.length - 1])}`;
 }
 
-/** A role as people call it: `pre-candidate`. */
+/** The display name of a role: `pre-candidate`. */
 export function roleInWords(role: RoleName): string {
   return role === "preCandidate" ? "pre-candidate" : role;
 }
 
-/** `1 step`, `2 steps`, `1,000 steps`. */
+/** Formats a count with its noun: `1 step`, `1,000 steps`. */
 export function many(count: number, one: string, more: string = `${one}s`): string {
   return `${count.toLocaleString("en")} ${count === 1 ? one : more}`;
 }
 
-/** A message in a few words. */
+/** Describes a message in one line. */
 export function describeMessage(message: Message): string {
   const what = "from" in message ? `${message.type} from ${message.from}, term ${message.term}` : message.type;
   const details = detailsOf(message);
@@ -42,7 +42,7 @@ export function describeMessage(message: Message): string {
   return "from" in message ? `${what}, ${details}` : `${what} ${details}`;
 }
 
-/** What a message says besides who sends it and in which term; nothing if that is all. */
+/** Describes a message's fields other than type, sender and term. Empty if it has none. */
 export function detailsOf(message: Message): string {
   switch (message.type) {
     case "Append":
@@ -106,12 +106,12 @@ export function detailsOf(message: Message): string {
   }
 }
 
-/** A change of the configuration in a few words. */
+/** Describes a configuration change: `auto [addNode 4]`. */
 export function describeChange({ transition, changes }: ConfChange): string {
   return `${transition} [${changes.map(({ type, id }) => `${type} ${id}`).join(", ")}]`;
 }
 
-/** A configuration in a few words. */
+/** Lists the voters and learners of a configuration. */
 export function describeConfiguration(
   { voters, votersOutgoing, learners, learnersNext }: ConfigurationIds,
 ): string {
@@ -122,7 +122,7 @@ export function describeConfiguration(
   return words.join(", ");
 }
 
-/** What a node wants done, in a few words. */
+/** Describes an effect in one line. */
 export function describeEffect(effect: Effect): string {
   switch (effect.type) {
     case "Send":
@@ -157,7 +157,7 @@ export function describeEffect(effect: Effect): string {
   }
 }
 
-/** `Heartbeat to 2, term 3, commit 5`. */
+/** Describes an outgoing message: `Heartbeat to 2, term 3, commit 5`. */
 export function addressed(message: Extract<Message, { readonly to: NodeId }>): string {
   const details = detailsOf(message);
   return `${message.type} to ${message.to}, term ${message.term}${details === "" ? "" : `, ${details}`}`;
@@ -169,7 +169,7 @@ export function describeRoleChange({ from, to, term, lead, reason }: RoleChanged
   return `${role} in term ${term}, ${leaderInWords(lead)}: ${describeReason(reason)}`;
 }
 
-/** Why a node's role, term or leader changed: a sentence without its full stop. */
+/** Why a node's role, term or leader changed, as a clause. */
 export function describeReason(reason: RoleChangeReason): string {
   switch (reason.type) {
     case "ElectionTimeout":
@@ -214,7 +214,7 @@ export function describeRejection(reason: RejectReason): string {
   return REJECTIONS[reason];
 }
 
-/** Why an input was refused, or for what contradiction a node stops: its name in words, and its members. */
+/** Describes the reason of a `Refused` or `Fault` effect: its type in words, followed by its fields. */
 export function describeObjection(reason: { readonly type: string }): string {
   const members = Object.entries(reason)
     .filter(([name]) => name !== "type")
@@ -227,7 +227,7 @@ export function inWords(name: string): string {
   return name.replace(/(?!^)([A-Z])/g, " $1").toLowerCase();
 }
 
-/** `leader 2`, or that none is known. */
+/** Returns `leader 2` or `no leader known`. */
 export function leaderInWords(lead: Option<NodeId>): string {
   return O.isSome(lead) ? `leader ${lead.value}` : "no leader known";
 }

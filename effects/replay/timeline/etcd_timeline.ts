@@ -1,6 +1,5 @@
 /**
- * Puts a timeline together from the lines of a recording of etcd's library. It needs no files, so that it runs in a browser
- * too.
+ * Builds a timeline from an etcd-io/raft conformance recording. Uses no file system, so it also runs in browsers.
  *
  * @module
  */
@@ -12,7 +11,7 @@ import { translateRun } from "../etcd/translate.ts";
 import type { Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
 import { buildTimeline } from "./build_timeline.ts";
 
-/** The timeline of the lines of `file`, or the first thing that is wrong with them. */
+/** Builds a timeline from the lines of a conformance recording. `file` is used in error messages. */
 export function buildEtcdTimeline(
   file: string,
   lines: AsyncIterable<readonly string[]> | Iterable<readonly string[]>,

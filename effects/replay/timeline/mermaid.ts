@@ -12,13 +12,13 @@ import { describeMessage, describeObjection, describeRoleChange, detailsOf } fro
 
 /** Which steps to draw. */
 export interface DiagramRange {
-  /** The first one; 1 if it is not given. */
+  /** The first step. Default: 1. */
   readonly from?: number;
-  /** The last one; that of the timeline if it is not given. */
+  /** The last step. Default: the end of the timeline. */
   readonly to?: number;
 }
 
-/** The lines of a sequence diagram. */
+/** Returns the lines of a Mermaid sequence diagram of the steps in `range`. */
 export function sequenceDiagram(timeline: Timeline, range: DiagramRange = {}): readonly string[] {
   const { from = 1, to = timeline.length } = range;
   const strangers = new Set<NodeId>();
@@ -33,7 +33,7 @@ export function sequenceDiagram(timeline: Timeline, range: DiagramRange = {}): r
   return ["sequenceDiagram", ...[...participants, ...lines].map((line) => `  ${line}`)];
 }
 
-/** How the step began: a message arrives, or the host says something. Ticks and reports of the disk are left out. */
+/** Draws a step's input: an arrow for a peer message, or a note for a host request. */
 function arrival(timeline: Timeline, step: TimelineStep, strangers: Set<NodeId>): readonly string[] {
   const { message, node, number } = step;
   if (isFromPeer(message)) {
@@ -53,7 +53,7 @@ function arrival(timeline: Timeline, step: TimelineStep, strangers: Set<NodeId>)
     case "ApplyConfChange":
     case "Compact":
       return [note(node, `${number}. ${describeMessage(message)}`)];
-    default: // a clock that moves, a disk that is done, an acknowledgement of its own
+    default: // ticks, disk completions and self-acknowledgements are omitted
       return [];
   }
 }
@@ -68,7 +68,7 @@ function fateOf(timeline: Timeline, { cause, number }: TimelineStep): string {
   return found.fate === "late" ? " (late)" : "";
 }
 
-/** What changed for everybody to see. */
+/** Draws notes for role changes, applied entries, snapshots and faults. */
 function visibleEffects({ node, number, outbox }: TimelineStep): readonly string[] {
   return outbox.flatMap((effect: Effect): readonly string[] => {
     switch (effect.type) {
@@ -94,7 +94,7 @@ function visibleEffects({ node, number, outbox }: TimelineStep): readonly string
             `${number}. ${effect.type === "Fault" ? "fault" : "refused"}: ${describeObjection(effect.reason)}`,
           ),
         ];
-      default: // the others show by what follows from them
+      default: // other effects appear as later messages
         return [];
     }
   });
@@ -123,7 +123,7 @@ function note(node: NodeId, what: string): string {
   return `Note over n${node}: ${text(what)}`;
 }
 
-/** Text in which nothing is taken for syntax. */
+/** Escapes Mermaid syntax. */
 function text(what: string): string {
   return what.replace(/[#;<>{}%]/g, (sign) => `#${sign.charCodeAt(0)};`).replace(/\s+/g, " ");
 }

@@ -1,8 +1,8 @@
 /**
- * Tells messages from each other by what is in them, so that one that was received can be found among those that were sent.
+ * Identifies messages by content, so that receipts can be matched to sends.
  *
- * Of entries with a place in the log there is that, their type and their length: a leader never has two entries in one
- * place in its term. Snapshots count without what their host attached to them, which it replaces on the way.
+ * Entries are hashed without their data, because index and term determine it. Snapshot data is excluded, because the
+ * host replaces it in transit.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import { writeMessage } from "../../runtime/wire/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 
-/** Stands where others have their tag: the encoding of the message follows. */
+/** The tag for messages that are hashed through their wire encoding. */
 const ENCODED = 0;
 const APPEND = MESSAGE_TYPES.code("Append");
 const APPEND_RESPONSE = MESSAGE_TYPES.code("AppendResponse");
@@ -28,20 +28,20 @@ const PERSISTED = MESSAGE_TYPES.code("Persisted");
 
 const SMALLEST = 1 << 14;
 
-/** Numbers messages: equal ones have the same number, from 0 on. */
+/** Assigns consecutive keys from 0. Equal messages get the same key. */
 export class MessageKeys {
-  /** How many different messages there are. */
+  /** The number of distinct messages. */
   size = 0;
   /** Messages of different epochs are never equal. */
   epoch = 0;
   readonly #hasher = new Hasher();
   readonly #notes = new Notes("hash");
   readonly #writer = new Writer(64);
-  /** Three words for each place: both halves of a hash, and the number plus 1. */
+  /** An open-addressing table with three words per slot: both halves of the hash, and the key plus 1. */
   #table = new Int32Array(3 * SMALLEST);
   #mask = SMALLEST - 1;
 
-  /** The number of `message`; `self` is the node that has it, for a message that names none. */
+  /** Returns the key of `message`. `self` identifies the node for `Persisted`, which has no sender. */
   of(message: PeerMessage | Persisted, self: NodeId): number {
     const hasher = this.#hasher;
     hasher.reset();
@@ -78,7 +78,7 @@ export class MessageKeys {
         hashPosition(hasher, message.last);
         return hasher.optional(message.snapshot);
     }
-    hasher.word(ENCODED); // of the others there are few
+    hasher.word(ENCODED); // the remaining types are rare, so speed does not matter
     this.#writer.reset();
     writeMessage(this.#writer, this.#notes.message(message));
     hasher.bytes(this.#writer.view());

@@ -1,5 +1,5 @@
 /**
- * When each node ran: what is sent to a node that does not run is never received, whatever the network does.
+ * Tracks when each node was running, to distinguish network loss from a stopped receiver.
  *
  * @module
  */
@@ -8,21 +8,20 @@ import { countUpTo } from "./ascending.ts";
 import type { Ordered } from "./order.ts";
 import type { Track, TrackRun } from "./track.ts";
 
-/** What is known of a node at an instant: it ran, or it did not, or its recording does not tell. */
+/** "unknown" means that no recording covers the moment. */
 export type NodeState = "running" | "down" | "unknown";
 
-/** A run, by the numbers of its first and last steps; the first is 0 if it ran before any step. */
+/** A run's first and last timeline steps. `first` is 0 if the run started before any step. */
 interface RunSpan {
   readonly first: number;
   readonly last: number;
   readonly run: TrackRun;
 }
 
-/** When each node ran. */
 export class NodeUptime {
   readonly #spans = new Map<NodeId, RunSpan[]>();
 
-  /** Those of `tracks` in this order; `inOrder` says whether it is that of the lines of one file. */
+  /** `inOrder` means that the step order is the line order of a single file. */
   constructor(
     tracks: readonly Pick<Track, "node" | "places" | "runs">[],
     { numbers }: Pick<Ordered, "numbers">,
@@ -40,7 +39,7 @@ export class NodeUptime {
     });
   }
 
-  /** What is known of `node` after step `number` of the timeline. */
+  /** Whether `node` was running after timeline step `number`. */
   at(node: NodeId, number: number): NodeState {
     const spans = this.#spans.get(node);
     if (spans === undefined) return "unknown";
@@ -50,7 +49,7 @@ export class NodeUptime {
     if (next === 0) return spans[0]?.run.before === 0 ? "down" : "unknown";
     const { end } = spans[next - 1].run;
     if (end === "closed") return "down";
-    // A gap is in the recording, not in the run of the node.
+    // The node may have kept running during a gap or after its recording ends.
     return end === "gap" || next === spans.length ? "unknown" : "down";
   }
 }

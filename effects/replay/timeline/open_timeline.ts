@@ -1,5 +1,5 @@
 /**
- * Opens the recordings of a cluster's nodes among the files of this machine as one timeline.
+ * Opens recording files as one timeline.
  *
  * @module
  */
@@ -11,8 +11,8 @@ import type { Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
 import { buildTimeline } from "./build_timeline.ts";
 
 /**
- * The timeline of the recordings at `paths`: segments, folders with segments or with such folders, and JSON Lines, of nodes
- * of one cluster; or one recording of etcd's library. On the left is the first thing that is wrong with them.
+ * Opens the recordings of one cluster as a timeline. `paths` may name segment files, directories, JSON Lines, a message
+ * log or an etcd conformance recording. Returns the first error as a `Left`.
  */
 export function openTimeline(
   paths: readonly string[],

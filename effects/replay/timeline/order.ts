@@ -1,6 +1,6 @@
 /**
- * Puts the steps of all nodes in one order: each node's own order is kept, a message is received after it was sent, and for
- * the rest the clocks decide.
+ * Merges the steps of all nodes into a total order that preserves each node's order and puts sends before receipts.
+ * Timestamps order the remaining steps.
  *
  * @module
  */
@@ -14,28 +14,28 @@ import { NO_KEY, type Track, type TrackRun } from "./track.ts";
 export interface Ordered {
   /** The track of each step. */
   readonly track: Uint16Array<ArrayBuffer>;
-  /** Its position in the track. */
+  /** Each step's position in its track. */
   readonly local: Int32Array<ArrayBuffer>;
-  /** The number of the step that sent its message; 0 if there is none. */
+  /** For each step, the step that sent its message, or 0. */
   readonly cause: Int32Array<ArrayBuffer>;
-  /** About when it happened; it never goes back. */
+  /** The approximate time of each step, non-decreasing. */
   readonly at: Float64Array<ArrayBuffer>;
-  /** For each track the numbers of its steps. */
+  /** For each track, the timeline numbers of its steps. */
   readonly numbers: readonly Int32Array<ArrayBuffer>[];
   /** The numbers of steps whose message was overtaken by a later one. */
   readonly late: ReadonlySet<number>;
-  /** What became of all messages. */
+  /** The delivery outcome of every message. */
   readonly fates: Fates;
 }
 
-/** By so many milliseconds the times of a message and of its receipt may be wrong; more where steps have no times of their own. */
+/** The tolerated timestamp error in milliseconds. It is larger for recordings without per-step times. */
 const SLACK = { exact: 50, coarse: 2_000 } as const;
 
 const NONE = -1;
-/** From here on, times are dates. */
+/** Larger times are Unix milliseconds. */
 const EPOCH_TIMES = 1e11;
 
-/** The order of all steps of `tracks`; `keys` is the number of keys of their messages. */
+/** Orders the steps by causality and time. `keys` is the number of distinct messages. */
 export function order(tracks: readonly Track[], keys: number): Ordered {
   const sends = new Sends(tracks, keys);
   const isExact = tracks.every(({ runs }) => runs.every((run) => run.isExact));
@@ -43,7 +43,7 @@ export function order(tracks: readonly Track[], keys: number): Ordered {
   return new Merge(tracks, sends, times, sends.matched(times, isExact ? SLACK.exact : SLACK.coarse)).run();
 }
 
-/** The order of all steps of `tracks`, which is that of the places at which they are recorded. */
+/** Orders the steps by their position in a single file. */
 export function orderByPlaces(tracks: readonly Track[], keys: number): Ordered {
   const steps = tracks.flatMap(({ length, places, recordFirsts }, t) =>
     places.flatMap(({ at }, i) => new Array((recordFirsts[i + 1] ?? length) - recordFirsts[i]).fill({ at, t }))
@@ -56,9 +56,8 @@ export function orderByPlaces(tracks: readonly Track[], keys: number): Ordered {
   return new Merge(tracks, sends, times, sends.matched(positions, 0)).along(sequence);
 }
 
-/** What is known of all messages. */
 interface Known {
-  /** How many keys they have. */
+  /** The number of distinct messages. */
   readonly keys: number;
   /** Whether every step has its own time. */
   readonly isExact: boolean;
@@ -96,7 +95,10 @@ function sharedTimes(tracks: readonly Track[], sends: Sends, known: Known): read
   return times;
 }
 
-/** Messages of which it is certain who received them. Where times are coarse, one of them says little, and equal ones count too. */
+/**
+ * Yields unambiguous send/receipt pairs. Coarse timestamps need more samples, so identical messages are then paired
+ * too.
+ */
 function* pairsOf(
   tracks: readonly Track[],
   sends: Sends,
@@ -123,7 +125,7 @@ function* pairsOf(
   }
 }
 
-/** Puts the steps in order, one by one. */
+/** A k-way merge of the tracks. */
 class Merge {
   readonly #track: Uint16Array<ArrayBuffer>;
   readonly #local: Int32Array<ArrayBuffer>;
@@ -168,13 +170,16 @@ class Merge {
 
   #ordered(): Ordered {
     const [track, local, at, numbers] = [this.#track, this.#local, this.#at, this.#numbers];
-    // Where nobody knows the time of day, the first step is the beginning of time.
+    // Without wall-clock times, make times relative to the first step.
     const [first] = at;
     if (first < EPOCH_TIMES) { for (let i = 0; i < at.length; i++) at[i] -= first; }
     return { track, local, at, numbers, ...this.#fates() };
   }
 
-  /** The track whose next step comes next: the earliest one, or the one that has to send first what that received. */
+  /**
+   * Picks the track with the earliest next step, unless that step receives a message that another track has yet to
+   * send.
+   */
   #next(): number {
     let next = NONE;
     for (let t = 0; t < this.#tracks.length; t++) {
@@ -184,7 +189,7 @@ class Merge {
     if (sender === NONE) return next;
     const row = [next];
     for (; sender !== NONE; sender = this.#awaited(sender)) {
-      // If they wait in a circle, one of them did not receive what it seems to have received.
+      // A cycle means that a message was mismatched. Break it at the earliest step.
       const circle = row.indexOf(sender);
       if (circle >= 0) return row.slice(circle).reduce((a, b) => this.#timeOf(b) < this.#timeOf(a) ? b : a);
       row.push(sender);
@@ -196,7 +201,7 @@ class Merge {
     return this.#times[t][this.#heads[t]];
   }
 
-  /** The track that has not sent yet what the next step of track `t` received; -1 if there is none. */
+  /** The track that has yet to send the message that track `t` receives next, or -1. */
   #awaited(t: number): number {
     const message = this.#messages[t][this.#heads[t]];
     if (message === NO_MESSAGE) return NONE;
@@ -214,7 +219,7 @@ class Merge {
     this.#at[number - 1] = number === 1 ? time : Math.max(time, this.#at[number - 2]);
   }
 
-  /** What became of all messages, now that all steps have their numbers. */
+  /** Computes the delivery outcomes once all steps are numbered. */
   #fates(): Pick<Ordered, "cause" | "fates" | "late"> {
     const { bases, count } = this.#sends;
     const [cause, received, sent] = [new Int32Array(this.#count), new Int32Array(count), new Int32Array(count)];
@@ -223,7 +228,7 @@ class Merge {
     }
     const [duplicates, late] = [new Map<number, number[]>(), new Set<number>()];
     const { length } = bases;
-    // For each track and each track that sent to it, the last message that arrived; and the last one that waited for a disk.
+    // Per link: the latest message received, and the latest one that waited for an fsync.
     const [arrived, waited] = [new Int32Array(length * length).fill(NONE), new Int32Array(length * length).fill(NONE)];
     for (let i = 0; i < this.#count; i++) {
       const message = this.#messages[this.#track[i]][this.#local[i]];

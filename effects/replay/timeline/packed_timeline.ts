@@ -1,6 +1,5 @@
 /**
- * A timeline over packed steps: everything that takes a replay is computed on demand, from the nearest
- * state that was kept.
+ * The timeline implementation. States and outboxes are replayed on demand from the nearest stored state.
  *
  * @module
  */
@@ -26,20 +25,14 @@ import { NodeUptime } from "./node_uptime.ts";
 import type { Ordered } from "./order.ts";
 import { eachSent, type PackedTrack, type Track } from "./track.ts";
 
-/** So many blocks of each node are open at a time. */
+/** The number of replayed blocks cached per node. */
 const OPEN_BLOCKS = 2;
 
-/** What a timeline is made of. */
 export interface TimelineParts {
-  /** What each node did. */
   readonly tracks: readonly PackedTrack[];
-  /** The order of all steps. */
   readonly ordered: Ordered;
-  /** When the nodes ran. */
   readonly uptime: NodeUptime;
-  /** What is known of every step without a replay. */
   readonly columns: TimelineColumns;
-  /** More of what is known of all steps. */
   readonly evidence: TimelineEvidence;
   /** Whether times are recorded. */
   readonly timed: boolean;
@@ -49,14 +42,11 @@ export interface TimelineParts {
 /** A step and the block that it is in. */
 interface Located {
   readonly block: OpenBlock;
-  /** Its position in the block. */
+  /** The step's position in the block. */
   readonly at: number;
 }
 
-/**
- * The timeline of `tracks` in the order `ordered`; `timed` says whether times are recorded, and `inOrder` whether the order is
- * that of the lines of one file.
- */
+/** Assembles a timeline. `inOrder` means that the step order is the line order of a single file. */
 export function timelineOf(
   tracks: readonly Track[],
   ordered: Ordered,
@@ -76,7 +66,6 @@ export function timelineOf(
   });
 }
 
-/** A timeline whose steps are packed. */
 class PackedTimeline implements Timeline {
   readonly nodes: readonly NodeId[];
   readonly length: number;
@@ -86,7 +75,6 @@ class PackedTimeline implements Timeline {
   readonly #open: OpenBlock[][];
   readonly #parts: TimelineParts;
 
-  /** Nothing is replayed yet. */
   constructor(parts: TimelineParts) {
     this.#parts = parts;
     const { columns, evidence, ordered, tracks } = parts;
@@ -165,7 +153,7 @@ class PackedTimeline implements Timeline {
     return { block, at: local - block.block.first };
   }
 
-  /** The position of a step. */
+  /** Validates a step number and returns its zero-based position. */
   #checked(number: number): number {
     if (!Number.isSafeInteger(number) || number < 1 || number > this.length) throw this.#outOfRange(number);
     return number - 1;

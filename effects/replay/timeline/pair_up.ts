@@ -1,29 +1,29 @@
 /**
- * Tells equal messages from each other by when they were sent and received.
+ * Matches the sends and receipts of identical messages by time.
  *
- * They arrive in the order in which they were sent. If some were lost, those are taken for lost that leave the shortest times on the
- * way for all others together, so that one time which is a little wrong does not matter.
+ * Identical messages are assumed to arrive in order. If some were lost, the matching with the lowest total delay is
+ * chosen, so one inaccurate timestamp does not affect the result.
  *
  * @module
  */
 
-/** How far times may be off, and how long a message may take. */
+/** The range of plausible message delays. */
 export interface Tolerance {
-  /** A message may seem to arrive so much before it was sent. */
+  /** How long before its send a message may appear to arrive, due to clock error. */
   readonly early: number;
-  /** One that takes longer than this is lost, if another one can have arrived in its place. */
+  /** The delay above which a message counts as lost, if another send can explain the receipt. */
   readonly late: number;
 }
 
-/** A message that seems to arrive before it was sent is so many times as unlikely as one that takes as long. */
+/** The cost factor for negative delays. */
 const BACKWARDS = 5;
 
-/** So many equal messages are compared with each receipt. */
+/** The maximum number of sends considered for each receipt. */
 const MOST = 250;
 
 /**
- * For each of the `fewer` times the position of the one among `more` that belongs to it, in ascending order. `delay` says how long the
- * message took, of the position among `fewer` and that among `more`.
+ * Matches each of `fewer` events to one of `more` events, preserving order. `delay` returns the message delay that a
+ * pair of positions implies.
  */
 export function pairUp(
   fewer: number,
@@ -33,7 +33,7 @@ export function pairUp(
 ): Int32Array {
   const pairs = new Int32Array(fewer);
   const [least, most] = rangesOf(fewer, more, delay, { early, late });
-  // The best sum of delays if this pair is the last one, or an earlier one of the same range; and whether it is this one.
+  // Dynamic programming: `sums` holds the lowest total cost up to each candidate, and `isBest` marks where it improved.
   const isBest: Uint8Array[] = [];
   let sums = new Float64Array(0);
   for (let i = 0; i < fewer; i++) {
@@ -57,7 +57,7 @@ export function pairUp(
   return pairs;
 }
 
-/** Which ones among `more` come into question for each of `fewer`. */
+/** The range of candidates among `more` for each of `fewer`. */
 function rangesOf(
   fewer: number,
   more: number,

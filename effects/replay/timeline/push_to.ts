@@ -1,10 +1,10 @@
 /**
- * Lists by key.
+ * A helper for maps of arrays.
  *
  * @module
  */
 
-/** Adds a value to the list of `key`, which begins with it if there is none. */
+/** Appends `value` to the array at `key`, creating the array if needed. */
 export function pushTo<K, A>(lists: Map<K, A[]>, key: K, value: A): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [value]);

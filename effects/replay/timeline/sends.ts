@@ -1,38 +1,37 @@
 /**
- * Which message that was received is which of those that were sent.
- *
- * Equal messages, such as the heartbeats of an idle leader, are told from each other by time (`pair_up.ts`).
+ * Matches received messages to sent ones. Identical messages, such as an idle leader's heartbeats, are matched by time
+ * (`pair_up.ts`).
  *
  * @module
  */
 import { pairUp } from "./pair_up.ts";
 import { NO_KEY, type Track } from "./track.ts";
 
-/** Stands for a message that no recorded step has sent. */
+/** Marks a receipt with no recorded send. */
 export const NO_MESSAGE: number = -1;
 
-/** What became of all messages, which are numbered from 0 on: those of the first track, then those of the next one. */
+/** Delivery outcomes by message number. Messages are numbered from 0, track by track. */
 export interface Fates {
-  /** The number of the step that received it; 0 if there is none. */
+  /** The receiving step of each message, or 0. */
   readonly received: Int32Array<ArrayBuffer>;
-  /** The number of the step that sent it. */
+  /** The sending step of each message. */
   readonly sent: Int32Array<ArrayBuffer>;
-  /** The numbers of steps that received a message once more. */
+  /** The steps that received a duplicate of a message. */
   readonly duplicates: ReadonlyMap<number, readonly number[]>;
-  /** The message that is the first one of each track. */
+  /** The number of each track's first message. */
   readonly bases: readonly number[];
 }
 
-/** Things by their keys: those of each key stand together, in the order in which they were added. */
+/** Items grouped by key, in insertion order within each group. */
 interface ByKey {
   readonly items: Int32Array<ArrayBuffer>;
-  /** Where those of each key begin. */
+  /** The offset of each key's group in `items`. */
   readonly begins: Int32Array<ArrayBuffer>;
 }
 
 /** All messages that were sent. */
 export class Sends {
-  /** The message that is the first one of each track, and how many there are. */
+  /** The number of each track's first message. */
   readonly bases: readonly number[];
   readonly count: number;
   readonly #tracks: readonly Track[];
@@ -42,7 +41,7 @@ export class Sends {
   /** For each message the position of the step that sent it in its track. */
   readonly #locals: Int32Array<ArrayBuffer>;
 
-  /** Those of `tracks`; `keys` is the number of their keys. */
+  /** `keys` is the number of distinct messages. */
   constructor(tracks: readonly Track[], keys: number) {
     this.#tracks = tracks;
     this.#keys = keys;
@@ -60,8 +59,8 @@ export class Sends {
   }
 
   /**
-   * The message that the `nth` receipt with this key was of, from 0 on, if that is certain because there is only one, or, with
-   * `many`, because all with this key seem to have arrived; else {@linkcode NO_MESSAGE}.
+   * Returns the send that matches the `nth` receipt of `key`, or {@linkcode NO_MESSAGE} if that is ambiguous. It is
+   * unambiguous if there is one send or, with `many`, as many sends as receipts.
    */
   certain(key: number, nth: number, many: boolean): number {
     const { begins, items } = this.#byKey;
@@ -81,10 +80,7 @@ export class Sends {
     return this.#locals[message];
   }
 
-  /**
-   * For each track the message that each of its steps received. `times` are those of the steps, and `slack` says by how much they may
-   * be wrong.
-   */
+  /** For each track, the message that each step received. `slack` is the tolerated error of the step `times`. */
   matched(times: readonly ArrayLike<number>[], slack: number): readonly Int32Array<ArrayBuffer>[] {
     const matches = this.#tracks.map(({ length }) => new Int32Array(length).fill(NO_MESSAGE));
     const steps = basesOf(this.#tracks.map(({ length }) => length));
@@ -98,7 +94,7 @@ export class Sends {
       const local = (receipt: number): number => receipts.items[first + receipt] - steps[track];
       const sender = this.trackOf(sends.items[from]);
       const sentAt = (message: number): number => this.#locals[sends.items[from + message]];
-      // A node cannot hear itself before it has spoken, whatever the time is.
+      // Messages from a node to itself are ordered by step position, which is exact.
       const delay = sender === track
         ? (message: number, receipt: number): number => local(receipt) - sentAt(message) - 0.5
         : (message: number, receipt: number): number => times[track][local(receipt)] - times[sender][sentAt(message)];
@@ -115,7 +111,7 @@ export class Sends {
         : pairUp(received, sent, (receipt, message) => delay(message, receipt), { early, late: LATE_MS });
       for (let receipt = 0, pair = 0, last = -1; receipt < received; receipt++) {
         const next = sent > received ? pairs[receipt] : pair < sent && pairs[pair] === receipt ? pair++ : last;
-        // What arrived long before it was sent is the message before once more.
+        // A receipt long before the matched send is a duplicate of the previous message.
         if (next >= 0 && delay(next, receipt) >= -early) last = next;
         if (last >= 0) matches[track][local(receipt)] = sends.items[from + last];
       }
@@ -124,7 +120,7 @@ export class Sends {
   }
 }
 
-/** A message that takes longer is lost, if another one can have arrived in its place. */
+/** The delay above which a message counts as lost, if another send can explain the receipt. */
 const LATE_MS = 10_000;
 
 function basesOf(lengths: readonly number[]): readonly number[] {
@@ -138,7 +134,7 @@ function trackIn(bases: readonly number[], item: number): number {
   return track;
 }
 
-/** Sorts what has a key; the items are numbered over all lists. */
+/** Groups items by key with a counting sort. Items are numbered across all lists. */
 function byKey(lists: readonly { readonly length: number; at(index: number): number }[], keys: number): ByKey {
   const begins = new Int32Array(keys + 1);
   let count = 0;

@@ -1,9 +1,6 @@
 /**
- * The recordings of the nodes of one cluster as one timeline: every step of every node in one order, in which a message is
- * received after it was sent.
- *
- * `openTimeline` in `open_timeline.ts` opens files; `buildTimeline` in `build_timeline.ts` needs no more than their
- * contents, and runs in a browser too.
+ * A timeline merges the recordings of a cluster into one sequence of steps, in which every message is sent before it is
+ * received. `openTimeline` reads files; `buildTimeline` takes their contents and also runs in browsers.
  *
  * @module
  */
@@ -15,7 +12,7 @@ import type { Step } from "../../../core/step.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Place, PlacedRecord } from "../recording/record.ts";
 
-/** The steps of a cluster in one order, numbered from 1 on. */
+/** The steps of all nodes in a total order, numbered from 1. */
 export interface Timeline {
   /** The nodes, in ascending order. */
   readonly nodes: readonly NodeId[];
@@ -23,110 +20,114 @@ export interface Timeline {
   readonly length: number;
   /** The runs of all nodes, in the order in which they begin. */
   readonly runs: readonly TimelineRun[];
-  /** What is known of every step without replaying any: to draw or search all of them. */
+  /** Per-step properties that need no replay, for drawing and searching. */
   readonly columns: TimelineColumns;
-  /** What findings rest on, without replaying any step; not there if the steps have to be asked. */
+  /** Precomputed data for diagnosis. If absent, it is derived from the steps. */
   readonly evidence?: TimelineEvidence;
-  /** The step with this number, from 1 to {@linkcode Timeline.length}; throws a `RangeError` for any other one. */
+  /** Returns a step. Throws a `RangeError` unless `number` is between 1 and {@linkcode Timeline.length}. */
   step(number: number): TimelineStep;
   /**
-   * The state of every node after the step with this number; 0 is before the first one. A node is there from the beginning,
-   * in the state of its first start; a later run of it begins to show with its first step.
+   * Returns every node's state after step `number`; 0 gives the initial states. A restart becomes visible with the
+   * first step of the new run.
    */
   state(number: number): ReadonlyMap<NodeId, Node>;
-  /** The state of the step's node before it. */
+  /** The state of the step's node before the step. */
   before(number: number): Node;
-  /** The state of the step's node after it. */
+  /** The state of the step's node after the step. */
   after(number: number): Node;
-  /** The number of the step that is number `step` in the run `run` of `node`; null if it is not there. */
+  /** Converts a node's own step number within `run` to a timeline number. Returns null if the step is not recorded. */
   find(node: NodeId, run: number, step: number): number | null;
 }
 
-/** One step of the timeline. What needs a replay is computed when it is asked for. */
+/** One reducer call. Properties that need a replay are computed lazily. */
 export interface TimelineStep {
-  /** Its number in the timeline, from 1. */
+  /** The step's number in the timeline, from 1. */
   readonly number: number;
-  /** The node that took it. */
+  /** The node that took the step. */
   readonly node: NodeId;
   /** The number of the run in the recording of the node. */
   readonly run: number;
-  /** Its number in the run, from 1. */
+  /** The step's number within the run, from 1. */
   readonly step: number;
   /**
-   * About when it happened, in milliseconds on a clock that all nodes share, which never goes back; null if no times are
-   * recorded. It is milliseconds since 1970 if the recordings say when they were begun, and since the first step if not.
+   * The approximate time in milliseconds, non-decreasing across the timeline: Unix time if the recordings have dates,
+   * otherwise relative to the first step. Null if no times are recorded.
    */
   readonly at: number | null;
   /** The message that the node received. */
   readonly message: Message;
-  /** What the step wanted done. */
+  /** The effects that the reducer returned. */
   readonly outbox: Outbox;
   /** The number of the step that sent the message; null if no node did, or if that step is not in the recordings. */
   readonly cause: number | null;
-  /** What became of the messages that it sent, in the order of the outbox. */
+  /** The delivery outcome of each message sent, in outbox order. */
   readonly deliveries: readonly Delivery[];
-  /** The record that holds it. */
+  /** The file position of the step's record. */
   readonly place: Place;
 }
 
 /**
- * What became of a message: "received" in order; "late", after another one that the same node sent later; "lost" on its way;
- * or the receiver was "down", which means that it did not run. It is "unknown" if the receiver has no recording, or none of
- * that time. Answers that wait for the disk are late only among each other.
+ * The delivery outcome of a message:
+ * - "received": delivered in order.
+ * - "late": overtaken by a later message. Responses that wait for an fsync are compared only with each other.
+ * - "lost": never received, although the receiver was running.
+ * - "down": the receiver was not running.
+ * - "unknown": no recording of the receiver covers that time.
  */
 export type Fate = "received" | "late" | "lost" | "down" | "unknown";
 
 /** A message that a step sent. */
 export interface Delivery {
-  /** The message. A `Persisted` is listed only if it was delivered: one may stand for all before it. */
+  /** The message. A `Persisted` is listed only if delivered, because a later one can replace it. */
   readonly message: PeerMessage | Persisted;
-  /** Whom it was for. */
+  /** The receiver. */
   readonly to: NodeId;
-  /** What became of it. */
+  /** The delivery outcome. */
   readonly fate: Fate;
-  /** The number of the step that received it; null if none did. */
+  /** The step that received the message, or null. */
   readonly received: number | null;
-  /** The numbers of further steps that received it once more. */
+  /** The steps that received a duplicate. */
   readonly duplicates: readonly number[];
 }
 
-/** How a run of a node ended: in order, without a word (it crashed, or still runs), or where its recording has a gap. */
+/**
+ * How a run ended: "closed" gracefully, "cut" without an end record (crashed or still running), or at a "gap" in the
+ * recording.
+ */
 export type RunEnd = "closed" | "cut" | "gap";
 
-/** Steps of one node without a gap, from one start to the end. */
+/** Consecutive recorded steps of one node, from a start or gap to the next stop or gap. */
 export interface TimelineRun {
-  /** The node. */
+  /** The node's id. */
   readonly node: NodeId;
   /** The number of the run in the recording of the node. */
   readonly run: number;
-  /** How many of its steps are before the first one that is here: 0 unless the beginning is missing. */
+  /** The number of earlier steps in the run: 0 unless its beginning is missing. */
   readonly before: number;
-  /** The numbers of its first and its last step in the timeline; 0 if it has none. */
+  /** The timeline number of the first step; 0 if the run has no steps. */
   readonly first: number;
-  /** The number of its last step. */
+  /** The timeline number of the last step; 0 if the run has no steps. */
   readonly last: number;
-  /** The state that it began with. */
+  /** The initial state. */
   readonly state: Node;
-  /** The outbox of the start. */
+  /** The effects returned at startup. */
   readonly outbox: Outbox;
   /**
-   * By how many milliseconds the clock of its machine was ahead of those of most others when it began, as far as messages tell
-   * it; null if the recording does not say the time of day.
+   * How far the node's wall clock was ahead of the cluster median at startup, in milliseconds, estimated from messages.
+   * Null if the recording has no wall-clock time.
    */
   readonly aheadMs?: number | null;
-  /** How it ended. */
+  /** How the run ended. */
   readonly end: RunEnd;
-  /** Why it stopped by itself; undefined if it was closed, or if its recording does not say it. */
+  /** The error that stopped the node, if one was recorded. */
   readonly why?: string | undefined;
-  /** How many steps of it were left out behind it: only behind a gap. */
+  /** The number of unrecorded steps that follow, if the run ends at a gap. */
   readonly leftOut: number;
-  /** Where it begins in the recording. */
+  /** The file position at which the run starts. */
   readonly place: Place;
 }
 
-/**
- * Properties of all steps, by their number minus 1. The arrays are those of the timeline itself: they must not be changed.
- */
+/** Per-step properties, indexed by step number minus 1. Do not modify the arrays. */
 export interface TimelineColumns {
   /** The position of the node in {@linkcode Timeline.nodes}. */
   readonly node: Uint16Array;
@@ -134,48 +135,45 @@ export interface TimelineColumns {
   readonly message: Uint8Array;
   /** The number of the step that sent the message; 0 if there is none. */
   readonly cause: Int32Array;
-  /** About when it happened, as in {@linkcode TimelineStep}; NaN if that is not known. */
+  /** The time, as in {@linkcode TimelineStep}; NaN if unknown. */
   readonly at: Float64Array;
-  /** The role after it: 0 follower, 1 pre-candidate, 2 candidate, 3 leader. */
+  /** The role after the step: 0 follower, 1 pre-candidate, 2 candidate, 3 leader. */
   readonly role: Uint8Array;
-  /** The term after it. */
+  /** The term after the step. */
   readonly term: Float64Array;
-  /** The commit index after it. */
+  /** The commit index after the step. */
   readonly commit: Float64Array;
-  /** What is remarkable about it: a sum of {@linkcode MARKS}. */
+  /** A bit set of {@linkcode MARKS}. */
   readonly marks: Uint8Array;
 }
 
-/** More of what is known of all steps. The arrays must not be changed. */
+/** Additional columns for diagnosis. Do not modify the arrays. */
 export interface TimelineEvidence {
-  /** Of each step the node that sent its message; 0 if the node itself or its host did. */
+  /** The peer that sent each step's message; 0 for local input. */
   readonly from: Int32Array;
-  /** Of each step how many entries of the log were not applied after it. */
+  /** The number of unapplied log entries after each step. */
   readonly unapplied: Int32Array;
-  /** What became of all messages. */
+  /** The delivery outcome of every message. */
   readonly messages: SentMessages;
 }
 
-/**
- * All messages that nodes have sent: an element of each array for each of them. Those of one node stand in the order in which
- * it sent them.
- */
+/** All sent messages as parallel arrays. Each node's messages are in send order. */
 export interface SentMessages {
-  /** The number of the step that sent it. */
+  /** The sending step. */
   readonly sent: Int32Array;
-  /** The node that it is for; 0 for a node's own report that something is durable. */
+  /** The receiver; 0 for a `Persisted` message. */
   readonly to: Int32Array;
-  /** The number of the step that received it; 0 if none did. */
+  /** The receiving step, or 0. */
   readonly received: Int32Array;
-  /** 1 if it had to wait until a disk was done, 0 if not. */
+  /** 1 if the message was held until a disk write completed, otherwise 0. */
   readonly waits: Uint8Array;
 }
 
-/** What can be remarkable about a step. */
+/** Bit flags for notable events in a step. */
 export const MARKS = {
   /** Role, term or leader changed. */
   role: 1,
-  /** Something became committed. */
+  /** The commit index advanced. */
   commit: 2,
   /** A snapshot was sent, installed or made. */
   snapshot: 4,
@@ -183,37 +181,34 @@ export const MARKS = {
   configuration: 8,
   /** A request was rejected. */
   rejected: 16,
-  /** An input was refused, or the node found a contradiction. */
+  /** The outbox contains a `Refused` or `Fault` effect. */
   fault: 32,
-  /** It sent a message that was not received. */
+  /** The step sent a message that was not received. */
   lost: 64,
-  /** The message was late or came twice. */
+  /** The step's message was reordered or duplicated. */
   late: 128,
 } as const;
 
 /** How to open a timeline. */
 export interface TimelineOptions {
-  /** Whether every step is compared with what was recorded of it, and a difference is an error; true if it is not given. */
+  /** Compare the replay with the recorded hashes and fail on a difference. Default: true. */
   readonly verify?: boolean;
-  /** Another reducer than the core's. */
+  /** The reducer to replay with. Default: the core's `step`. */
   readonly step?: (node: Node, message: Message) => Step;
-  /**
-   * Whether only the hashes of commands are kept, so that their length does not matter; false if it is not given. Then nothing can say
-   * what was in them.
-   */
+  /** Keep only hashes of payloads, which saves memory but leaves commands undescribed. Default: false. */
   readonly withoutPayloads?: boolean;
-  /** A state is kept for every so many steps of a node; 256 if it is not given. */
+  /** The number of steps between stored states of a node. Default: 256. */
   readonly keepEvery?: number;
-  /** Of an etcd recording, the name of the run to read; needed if the file holds several. */
+  /** The run to read from an etcd conformance recording. Required if the file has several. */
   readonly run?: string;
-  /** Is shown every record that is read. */
+  /** Called for every record read. */
   readonly watch?: (placed: PlacedRecord) => void;
-  /** Bytes that were read are added to it. */
+  /** A counter that is incremented by the number of bytes read. */
   readonly count?: { bytes: number };
 }
 
 /** Why a timeline cannot be opened. */
 export interface TimelineError extends Problem {
-  /** Set if the recording can be read, but the reducer comes to something else. */
+  /** Set if the recording is readable but the replay diverges from it. */
   readonly differs?: true;
 }

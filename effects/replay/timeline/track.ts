@@ -1,6 +1,5 @@
 /**
- * What one node did, step by step, in columns: what is needed to put the steps of all nodes in order, and to see any of
- * them again.
+ * A track stores one node's steps in columns, with enough data to merge them with other tracks and to replay any step.
  *
  * @module
  */
@@ -25,99 +24,94 @@ import {
 } from "./growing.ts";
 import type { MessageKeys } from "./message_keys.ts";
 
-/** The key of a step whose message no node has sent. */
+/** The message key of a step whose input came from the host. */
 export const NO_KEY: number = -1;
 
 /** A run of the node, or a part of one. */
 export interface TrackRun {
-  /** Its number in the recording. */
+  /** The run's number in the recording. */
   readonly run: number;
-  /** How many steps of the run are before its first one. */
+  /** The number of earlier steps in the run. */
   readonly before: number;
-  /** The state that it begins with. */
+  /** The initial state. */
   readonly state: Node;
-  /** The outbox of the start. */
+  /** The effects returned at startup. */
   readonly outbox: Outbox;
-  /** When it was begun, in milliseconds since 1970; null if that is unknown. */
+  /** The start time in Unix milliseconds, if recorded. */
   readonly began: number | null;
-  /** Whether each step has its own time, as since version 1.2. */
+  /** Whether each step has its own timestamp (format 1.2 and later). */
   readonly isExact?: boolean;
-  /** What its recording keeps of payloads. */
   readonly payloads: Payloads;
-  /** Where it begins. */
+  /** The file position at which the run starts. */
   readonly place: Place;
-  /** The position of its first step. */
+  /** The track position of the first step. */
   readonly first: number;
-  /** The position behind its last step. */
+  /** The track position after the last step. */
   behind: number;
-  /** By how many milliseconds the time of day was ahead of that of most others when it began; null if it is not recorded. */
+  /** How far the wall clock was ahead of the cluster median at startup; null if not recorded. */
   aheadMs?: number | null;
-  /** How it ended. */
   end: RunEnd;
-  /** Why it stopped by itself. */
+  /** The error that stopped the node, if any. */
   why?: string | undefined;
-  /** How many steps were left out behind it. */
+  /** The number of unrecorded steps that follow. */
   leftOut: number;
 }
 
-/** A step of the node, without its numbers. */
 export type TrackStep = Omit<ReplayedStep, "run" | "number">;
 
-/** What is kept of a track once the order of all steps is known. */
+/** The parts of a track that are still needed after merging. */
 export interface PackedTrack {
   readonly node: NodeId;
-  /** The messages and now and then a state. */
   readonly blocks: readonly Block[];
   readonly runs: readonly TrackRun[];
-  /** For each step how many messages the track had sent before it. */
+  /** For each step, the number of messages sent before it. */
   readonly sendsBefore: Int32Array<ArrayBuffer>;
-  /** The positions at which the records begin. */
+  /** The track position of each record's first step. */
   readonly recordFirsts: readonly number[];
-  /** Where the records are. */
+  /** The file position of each record. */
   readonly places: readonly Place[];
 }
 
 /** The steps of one node, or of one of several nodes that had the same id. */
 export class Track {
-  /** The messages and now and then a state. */
   readonly blocks: Block[] = [];
   readonly runs: TrackRun[] = [];
   /** For each step the key of the message that it received. */
   readonly receives: GrowingWords = growingWords();
-  /** For each step the node that sent its message; 0 if it came from the node itself, or from its host. */
+  /** For each step, the peer that sent its message; 0 for local input. */
   readonly senders: GrowingWords = growingWords();
-  /** For each step how many entries of the log were not applied after it. */
+  /** The number of unapplied log entries after each step. */
   readonly unapplied: GrowingWords = growingWords();
   /** For each step the tag of its message. */
   readonly tags: GrowingBytes = growingBytes();
   /** For each step the role after it, from 0 to 3. */
   readonly roles: GrowingBytes = growingBytes();
-  /** For each step the sum of its marks. */
+  /** For each step, a bit set of {@linkcode MARKS}. */
   readonly marks: GrowingBytes = growingBytes();
   /** For each step the term after it. */
   readonly terms: GrowingNumbers = growingNumbers();
   /** For each step the commit index after it. */
   readonly commits: GrowingNumbers = growingNumbers();
-  /** For each step when it was recorded. */
+  /** The recorded time of each step. */
   readonly times: GrowingNumbers = growingNumbers();
-  /** For each step how many messages the track had sent before it. */
+  /** For each step, the number of messages sent before it. */
   readonly sendsBefore: GrowingWords = growingWords();
-  /** The keys of all messages that it sent. */
+  /** The key of each sent message. */
   readonly sends: GrowingWords = growingWords();
-  /** Whom they were for; 0 for what only the node itself may hear, and for what several others stand for. */
+  /** The receiver of each sent message; 0 for `Persisted`. */
   readonly receivers: GrowingWords = growingWords();
-  /** 1 for each of them that waits until the disk is done. */
+  /** 1 for each sent message that was held until a disk write completed. */
   readonly waits: GrowingBytes = growingBytes();
-  /** The positions at which the records begin, and where they are. */
+  /** The track position of each record's first step. */
   readonly recordFirsts: number[] = [];
-  /** Where the records are. */
+  /** The file position of each record. */
   readonly places: Place[] = [];
   readonly #writer = new BlockWriter();
 
   readonly #keys: MessageKeys;
   readonly #keepEvery: number;
 
-  /** Nothing of `node` yet; the state of every `keepEvery`th step is kept. */
+  /** Stores a state every `keepEvery` steps. */
   constructor(readonly node: NodeId, keys: MessageKeys, keepEvery: number) {
     this.#keys = keys;
     this.#keepEvery = keepEvery;
@@ -128,20 +122,20 @@ export class Track {
     return this.tags.length;
   }
 
-  /** A run begins, or goes on after a gap. */
+  /** Starts a run, or resumes one after a gap. */
   begin(run: Omit<TrackRun, "first" | "behind" | "end" | "leftOut">): void {
     this.#endBlock();
     this.runs.push({ ...run, first: this.length, behind: this.length, end: "cut", leftOut: 0 });
     this.#writer.begin(this.length, run.state, run.payloads);
   }
 
-  /** From here on the state is `node`: something else than a step has changed it. */
+  /** Starts a new block from the state `node`. */
   set(node: Node): void {
     this.#endBlock();
     this.#writer.begin(this.length, node, this.runs[this.runs.length - 1].payloads);
   }
 
-  /** The run has ended. */
+  /** Records how the current run ended. */
   end(end: RunEnd, { leftOut = 0, why }: { readonly leftOut?: number; readonly why?: string | undefined } = {}): void {
     const run = this.runs[this.runs.length - 1];
     if (run === undefined) return;
@@ -150,7 +144,6 @@ export class Track {
     run.leftOut = leftOut;
   }
 
-  /** Adds a step. */
   add({ ms, before, message, after, outbox, place }: TrackStep): void {
     if (this.#writer.length >= this.#keepEvery) this.set(before);
     if (place !== this.places[this.places.length - 1]) {
@@ -176,12 +169,11 @@ export class Track {
     this.runs[this.runs.length - 1].behind = this.length;
   }
 
-  /** There are no more steps. */
+  /** Call after the last step. */
   finish(): void {
     this.#endBlock();
   }
 
-  /** What is to be kept. */
   packed(): PackedTrack {
     const { blocks, node, places, recordFirsts, runs, sendsBefore } = this;
     return { node, blocks, runs, sendsBefore: sendsBefore.finish(), recordFirsts, places };
@@ -194,8 +186,8 @@ export class Track {
 }
 
 /**
- * Tells `take` every message in an outbox, in order: those to peers and to the node itself; and whether it waits until the
- * disk is done.
+ * Calls `take` for every message in an outbox, including those to the node itself. `waits` is true for messages that
+ * are held until a disk write completes.
  */
 export function eachSent(outbox: Outbox, take: (message: PeerMessage | Persisted, waits: boolean) => void): void {
   for (let i = 0; i < outbox.length; i++) {
@@ -205,12 +197,12 @@ export function eachSent(outbox: Outbox, take: (message: PeerMessage | Persisted
   }
 }
 
-/** Whether a message was in an outbox before: one of a peer, or the node's own report that something is durable. */
+/** Whether a message originates from an outbox rather than from the host. */
 function isSent(message: Message): message is PeerMessage | Persisted {
   return "from" in message || message.type === "Persisted";
 }
 
-/** What is remarkable about a step: a sum of {@linkcode MARKS}. */
+/** Computes a step's bit set of {@linkcode MARKS}. */
 export function marksOf(before: Node, message: Message, after: Node, outbox: Outbox): number {
   let marks = 0;
   if (after.commit > before.commit) marks |= MARKS.commit;
