@@ -17,7 +17,7 @@ import type { ExplainOptions } from "./options.ts";
 export type TimeOptions = Pick<ExplainOptions, "at" | "from" | "to">;
 
 /** The context shown before and after a time that is more precise than a minute. */
-const AROUND = 2_000;
+const MARGIN_MS = 2_000;
 const MINUTE = 60_000;
 const DAY = 86_400_000;
 
@@ -61,7 +61,7 @@ export function rangeInWords({ from, to }: TimeRange, timeline: Timeline): strin
 /** Adds context on both sides of a range shorter than a minute, staying within `extent`. */
 function widened({ from, to }: TimeRange, extent: TimeRange): TimeRange {
   return to - from < MINUTE - 1
-    ? { from: Math.max(from - AROUND, extent.from), to: Math.min(to + AROUND, extent.to) }
+    ? { from: Math.max(from - MARGIN_MS, extent.from), to: Math.min(to + MARGIN_MS, extent.to) }
     : { from, to };
 }
 
@@ -93,7 +93,7 @@ function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange)
   if (next !== undefined) return E.right(next);
   const inside = ranges.filter((range) => overlap(range, extent));
   if (inside.length > 1) {
-    const days = inside.slice(0, MOST_DAYS).map(({ from }) => `${dayOf(from)}T${time.text}`);
+    const days = inside.slice(0, MAX_LISTED_DAYS).map(({ from }) => `${dayOf(from)}T${time.text}`);
     return refused(`${option}: ${text} is there on ${inside.length} days. Say which: ${days.join(", ")}.`);
   }
   const distance = ({ from, to }: TimeRange): number => Math.max(extent.from - to, from - extent.to);
@@ -101,7 +101,7 @@ function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange)
   return nearest === undefined ? E.left(outside(text, extent, option)) : E.right(nearest);
 }
 
-const MOST_DAYS = 5;
+const MAX_LISTED_DAYS = 5;
 
 function outside(text: string, extent: TimeRange, option: string): NotFound {
   const hint = isDated(extent) ? `. Times are in UTC unless they have an offset${offsetHint(text, extent)}` : "";

@@ -21,7 +21,7 @@ import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { asksForTime, chosenTime } from "./chosen_time.ts";
-import { answerTo, type Chapter, storyOf } from "./explain_chapters.ts";
+import { answerTo, type Chapter, overviewOf } from "./explain_chapters.ts";
 import { NotAsRecorded } from "./failures.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
 import { bytesOf, openNodes, readTimeline } from "./open_nodes.ts";
@@ -29,7 +29,7 @@ import type { ExplainOptions } from "./options.ts";
 import { type LogReport, readLogs } from "./read_logs.ts";
 
 /** A timeline, with the chapters to print before its explanation. */
-interface Told {
+interface PrefacedTimeline {
   readonly timeline: Timeline;
   readonly preface: readonly Chapter[];
 }
@@ -77,7 +77,7 @@ function chaptersOf(
         ? TE.right(null)
         : readLogs(timeline, options.logs, { findings, range });
       const tell = (logs: LogReport | null): Either<Problem, readonly Chapter[]> =>
-        attemptNow(() => storyOf(timeline, { findings, logs, range }, words));
+        attemptNow(() => overviewOf(timeline, { findings, logs, range }, words));
       return pipe(logs, TE.flatMapEither(tell));
     }),
   );
@@ -103,7 +103,7 @@ function checkOptions(
 }
 
 /** Above this recording size, payloads are dropped unless the query needs them. */
-const MANY_BYTES = 1 << 26;
+const LARGE_RECORDING_BYTES = 1 << 26;
 
 /** Whether the query needs command payloads. The overview does not. */
 function asksForCommands(options: ExplainOptions): boolean {
@@ -116,11 +116,11 @@ function timelineOf(
   recordings: readonly OpenRecording[],
   options: ExplainOptions,
   output: Output,
-): TaskEither<Problem, Told> {
+): TaskEither<Problem, PrefacedTimeline> {
   const { with: other } = options;
   // For small recordings, hashing the payloads costs more than keeping them.
-  const withoutPayloads = !asksForCommands(options) && bytesOf(recordings) > MANY_BYTES;
-  const plain = (timeline: Timeline): Told => ({ timeline, preface: [] });
+  const withoutPayloads = !asksForCommands(options) && bytesOf(recordings) > LARGE_RECORDING_BYTES;
+  const plain = (timeline: Timeline): PrefacedTimeline => ({ timeline, preface: [] });
   if (other === undefined) return pipe(readTimeline(recordings, { withoutPayloads }, output), TE.map(plain));
   return pipe(
     loadReducer(other),

@@ -77,10 +77,10 @@ export function answerTo(
 }
 
 /** The overview explains this many of the latest terms in full. */
-const MOST_TERMS = 6;
+const MAX_TERMS = 6;
 
 /** The overview of a timeline or time range, starting with the findings and related log messages. */
-export function storyOf(
+export function overviewOf(
   timeline: Timeline,
   { findings, logs, range }: {
     readonly findings: readonly Finding[];
@@ -93,7 +93,7 @@ export function storyOf(
   const chapters = range === null
     ? [
       { title: "", sentences: explainFindings(timeline, findings, logs?.elsewhere) },
-      { title: "Leadership", sentences: explainLeadership(timeline, MOST_TERMS) },
+      { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
       { title: "What else is odd", sentences: explainOddities(timeline) },
       rest,
     ]
@@ -132,7 +132,7 @@ function writesOfKey(
         "(serve --record-payloads). Ask by time or by index: --at, --index.",
     );
   }
-  const similar = similarKeys(timeline, key, MOST_SIMILAR);
+  const similar = similarKeys(timeline, key, MAX_SIMILAR_KEYS);
   const hint = similar.length > 0
     ? `Similar keys are ${listInWords(similar)}.`
     : "Reads are not in the log. If the program is not RaftKV, --data says what its commands are about.";
@@ -155,7 +155,7 @@ function requestOf(timeline: Timeline, text: string, words: DescribeOptions): Ei
   return notFound(`--client-error: ${said}Nothing of ${clues.join(", ")} is in these recordings${whole}.`);
 }
 
-const MOST_SIMILAR = 5;
+const MAX_SIMILAR_KEYS = 5;
 
 /** Resolves `--step`: `12` is a timeline step, and `2:12` is step 12 in the latest run of node 2 that has one. */
 function numberOf(timeline: Timeline, text: string): Either<Problem, number> {

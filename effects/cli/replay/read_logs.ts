@@ -26,9 +26,9 @@ export interface LogReport {
 }
 
 /** The maximum number of log lines shown per finding. */
-const TOLD = 5;
+const MAX_LISTED = 5;
 /** Log lines up to this long before or after the recordings are included. */
-const AROUND = 60_000;
+const MARGIN_MS = 60_000;
 
 /** Reads the logs at `paths` and matches their lines to `findings`. A null `range` means the whole timeline. */
 export function readLogs(
@@ -40,7 +40,7 @@ export function readLogs(
   if (extent === null || !isDated(extent)) {
     return TE.left(new BadInput("--logs: these recordings have no dates, so that no line of a log belongs to them."));
   }
-  const whole = range ?? { from: extent.from - AROUND, to: extent.to + AROUND };
+  const whole = range ?? { from: extent.from - MARGIN_MS, to: extent.to + MARGIN_MS };
   return pipe(
     attempt(async () => {
       const files = await findLogs(paths);
@@ -65,21 +65,21 @@ function reportOf(notes: LogNotes, files: number, extent: TimeRange): LogReport 
   const incidents = elsewhere.filter(({ finding }) => finding !== null);
   const errors = elsewhere.filter(({ finding, level }) => finding === null && level === "error");
   const narrator = new Narrator();
-  for (const line of told(errors, extent)) narrator.say(0, line);
+  for (const line of formatNotes(errors, extent)) narrator.say(0, line);
   const skipped = foreign === 0 ? "" : ` Skipped: ${many(foreign, "line")} that no node has written.`;
   narrator.say(0, `Read: ${many(known, "line")} of nodes in ${many(files, "file")}.${skipped}`);
   return {
     elsewhere: {
       incidents: incidents.map(({ node, text }) => `${text} Only the log of node ${node} says so.`),
-      of: (finding) => told(notes.of(finding), extent),
+      of: (finding) => formatNotes(notes.of(finding), extent),
     },
     rest: narrator.sentences,
   };
 }
 
-function told(notes: readonly LogNote[], extent: TimeRange): readonly string[] {
-  const lines = notes.slice(0, TOLD).map((note) => noteInWords(note, extent));
-  const more = notes.slice(TOLD).reduce((sum, { count }) => sum + count, 0);
+function formatNotes(notes: readonly LogNote[], extent: TimeRange): readonly string[] {
+  const lines = notes.slice(0, MAX_LISTED).map((note) => noteInWords(note, extent));
+  const more = notes.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
   return more === 0 ? lines : [...lines, `And ${many(more, "other line")} of the logs.`];
 }
 

@@ -24,7 +24,7 @@ export interface Attempts {
   /** Other log positions that hold the request, each with the step that proposed it, if recorded. */
   readonly places: readonly (EntryId & { readonly asked: number | null })[];
   /** The steps of attempts that were never appended, grouped by reason. */
-  readonly vain: ReadonlyMap<string, readonly number[]>;
+  readonly failed: ReadonlyMap<string, readonly number[]>;
 }
 
 /** Finds the attempts of the request in `entry`, excluding the one proposed in step `first` or stored at `own`. */
@@ -51,13 +51,13 @@ export function otherAttempts(
   return search;
 }
 
-export function narrateAttempts({ isPlaced, places, request, vain }: Attempts, narrator: Narrator): void {
+export function narrateAttempts({ isPlaced, places, request, failed }: Attempts, narrator: Narrator): void {
   const what = request === null ? "The same bytes were" : `${capital(request)} was`;
-  for (const [why, steps] of vain) {
+  for (const [why, steps] of failed) {
     narrator.say(1, `${what} also proposed in ${stepsInWords(steps)}, to no effect: ${why}.`, steps);
   }
   if (request === null || places.length === 0) return;
-  const shown = places.slice(0, MOST_PLACES).map((place) => {
+  const shown = places.slice(0, MAX_POSITIONS).map((place) => {
     return place.asked === null ? position(place) : `${position(place)} (proposed in step ${place.asked})`;
   });
   const more = places.length - shown.length;
@@ -71,14 +71,14 @@ export function narrateAttempts({ isPlaced, places, request, vain }: Attempts, n
 }
 
 /** The maximum number of other log positions listed. */
-const MOST_PLACES = 5;
+const MAX_POSITIONS = 5;
 const PROPOSE = MESSAGE_TYPES.code("Propose");
 const FORWARDED = MESSAGE_TYPES.code("ForwardedPropose");
 const APPEND = MESSAGE_TYPES.code("Append");
 
 class Search implements Attempts {
   readonly request: string | null;
-  readonly vain = new Map<string, number[]>();
+  readonly failed = new Map<string, number[]>();
   readonly #found = new Map<string, EntryId & { readonly asked: number | null }>();
   readonly #data: Bytes;
   readonly #type: Proposal["type"];
@@ -120,15 +120,15 @@ class Search implements Attempts {
   #ended({ ends, entries }: ProposalHistory, number: number): void {
     for (const end of ends) {
       const { appended } = end;
-      if (appended === null) this.#inVain(whyNowhere(end), number);
+      if (appended === null) this.#addFailure(whyNotAppended(end), number);
       else if (this.request !== null) {
         entries.forEach((entry, i) => this.found(entry, { index: appended.first + i, term: appended.term }, number));
       }
     }
   }
 
-  #inVain(why: string | null, number: number): void {
-    if (why !== null) pushTo(this.vain, why, number);
+  #addFailure(why: string | null, number: number): void {
+    if (why !== null) pushTo(this.failed, why, number);
   }
 
   #isSame({ data, type }: Proposal): boolean {
@@ -138,7 +138,7 @@ class Search implements Attempts {
 }
 
 /** Why a proposal was never appended, as a clause; null if the recordings do not show it. */
-export function whyNowhere({ lost, refused, rejected }: ProposalEnd): string | null {
+export function whyNotAppended({ lost, refused, rejected }: ProposalEnd): string | null {
   if (rejected !== null) return describeRejection(rejected);
   if (refused !== null) return `the input is refused: ${describeObjection(refused)}`;
   if (lost === null) return "nothing came of it";

@@ -31,7 +31,7 @@ export function narrateAnswer(
       : `ticket ${ticket} was at ${at}, which its node reported as applied in step ${applied}`;
     return narrator.say(1, `${whose} could answer its client: ${how}.`, [applied]);
   }
-  const other = instead(timeline, all, entry, { node, run });
+  const other = appliedInstead(timeline, all, entry, { node, run });
   if (other !== null) {
     const learned = forwarded
       ? `${whose} does not learn that. ${NO_TICKET}: it waits until its deadline.`
@@ -71,7 +71,7 @@ function appliedOn(timeline: Timeline, { copies }: EntryHistory, node: NodeId, r
 }
 
 /** The different entry that `node` applied at the same index, or null. */
-function instead(
+function appliedInstead(
   timeline: Timeline,
   { entries }: IndexHistory,
   own: EntryHistory,

@@ -36,7 +36,7 @@ export function cluesIn(text: string): ClientClues {
     index,
     node,
     time: timesIn(text)[0] ?? null,
-    tookMs: tookIn(text),
+    tookMs: durationIn(text),
     keys: keysIn(text, words),
     words: words.filter((word) => !/^[\d.:,-]*$/.test(word)),
     executed: EXECUTED.find(([, pattern]) => pattern.test(text))?.[0] ?? null,
@@ -65,7 +65,7 @@ const WRITE =
   /\b(?:SET|PUT|POST|DELETE|DEL|MSET|INCR|DECR|INCRBY|DECRBY|APPEND|EXPIRE|EVAL|EVALSHA|EXEC)\b|perhaps executed/;
 
 /** The first duration in the text, in milliseconds: `1507 ms`, `1.5 s`, `"ms":1507`. */
-function tookIn(text: string): number | null {
+function durationIn(text: string): number | null {
   const [, number, unit] = /(?<![\d.:])(\d+(?:\.\d+)?)\s*(ms|msec|milliseconds?|s|secs?|seconds?)\b/i.exec(text) ?? [];
   const inMs = /\b(?:ms|\w*(?:_ms|Ms|Millis)|elapsed|duration|took)"?\s*[:=]\s*(\d+(?:\.\d+)?)(?![\d.]*\s*s)/.exec(text)
     ?.[1];
@@ -79,13 +79,13 @@ function wordsIn(text: string): readonly string[] {
   const all = words.flatMap((word) => {
     const inner = /^(["'])(.*)\1$/s.exec(word)?.[2];
     if (inner !== undefined) return inner === "" ? [] : /\s/.test(inner) ? [word, ...wordsIn(inner)] : [inner];
-    return withBare(word);
+    return withAndWithoutPunctuation(word);
   });
   return [...new Set(all.filter((word) => word !== ""))];
 }
 
 /** Returns the word with and without trailing punctuation, which may be part of a key. */
-function withBare(word: string): readonly string[] {
+function withAndWithoutPunctuation(word: string): readonly string[] {
   const bare = word.replace(/[.:]+$/, "");
   return bare === word ? [word] : [word, bare];
 }
@@ -93,7 +93,7 @@ function withBare(word: string): readonly string[] {
 function keysIn(text: string, words: readonly string[]): readonly string[] {
   const paths = [...text.matchAll(/\/(?:kv|raw\/[^/\s]+)\/([^\s?#"'<>]+)/g)].map(([, key]) => key);
   const named = [...text.matchAll(/\bkey"?\s*[:=]?\s*("(?:[^"\\]|\\.)*"|'[^']*'|[^\s,;)}]+)/gi)].flatMap(([, key]) =>
-    withBare(key)
+    withAndWithoutPunctuation(key)
   );
   const behind = words.filter((word, i) => i > 0 && COMMAND.test(words[i - 1]) && !COMMAND.test(word));
   const likeNames = words.filter((word) => /^(?=.*\d)(?=.*\p{L})[^\s/]+$/u.test(word));

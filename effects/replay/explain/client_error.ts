@@ -10,7 +10,7 @@ import { type ClientClues, cluesIn } from "./client_clues.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { explainIndex, knowsIndex } from "./entry.ts";
 import { historyOf } from "./entry_history.ts";
-import { explainKey, fateOf, LONG_MS } from "./key.ts";
+import { explainKey, outcomeOf, SLOW_WRITE_MS } from "./key.ts";
 import { type KeyWrite, writesOf } from "./key_writes.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 import { explainRange } from "./time_range.ts";
@@ -19,13 +19,13 @@ import { extentOf, extentText, type TimeRange } from "./times.ts";
 import { rangesOf } from "./typed_time.ts";
 
 /** The tolerated clock skew between clients and nodes. */
-const CLOCKS = 2_000;
+const CLOCK_SKEW_MS = 2_000;
 /** The assumed duration of a request when the error gives none. */
-const LONGEST = 30_000;
+const MAX_REQUEST_MS = 30_000;
 const HOUR = 3_600_000;
 
 /** The explanation of a client error. */
-export interface ClientErrorStory {
+export interface ClientErrorExplanation {
   /** One sentence on whether the request was executed according to the error; empty if the error does not say. */
   readonly meaning: string;
   /** The details that identified the request: `key "k41"`, `00:46:17.586`. */
@@ -35,7 +35,11 @@ export interface ClientErrorStory {
 }
 
 /** Explains the outcome of the request that `text`, an error message or a client's log line, refers to. */
-export function explainClientError(timeline: Timeline, text: string, options: DescribeOptions = {}): ClientErrorStory {
+export function explainClientError(
+  timeline: Timeline,
+  text: string,
+  options: DescribeOptions = {},
+): ClientErrorExplanation {
   const clues = cluesIn(text);
   const { executed, index, isRead, node, reason, time, tookMs } = clues;
   const times = timesOf(timeline, clues);
@@ -44,7 +48,7 @@ export function explainClientError(timeline: Timeline, text: string, options: De
   if (meaning !== "") narrator.say(0, meaning);
   const found = time === null ? [] : [...node === null ? [] : [`node ${node}`], time.text];
   if (tookMs !== null) found.push(`after ${durationInWords(tookMs)}`);
-  const tell = (by: readonly string[], story: readonly Sentence[]): ClientErrorStory => {
+  const tell = (by: readonly string[], story: readonly Sentence[]): ClientErrorExplanation => {
     return { meaning, clues: by, sentences: story.length === 0 ? [] : [...narrator.sentences, ...story] };
   };
 
@@ -71,7 +75,7 @@ export function explainClientError(timeline: Timeline, text: string, options: De
   }
   const range = times[times.length - 1];
   if (range !== undefined) {
-    const around = { from: range.from - (tookMs ?? 0) - CLOCKS, to: range.to + CLOCKS };
+    const around = { from: range.from - (tookMs ?? 0) - CLOCK_SKEW_MS, to: range.to + CLOCK_SKEW_MS };
     return tell(found, explainRange(timeline, around, options));
   }
   if (reason !== null) return tell([reason, ...found], rejectionsFor(timeline, reason));
@@ -89,7 +93,7 @@ function writesAt(timeline: Timeline, index: number, options: DescribeOptions): 
   return historyOf(timeline, index).entries.map(({ appended, entry }) => {
     const step = appended?.step ?? null;
     const at = step === null ? null : timeline.step(step).at;
-    return { what: describeEntry(entry, options), id: entry, step, at, vain: null };
+    return { what: describeEntry(entry, options), id: entry, step, at, failure: null };
   });
 }
 
@@ -105,12 +109,14 @@ function rejectionsFor(timeline: Timeline, reason: string): readonly Sentence[] 
   }
   if (steps.length === 0) return [];
   narrator.say(0, `${many(steps.length, "request was", "requests were")} rejected for this reason:`);
-  for (const step of steps.slice(0, TOLD)) narrator.say(1, stepInWords(timeline, step), [step]);
-  if (steps.length > TOLD) narrator.say(1, `And ${steps.length - TOLD} more, up to step ${steps[steps.length - 1]}.`);
+  for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, stepInWords(timeline, step), [step]);
+  if (steps.length > MAX_LISTED) {
+    narrator.say(1, `And ${steps.length - MAX_LISTED} more, up to step ${steps[steps.length - 1]}.`);
+  }
   return narrator.sentences;
 }
 
-const TOLD = 10;
+const MAX_LISTED = 10;
 
 /**
  * Candidate failure times: the timestamp read as UTC, or else in the only time zone that puts it inside the recordings.
@@ -118,7 +124,7 @@ const TOLD = 10;
 function timesOf(timeline: Timeline, { time }: ClientClues): readonly TimeRange[] {
   const extent = extentOf(timeline);
   if (time === null || extent === null) return [];
-  const wide = { from: extent.from - CLOCKS, to: extent.to + CLOCKS };
+  const wide = { from: extent.from - CLOCK_SKEW_MS, to: extent.to + CLOCK_SKEW_MS };
   const ranges = rangesOf(time, wide);
   if (ranges.length > 0 || /(?:Z|UTC|GMT|[+-]\d\d:?\d\d)$/i.test(time.text)) return ranges;
   const shifted = Array.from({ length: 27 }, (_, i) => rangesOf({ ...time, ms: time.ms - (i - 12) * HOUR }, wide))
@@ -133,14 +139,16 @@ function likeliest(
   times: readonly TimeRange[],
   { executed, tookMs }: ClientClues,
 ): readonly KeyWrite[] {
-  const began = (tookMs ?? LONGEST) + CLOCKS;
+  const began = (tookMs ?? MAX_REQUEST_MS) + CLOCK_SKEW_MS;
   const inTime = times.length === 0
     ? writes
-    : writes.filter(({ at }) => at !== null && times.some(({ from, to }) => at >= from - began && at <= to + CLOCKS));
+    : writes.filter(({ at }) =>
+      at !== null && times.some(({ from, to }) => at >= from - began && at <= to + CLOCK_SKEW_MS)
+    );
   const before = inTime.filter(({ at }) => at !== null && times.some(({ to }) => at <= to));
   const fitting = before.length > 0 ? before : inTime;
   if (fitting.length < 2 || (tookMs === null && executed !== "perhaps")) return fitting;
-  const least = tookMs === null ? LONG_MS : tookMs / 2;
-  const slow = fitting.filter((write) => (fateOf(timeline, write).took ?? Infinity) >= least);
+  const least = tookMs === null ? SLOW_WRITE_MS : tookMs / 2;
+  const slow = fitting.filter((write) => (outcomeOf(timeline, write).took ?? Infinity) >= least);
   return slow.length > 0 ? slow : fitting;
 }

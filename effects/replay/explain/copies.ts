@@ -6,9 +6,9 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { many, position } from "../timeline/describe.ts";
-import type { Copy, EntryHistory, Transport } from "./entry_history.ts";
+import type { Copy, EntryHistory, EntryMessage } from "./entry_history.ts";
 import { type Narrator, stepsInWords } from "./sentence.ts";
-import { whyAllUnheard } from "./describe_fate.ts";
+import { whyNoneReceived } from "./describe_fate.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 export function narrateCopies(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
@@ -54,11 +54,11 @@ function whyNotSent(timeline: Timeline, id: NodeId, { leader, step }: NonNullabl
   }
 }
 
-function narrateRefusal(timeline: Timeline, id: NodeId, sends: readonly Transport[], narrator: Narrator): void {
+function narrateRefusal(timeline: Timeline, id: NodeId, sends: readonly EntryMessage[], narrator: Narrator): void {
   const arrived = sends.flatMap(({ received }) => received === null ? [] : [received]);
   if (arrived.length === 0) {
     const lost = sends.map(({ sent }) => sent);
-    const why = whyAllUnheard(timeline, sends);
+    const why = whyNoneReceived(timeline, sends);
     return narrator.say(1, `Node ${id} does not have it: it was sent in ${stepsInWords(lost)}, but ${why}.`, lost);
   }
   const [first] = arrived;

@@ -13,15 +13,15 @@ export interface Sent {
 }
 
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
-export function whyUnheard({ nodes }: Timeline, { fate, to }: Sent): string {
+export function whyNotReceived({ nodes }: Timeline, { fate, to }: Sent): string {
   if (fate === "down") return `node ${to} was down`;
   if (fate !== "unknown") return "it never arrived";
   return nodes.includes(to) ? `the recording of node ${to} is over by then` : `the recording of node ${to} is not here`;
 }
 
 /** Why several messages to one node have no recorded receipt. Claims a loss only if every outcome is known. */
-export function whyAllUnheard(timeline: Timeline, sent: readonly Sent[]): string {
+export function whyNoneReceived(timeline: Timeline, sent: readonly Sent[]): string {
   const lost = sent.find(({ fate }) => fate === "lost");
   const known = lost ?? sent.find(({ fate }) => fate === "down") ?? sent[0];
-  return sent.length > 1 && lost !== undefined ? "none of the messages arrived" : whyUnheard(timeline, known);
+  return sent.length > 1 && lost !== undefined ? "none of the messages arrived" : whyNotReceived(timeline, known);
 }

@@ -6,16 +6,16 @@
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeObjection, describeRejection } from "../timeline/describe.ts";
 import { narrateAttempts, otherAttempts } from "./attempts.ts";
-import { narrateFate } from "./entry.ts";
+import { narrateOutcome } from "./entry.ts";
 import { historyOf } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { proposalAt, type ProposalEnd, type ProposalHistory } from "./proposal.ts";
 import { type Narrator, when } from "./sentence.ts";
-import { narrateAsker, narrateLost, NO_ANSWER, routeInWords } from "./describe_route.ts";
+import { narrateLost, narrateSubmitter, NO_ANSWER, routeInWords } from "./describe_route.ts";
 import { capital } from "../../runtime/words.ts";
 
 /** The maximum number of entries described per proposal. */
-const TOLD = 3;
+const MAX_LISTED = 3;
 
 /** Reports the content and origin of the proposal in step `number`. Does nothing for other steps. */
 export function narrateProposed(
@@ -27,10 +27,10 @@ export function narrateProposed(
   const proposal = proposalAt(timeline, number);
   if (proposal === null) return;
   const { entries } = proposal;
-  narrateAsker(proposal, number, narrator);
+  narrateSubmitter(proposal, number, narrator);
   const { configuration } = timeline.before(number);
-  const what = entries.slice(0, TOLD).map((entry) => describeEntry(entry, options, configuration));
-  const more = entries.length > TOLD ? `; and ${entries.length - TOLD} more` : "";
+  const what = entries.slice(0, MAX_LISTED).map((entry) => describeEntry(entry, options, configuration));
+  const more = entries.length > MAX_LISTED ? `; and ${entries.length - MAX_LISTED} more` : "";
   if (entries.length > 0) narrator.say(1, `It holds ${what.join("; ")}${more}.`);
 }
 
@@ -82,5 +82,5 @@ function narrateAppended(timeline: Timeline, proposal: ProposalHistory, end: Pro
   const entry = all.entries.find((one) => one.entry.term === term);
   if (entry === undefined) return;
   if (count > 1) narrator.say(2, `Of entry ${first} (--index tells of the others):`);
-  narrateFate(timeline, { all, entry, origin: { proposal, end } }, narrator.deeper(count > 1 ? 2 : 1));
+  narrateOutcome(timeline, { all, entry, origin: { proposal, end } }, narrator.deeper(count > 1 ? 2 : 1));
 }

@@ -6,16 +6,16 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeRejection, many } from "../timeline/describe.ts";
-import { whyUnheard } from "./describe_fate.ts";
-import { type Question, readAt, type ReadEnd, type ReadHistory } from "./read.ts";
+import { whyNotReceived } from "./describe_fate.ts";
+import { readAt, type ReadEnd, type ReadHistory, type SentHeartbeat } from "./read.ts";
 import { type Narrator, stepsInWords, when } from "./sentence.ts";
-import { narrateAsker, narrateLost, NO_ANSWER, routeInWords } from "./describe_route.ts";
+import { narrateLost, narrateSubmitter, NO_ANSWER, routeInWords } from "./describe_route.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 
 /** Reports the origin of the read in step `number`. Does nothing for other steps. */
 export function narrateReader(timeline: Timeline, number: number, narrator: Narrator): void {
   const read = readAt(timeline, number);
-  if (read !== null) narrateAsker(read, number, narrator);
+  if (read !== null) narrateSubmitter(read, number, narrator);
 }
 
 /** Reports the outcome of the read in step `number`. Does nothing for other steps. */
@@ -81,7 +81,7 @@ function narrateRound(
 }
 
 /** Explains why the leader got no heartbeat response from node `id`. */
-function narrateSilent(timeline: Timeline, id: NodeId, heartbeats: readonly Question[], narrator: Narrator): void {
+function narrateSilent(timeline: Timeline, id: NodeId, heartbeats: readonly SentHeartbeat[], narrator: Narrator): void {
   const mine = heartbeats.filter(({ to }) => to === id);
   const steps = mine.map(({ sent }) => sent);
   const arrived = mine.find(({ received }) => received !== null);
@@ -102,7 +102,7 @@ function narrateAnswered(
   { index, step }: { readonly index: number; readonly step: number },
   narrator: Narrator,
 ): void {
-  const why = round === null ? whyAtOnce(timeline, step) : "with itself that is a majority";
+  const why = round === null ? whyNoHeartbeatRound(timeline, step) : "with itself that is a majority";
   const at = `in step ${step}${when(timeline, step)}`;
   narrator.say(1, `Leader ${node} answered ${at}: ${why}, and the read may be served once ${index} is applied.`, [
     step,
@@ -110,7 +110,7 @@ function narrateAnswered(
   if (hops.length === 0) return narrateServed(timeline, { node: asker, from: step, index, ticket }, narrator);
   if (back === null || asked === null) return;
   if (back.received === null) {
-    return narrator.say(1, `Node ${asker} got no answer: ${whyUnheard(timeline, back)}. ${NO_ANSWER}`);
+    return narrator.say(1, `Node ${asker} got no answer: ${whyNotReceived(timeline, back)}. ${NO_ANSWER}`);
   }
   const ready = timeline.step(back.received).outbox.some(({ type }) => type === "ForwardedReadReady");
   if (!ready) {
@@ -124,7 +124,7 @@ function narrateAnswered(
   narrateServed(timeline, { node: asker, from: back.received, index, ticket }, narrator);
 }
 
-function whyAtOnce(timeline: Timeline, step: number): string {
+function whyNoHeartbeatRound(timeline: Timeline, step: number): string {
   const { configuration, options } = timeline.before(step);
   return configuration.voters.length === 1 ? "nobody else votes" : `it has a lease (${options.readOnlyOption})`;
 }

@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { whyUnheard } from "./describe_fate.ts";
+import { whyNotReceived } from "./describe_fate.ts";
 import type { Narrator } from "./sentence.ts";
 import type { Hop } from "./route.ts";
 import { capital } from "../../runtime/words.ts";
@@ -23,7 +23,7 @@ export function routeInWords(hops: readonly Hop[], last: "leader" | "node" = "le
 }
 
 /** Reports where the request in step `number` originated, if that was another recorded step. */
-export function narrateAsker(
+export function narrateSubmitter(
   { asked, node, ticket }: { readonly asked: number | null; readonly node: NodeId; readonly ticket: Ticket | null },
   number: number,
   narrator: Narrator,
@@ -36,5 +36,5 @@ export function narrateAsker(
 export function narrateLost(timeline: Timeline, hops: readonly Hop[], lost: Hop, narrator: Narrator): void {
   const sent = hops.length === 1 ? ` in step ${lost.sent}` : "";
   const way = capital(routeInWords(hops, "node"));
-  narrator.say(1, `${way}${sent}, but ${whyUnheard(timeline, lost)}. ${NO_ANSWER}`, [lost.sent]);
+  narrator.say(1, `${way}${sent}, but ${whyNotReceived(timeline, lost)}. ${NO_ANSWER}`, [lost.sent]);
 }

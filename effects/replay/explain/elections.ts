@@ -135,11 +135,11 @@ function nextRoleChange(
   after: number,
 ): RoleChangeStep | null {
   const own = roleChanges.get(node) ?? [];
-  const roleChange = own[firstBehind(own, after)];
+  const roleChange = own[firstAfter(own, after)];
   return roleChange !== undefined && roleChange.step <= last ? roleChange : null;
 }
 
-function firstBehind(roleChanges: readonly RoleChangeStep[], after: number): number {
+function firstAfter(roleChanges: readonly RoleChangeStep[], after: number): number {
   return countUpTo(roleChanges.length, (i) => roleChanges[i].step, after);
 }
 
@@ -156,7 +156,9 @@ function campaignOf(
   for (const { message, received, to, fate } of timeline.step(step).deliveries) {
     if (message.type !== type) continue;
     const answer = answerOf(timeline, node, { message, to, received, known: fate !== "unknown", fate });
-    answers.push(answer.known ? answer : { ...answer, ...heardOf(timeline, { node, voter: to, type, step, end }) });
+    answers.push(
+      answer.known ? answer : { ...answer, ...responseSeenByCandidate(timeline, { node, voter: to, type, step, end }) },
+    );
   }
   return {
     node,
@@ -171,10 +173,10 @@ function campaignOf(
 }
 
 /** Finds a voter's response in the candidate's recording, for voters that have no recording. */
-function heardOf(
+function responseSeenByCandidate(
   timeline: Timeline,
   { end, node, step, type, voter }: Pick<Campaign, "end" | "node" | "step"> & Pick<Answer, "voter"> & {
-    readonly type: Question["message"]["type"];
+    readonly type: VoteRequest["message"]["type"];
   },
 ): Pick<Answer, "granted" | "heard"> {
   const { columns, nodes } = timeline;
@@ -211,14 +213,14 @@ function leadershipOf(
     return { node, term, from, until: { step: roleChange.step, why: roleChange.change.reason, run } };
   }
   // A leader may outlive its recording, so it counts as stopped only if it restarted or has a successor.
-  const stopped = laterRun(timeline, run) !== undefined || isFollowed(run, term, roleChanges);
+  const stopped = laterRun(timeline, run) !== undefined || hasSuccessor(run, term, roleChanges);
   return { node, term, from, until: stopped ? { step: run.last, why: "stopped", run } : null };
 }
 
 /** Whether a leader of a later term was elected after the run ended. */
-function isFollowed({ last }: TimelineRun, term: number, roleChanges: RoleChangesByNode): boolean {
+function hasSuccessor({ last }: TimelineRun, term: number, roleChanges: RoleChangesByNode): boolean {
   for (const own of roleChanges.values()) {
-    for (const { change } of own.slice(firstBehind(own, last))) {
+    for (const { change } of own.slice(firstAfter(own, last))) {
       if (change.to === "leader" && change.term > term) return true;
     }
   }
@@ -226,7 +228,7 @@ function isFollowed({ last }: TimelineRun, term: number, roleChanges: RoleChange
 }
 
 /** A vote request and its delivery outcome. */
-interface Question {
+interface VoteRequest {
   readonly message: RequestVote | RequestPreVote;
   readonly to: NodeId;
   readonly received: number | null;
@@ -234,7 +236,7 @@ interface Question {
   readonly fate: Fate;
 }
 
-function answerOf(timeline: Timeline, candidate: NodeId, { fate, known, message, received, to }: Question): Answer {
+function answerOf(timeline: Timeline, candidate: NodeId, { fate, known, message, received, to }: VoteRequest): Answer {
   const nothing = { voter: to, asked: received, known, fate, granted: null, heard: null };
   if (received === null) return { ...nothing, why: "" };
   const before = timeline.before(received);

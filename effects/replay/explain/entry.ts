@@ -66,11 +66,11 @@ function narrateEntry(
   const before = entry.appended === null ? undefined : timeline.before(entry.appended.step).configuration;
   narrator.say(0, `Entry ${index} of term ${term}: ${describeEntry(entry.entry, options, before)}.`);
   const origin = narrateOrigin(timeline, entry, narrator, options);
-  narrateFate(timeline, { all, entry, origin }, narrator);
+  narrateOutcome(timeline, { all, entry, origin }, narrator);
 }
 
 /** Reports an entry's replication, commit and application, and the reply to its client. */
-export function narrateFate(
+export function narrateOutcome(
   timeline: Timeline,
   { all, entry, origin }: { readonly all: IndexHistory; readonly entry: EntryHistory; readonly origin: Origin | null },
   narrator: Narrator,

@@ -10,7 +10,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
 
 /** A message that carries or acknowledges the entry. */
-export interface Transport {
+export interface EntryMessage {
   readonly from: NodeId;
   readonly to: NodeId;
   /** The sending step. */
@@ -49,9 +49,9 @@ export interface EntryHistory {
   /** One copy for each time a node appended the entry. */
   readonly copies: Copy[];
   /** The appends that carried the entry. */
-  readonly sends: Transport[];
+  readonly sends: EntryMessage[];
   /** The responses that acknowledged the entry. */
-  readonly acks: Transport[];
+  readonly acks: EntryMessage[];
 }
 
 /** The history of all entries at one index. */
@@ -96,7 +96,7 @@ class Collector implements IndexHistory {
   }
 
   step(step: TimelineStep, before: Node, after: Node): void {
-    this.#startedAgain(step, before);
+    this.#noteRestart(step, before);
     const [had, has] = [this.#entryIn(before), this.#entryIn(after)];
     this.#last.set(step.node, { run: step.run, entry: has });
     if (had !== null && (has === null || has.term !== had.term) && !this.#isCompacted(after)) this.#replace(step, had);
@@ -111,7 +111,7 @@ class Collector implements IndexHistory {
   }
 
   /** Detects an entry that was lost or reappeared across a restart. */
-  #startedAgain({ node, number, run }: TimelineStep, before: Node): void {
+  #noteRestart({ node, number, run }: TimelineStep, before: Node): void {
     const last = this.#last.get(node);
     if (last === undefined || last.run === run) return;
     const entry = this.#entryIn(before);

@@ -14,10 +14,10 @@ import { findingsIn } from "./findings_in.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 import { extentOf, type TimeRange, timeText } from "./times.ts";
 
-const TOLD = 20;
+const MAX_LISTED = 20;
 /** Writes that take at least this long count as slow, and their cause is looked up. */
-export const LONG_MS = 200;
-const CAUSES = 3;
+export const SLOW_WRITE_MS = 200;
+const MAX_CAUSES = 3;
 
 /** Lists the outcome of each write to a key, newest first. A single write is explained in full. */
 export function explainKey(
@@ -30,20 +30,20 @@ export function explainKey(
   const isOnly = writes.length === 1;
   const waits: TimeRange[] = [];
   if (!isOnly) narrator.say(0, `${writes.length} writes, the newest first (--index tells all of one):`);
-  for (const write of writes.slice(0, TOLD)) {
-    const { step, text, took } = fateOf(timeline, write);
-    if (write.at !== null && took !== null && took >= LONG_MS) {
+  for (const write of writes.slice(0, MAX_LISTED)) {
+    const { step, text, took } = outcomeOf(timeline, write);
+    if (write.at !== null && took !== null && took >= SLOW_WRITE_MS) {
       waits.push({
         from: write.at,
-        to: step === null ? write.at + LONG_MS : Math.max(write.at, timeline.step(step).at ?? 0),
+        to: step === null ? write.at + SLOW_WRITE_MS : Math.max(write.at, timeline.step(step).at ?? 0),
       });
     }
     narrator.say(isOnly ? 0 : 1, `${placeOf(timeline, write)}: ${write.what}. ${text}`, [write.step, step]);
   }
-  if (writes.length > TOLD) {
-    narrator.say(1, `And ${many(writes.length - TOLD, "earlier one")}: --from and --to choose by time.`);
+  if (writes.length > MAX_LISTED) {
+    narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier one")}: --from and --to choose by time.`);
   }
-  for (const finding of findingsIn(timeline, waits).slice(0, CAUSES)) {
+  for (const finding of findingsIn(timeline, waits).slice(0, MAX_CAUSES)) {
     narrator.say(isOnly ? 1 : 0, describeFinding(finding));
   }
   if (isOnly && only.id !== null) {
@@ -60,7 +60,7 @@ export function explainKey(
 }
 
 /** The outcome of a write. */
-export interface WriteFate {
+export interface WriteOutcome {
   /** The outcome as a sentence. */
   readonly text: string;
   /** The step that decided the outcome, or null. */
@@ -76,26 +76,28 @@ function placeOf(timeline: Timeline, { at, id }: KeyWrite): string {
   return `${time}${id === null ? "in no log" : `index ${id.index}`}`;
 }
 
-export function fateOf(timeline: Timeline, { at, id, step, vain }: Omit<KeyWrite, "what">): WriteFate {
-  const never = (text: string, step: number | null = null): WriteFate => ({ text, step, took: Infinity });
-  if (id === null) return never(vain === null ? "What became of it is not recorded." : `It has no effect: ${vain}.`);
-  const judged = judgedIn(timeline, id);
-  if (judged === null) return never("It is not committed in these recordings.");
-  if (judged.term === null) {
+export function outcomeOf(timeline: Timeline, { at, id, step, failure }: Omit<KeyWrite, "what">): WriteOutcome {
+  const never = (text: string, step: number | null = null): WriteOutcome => ({ text, step, took: Infinity });
+  if (id === null) {
+    return never(failure === null ? "What became of it is not recorded." : `It has no effect: ${failure}.`);
+  }
+  const committed = committedEntryAt(timeline, id);
+  if (committed === null) return never("It is not committed in these recordings.");
+  if (committed.term === null) {
     return { text: "A snapshot covers its place, which may hold this or another one.", step: null, took: null };
   }
-  if (judged.term !== id.term) {
-    const other = position({ index: id.index, term: judged.term });
-    return never(`It has no effect: ${other} was committed in its place.`, judged.step);
+  if (committed.term !== id.term) {
+    const other = position({ index: id.index, term: committed.term });
+    return never(`It has no effect: ${other} was committed in its place.`, committed.step);
   }
-  const end = judged.step === null || step === null ? null : timeline.step(judged.step).at;
+  const end = committed.step === null || step === null ? null : timeline.step(committed.step).at;
   const took = end === null || at === null ? null : Math.max(0, end - at);
   const after = took === null ? "" : ` after ${durationInWords(took)}`;
-  return { text: `It ${judged.step === null ? "is" : "was"} committed${after}.`, step: judged.step, took };
+  return { text: `It ${committed.step === null ? "is" : "was"} committed${after}.`, step: committed.step, took };
 }
 
 /** The entry that was committed at an index. */
-interface Judged {
+interface CommittedEntry {
   /** Null if the entry was already compacted. */
   readonly term: number | null;
   /** The first step in which a node knew of the commit; null if that precedes the recordings. */
@@ -103,7 +105,7 @@ interface Judged {
 }
 
 /** Which entry was committed at an index; null if none was. */
-function judgedIn(timeline: Timeline, { index }: EntryId): Judged | null {
+function committedEntryAt(timeline: Timeline, { index }: EntryId): CommittedEntry | null {
   let covered = false;
   for (const { commit, log } of timeline.state(0).values()) {
     if (commit < index) continue;

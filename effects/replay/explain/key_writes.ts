@@ -7,18 +7,18 @@ import type { Bytes, EntryId } from "../../../core/entry.ts";
 import { LeftOut } from "../recording/payload.ts";
 import { position } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { whyNowhere } from "./attempts.ts";
+import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { describeKvCommand, kvCommandIn, quoted } from "./kv_data.ts";
 import { keysChangedBy, partAbout } from "./kv_keys.ts";
 import { proposalAt } from "./proposal.ts";
 import { everyProposed, type Proposed } from "./proposed.ts";
-import { keysMeantBy, keyText } from "./typed_key.ts";
+import { keyInterpretations, keyText } from "./typed_key.ts";
 
 const UTF_8 = new TextEncoder();
 const LATIN_1 = new TextDecoder("latin1");
 /** Our output truncates long keys with an ellipsis, and users paste them back. */
-const CUT = keyText(UTF_8.encode("…"));
+const ELLIPSIS = keyText(UTF_8.encode("…"));
 
 /** A proposal that writes a key. */
 export interface KeyWrite {
@@ -31,7 +31,7 @@ export interface KeyWrite {
   /** The time of that step, if known. */
   readonly at: number | null;
   /** Why the proposal was never appended; null if it was appended or the reason is unknown. */
-  readonly vain: string | null;
+  readonly failure: string | null;
 }
 
 /** The writes of a key. */
@@ -103,8 +103,8 @@ export function writesOf(
 }
 
 /** Returns up to `limit` recorded keys that resemble `typed`. */
-export function similarKeys(timeline: Timeline, typed: string, most: number): readonly string[] {
-  const wanted = keysMeantBy(typed).map((key) => key.toLowerCase());
+export function similarKeys(timeline: Timeline, typed: string, limit: number): readonly string[] {
+  const wanted = keyInterpretations(typed).map((key) => key.toLowerCase());
   const similar = new Set<string>();
   for (const { entry: { data, type } } of everyProposed(timeline)) {
     const command = type !== "normal" || data instanceof LeftOut ? null : kvCommandIn(data);
@@ -113,7 +113,7 @@ export function similarKeys(timeline: Timeline, typed: string, most: number): re
       const isSimilar = (one: string): boolean =>
         text.includes(one) || (one.includes(text) && text.length > one.length / 2);
       if (wanted.some(isSimilar)) similar.add(quoted(key));
-      if (similar.size >= most) return [...similar];
+      if (similar.size >= limit) return [...similar];
     }
   }
   return [...similar];
@@ -123,12 +123,12 @@ export function similarKeys(timeline: Timeline, typed: string, most: number): re
 function writesIn(timeline: Timeline, { id, nth, step }: Proposed, what: string): readonly KeyWrite[] {
   const at = step === null ? null : timeline.step(step).at;
   const proposal = step === null || id !== null ? null : proposalAt(timeline, step);
-  if (proposal === null) return [{ what, id, step, at, vain: null }];
+  if (proposal === null) return [{ what, id, step, at, failure: null }];
   return proposal.ends.map((end): KeyWrite => {
     const { appended } = end;
     return appended === null
-      ? { what, id: null, step, at, vain: whyNowhere(end) }
-      : { what, id: { index: appended.first + nth, term: appended.term }, step, at, vain: null };
+      ? { what, id: null, step, at, failure: whyNotAppended(end) }
+      : { what, id: { index: appended.first + nth, term: appended.term }, step, at, failure: null };
   });
 }
 
@@ -137,12 +137,12 @@ function mentionsOf(
   typed: readonly string[],
   { describe, onlyKeys = false }: KeyOptions,
 ): (data: Bytes) => Mention | null {
-  const readings = typed.flatMap(keysMeantBy);
-  const firstReadings = typed.map((text) => readings.indexOf(keysMeantBy(text)[0]));
+  const readings = typed.flatMap(keyInterpretations);
+  const firstReadings = typed.map((text) => readings.indexOf(keyInterpretations(text)[0]));
   const readingOf = (key: Bytes): number => {
     const text = keyText(key);
     return readings.findIndex((one) =>
-      one === text || (one.endsWith(CUT) && text.startsWith(one.slice(0, -CUT.length)))
+      one === text || (one.endsWith(ELLIPSIS) && text.startsWith(one.slice(0, -ELLIPSIS.length)))
     );
   };
   // A Latin-1 substring search is a cheap filter before the slower UTF-8 validation.
@@ -195,8 +195,8 @@ function textIn(data: Bytes): string | null {
 }
 
 function cut(words: string): string {
-  return words.length > MOST_SHOWN ? `${words.slice(0, MOST_SHOWN)}…` : words;
+  return words.length > MAX_SHOWN_CHARS ? `${words.slice(0, MAX_SHOWN_CHARS)}…` : words;
 }
 
 /** The maximum number of characters shown of a payload that is not a RaftKV command. */
-const MOST_SHOWN = 120;
+const MAX_SHOWN_CHARS = 120;

@@ -14,7 +14,7 @@ import {
   electionsOf,
   type Leadership,
 } from "./elections.ts";
-import { whyUnheard } from "./describe_fate.ts";
+import { whyNotReceived } from "./describe_fate.ts";
 import { runEndInWords } from "./run_end.ts";
 import { beginning, between, Narrator, type Sentence, stepsInWords, when } from "./sentence.ts";
 import { narrateSilence } from "./silence.ts";
@@ -23,12 +23,12 @@ import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.
  */
-export function explainLeadership(timeline: Timeline, most = Infinity): readonly Sentence[] {
+export function explainLeadership(timeline: Timeline, limit = Infinity): readonly Sentence[] {
   const elections = electionsOf(timeline);
   const narrator = new Narrator();
-  sumUp(timeline, elections, narrator);
-  const stretches = stretchesOf(elections);
-  const first = Math.max(0, stretches.length - most);
+  summarize(timeline, elections, narrator);
+  const stretches = groupTerms(elections);
+  const first = Math.max(0, stretches.length - limit);
   if (first > 0) {
     const terms = stretches.slice(0, first).flat();
     const leaders = elections.leaderships.filter(({ term }) => terms.includes(term)).map(({ node }) => node);
@@ -40,21 +40,21 @@ export function explainLeadership(timeline: Timeline, most = Infinity): readonly
     );
   }
   for (const terms of stretches.slice(first)) {
-    if (terms.length === 1) narrateTerm(timeline, elections, terms[0], narrator, most < Infinity);
+    if (terms.length === 1) narrateTerm(timeline, elections, terms[0], narrator, limit < Infinity);
     else narrateLeaderlessTerms(timeline, elections, terms, narrator);
   }
   return narrator.sentences;
 }
 
 /** Groups consecutive leaderless terms. Each term with a leader is a group of its own. */
-function stretchesOf(elections: Elections): readonly (readonly number[])[] {
+function groupTerms(elections: Elections): readonly (readonly number[])[] {
   const stretches: number[][] = [];
-  let vain: number[] = [];
+  let failed: number[] = [];
   for (const term of termsOf(elections)) {
     const led = elections.leaderships.some((leadership) => leadership.term === term);
-    if (led || vain.length === 0) stretches.push(vain = [term]);
-    else vain.push(term);
-    if (led) vain = [];
+    if (led || failed.length === 0) stretches.push(failed = [term]);
+    else failed.push(term);
+    if (led) failed = [];
   }
   return stretches;
 }
@@ -66,19 +66,19 @@ function narrateLeaderlessTerms(
   narrator: Narrator,
 ): void {
   const [first, last] = [terms[0], terms[terms.length - 1]];
-  const vain = campaigns.filter(({ term }) => terms.includes(term));
-  const steps = vain.map(({ step }) => step);
+  const failed = campaigns.filter(({ term }) => terms.includes(term));
+  const steps = failed.map(({ step }) => step);
   const [from, to] = [Math.min(...steps), Math.max(...steps)];
   narrator.say(0, `Terms ${first} to ${last}`);
   narrator.say(
     1,
-    `Nobody led them: ${many(vain.length, "campaign")} of ${
-      nodesInWords([...new Set(vain.map(({ node }) => node))].sort((a, b) => a - b))
+    `Nobody led them: ${many(failed.length, "campaign")} of ${
+      nodesInWords([...new Set(failed.map(({ node }) => node))].sort((a, b) => a - b))
     } ` +
       `came to nothing, from step ${from} to step ${to}${when(timeline, to)} (--term tells of each).`,
     [from, to],
   );
-  const answers = vain.flatMap((campaign) => campaign.answers);
+  const answers = failed.flatMap((campaign) => campaign.answers);
   const refused = answers.filter(({ granted }) => granted === false).length;
   const unasked = answers.filter(({ asked, known }) => known && asked === null);
   const down = unasked.filter(({ fate }) => fate === "down").length;
@@ -115,7 +115,7 @@ function termsOf({ campaigns, leaderships }: Elections): readonly number[] {
   return [...new Set([...campaigns, ...leaderships].map(({ term }) => term))].sort((a, b) => a - b);
 }
 
-function sumUp(timeline: Timeline, { leaderships, campaigns }: Elections, narrator: Narrator): void {
+function summarize(timeline: Timeline, { leaderships, campaigns }: Elections, narrator: Narrator): void {
   const changes = leaderships.filter(({ from }) => from !== null).length;
   narrator.say(
     0,
@@ -137,17 +137,17 @@ function narrateTerm(
   isShort = false,
 ): void {
   const campaigns = elections.campaigns.filter((campaign) => campaign.term === term);
-  const told = isShort && campaigns.length > MOST_CAMPAIGNS
+  const listed = isShort && campaigns.length > MAX_CAMPAIGNS
     ? campaigns.filter(({ end }) => end.how === "won")
     : campaigns;
   const leaderships = elections.leaderships.filter((leadership) => leadership.term === term);
   // A pre-candidate does not enter the term that it asks for, so possibly no node did.
   const entered = leaderships.length > 0 || elections.entered.has(term);
   narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which nobody entered`);
-  const left = campaigns.length - told.length;
+  const left = campaigns.length - listed.length;
   if (left > 0) narrator.say(1, `${many(left, "campaign")} came to nothing (--term ${term} tells of each).`);
   const stories = [
-    ...told.map((campaign) => ({
+    ...listed.map((campaign) => ({
       step: campaign.step,
       tell: () => narrateCampaign(timeline, campaign, narrator),
     })),
@@ -163,7 +163,7 @@ function narrateTerm(
 }
 
 /** If a term has more campaigns than this, the overview shows only the successful ones. */
-const MOST_CAMPAIGNS = 4;
+const MAX_CAMPAIGNS = 4;
 
 function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator): void {
   const { node, preVote, reason, step, last, answers, end } = campaign;
@@ -202,7 +202,7 @@ function narrateAnswers(
       steps,
     );
   }
-  narrateUnasked(timeline, answers, narrator);
+  narrateUnreachedVoters(timeline, answers, narrator);
   for (const { asked, granted, known, voter, why, heard } of answers) {
     if (!known && granted === false) {
       narrator.say(2, `Node ${voter} refuses (received in step ${heard}).`, [heard]);
@@ -219,10 +219,13 @@ function narrateAnswers(
 }
 
 /** Reports the voters with no recorded receipt of the vote request, grouped by reason. */
-function narrateUnasked(timeline: Timeline, answers: readonly Answer[], narrator: Narrator): void {
+function narrateUnreachedVoters(timeline: Timeline, answers: readonly Answer[], narrator: Narrator): void {
   const unknown = answers.filter(({ heard, known }) => !known && heard === null);
   for (const { fate, voter } of unknown) {
-    const why = whyUnheard(timeline, { to: voter, fate }).replace(`the recording of node ${voter}`, "its recording");
+    const why = whyNotReceived(timeline, { to: voter, fate }).replace(
+      `the recording of node ${voter}`,
+      "its recording",
+    );
     narrator.say(2, `What node ${voter} said is not known: ${why}.`);
   }
   const unasked = answers.filter(({ asked, known }) => known && asked === null);

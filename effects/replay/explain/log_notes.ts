@@ -26,10 +26,10 @@ export interface LogNote {
 }
 
 /** The maximum number of distinct messages kept per incident. */
-const MOST_KINDS = 100;
+const MAX_DISTINCT_MESSAGES = 100;
 /** The tolerated difference between recording times and log timestamps. */
-const AROUND = 1_000;
-const SHOWN = 500;
+const MARGIN_MS = 1_000;
+const MAX_SHOWN_CHARS = 500;
 
 /** An incident: its time range and the affected nodes. */
 export interface LogSubject extends TimeRange {
@@ -77,7 +77,7 @@ export class LogNotes {
         if (line === null) {
           this.foreign++;
           // A crash message has no timestamp, so it is dated between the surrounding lines.
-          if (dying === null && DYING.test(text)) dying = text.trim();
+          if (dying === null && CRASH_MESSAGE.test(text)) dying = text.trim();
           continue;
         }
         this.known++;
@@ -120,7 +120,7 @@ export class LogNotes {
   #note(note: LogNote, kind: string): void {
     if (!overlap(note.range, this.#whole)) return;
     const then = this.#subjects.flatMap((subject, i) =>
-      overlap(note.range, { from: subject.from - AROUND, to: subject.to + AROUND }) ? [{ i, ...subject }] : []
+      overlap(note.range, { from: subject.from - MARGIN_MS, to: subject.to + MARGIN_MS }) ? [{ i, ...subject }] : []
     );
     const own = then.filter(({ nodes }) => note.node !== null && nodes.includes(note.node));
     // Skip findings that the recordings already show.
@@ -139,14 +139,14 @@ export function noteInWords({ at, count, node, text }: LogNote, extent: TimeRang
 }
 
 /** Matches the output of a crashing process. A node's own stop error is excluded, because the node also logs it. */
-const DYING =
+const CRASH_MESSAGE =
   /\b(?:uncaught|fatal|panic|out of memory|heap limit|segmentation fault|killed|core dumped|oom)\b|^error: (?!The node has stopped)/i;
 
 function count(notes: Map<string, LogNote>, note: LogNote, kind: string): void {
   const key = `${note.node} ${note.level} ${note.finding === null ? kind : `${note.finding} ${note.range.from}`}`;
   const known = notes.get(key);
   if (known !== undefined) known.count++;
-  else if (notes.size < MOST_KINDS) notes.set(key, { ...note });
+  else if (notes.size < MAX_DISTINCT_MESSAGES) notes.set(key, { ...note });
 }
 
 function sorted(notes: ReadonlyMap<string, LogNote>, nodes: readonly NodeId[]): readonly LogNote[] {
@@ -163,5 +163,5 @@ function detailsOf(fields: LogEvent["fields"]): string {
 }
 
 function shown(text: string): string {
-  return text.length > SHOWN ? `${text.slice(0, SHOWN)}…` : text;
+  return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
 }

@@ -11,9 +11,9 @@ import { Narrator, type Sentence, stepsInWords, when } from "./sentence.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** The maximum number of anomalies of one kind that are described in full. */
-const TOLD = 5;
+const MAX_LISTED = 5;
 /** The maximum number of lossy links listed, worst first. */
-const TOLD_WAYS = 8;
+const MAX_LISTED_LINKS = 8;
 
 /** Lists refused inputs, faults, overwritten entries, lost messages, lagging followers and crashes. */
 export function explainOddities(timeline: Timeline): readonly Sentence[] {
@@ -39,7 +39,7 @@ function narrateObjections(timeline: Timeline, narrator: Narrator): void {
   for (const { message, node, number, outbox } of marked(timeline, MARKS.fault)) {
     for (const effect of outbox) {
       if (effect.type !== "Refused" && effect.type !== "Fault") continue;
-      if (++count > TOLD) continue;
+      if (++count > MAX_LISTED) continue;
       const what = effect.type === "Fault" ? "found a contradiction and has to stop" : "refused an input";
       const why = describeObjection(effect.reason);
       narrator.say(
@@ -51,10 +51,10 @@ function narrateObjections(timeline: Timeline, narrator: Narrator): void {
       );
     }
   }
-  if (count > TOLD) {
+  if (count > MAX_LISTED) {
     narrator.say(
       0,
-      `${many(count - TOLD, "further input")} of that kind ${count - TOLD === 1 ? "follows" : "follow"}.`,
+      `${many(count - MAX_LISTED, "further input")} of that kind ${count - MAX_LISTED === 1 ? "follows" : "follow"}.`,
     );
   }
 }
@@ -79,9 +79,9 @@ function narrateRejections(timeline: Timeline, narrator: Narrator): void {
 function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
   const replaced = replacedIn(timeline);
   if (replaced.length === 0) return;
-  const told = replaced.slice(0, TOLD);
+  const told = replaced.slice(0, MAX_LISTED);
   const list = told.map(({ entry, step }) => `${position(entry)} (known in step ${step})`);
-  if (replaced.length > TOLD) list.push(`${(replaced.length - TOLD).toLocaleString("en")} more`);
+  if (replaced.length > MAX_LISTED) list.push(`${(replaced.length - MAX_LISTED).toLocaleString("en")} more`);
   narrator.say(
     0,
     replaced.length === 1
@@ -107,21 +107,21 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
       else if (fate === "down") pushTo(down, `came while node ${to} was down`, number);
     }
   }
-  narrateMost(lost, (rest) => `on ${many(rest, "other way")} never arrived either`, narrator);
-  narrateMost(down, (rest) => `came while one of ${many(rest, "other node")} was down`, narrator);
+  narrateLargestGroups(lost, (rest) => `on ${many(rest, "other way")} never arrived either`, narrator);
+  narrateLargestGroups(down, (rest) => `came while one of ${many(rest, "other node")} was down`, narrator);
 }
 
 /** Lists the largest groups of messages and summarizes the rest. */
-function narrateMost(
+function narrateLargestGroups(
   ways: ReadonlyMap<string, readonly number[]>,
   others: (rest: number) => string,
   narrator: Narrator,
 ): void {
   const sorted = [...ways].sort(([, a], [, b]) => b.length - a.length);
-  for (const [what, steps] of sorted.slice(0, TOLD_WAYS)) {
+  for (const [what, steps] of sorted.slice(0, MAX_LISTED_LINKS)) {
     narrator.say(0, `${many(steps.length, "message")} ${what} (${stepsInWords(steps)}).`, steps);
   }
-  const rest = sorted.slice(TOLD_WAYS);
+  const rest = sorted.slice(MAX_LISTED_LINKS);
   if (rest.length === 0) return;
   const count = rest.reduce((sum, [, steps]) => sum + steps.length, 0);
   narrator.say(0, `${many(count, "message")} ${others(rest.length)}.`);

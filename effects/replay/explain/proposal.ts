@@ -8,7 +8,7 @@ import type { NodeId, Proposal } from "../../../core/entry.ts";
 import type { ForwardedPropose, Message, Propose, Ticket } from "../../../core/message.ts";
 import type { RefusedReason, RejectReason } from "../../../core/outbox.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { arrivalsOf, askerOf, firstStepOf, type Hop } from "./route.ts";
+import { arrivalsOf, firstStepOf, type Hop, submitterOf } from "./route.ts";
 
 /** The history of one proposal. */
 export interface ProposalHistory {
@@ -56,7 +56,7 @@ export function proposalAt(timeline: Timeline, number: number): ProposalHistory 
   if (!isProposal(message)) return null;
   const own = message.type === "Propose";
   return {
-    node: askerOf(first),
+    node: submitterOf(first),
     asked: own ? first.number : null,
     ticket: own ? message.ticket : null,
     first: first.number,

@@ -11,7 +11,7 @@ import type { Node, ReadRequest } from "../../../core/node.ts";
 import type { Effect, RejectReason } from "../../../core/outbox.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
-import { arrivalsOf, askerOf, firstStepOf, type Hop } from "./route.ts";
+import { arrivalsOf, firstStepOf, type Hop, submitterOf } from "./route.ts";
 
 /** The history of one read. */
 export interface ReadHistory {
@@ -40,7 +40,7 @@ export interface ReadEnd {
   /** The step that started the heartbeat round; null if there was none. */
   readonly round: number | null;
   /** The heartbeats sent for this read, in order. */
-  readonly heartbeats: readonly Question[];
+  readonly heartbeats: readonly SentHeartbeat[];
   /** The heartbeat responses that the leader received. */
   readonly confirmed: readonly { readonly from: NodeId; readonly step: number }[];
   /** The step that answered the read, and the read index. */
@@ -54,7 +54,7 @@ export interface ReadEnd {
 }
 
 /** A heartbeat sent to confirm leadership. */
-export interface Question {
+export interface SentHeartbeat {
   readonly to: NodeId;
   /** The sending step. */
   readonly sent: number;
@@ -74,7 +74,7 @@ export function readAt(timeline: Timeline, number: number): ReadHistory | null {
   const { message } = first;
   if (!isRead(message)) return null;
   return {
-    node: askerOf(first),
+    node: submitterOf(first),
     asked: message.type === "ReadIndex" ? first.number : null,
     ticket: message.type === "ReadIndex" ? message.ticket : null,
     ends: arrivalsOf(timeline, first.number, "ForwardedReadIndex").map(({ hops, step }) => {
@@ -124,7 +124,7 @@ class Round {
   /** The read's sequence number in the leader's term; null until it is assigned. */
   #position: number | null = null;
   #end: { -readonly [K in keyof ReadEnd]: ReadEnd[K] };
-  readonly #heartbeats: Question[] = [];
+  readonly #heartbeats: SentHeartbeat[] = [];
   readonly #confirmed: { from: NodeId; step: number }[] = [];
 
   constructor(timeline: Timeline, hops: readonly Hop[], step: number, asked: ReadRequest) {
@@ -151,23 +151,23 @@ class Round {
     const timeline = this.#timeline;
     const { message, outbox } = timeline.step(number);
     const [before, after] = [timeline.before(number), timeline.after(number)];
-    this.#asks(number, after);
+    this.#noteHeartbeats(number, after);
     const answers = message.type === "HeartbeatResponse" && message.term === before.term && O.isSome(message.read);
     if (this.#position !== null && answers && message.read.value >= this.#position) {
       this.#confirmed.push({ from: message.from, step: number });
     }
-    for (const effect of outbox) this.#said(number, effect);
+    for (const effect of outbox) this.#noteEffect(number, effect);
     if (this.#end.answered !== null || this.#end.rejected !== null) return true;
     if (this.#position !== null && before.role === "leader" && after.role !== "leader") this.#end.dropped = number;
     return this.#end.dropped !== null || (this.#position === null && !this.#isHeld(after));
   }
 
   /** Records the heartbeats that this step sends for the read. */
-  #asks(number: number, after: Node): void {
+  #noteHeartbeats(number: number, after: Node): void {
     if (this.#position === null) {
       this.#end.held ||= this.#isHeld(after);
       const place = after.role === "leader"
-        ? after.own.reads.pending.findIndex(({ request }) => this.#isIt(request))
+        ? after.own.reads.pending.findIndex(({ request }) => this.#isThisRead(request))
         : -1;
       if (after.role !== "leader" || place < 0) return;
       this.#position = after.own.reads.confirmed + place + 1;
@@ -179,7 +179,7 @@ class Round {
     }
   }
 
-  #said(number: number, effect: Effect): void {
+  #noteEffect(number: number, effect: Effect): void {
     const request = this.#request;
     if (effect.type === "ReadReady" && request.type === "ReadIndex" && effect.ticket === request.ticket) {
       this.#end.answered = { step: number, index: effect.index };
@@ -199,10 +199,10 @@ class Round {
   }
 
   #isHeld({ heldReads }: Node): boolean {
-    return heldReads.some((request) => this.#isIt(request));
+    return heldReads.some((request) => this.#isThisRead(request));
   }
 
-  #isIt(other: ReadRequest): boolean {
+  #isThisRead(other: ReadRequest): boolean {
     const own = this.#request;
     if (own.type === "ReadIndex") return other.type === "ReadIndex" && other.ticket === own.ticket;
     return other.type === "ForwardedReadIndex" && other.from === own.from && equalBytes(other.context, own.context);

@@ -16,7 +16,7 @@ export interface Replaced {
 
 /** The overwritten entries, in log order. */
 export function replacedIn(timeline: Timeline): readonly Replaced[] {
-  const undecided = undecidedIn(timeline);
+  const undecided = uncommittedEntries(timeline);
   const { commit } = timeline.columns;
   const replaced: Replaced[] = [];
   let next = 0;
@@ -34,7 +34,7 @@ export function replacedIn(timeline: Timeline): readonly Replaced[] {
  * The entries that were uncommitted when a node left a term or stopped. Only these can be overwritten, because a leader
  * never contradicts itself within a term. So only the last step of each term needs a replay.
  */
-function undecidedIn(timeline: Timeline): readonly EntryId[] {
+function uncommittedEntries(timeline: Timeline): readonly EntryId[] {
   const found = new Map<string, EntryId>();
   const lasts = new Map<NodeId, EntryId>();
   for (const step of endsOfTerms(timeline)) {

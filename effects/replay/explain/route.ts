@@ -75,6 +75,6 @@ export function firstStepOf(timeline: Timeline, number: number, type: Forwarded)
 }
 
 /** The node on which the request in `message` was submitted. */
-export function askerOf({ message, node }: { readonly message: Message; readonly node: NodeId }): NodeId {
+export function submitterOf({ message, node }: { readonly message: Message; readonly node: NodeId }): NodeId {
   return "from" in message ? message.from : node;
 }

@@ -51,13 +51,13 @@ export function stepsInWords(steps: readonly number[]): string {
 }
 
 /** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
-const EPOCH_TIMES = 1e11;
+const MIN_UNIX_MS = 1e11;
 
 /** Formats the time of a step as ` (at 1.250 s)` or as a time of day. Empty if no times are recorded. */
 export function when(timeline: Timeline, step: number): string {
   const at = timeline.step(step).at;
   if (at === null || timeline.length === 0) return "";
-  if (at > EPOCH_TIMES) return ` (at ${new Date(at).toISOString().slice(11, 23)})`;
+  if (at > MIN_UNIX_MS) return ` (at ${new Date(at).toISOString().slice(11, 23)})`;
   const since = at - (timeline.step(1).at ?? 0);
   return since === 0 && timeline.step(timeline.length).at === at ? "" : ` (at ${(since / 1000).toFixed(3)} s)`;
 }
@@ -65,7 +65,7 @@ export function when(timeline: Timeline, step: number): string {
 /** Formats the start of a timeline: ` from 2026-03-01T02:13:00.000Z on`. Empty if no dates are recorded. */
 export function beginning(timeline: Timeline): string {
   const at = timeline.length === 0 ? null : timeline.step(1).at;
-  return at === null || at <= EPOCH_TIMES ? "" : ` from ${new Date(at).toISOString()} on`;
+  return at === null || at <= MIN_UNIX_MS ? "" : ` from ${new Date(at).toISOString()} on`;
 }
 
 /** Formats the distance between two steps: `12 steps, 0.310 s`. */

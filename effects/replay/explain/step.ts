@@ -20,7 +20,7 @@ import {
 } from "../timeline/describe.ts";
 import { whyRefused, whySilent } from "./elections.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { whyUnheard } from "./describe_fate.ts";
+import { whyNotReceived } from "./describe_fate.ts";
 import { narrateProposal, narrateProposed } from "./describe_proposal.ts";
 import { narrateRead, narrateReader } from "./describe_read.ts";
 import { Narrator, type Sentence, when } from "./sentence.ts";
@@ -169,6 +169,6 @@ function describeFate(timeline: Timeline, delivery: Delivery): string {
       return `${what}: never arrived`;
     case "down":
     case "unknown":
-      return `${what}: ${whyUnheard(timeline, delivery)}`;
+      return `${what}: ${whyNotReceived(timeline, delivery)}`;
   }
 }

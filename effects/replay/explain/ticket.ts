@@ -12,7 +12,7 @@ import type { DescribeOptions } from "./describe_entry.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 import { explainStep, stepInWords } from "./step.ts";
 
-const TOLD = 20;
+const MAX_LISTED = 20;
 
 const WITH_TICKET: ReadonlySet<number> = new Set([
   MESSAGE_TYPES.code("Propose"),
@@ -42,7 +42,9 @@ export function explainTicket(
   if (steps.length === 1) return explainStep(timeline, steps[0], options);
   const narrator = new Narrator();
   narrator.say(0, `${many(steps.length, "request has", "requests have")} this ticket (explain --step tells of each):`);
-  for (const step of steps.slice(0, TOLD)) narrator.say(1, stepInWords(timeline, step), [step]);
-  if (steps.length > TOLD) narrator.say(1, `And ${steps.length - TOLD} more, up to step ${steps[steps.length - 1]}.`);
+  for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, stepInWords(timeline, step), [step]);
+  if (steps.length > MAX_LISTED) {
+    narrator.say(1, `And ${steps.length - MAX_LISTED} more, up to step ${steps[steps.length - 1]}.`);
+  }
   return narrator.sentences;
 }

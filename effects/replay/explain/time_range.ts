@@ -16,13 +16,13 @@ import { hasTicks } from "../findings/stood_still.ts";
 import { findingsIn } from "./findings_in.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { electionsOf, type Leadership } from "./elections.ts";
-import { fateOf, LONG_MS } from "./key.ts";
+import { outcomeOf, SLOW_WRITE_MS } from "./key.ts";
 import { Narrator, type Sentence, stepsInWords } from "./sentence.ts";
 import { extentOf, type TimeRange, timeText } from "./times.ts";
 import { type WriteWait, writeWaitsIn } from "./write_waits.ts";
 
 /** The maximum number of slow writes listed. */
-const TOLD = 5;
+const MAX_LISTED = 5;
 
 /** Information about the range that the caller already has. */
 export interface KnownRange {
@@ -103,21 +103,21 @@ function narrateWrites(timeline: Timeline, range: TimeRange, narrator: Narrator,
   if (waits.length === 0) return narrator.say(0, "No writes are recorded.");
   const lengthOf = ({ from, isReplaced, to }: WriteWait): number => to === null || isReplaced ? Infinity : to - from;
   const sorted = [...waits].sort((a, b) => lengthOf(b) - lengthOf(a));
-  const long = sorted.filter((wait) => lengthOf(wait) >= LONG_MS);
+  const long = sorted.filter((wait) => lengthOf(wait) >= SLOW_WRITE_MS);
   const count = countOf(waits);
   const usual = durationInWords(lengthOf(sorted[long.length] ?? sorted[0]));
   if (long.length === 0) return narrator.say(0, `${many(count, "write")} took at most ${usual} each.`);
   const others = count === countOf(long) ? "" : `; the others took at most ${usual} each`;
-  const colon = long.length > TOLD ? ". The longest:" : ":";
+  const colon = long.length > MAX_LISTED ? ". The longest:" : ":";
   const lost = long.some((wait) => lengthOf(wait) === Infinity) ? ", or were not committed" : "";
   narrator.say(
     0,
-    `${countOf(long)} of ${many(count, "write")} waited for more than ${LONG_MS} ms${lost}${others}${colon}`,
+    `${countOf(long)} of ${many(count, "write")} waited for more than ${SLOW_WRITE_MS} ms${lost}${others}${colon}`,
   );
   const extent = extentOf(timeline) ?? range;
-  for (const { count, from, id, step } of long.slice(0, TOLD)) {
+  for (const { count, from, id, step } of long.slice(0, MAX_LISTED)) {
     const more = count === 1 ? "" : ` and ${count - 1} more with it`;
-    const { text, step: end } = fateOf(timeline, { id, step, at: from, vain: null });
+    const { text, step: end } = outcomeOf(timeline, { id, step, at: from, failure: null });
     const what = describeEntry(timeline.after(step).log.at(id.index), options);
     narrator.say(1, `${timeText(from, extent)} index ${id.index}: ${what}${more}. ${text}`, [step, end]);
   }

@@ -13,7 +13,7 @@ export interface TimeRange {
 }
 
 /** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
-const EPOCH_TIMES = 1e11;
+const MIN_UNIX_MS = 1e11;
 
 /** The time range from the first step to the last; null if no times are recorded. */
 export function extentOf(timeline: Timeline): TimeRange | null {
@@ -24,7 +24,7 @@ export function extentOf(timeline: Timeline): TimeRange | null {
 
 /** Whether times are dates, and not milliseconds since the first step. */
 export function isDated({ from }: TimeRange): boolean {
-  return from > EPOCH_TIMES;
+  return from > MIN_UNIX_MS;
 }
 
 /** `00:46:16.147`; with the date if the recordings span several days; `1.250 s` if they have no date. */

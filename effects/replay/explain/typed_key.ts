@@ -9,7 +9,7 @@ import { asLatin1 } from "../../kv/redis/words.ts";
 import { splitInline } from "../../kv/redis/inline.ts";
 
 /** The possible interpretations of `typed` as Latin-1 strings, likeliest first. */
-export function keysMeantBy(typed: string): readonly string[] {
+export function keyInterpretations(typed: string): readonly string[] {
   const trimmed = typed.trim();
   const inner = /^(["'`“„«‘‚])(.*)["'`”“»’‘]$/su.exec(trimmed)?.[2];
   const readings = [

@@ -58,12 +58,12 @@ interface Commits {
 
 function commitsOf({ columns: { commit }, length }: Timeline): Commits {
   const commits = { steps: [] as number[], indexes: [] as number[] };
-  let most = 0;
+  let max = 0;
   for (let i = 0; i < length; i++) {
-    if (commit[i] <= most) continue;
-    most = commit[i];
+    if (commit[i] <= max) continue;
+    max = commit[i];
     commits.steps.push(i + 1);
-    commits.indexes.push(most);
+    commits.indexes.push(max);
   }
   return commits;
 }

@@ -26,7 +26,7 @@ export interface Block {
   /** How much of each payload is stored. */
   readonly payloads: Payloads;
   /** Invalid messages that the wire format cannot encode, by position in the block. */
-  readonly odd: ReadonlyMap<number, Message> | null;
+  readonly unencodable: ReadonlyMap<number, Message> | null;
 }
 
 const NO_BLOCK_YET = -1;
@@ -39,7 +39,7 @@ export class BlockWriter {
   #first = NO_BLOCK_YET;
   #length = 0;
   #node: Node | null = null;
-  #odd: Map<number, Message> | null = null;
+  #unencodable: Map<number, Message> | null = null;
 
   /** The number of messages in the current block. */
   get length(): number {
@@ -53,7 +53,7 @@ export class BlockWriter {
     this.#first = first;
     this.#node = node;
     this.#length = 0;
-    this.#odd = null;
+    this.#unencodable = null;
     this.#writer.reset();
   }
 
@@ -64,8 +64,8 @@ export class BlockWriter {
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#writer.reset(at);
-      this.#odd ??= new Map();
-      this.#odd.set(this.#length, message);
+      this.#unencodable ??= new Map();
+      this.#unencodable.set(this.#length, message);
     }
     this.#length++;
   }
@@ -75,9 +75,9 @@ export class BlockWriter {
     const node = this.#node;
     if (node === null || this.#length === 0) return null;
     this.#node = null;
-    const [first, length, payloads, odd] = [this.#first, this.#length, this.#payloads, this.#odd];
+    const [first, length, payloads, unencodable] = [this.#first, this.#length, this.#payloads, this.#unencodable];
     this.#length = 0;
-    return { first, length, node, bytes: this.#writer.copy(), payloads, odd };
+    return { first, length, node, bytes: this.#writer.copy(), payloads, unencodable };
   }
 }
 
@@ -97,8 +97,8 @@ export class OpenBlock {
   message(at: number): Message {
     const { block } = this;
     for (let next = this.#messages.length; next <= at; next++) {
-      const odd = block.odd?.get(next);
-      this.#messages.push(odd ?? withLeftOut(readMessage(this.#reader), block.payloads, this.#reader));
+      const unencodable = block.unencodable?.get(next);
+      this.#messages.push(unencodable ?? withLeftOut(readMessage(this.#reader), block.payloads, this.#reader));
     }
     return this.#messages[at];
   }

@@ -46,7 +46,7 @@ async function readTimeline(sources: readonly NodeRecording[], options: Timeline
   const cluster: Known = { name: null, nodes: new Set() };
   for (const source of sources) {
     if (source.sharesId) cluster.nodes.clear();
-    const reading = new TrackReading(keys, cluster, options);
+    const reading = new TrackBuilder(keys, cluster, options);
     for await (const some of source.records(options.count)) for (const placed of some) reading.take(placed);
     const track = reading.finish();
     if (track !== null) tracks.push(track);
@@ -67,7 +67,7 @@ interface Known {
 }
 
 /** Replays one node's records into a track. */
-class TrackReading {
+class TrackBuilder {
   readonly #replayer: Replayer;
   #track: Track | null = null;
   #segment: SegmentRecord | null = null;
@@ -76,7 +76,7 @@ class TrackReading {
   /** Whether an initial state has been read since the run started or the last gap. */
   #known = false;
   /** Whether the next state follows a zero-step gap, which replaces the state without ending the run. */
-  #isSet = false;
+  #replacesState = false;
   readonly #cluster: Known;
   readonly #options: TimelineOptions;
 
@@ -89,7 +89,7 @@ class TrackReading {
       verify,
       watch: {
         started: ({ run, before, node, outbox, place }) => {
-          if (this.#isSet) return this.#setState(node);
+          if (this.#replacesState) return this.#setState(node);
           this.#track ??= new Track(node.id, keys, keepEvery);
           this.#known = true;
           const payloads = this.#segment?.payloads ?? "full";
@@ -109,14 +109,14 @@ class TrackReading {
     this.#replayer.take(placed);
     const [difference] = this.#replayer.differences;
     if (difference !== undefined) throw disagreement(difference);
-    if (record.type === "Gap") this.#isSet = this.#known && record.steps === 0;
-    if (record.type === "Gap" && !this.#isSet) this.#end("gap", { leftOut: record.steps });
+    if (record.type === "Gap") this.#replacesState = this.#known && record.steps === 0;
+    if (record.type === "Gap" && !this.#replacesState) this.#end("gap", { leftOut: record.steps });
     if (record.type === "End") this.#end("closed", { why: record.why });
     if (record.type === "Cut") this.#end("cut");
   }
 
   #setState(node: Node): void {
-    this.#isSet = false;
+    this.#replacesState = false;
     this.#track?.set(node);
   }
 
@@ -132,7 +132,7 @@ class TrackReading {
 
   #segmentBegins(segment: SegmentRecord, place: Place): void {
     const cluster = this.#cluster;
-    const goesOn = this.#segment?.run === segment.run;
+    const isSameRun = this.#segment?.run === segment.run;
     if (this.#segment === null && cluster.nodes.has(segment.node)) {
       throw new RecordingError(place, `this is another recording of node ${segment.node}: open one of each node`);
     }
@@ -144,7 +144,7 @@ class TrackReading {
     }
     this.#segment = segment;
     cluster.nodes.add(segment.node);
-    if (goesOn) return;
+    if (isSameRun) return;
     const began = O.isSome(segment.began) ? Date.parse(segment.began.value) : NaN;
     this.#began = Number.isNaN(began) || segment.before > 0 ? null : began;
   }

@@ -21,8 +21,8 @@ export interface Pair {
 
 /** Bounds on a run's start time on the shared clock. */
 interface Bounds {
-  least: number;
-  most: number;
+  min: number;
+  max: number;
 }
 
 /**
@@ -31,13 +31,13 @@ interface Bounds {
  */
 export function ownTimes(track: Track): Float64Array<ArrayBuffer> {
   const times = track.times.finish();
-  for (const { behind, first, isExact = false } of track.runs) {
+  for (const { afterLast, first, isExact = false } of track.runs) {
     if (isExact) continue;
-    const tickMs = tickOf(track, times, { behind, first });
-    for (let from = first; from < behind;) {
+    const tickMs = tickOf(track, times, { afterLast, first });
+    for (let from = first; from < afterLast;) {
       let [to, ticks] = [from + 1, 0];
-      for (; to < behind && times[to] === times[from]; to++) if (isTimely(track, to)) ticks++;
-      const room = to < behind ? Math.min(times[to] - times[from], STEPS_MS + ticks * tickMs) : 0;
+      for (; to < afterLast && times[to] === times[from]; to++) if (isRegularTick(track, to)) ticks++;
+      const room = to < afterLast ? Math.min(times[to] - times[from], FLUSH_INTERVAL_MS + ticks * tickMs) : 0;
       for (let i = from + 1; i < to; i++) times[i] = times[from] + room * (i - from) / (to - from);
       from = to;
     }
@@ -46,20 +46,24 @@ export function ownTimes(track: Track): Float64Array<ArrayBuffer> {
 }
 
 /** The flush interval of older recorders. A slow disk delayed the flush, which the number of ticks reveals. */
-const STEPS_MS = 100;
+const FLUSH_INTERVAL_MS = 100;
 
 const TICK = MESSAGE_TYPES.code("Tick");
 
 /** Whether a step is a regular tick. Catch-up ticks directly follow another tick. */
-function isTimely({ tags }: Track, local: number): boolean {
+function isRegularTick({ tags }: Track, local: number): boolean {
   return tags.at(local) === TICK && tags.at(local - 1) !== TICK;
 }
 
 /** Estimates the node's tick interval in milliseconds. */
-function tickOf({ tags }: Track, times: Float64Array, { behind, first }: Pick<TrackRun, "behind" | "first">): number {
+function tickOf(
+  { tags }: Track,
+  times: Float64Array,
+  { afterLast, first }: Pick<TrackRun, "afterLast" | "first">,
+): number {
   let ticks = 0;
-  for (let i = first; i < behind; i++) if (tags.at(i) === TICK) ticks++;
-  return ticks === 0 ? 0 : (times[behind - 1] - times[first]) / ticks;
+  for (let i = first; i < afterLast; i++) if (tags.at(i) === TICK) ticks++;
+  return ticks === 0 ? 0 : (times[afterLast - 1] - times[first]) / ticks;
 }
 
 /** Returns the offset from each run's clock to the shared clock. `runs` lists each track's runs in order. */
@@ -69,7 +73,7 @@ export function offsetsOf(
   before: readonly (number | null)[],
   pairs: Iterable<Pair>,
 ): readonly number[] {
-  const ways = waysOf(runs.length, pairs);
+  const ways = linkDelaysOf(runs.length, pairs);
   const offsets = new Array<number>(runs.length).fill(NaN);
   /** Whether each run exchanged messages with a run whose offset is known. */
   const talks = new Array<boolean>(runs.length).fill(false);
@@ -85,7 +89,7 @@ export function offsetsOf(
  * Shifts all offsets to the median wall clock, so that a wrong clock does not become the reference just because it was
  * processed first. `firsts` holds the index of each track's first run.
  */
-export function byMost(
+export function alignToMedianClock(
   runs: readonly TrackRun[],
   firsts: readonly number[],
   offsets: readonly number[],
@@ -94,32 +98,32 @@ export function byMost(
     const began = runs[first]?.began ?? null;
     return began === null ? [] : [began - offsets[first]];
   }).sort((a, b) => a - b);
-  const most = ahead[(ahead.length - 1) >> 1] ?? 0;
-  return Math.abs(most) < WRONG_MS ? offsets : offsets.map((offset) => offset + most);
+  const max = ahead[(ahead.length - 1) >> 1] ?? 0;
+  return Math.abs(max) < MIN_CLOCK_ERROR_MS ? offsets : offsets.map((offset) => offset + max);
 }
 
 /** Smaller clock differences are ignored. */
-const WRONG_MS = 1_000;
+const MIN_CLOCK_ERROR_MS = 1_000;
 
 /** The minimum apparent message delay between two runs in each direction, including their clock offset. */
-interface Way {
+interface LinkDelay {
   there: number;
   back: number;
 }
 
 /** For each run, the delays to every run with which it exchanged messages. */
-function waysOf(count: number, pairs: Iterable<Pair>): readonly ReadonlyMap<number, Way>[] {
-  const ways = Array.from({ length: count }, () => new Map<number, Way>());
+function linkDelaysOf(count: number, pairs: Iterable<Pair>): readonly ReadonlyMap<number, LinkDelay>[] {
+  const ways = Array.from({ length: count }, () => new Map<number, LinkDelay>());
   for (const { from, sent, to, received } of pairs) {
     const delay = received - sent;
-    const [out, home] = [wayTo(ways[from], to), wayTo(ways[to], from)];
+    const [out, home] = [linkDelayTo(ways[from], to), linkDelayTo(ways[to], from)];
     out.there = Math.min(out.there, delay);
     home.back = Math.min(home.back, delay);
   }
   return ways;
 }
 
-function wayTo(ways: Map<number, Way>, other: number): Way {
+function linkDelayTo(ways: Map<number, LinkDelay>, other: number): LinkDelay {
   const known = ways.get(other);
   if (known !== undefined) return known;
   const way = { there: Infinity, back: Infinity };
@@ -151,19 +155,19 @@ function placeOf(
   lasts: readonly number[],
   before: readonly (number | null)[],
   offsets: readonly number[],
-  ways: ReadonlyMap<number, Way>,
+  ways: ReadonlyMap<number, LinkDelay>,
 ): number {
   const previous = before[run];
   // A run keeps its clock across a gap in the recording.
   if (previous !== null && runs[previous].run === runs[run].run && runs[previous].end === "gap") {
     return offsets[previous];
   }
-  const bounds: Bounds = { least: -Infinity, most: Infinity };
-  if (previous !== null) bounds.least = offsets[previous] + lasts[previous];
+  const bounds: Bounds = { min: -Infinity, max: Infinity };
+  if (previous !== null) bounds.min = offsets[previous] + lasts[previous];
   for (const [other, { back, there }] of ways) {
     if (Number.isNaN(offsets[other])) continue;
-    bounds.least = Math.max(bounds.least, offsets[other] - back);
-    bounds.most = Math.min(bounds.most, offsets[other] + there);
+    bounds.min = Math.max(bounds.min, offsets[other] - back);
+    bounds.max = Math.min(bounds.max, offsets[other] + there);
   }
   return within(bounds, runs[run].began, runs[run].isExact ?? false);
 }
@@ -171,12 +175,12 @@ function placeOf(
 /**
  * Clamps the recorded start time to the bounds. Uses their midpoint if there is no such time or the bounds conflict.
  */
-function within({ least, most }: Bounds, began: number | null, isExact: boolean): number {
-  const middle = Number.isFinite(least) && Number.isFinite(most) ? (least + most) / 2 : null;
-  if (began === null || (middle !== null && least > most)) {
-    return middle ?? (Number.isFinite(least) ? least : Number.isFinite(most) ? most : 0);
+function within({ min, max }: Bounds, began: number | null, isExact: boolean): number {
+  const middle = Number.isFinite(min) && Number.isFinite(max) ? (min + max) / 2 : null;
+  if (began === null || (middle !== null && min > max)) {
+    return middle ?? (Number.isFinite(min) ? min : Number.isFinite(max) ? max : 0);
   }
   // Older recorders sampled the wall clock late, so stay closer to the midpoint.
-  const margin = isExact || middle === null ? 0 : (most - least) / 4;
-  return Math.min(Math.max(began, least + margin), most - margin);
+  const margin = isExact || middle === null ? 0 : (max - min) / 4;
+  return Math.min(Math.max(began, min + margin), max - margin);
 }

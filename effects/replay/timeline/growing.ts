@@ -7,7 +7,7 @@
 type Numbers = Uint8Array<ArrayBuffer> | Int32Array<ArrayBuffer> | Float64Array<ArrayBuffer>;
 
 /** A typed array that doubles its capacity when full. */
-export class Growing<A extends Numbers> {
+export class GrowableArray<A extends Numbers> {
   length = 0;
   #array: A;
   readonly #make: (length: number) => A;
@@ -39,19 +39,19 @@ export class Growing<A extends Numbers> {
   }
 }
 
-export type GrowingBytes = Growing<Uint8Array<ArrayBuffer>>;
+export type GrowingBytes = GrowableArray<Uint8Array<ArrayBuffer>>;
 /** 32-bit integers. */
-export type GrowingWords = Growing<Int32Array<ArrayBuffer>>;
-export type GrowingNumbers = Growing<Float64Array<ArrayBuffer>>;
+export type GrowingWords = GrowableArray<Int32Array<ArrayBuffer>>;
+export type GrowingNumbers = GrowableArray<Float64Array<ArrayBuffer>>;
 
 export function growingBytes(): GrowingBytes {
-  return new Growing((length) => new Uint8Array(length));
+  return new GrowableArray((length) => new Uint8Array(length));
 }
 
 export function growingWords(): GrowingWords {
-  return new Growing((length) => new Int32Array(length));
+  return new GrowableArray((length) => new Int32Array(length));
 }
 
 export function growingNumbers(): GrowingNumbers {
-  return new Growing((length) => new Float64Array(length));
+  return new GrowableArray((length) => new Float64Array(length));
 }

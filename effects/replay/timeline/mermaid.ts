@@ -21,24 +21,24 @@ export interface DiagramRange {
 /** Returns the lines of a Mermaid sequence diagram of the steps in `range`. */
 export function sequenceDiagram(timeline: Timeline, range: DiagramRange = {}): readonly string[] {
   const { from = 1, to = timeline.length } = range;
-  const strangers = new Set<NodeId>();
+  const unrecorded = new Set<NodeId>();
   const lines: string[] = [];
   for (let number = from; number <= Math.min(to, timeline.length); number++) {
     const step = timeline.step(number);
-    lines.push(...arrival(timeline, step, strangers), ...visibleEffects(step), ...departures(timeline, step, to));
+    lines.push(...arrival(timeline, step, unrecorded), ...visibleEffects(step), ...departures(timeline, step, to));
   }
-  const participants = [...timeline.nodes, ...strangers].sort((a, b) => a - b).map((id) => {
-    return `participant n${id} as node ${id}${strangers.has(id) ? " (no recording)" : ""}`;
+  const participants = [...timeline.nodes, ...unrecorded].sort((a, b) => a - b).map((id) => {
+    return `participant n${id} as node ${id}${unrecorded.has(id) ? " (no recording)" : ""}`;
   });
   return ["sequenceDiagram", ...[...participants, ...lines].map((line) => `  ${line}`)];
 }
 
 /** Draws a step's input: an arrow for a peer message, or a note for a host request. */
-function arrival(timeline: Timeline, step: TimelineStep, strangers: Set<NodeId>): readonly string[] {
+function arrival(timeline: Timeline, step: TimelineStep, unrecorded: Set<NodeId>): readonly string[] {
   const { message, node, number } = step;
   if (isFromPeer(message)) {
     const { from } = message;
-    if (!timeline.nodes.includes(from)) strangers.add(from);
+    if (!timeline.nodes.includes(from)) unrecorded.add(from);
     return [`n${from}->>n${node}: ${text(`${number}. ${words(message)}${fateOf(timeline, step)}`)}`];
   }
   switch (message.type) {

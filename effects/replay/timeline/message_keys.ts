@@ -26,7 +26,7 @@ const HEARTBEAT_RESPONSE = MESSAGE_TYPES.code("HeartbeatResponse");
 const INSTALL_SNAPSHOT = MESSAGE_TYPES.code("InstallSnapshot");
 const PERSISTED = MESSAGE_TYPES.code("Persisted");
 
-const SMALLEST = 1 << 14;
+const INITIAL_SLOTS = 1 << 14;
 
 /** Assigns consecutive keys from 0. Equal messages get the same key. */
 export class MessageKeys {
@@ -38,19 +38,19 @@ export class MessageKeys {
   readonly #notes = new Notes("hash");
   readonly #writer = new Writer(64);
   /** An open-addressing table with three words per slot: both halves of the hash, and the key plus 1. */
-  #table = new Int32Array(3 * SMALLEST);
-  #mask = SMALLEST - 1;
+  #table = new Int32Array(3 * INITIAL_SLOTS);
+  #mask = INITIAL_SLOTS - 1;
 
   /** Returns the key of `message`. `self` identifies the node for `Persisted`, which has no sender. */
   of(message: PeerMessage | Persisted, self: NodeId): number {
     const hasher = this.#hasher;
     hasher.reset();
     hasher.word(this.epoch);
-    this.#tell(hasher, message, self);
+    this.#hash(hasher, message, self);
     return this.#numberOf(hasher.high(), hasher.low());
   }
 
-  #tell(hasher: Hasher, message: PeerMessage | Persisted, self: NodeId): void {
+  #hash(hasher: Hasher, message: PeerMessage | Persisted, self: NodeId): void {
     switch (message.type) {
       case "Append":
         hashHeader(hasher, APPEND, message);

@@ -31,9 +31,11 @@ export class NodeUptime {
     tracks.forEach(({ node, runs }, t) => {
       const spans = this.#spans.get(node) ?? [];
       for (const run of runs) {
-        const { behind, first } = run;
+        const { afterLast, first } = run;
         const ranBefore = inOrder && run.place.at < firstStep;
-        if (behind > first) spans.push({ run, first: ranBefore ? 0 : numbers[t][first], last: numbers[t][behind - 1] });
+        if (afterLast > first) {
+          spans.push({ run, first: ranBefore ? 0 : numbers[t][first], last: numbers[t][afterLast - 1] });
+        }
       }
       this.#spans.set(node, spans.sort((a, b) => a.first - b.first));
     });

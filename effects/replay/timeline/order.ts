@@ -5,7 +5,7 @@
  * @module
  */
 import { lastUpTo } from "./ascending.ts";
-import { byMost, offsetsOf, ownTimes, type Pair } from "./clocks.ts";
+import { alignToMedianClock, offsetsOf, ownTimes, type Pair } from "./clocks.ts";
 import { pushTo } from "./push_to.ts";
 import { type Fates, NO_MESSAGE, Sends } from "./sends.ts";
 import { NO_KEY, type Track, type TrackRun } from "./track.ts";
@@ -33,7 +33,7 @@ const SLACK = { exact: 50, coarse: 2_000 } as const;
 
 const NONE = -1;
 /** Larger times are Unix milliseconds. */
-const EPOCH_TIMES = 1e11;
+const MIN_UNIX_MS = 1e11;
 
 /** Orders the steps by causality and time. `keys` is the number of distinct messages. */
 export function order(tracks: readonly Track[], keys: number): Ordered {
@@ -74,11 +74,11 @@ function sharedTimes(tracks: readonly Track[], sends: Sends, known: Known): read
     bases.push(runs.length);
     track.runs.forEach((run, i) => {
       before.push(i === 0 ? null : runs.length - 1);
-      lasts.push(run.behind > run.first ? times[t][run.behind - 1] : 0);
+      lasts.push(run.afterLast > run.first ? times[t][run.afterLast - 1] : 0);
       runs.push(run);
     });
   });
-  const offsets = byMost(
+  const offsets = alignToMedianClock(
     runs,
     bases,
     offsetsOf(runs, lasts, before, pairsOf(tracks, sends, { times, bases, ...known })),
@@ -86,8 +86,8 @@ function sharedTimes(tracks: readonly Track[], sends: Sends, known: Known): read
   runs.forEach((run, i) => run.aheadMs = run.began === null ? null : Math.round(run.began - offsets[i]));
   tracks.forEach((track, t) => {
     let last = -Infinity;
-    track.runs.forEach(({ first, behind }, i) => {
-      for (let at = first; at < behind; at++) {
+    track.runs.forEach(({ first, afterLast }, i) => {
+      for (let at = first; at < afterLast; at++) {
         times[t][at] = last = Math.max(last, times[t][at] + offsets[bases[t] + i]);
       }
     });
@@ -109,8 +109,8 @@ function* pairsOf(
 ): Generator<Pair> {
   const counts = new Int32Array(keys);
   for (const [t, track] of tracks.entries()) {
-    for (const [r, { first, behind }] of track.runs.entries()) {
-      for (let local = first; local < behind; local++) {
+    for (const [r, { first, afterLast }] of track.runs.entries()) {
+      for (let local = first; local < afterLast; local++) {
         const key = track.receives.at(local);
         const message = key === NO_KEY ? NO_MESSAGE : sends.certain(key, counts[key]++, !isExact);
         if (message === NO_MESSAGE) continue;
@@ -172,7 +172,7 @@ class Merge {
     const [track, local, at, numbers] = [this.#track, this.#local, this.#at, this.#numbers];
     // Without wall-clock times, make times relative to the first step.
     const [first] = at;
-    if (first < EPOCH_TIMES) { for (let i = 0; i < at.length; i++) at[i] -= first; }
+    if (first < MIN_UNIX_MS) { for (let i = 0; i < at.length; i++) at[i] -= first; }
     return { track, local, at, numbers, ...this.#fates() };
   }
 

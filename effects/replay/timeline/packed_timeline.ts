@@ -125,7 +125,7 @@ class PackedTimeline implements Timeline {
       if (track.node !== node) continue;
       for (const part of track.runs) {
         const local = part.first + step - part.before - 1;
-        if (part.run === run && local >= part.first && local < part.behind) return numbers[t][local];
+        if (part.run === run && local >= part.first && local < part.afterLast) return numbers[t][local];
       }
     }
     return null;
@@ -240,8 +240,8 @@ function nodesOf(tracks: readonly { readonly node: NodeId }[]): readonly NodeId[
 
 function runsOf({ ordered: { numbers }, tracks }: TimelineParts): readonly TimelineRun[] {
   const runs = tracks.flatMap(({ node, runs }, t) =>
-    runs.map(({ aheadMs, behind, before, why, end, first, leftOut, outbox, place, run, state }): TimelineRun => {
-      const [begin, last] = behind > first ? [numbers[t][first], numbers[t][behind - 1]] : [0, 0];
+    runs.map(({ aheadMs, afterLast, before, why, end, first, leftOut, outbox, place, run, state }): TimelineRun => {
+      const [begin, last] = afterLast > first ? [numbers[t][first], numbers[t][afterLast - 1]] : [0, 0];
       return { node, run, before, first: begin, last, state, outbox, aheadMs, end, why, leftOut, place };
     })
   );

@@ -16,10 +16,10 @@ export interface Tolerance {
 }
 
 /** The cost factor for negative delays. */
-const BACKWARDS = 5;
+const NEGATIVE_DELAY_COST = 5;
 
 /** The maximum number of sends considered for each receipt. */
-const MOST = 250;
+const MAX_CANDIDATES = 250;
 
 /**
  * Matches each of `fewer` events to one of `more` events, preserving order. `delay` returns the message delay that a
@@ -32,17 +32,17 @@ export function pairUp(
   { early, late }: Tolerance,
 ): Int32Array {
   const pairs = new Int32Array(fewer);
-  const [least, most] = rangesOf(fewer, more, delay, { early, late });
+  const [min, max] = rangesOf(fewer, more, delay, { early, late });
   // Dynamic programming: `sums` holds the lowest total cost up to each candidate, and `isBest` marks where it improved.
   const isBest: Uint8Array[] = [];
   let sums = new Float64Array(0);
   for (let i = 0; i < fewer; i++) {
-    const width = most[i] - least[i] + 1;
+    const width = max[i] - min[i] + 1;
     const [best, is] = [new Float64Array(width), new Uint8Array(width)];
     for (let at = 0; at < width; at++) {
-      const before = i === 0 ? 0 : sums[Math.min(least[i] + at - 1 - least[i - 1], sums.length - 1)];
-      const took = delay(i, least[i] + at);
-      const sum = before + (took < 0 ? -BACKWARDS * took : took);
+      const before = i === 0 ? 0 : sums[Math.min(min[i] + at - 1 - min[i - 1], sums.length - 1)];
+      const took = delay(i, min[i] + at);
+      const sum = before + (took < 0 ? -NEGATIVE_DELAY_COST * took : took);
       is[at] = at === 0 || sum < best[at - 1] ? 1 : 0;
       best[at] = is[at] === 1 ? sum : best[at - 1];
     }
@@ -50,9 +50,9 @@ export function pairUp(
     sums = best;
   }
   for (let i = fewer - 1, limit = more; i >= 0; i--) {
-    let at = Math.min(limit - 1, most[i]) - least[i];
+    let at = Math.min(limit - 1, max[i]) - min[i];
     while (isBest[i][at] === 0) at--;
-    pairs[i] = limit = least[i] + at;
+    pairs[i] = limit = min[i] + at;
   }
   return pairs;
 }
@@ -63,19 +63,19 @@ function rangesOf(
   more: number,
   delay: (few: number, many: number) => number,
   { early, late }: Tolerance,
-): readonly [least: Int32Array, most: Int32Array] {
-  const [least, most] = [new Int32Array(fewer), new Int32Array(fewer)];
+): readonly [min: Int32Array, max: Int32Array] {
+  const [min, max] = [new Int32Array(fewer), new Int32Array(fewer)];
   const spare = more - fewer;
   for (let i = 0, low = 0, high = 0; i < fewer; i++) {
     const isIn = (at: number): boolean => delay(i, at) >= -early && delay(i, at) <= late;
     low = Math.max(low, i);
     while (low < i + spare && !isIn(low) && isCloser(delay(i, low + 1), delay(i, low))) low++;
     high = Math.max(high, low);
-    while (high < i + spare && high - low < MOST && isIn(high + 1)) high++;
-    [least[i], most[i]] = [low, high];
+    while (high < i + spare && high - low < MAX_CANDIDATES && isIn(high + 1)) high++;
+    [min[i], max[i]] = [low, high];
     low++;
   }
-  return [least, most];
+  return [min, max];
 }
 
 function isCloser(one: number, other: number): boolean {

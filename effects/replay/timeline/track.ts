@@ -47,7 +47,7 @@ export interface TrackRun {
   /** The track position of the first step. */
   readonly first: number;
   /** The track position after the last step. */
-  behind: number;
+  afterLast: number;
   /** How far the wall clock was ahead of the cluster median at startup; null if not recorded. */
   aheadMs?: number | null;
   end: RunEnd;
@@ -123,9 +123,9 @@ export class Track {
   }
 
   /** Starts a run, or resumes one after a gap. */
-  begin(run: Omit<TrackRun, "first" | "behind" | "end" | "leftOut">): void {
+  begin(run: Omit<TrackRun, "first" | "afterLast" | "end" | "leftOut">): void {
     this.#endBlock();
-    this.runs.push({ ...run, first: this.length, behind: this.length, end: "cut", leftOut: 0 });
+    this.runs.push({ ...run, first: this.length, afterLast: this.length, end: "cut", leftOut: 0 });
     this.#writer.begin(this.length, run.state, run.payloads);
   }
 
@@ -166,7 +166,7 @@ export class Track {
     this.terms.push(after.term);
     this.commits.push(after.commit);
     this.times.push(ms);
-    this.runs[this.runs.length - 1].behind = this.length;
+    this.runs[this.runs.length - 1].afterLast = this.length;
   }
 
   /** Call after the last step. */

@@ -8,7 +8,7 @@ import { runsOf, timelineOf } from "../stories/chaos.ts";
 import { lonelyTimeline } from "../stories/lonely.ts";
 import { LED, settle, timelineIn } from "../stories/stories.ts";
 
-const CUT: Action = { type: "partition", mask: 1, lossy: true };
+const ELLIPSIS: Action = { type: "partition", mask: 1, lossy: true };
 const NO_ANSWER = "Nobody tells its host: it waits until its deadline.";
 
 Deno.test("a read of the leader's host: whom it asked, who confirmed, and when it may be served", async () => {
@@ -46,7 +46,7 @@ Deno.test("a read that a follower forwarded, told alike from its three steps", a
 
 Deno.test("a read that nobody confirms: which heartbeats were lost, and that the leader stepped down with it", async () => {
   const cut = about(
-    await timelineIn([...LED, CUT, { type: "read", node: 1 }, settle(2), { type: "heal" }, settle(1)]),
+    await timelineIn([...LED, ELLIPSIS, { type: "read", node: 1 }, settle(2), { type: "heal" }, settle(1)]),
     "ReadIndex",
   );
   assertEquals(cut.slice(2), [
@@ -56,7 +56,7 @@ Deno.test("a read that nobody confirms: which heartbeats were lost, and that the
   ]);
   const runs = runsOf({ ...PLAIN, options: { electionTick: 3, checkQuorum: true } }, [
     ...LED,
-    CUT,
+    ELLIPSIS,
     { type: "read", node: 1 },
     settle(14, true),
   ]);
@@ -74,7 +74,7 @@ Deno.test("a forwarded read is dropped by a leader that steps down, and its host
     { type: "read", node: 3 },
     { type: "deliver", to: 1, nth: 0 },
     { type: "deliver", to: 1, nth: 0 },
-    CUT,
+    ELLIPSIS,
     { type: "campaign", node: 2 },
     settle(6),
     { type: "heal" },

@@ -17,7 +17,7 @@ function run(number: number, began: number | null, changes: Partial<TrackRun> = 
     payloads: "full",
     place: { file: "", at: 0, unit: "byte" },
     first: 0,
-    behind: 0,
+    afterLast: 0,
     end: "cut",
     leftOut: 0,
     ...changes,
