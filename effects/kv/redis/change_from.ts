@@ -101,7 +101,7 @@ async function tryToChange(
   // Of keys that were not named at first, others may change the same at the same time.
   const isByItself = looks.length > (keys.length > 0 ? 1 : 0);
   if (steps.length === 0) {
-    if (seen.length === 0 || looks.length === 1 && consistency === "linearizable") return O.some(reply);
+    if (seen.length === 0) return O.some(reply);
     // Whoever writes finds out at the same time whether something has changed.
     if (isByItself || !hasCompany(server, seen)) return await isAsSeen(server, seen) ? O.some(reply) : O.none;
   }

@@ -79,3 +79,14 @@ Deno.test("a computation can end with an error, and whoever waits for the key go
   const next = changeFrom(server, [N], () => ({ steps: [], reply: OK }));
   assertEquals([await failed, await next], [error("ERR no"), OK]);
 });
+
+Deno.test("a computation that writes nothing is validated, even after a linearizable read", async () => {
+  const client = new TestClient();
+  let attempts = 0;
+  const reply = await changeFrom(client.server, [N], async ({ keys: [{ value }] }) => {
+    // A script can join the computation after this write, although the key was read before it.
+    if (++attempts <= 2) await client.node.propose(set("n", `${attempts}`));
+    return { steps: [], reply: integer(O.isSome(value) ? Number(text(value.value)) : 0) };
+  });
+  assertEquals(reply, integer(2));
+});
