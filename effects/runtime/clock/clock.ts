@@ -1,35 +1,35 @@
 /**
- * Time for a running node: monotonic milliseconds, timers, and the date. Nothing else reads a clock.
+ * A node's only source of time: a monotonic clock, timers and the date.
  *
  * @module
  */
 import { setImmediate } from "node:timers";
 import { after, now } from "./timer.ts";
 
-/** Calls a timer off; afterwards, and a second time, it does nothing. */
+/** Cancels a timer. Does nothing if the timer has fired or was already canceled. */
 export type Cancel = () => void;
 
-/** A source of time. A simulation has one that it moves by itself. */
+/** A source of time. Tests and simulations use `SimulatedClock`. */
 export interface Clock {
-  /** Milliseconds since some instant in the past; it never goes back. */
+  /** Monotonic milliseconds since an arbitrary origin. */
   now(): number;
   /** Calls `callback` once, after at least `ms` milliseconds. */
   after(ms: number, callback: () => void): Cancel;
-  /** Calls `callback` once, after everything that is ready now: what came together is handled together. */
+  /** Calls `callback` after the tasks that are ready now, like `setImmediate`. */
   soon(callback: () => void): void;
   /**
-   * Milliseconds since 1970. It may be wrong, and jump. Where a clock does not tell, `now` stands for it: that will do where
-   * all nodes share one clock, as in a simulation.
+   * The wall-clock time in Unix milliseconds, which may be wrong or jump. Default: `now()`, which is enough if all
+   * nodes share one clock.
    */
   date?(): number;
 }
 
-/** The date by `clock`, in whole milliseconds since 1970. */
+/** The wall-clock time of `clock`, as an integer in Unix milliseconds. */
 export function dateOf(clock: Pick<Clock, "now" | "date">): number {
   return Math.max(0, Math.floor(clock.date?.() ?? clock.now()));
 }
 
-/** The machine's monotonic clock. */
+/** The operating system's clock and timers. */
 export const systemClock: Clock = {
   now,
   after,

@@ -1,8 +1,8 @@
 /**
- * A clock that moves only when it is told to: years of a cluster's life in seconds, and every run the same.
+ * A deterministic clock that advances only on request.
  *
- * Between two callbacks everything that promises have made ready is finished, as in an event loop. So what
- * happens depends on nothing but the order in which timers were set.
+ * Microtasks are drained between timer callbacks, as in a real event loop, so a run depends only on the order in which
+ * its timers were set.
  *
  * @module
  */
@@ -15,7 +15,7 @@ interface Timer {
   callback: (() => void) | null;
 }
 
-/** The date on which every simulation begins, in milliseconds since 1970. */
+/** The date at which every simulation starts, in Unix milliseconds. */
 const BEGINNING = 1_700_000_000_000;
 
 /** A clock for tests and simulations. */
@@ -28,7 +28,7 @@ export class SimulatedClock implements Clock {
     return this.#now;
   }
 
-  /** It begins in November 2023. */
+  /** The simulated date in Unix milliseconds, starting in November 2023. */
   date(): number {
     return BEGINNING + this.#now;
   }
@@ -43,12 +43,12 @@ export class SimulatedClock implements Clock {
     this.after(0, callback);
   }
 
-  /** Moves on by `ms` milliseconds, calling back whatever becomes due, in order. */
+  /** Advances by `ms` milliseconds, firing timers in order. */
   async advance(ms: number): Promise<void> {
     await this.runUntil(() => false, ms);
   }
 
-  /** Moves on until `condition` holds after some callback, or `ms` milliseconds have passed; whether it holds. */
+  /** Advances until `condition` holds, for at most `ms` milliseconds. Returns whether it holds. */
   async runUntil(condition: () => boolean, ms: number): Promise<boolean> {
     const end = this.#now + ms;
     await settled();
@@ -67,13 +67,13 @@ export class SimulatedClock implements Clock {
     return true;
   }
 
-  /** Moves on until `promise` is settled, for at most `ms` milliseconds, and returns what it resolves to. */
+  /** Advances until `promise` settles and returns its value. Throws after `ms` milliseconds (default: 60,000). */
   async waitFor<A>(promise: Promise<A>, ms = 60_000): Promise<A> {
     let done = false;
     const settle = (): void => void (done = true);
     promise.then(settle, settle);
     if (!await this.runUntil(() => done, ms)) {
-      throw new Error(`Cannot wait any longer: ${ms} ms of simulated time passed.`);
+      throw new Error(`The promise did not settle within ${ms} ms of simulated time.`);
     }
     return await promise;
   }
@@ -111,7 +111,7 @@ function before(a: Timer, b: Timer): boolean {
   return a.at < b.at || (a.at === b.at && a.order < b.order);
 }
 
-/** Everything that promises have made ready is finished. */
+/** Resolves once the microtask queue is empty. */
 function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,18 +1,18 @@
 /**
- * The time and the timers that every runtime has, browsers among them.
+ * Clock functions that work in every runtime, including browsers.
  *
  * @module
  */
 
-/** Milliseconds of the machine's monotonic clock. */
+/** Monotonic time in milliseconds. */
 export function now(): number {
   return performance.now();
 }
 
-/** `setTimeout` takes no longer time: it would call back at once. */
+/** `setTimeout` fires immediately for longer delays. */
 const LONGEST_MS = 2 ** 31 - 1;
 
-/** Calls back after `ms` milliseconds. A time that has passed already is none, and a long one is waited for in parts. */
+/** Calls `callback` after `ms` milliseconds. Negative delays count as 0, and very long ones use several timers. */
 export function after(ms: number, callback: () => void): () => void {
   let left = ms > 0 ? ms : 0;
   let timer: ReturnType<typeof setTimeout>;

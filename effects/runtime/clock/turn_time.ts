@@ -1,12 +1,11 @@
 /**
- * The time, asked for once where much happens at the same moment: a request takes a few microseconds, and a look at the clock a
- * tenth of one.
+ * Caches the time for a burst of requests. Reading the clock takes about 0.1 µs, and a whole request only a few.
  *
  * @module
  */
 import type { Clock } from "./clock.ts";
 
-/** The time of `clock` at which the present turn of the event loop, or a part of it, began. */
+/** Returns a clock whose reading is reused until the microtasks already queued have run. */
 export function turnTime(clock: Pick<Clock, "now">): Pick<Clock, "now"> {
   let time: number | null = null;
   const forget = (): void => void (time = null);
@@ -14,7 +13,7 @@ export function turnTime(clock: Pick<Clock, "now">): Pick<Clock, "now"> {
     now() {
       if (time === null) {
         time = clock.now();
-        queueMicrotask(forget); // behind everything that is ready now
+        queueMicrotask(forget);
       }
       return time;
     },

@@ -1,5 +1,5 @@
 /**
- * Waiting for time to pass.
+ * An abortable delay.
  *
  * @module
  */

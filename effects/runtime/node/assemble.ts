@@ -171,7 +171,7 @@ export function assemble<Command, Reply, Query, Answer>(
     forward: (leader, proposals) => leaderClient.ask(leader, { type: "Propose", term: engine.node.term, proposals }),
     stamp: (entries) => stamping.stamp(entries),
     failed: (error) => failedRequests.write(error),
-    holdBack: () => persistence.busy && settings.holdBack,
+    holdBack: () => persistence.busy,
     gathering: gathering(WRITES),
     tracer: settings.tracer,
     mostWaiting,

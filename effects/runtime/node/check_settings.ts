@@ -1,5 +1,5 @@
 /**
- * Refuses settings that no node could work with, by the names under which they were given.
+ * Validates the options of `startNode`.
  *
  * @module
  */
@@ -8,10 +8,10 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { isNodeId } from "./members/member_change.ts";
 import type { CompleteSettings } from "./settings.ts";
 
-/** The largest command that fits into a message to a peer, with room for what stands around it. */
+/** The largest command that fits into a peer message, leaving room for headers. */
 const MOST_COMMAND_BYTES = 60 * 1024 * 1024;
 
-/** Nothing; on the left what is wrong with `settings`, in a sentence. */
+/** Returns a message about the first invalid setting, if any. */
 export function checkSettings<Command, Reply, Query, Answer>(
   settings: CompleteSettings<Command, Reply, Query, Answer>,
 ): Either<string, void> {
@@ -22,14 +22,13 @@ export function checkSettings<Command, Reply, Query, Answer>(
 type Checked = CompleteSettings<never, never, never, never>;
 
 function wrongNode({ cluster, id }: Pick<Checked, "cluster" | "id">): string | null {
-  if (!isNodeId(id)) return `\`id\` has to be a whole number from 1 on, not ${shown(id)}.`;
+  if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${shown(id)}.`;
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {
-      return '`cluster` has to name each node by its id, as in { 1: "127.0.0.1:7001" }; ids are whole numbers from 1 on, ' +
-        `and ${shown(member)} is none. An array begins with 0.`;
+      return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${shown(member)}.`;
     }
     if (typeof address !== "string" || address === "") {
-      return `\`cluster\` has to say where node ${member} listens, not ${shown(address)}.`;
+      return `\`cluster\` must give an address for node ${member}, got ${shown(address)}.`;
     }
   }
   return null;
@@ -43,12 +42,11 @@ function wrongTime(
 ): string | null {
   for (const [name, ms] of Object.entries({ electionMs, heartbeatMs, requestTimeoutMs })) {
     if (typeof ms !== "number" || !(ms > 0)) {
-      return `\`${name}\` has to be a number of milliseconds above 0, not ${shown(ms)}.`;
+      return `\`${name}\` must be a positive number of milliseconds, got ${shown(ms)}.`;
     }
   }
   if (electionTick >= 2 && electionTick < Infinity) return null;
-  return `\`heartbeatMs\` (${heartbeatMs}) may be at most half of \`electionMs\` (${electionMs}), better a tenth: ` +
-    "nodes that hear no heartbeat for so long begin an election.";
+  return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 
 function wrongLimit({ compaction, mostCommandBytes, mostWaiting, sessions, skipEntries }: Pick<
@@ -62,16 +60,16 @@ function wrongLimit({ compaction, mostCommandBytes, mostWaiting, sessions, skipE
     ...Object.entries(sessions ?? {}).map(([name, limit]) => [`sessions.${name}`, limit] as const),
   ];
   for (const [name, limit] of limits) {
-    if (limit === undefined) continue; // it is as good as left out
+    if (limit === undefined) continue;
     if (typeof limit !== "number" || !(limit >= 0)) {
-      return `\`${name}\` has to be a number from 0 on, not ${shown(limit)}.`;
+      return `\`${name}\` must be a non-negative number, got ${shown(limit)}.`;
     }
   }
   const skipped: unknown = skipEntries ?? [];
   const wrong = Array.isArray(skipped) ? skipped.find((index) => !Number.isSafeInteger(index)) : skipped;
-  if (wrong !== undefined) return `\`skipEntries\` has to be a list of indexes, as in [17], not ${shown(wrong)}.`;
+  if (wrong !== undefined) return `\`skipEntries\` must be an array of log indexes, as in [17], got ${shown(wrong)}.`;
   if (mostCommandBytes <= MOST_COMMAND_BYTES) return null;
-  return `\`mostCommandBytes\` may be at most ${MOST_COMMAND_BYTES}: a larger command would reach no other node.`;
+  return `\`mostCommandBytes\` must be at most ${MOST_COMMAND_BYTES} to fit into a peer message, got ${mostCommandBytes}.`;
 }
 
 function shown(value: unknown): string {

@@ -1,5 +1,5 @@
 /**
- * The middle of a running node, as its parts see it: the state of the reducer, and how to give it messages.
+ * The interface through which a node's components read the reducer's state and send it messages.
  *
  * @module
  */
@@ -7,17 +7,17 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { StopReason } from "./raft_node.ts";
 
-/** What steps a node's messages; `EventLoop` is the one of a running node. */
+/** Feeds messages to the reducer. Implemented by `EventLoop`. */
 export interface Engine {
   /** The state after the last message. */
   readonly node: Node;
-  /** Queues a message, which is stepped soon. */
+  /** Queues a message for the next turn of the event loop. */
   deliver(message: Message): void;
-  /** Steps a message now. Only for what must be in the state before the caller goes on; never from within an effect. */
+  /** Steps a message synchronously, for callers that need the new state. Must not be called from an effect. */
   step(message: Message): void;
-  /** Has the event loop run soon, although there is no message: a client waits for something. */
+  /** Schedules a turn without a message, so that queued client requests are submitted. */
   wake(): void;
-  /** Runs the event loop now: what was waited for has happened. `begin` is called first, and may deliver messages. */
+  /** Runs a turn synchronously. `begin` is called first and may deliver messages. */
   runNow(begin?: () => void): void;
   stop(reason: StopReason): void;
 }

@@ -1,7 +1,6 @@
 /**
- * The event loop of a running node: messages come in, are stepped through the reducer one by one, and the effects of each
- * run in order. What came together is handled together: its messages leave in one write for each peer, and its records in
- * one sync.
+ * A node's event loop: steps each message through the reducer and runs its effects in order. All messages of a turn
+ * share one socket write per peer and one fsync.
  *
  * @module
  */
@@ -17,29 +16,27 @@ import { stopReason } from "./stop_reason.ts";
 
 /** Runs the effects that the reducer returns. */
 export interface EffectHandler {
-  /** Before the messages: what clients have asked for becomes messages too. */
+  /** Starts a turn by converting queued client requests into messages. */
   gatherRequests(): void;
-  /** Whether clients have asked for something that is no message yet. */
+  /** Whether any client requests are still queued. */
   hasRequests(): boolean;
   runEffect(effect: Effect): void;
-  /** The reducer refused a message; `closeConnection` is there if a peer has sent it. */
+  /** Reports a message that the reducer refused. `closeConnection` is null for local messages. */
   refused(reason: RefusedReason, message: Message, closeConnection: CloseConnection | null): void;
-  /** After the messages: everything that was gathered is written, sent and applied. */
+  /** Ends a turn by writing, sending and applying everything that its effects queued. */
   flush(): void;
-  /** The node stops, for this reason. */
   stop(reason: StopReason): void;
 }
 
-/** Closes the connection that a message came on, because no correct peer sends it. */
+/** Closes the connection on which a protocol violation arrived. */
 export type CloseConnection = (reason: string) => void;
 
-/** A message, and how to close the connection that it came on if it came from a peer. */
 interface Received {
   readonly message: Message;
   readonly closeConnection: CloseConnection | null;
 }
 
-/** While more and more is delivered, other work goes on after so many rounds. */
+/** How often one turn drains the inbox before it yields to other work. */
 const MOST_ROUNDS = 8;
 
 /** Steps the messages of one node. */
@@ -51,21 +48,19 @@ export class EventLoop implements Engine {
   #inbox: Received[] = [];
   #isScheduled = false;
   #isRunning = false;
-  /** While it runs, somebody has woken it, or had a message stepped whose effects are not flushed yet. */
+  /** Whether `wake` was called during the current turn. */
   #isWoken = false;
   #isUnflushed = false;
   #isStopped = false;
-  /** Counted since the start. */
   readonly counters = { turns: 0, messages: 0, refused: 0 };
 
-  /** The node as it was started. */
   constructor(node: Node, clock: Clock, recorder: Pick<Recorder, "folded"> | null) {
     this.node = node;
     this.#clock = clock;
     this.#recorder = recorder;
   }
 
-  /** Begins to work, with the effects of the start. */
+  /** Starts the loop and runs the effects of the reducer's initial outbox. */
   begin(handler: EffectHandler, outbox: Outbox): void {
     this.#handler = handler;
     for (const effect of outbox) handler.runEffect(effect);
@@ -77,7 +72,7 @@ export class EventLoop implements Engine {
     this.wake();
   }
 
-  /** Takes messages of a peer, and steps them at once. */
+  /** Steps a peer's messages synchronously. */
   receive(messages: readonly PeerMessage[], closeConnection: CloseConnection): void {
     for (const message of messages) this.#inbox.push({ message, closeConnection });
     this.runNow();
@@ -94,7 +89,7 @@ export class EventLoop implements Engine {
     if (this.#isScheduled || this.#isRunning || this.#isStopped) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
-      if (this.#isScheduled) this.runNow(); // otherwise it has run meanwhile
+      if (this.#isScheduled) this.runNow(); // a synchronous turn may have run in the meantime
     });
   }
 
@@ -108,7 +103,7 @@ export class EventLoop implements Engine {
     try {
       begin();
       handler.gatherRequests();
-      // What is delivered meanwhile is stepped at once too, unless it keeps coming.
+      // Effects can deliver further messages, which are stepped in the same turn.
       for (let round = 0; round === 0 || (this.#inbox.length > 0 && round < MOST_ROUNDS); round++) {
         const inbox = this.#inbox;
         this.#inbox = [];

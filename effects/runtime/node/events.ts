@@ -1,32 +1,29 @@
 /**
- * The events of a node, for any number of listeners. A slow listener blocks nobody: beyond a limit it loses events from
- * the middle, never the last one of a kind, so that it always ends up with the state as it is.
+ * Broadcasts node events. A slow listener never blocks the node: when its buffer is full it loses older events, but
+ * never the latest of a type, so it still learns the current state.
  *
  * @module
  */
 import type { NodeEvent } from "./raft_node.ts";
 
-/** The most events that wait for a listener. */
 const MOST = 256;
 
-/** Tells events to listeners. */
 export class Events {
   readonly #listeners = new Set<Listener>();
   #ended = false;
 
-  /** Tells an event to everybody who listens. */
   emit(event: NodeEvent): void {
     for (const listener of this.#listeners) listener.take(event);
   }
 
-  /** There are no more events. */
+  /** Ends every listener's iteration. */
   end(): void {
     this.#ended = true;
     for (const listener of this.#listeners) listener.end();
     this.#listeners.clear();
   }
 
-  /** Listens from now on, until the listener returns or the events end. */
+  /** Yields future events until the listener returns or `end` is called. */
   listen(): AsyncIterable<NodeEvent> {
     const listener = new Listener(() => this.#listeners.delete(listener));
     if (this.#ended) listener.end();
@@ -75,7 +72,7 @@ class Listener implements AsyncIterator<NodeEvent> {
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  /** Drops the oldest event that is not the last one of its kind. There are fewer kinds than may wait. */
+  /** Drops the oldest event that a later one of its type supersedes. A full buffer always contains one. */
   #drop(): void {
     const index = this.#waiting.findIndex((event, i) =>
       this.#waiting.slice(i + 1).some(({ type }) => type === event.type)

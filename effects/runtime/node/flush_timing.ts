@@ -1,15 +1,11 @@
 /**
- * When messages to peers leave: at the end of the turn that sent them, in one write for each peer. Three kinds bring nothing that
- * anybody waits for, and may be a little late, so that they travel with what follows:
+ * Decides when buffered peer messages are written. Most are flushed at the end of the turn, in one write per peer.
+ * Three kinds are not urgent and wait briefly to share a write with later messages:
  *
- * - An `Append` without entries tells a follower what is committed. A client that was answered often writes again at once, and
- *   then the next entries bring that too. With a single client this saves every node two of five writes, and the client's
- *   answer need not wait for them.
- * - An `AppendResponse` that acknowledges the same index as the last one.
- * - A `Heartbeat` for reads that others have answered sooner the last time. While many read, a follower is woken for several of
- *   them at once.
- *
- * Clients of other nodes do wait until their node knows what is committed. While there are any, that is not late.
+ * - An empty `Append`, which only carries the commit index. With one sequential client, delaying it saves two of five
+ * writes. It is urgent while followers have clients of their own, who wait for that index.
+ * - An `AppendResponse` that repeats the last acknowledged index.
+ * - A read `Heartbeat` to a follower that was not needed for the previous read quorum.
  *
  * @module
  */
@@ -19,30 +15,29 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { RoundPeers } from "./leader/round_peers.ts";
 
-/** Milliseconds that a message is late at most; no timer can be shorter. */
+/** The maximum delay of a non-urgent message. This is the shortest possible timer. */
 const LATE_MS = 1;
 
-/** The same for heartbeats: where a node that has to answer is down, reads wait so long, once. */
+/** The maximum delay of a read heartbeat. If a preferred follower fails, one read round takes this much longer. */
 const LATE_HEARTBEAT_MS = 5;
 
-/** Other nodes have clients for so many milliseconds after they have asked for one. */
+/** How long after a forwarded request followers are assumed to have waiting clients. */
 const RECENT_MS = 100;
 
-/** Decides when the messages that were sent leave. */
 export class FlushTiming {
   readonly #clock: Pick<Clock, "after" | "now">;
   readonly #rounds: Pick<RoundPeers, "isAsked">;
   readonly #flush: (peers: ReadonlySet<NodeId>) => void;
-  /** Peers for which something leaves when the turn ends. */
+  /** Peers to flush at the end of this turn. */
   readonly #urgent = new Set<NodeId>();
-  /** Peers for which something may be late. */
+  /** Peers to flush when a timer fires. */
   readonly #late = new Set<NodeId>();
-  /** For how long the timers run that are running. */
+  /** The durations of the running timers. */
   readonly #timers = new Set<number>();
   #acknowledged = 0;
   #askedAt = -Infinity;
 
-  /** `flush` has everything leave that was sent to these peers. */
+  /** `flush` writes the buffered messages of the given peers. */
   constructor(
     clock: Pick<Clock, "after" | "now">,
     rounds: Pick<RoundPeers, "isAsked">,
@@ -53,7 +48,7 @@ export class FlushTiming {
     this.#flush = flush;
   }
 
-  /** A message was sent. */
+  /** Schedules the flush of a message that was just buffered. */
   sent(message: PeerMessage): void {
     if (message.type === "Heartbeat" && !this.#rounds.isAsked(message)) {
       this.#flushWithin(LATE_HEARTBEAT_MS, message.to);
@@ -61,12 +56,12 @@ export class FlushTiming {
     else this.#urgent.add(message.to);
   }
 
-  /** Another node has asked this one for its clients. */
+  /** Records that a follower forwarded a client request. */
   peerAsked(): void {
     this.#askedAt = this.#clock.now();
   }
 
-  /** The turn ends. */
+  /** Flushes the peers that have urgent messages. */
   turnEnds(): void {
     if (this.#urgent.size === 0) return;
     for (const id of this.#urgent) this.#late.delete(id);

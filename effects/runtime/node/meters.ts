@@ -1,13 +1,13 @@
 /**
- * How long a node's disk and state machine take.
+ * Latency hooks for a node's disk and state machine.
  *
  * @module
  */
 
-/** Is told every duration, in milliseconds. */
+/** Receives latencies in milliseconds, for example to fill histograms. */
 export interface Meters {
-  /** A sync of the log took so long. */
+  /** Called after each fsync of the log. */
   sync(ms: number): void;
-  /** Applying a batch took so long. */
+  /** Called after each batch that the state machine applies. */
   apply(ms: number): void;
 }

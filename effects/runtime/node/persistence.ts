@@ -1,9 +1,8 @@
 /**
- * Carries out `Persist`: one write and one sync for everything that came together (group commit), and what depends on it
- * leaves afterwards.
+ * Runs `Persist` effects with group commit: one write and one fsync per group, after which the messages that depend on
+ * the group are sent.
  *
- * While a sync is under way, the next group gathers and is written; it is synced when the sync has returned. So disk and
- * network work at the same time, and the busier the node is, the more a sync is worth.
+ * The next group is written while an fsync is in flight, so disk and network overlap and groups grow with the load.
  *
  * @module
  */
@@ -17,25 +16,20 @@ import type { Engine } from "./engine.ts";
 import type { Meters } from "./meters.ts";
 import { reasonOf } from "../problem.ts";
 
-/** What a persistence is made of. */
 export interface PersistenceParts {
   readonly engine: Engine;
   readonly storage: OpenStorage;
-  /** Where messages to peers leave. */
   readonly send: (message: PeerMessage) => void;
-  /** Time, to notice slow syncs; without that in which the process stood still. */
+  /** A clock that excludes process pauses, so that they are not blamed on the disk. */
   readonly clock: Pick<Clock, "now">;
-  /** Where a slow disk is noted. */
   readonly journal: Pick<Journal, "goesOn">;
-  /** Is told how long it took. */
   readonly meters?: Meters;
-  /** A sync that takes longer, in milliseconds, is counted as slow. */
+  /** An fsync that takes longer counts toward `slowSyncs`. */
   readonly slowMs: number;
-  /** One that takes longer holds others up, and is noted. */
+  /** An fsync that takes longer is recorded in the journal. */
   readonly notedMs: number;
 }
 
-/** Writes and syncs, in groups. */
 export class Persistence {
   readonly #parts: PersistenceParts;
   #gathered: Persist[] = [];
@@ -43,35 +37,32 @@ export class Persistence {
   #callbacks: (() => void)[] = [];
   #wantsSync = false;
   #syncing: Promise<void> | null = null;
-  /** When that has begun. */
   #syncsSince = 0;
   #failed = false;
-  /** Counted since the start. */
   readonly counters = { syncs: 0, groups: 0, slowSyncs: 0 };
 
-  /** Nothing is written yet. */
   constructor(parts: PersistenceParts) {
     this.#parts = parts;
   }
 
-  /** Whether a sync is under way. */
+  /** Whether an fsync is in flight. */
   get busy(): boolean {
     return this.#syncing !== null;
   }
 
-  /** Takes a `Persist` of the outbox; the next `flush` writes it. */
+  /** Queues an effect for the next `flush`. */
   add(persist: Persist): void {
     this.#gathered.push(persist);
   }
 
-  /** Something else was written to the storage; `durable` is called when it is. */
+  /** Requests an fsync for data written directly to the storage, and calls `durable` when it completes. */
   wantSync(durable: () => void): void {
     this.#wantsSync = true;
     this.#callbacks.push(durable);
     this.#begin();
   }
 
-  /** Writes what was gathered, and begins a sync where one is due and none is under way. */
+  /** Writes the queued effects, and starts an fsync if one is needed and none is in flight. */
   flush(): void {
     if (this.#gathered.length > 0) {
       const group = this.#gathered;
@@ -87,19 +78,19 @@ export class Persistence {
     this.#begin();
   }
 
-  /** To be called now and then: a disk that hangs is noticed, too. */
+  /** Reports a slow fsync while it is still in flight, since it may never return. */
   tick(): void {
     if (this.#syncing !== null) this.#note(this.#parts.clock.now() - this.#syncsSince);
   }
 
-  /** Resolves when nothing is under way any more. */
+  /** Resolves when no fsync is in flight. */
   async idle(): Promise<void> {
     while (this.#syncing !== null && !this.#failed) await this.#syncing;
   }
 
   #begin(): void {
     if (this.#syncing !== null || this.#failed) return;
-    if (!this.#wantsSync) { // everything before is durable: what only waited for that may leave
+    if (!this.#wantsSync) { // all earlier writes are durable, so dependent messages can be sent
       const group = this.#written;
       this.#written = [];
       this.#release(group);
@@ -141,7 +132,7 @@ export class Persistence {
     journal.goesOn({ type: "SlowDisk", leader: engine.node.role === "leader", slowestMs: ms }, ms);
   }
 
-  /** Everything in `group` is durable. */
+  /** Sends the messages that waited for `group` to become durable. */
   #release(group: readonly Persist[]): void {
     const { engine, send } = this.#parts;
     let persisted: Persisted | null = null;
@@ -156,7 +147,7 @@ export class Persistence {
   }
 }
 
-/** In a group the last report stands for all, but for a snapshot, which only one of them names. */
+/** Only a group's last `Persisted` is needed, unless an earlier one reports a snapshot. */
 function lastOf(before: Persisted | null, message: Persisted, engine: Engine): Persisted {
   if (before !== null && O.isSome(before.snapshot) && O.isNone(message.snapshot)) engine.deliver(before);
   return message;

@@ -1,5 +1,5 @@
 /**
- * A running node, as its program sees it.
+ * The public interface of a running node.
  *
  * @module
  */
@@ -14,88 +14,88 @@ import type { Address, Incarnation, SnapshotFile } from "../storage/storage.ts";
 import type { ClientAddresses } from "./members/client_addresses.ts";
 import type { WatchEvent, WatchOptions } from "./watch/watch_event.ts";
 
-/** Why a request certainly has no effect. */
+/** Why a request was rejected without taking effect. */
 export type WhyRejected =
   | RejectReason
-  /** Too many requests wait already. */
+  /** Too many requests are pending. */
   | "Overloaded"
-  /** The command, or what it is encoded to, is larger than the limit. */
+  /** The encoded command exceeds `mostCommandBytes`. */
   | "TooLarge"
-  /** The request was aborted, or the node closed, before it was handed on. */
+  /** The request was aborted or timed out, or the node closed, before it was submitted. */
   | "Aborted"
-  /** Another leader's entry took the place of this one, and later ones of this node have overtaken it: it was not proposed again. */
+  /** A new leader overwrote the entry, and retrying it would have reordered this node's proposals. */
   | "Replaced"
-  /** The client session is not known any more. An earlier attempt may have had an effect. */
+  /** The session or idempotency key has expired. An earlier attempt may have been applied. */
   | "SessionExpired"
-  /** So many client sessions and idempotency keys are in use that there is no room for a new one until the oldest expire. */
+  /** The table of sessions and idempotency keys is full until the oldest expire. */
   | "TooManyKeys"
-  /** The idempotency key belongs to another command, which was applied. */
+  /** The idempotency key was already used for a different command. */
   | "KeyReused"
   /** The session has already acknowledged the reply to this request. */
   | "AlreadyAcknowledged"
-  /** The membership cannot be changed in this way. */
+  /** The requested membership is not allowed. */
   | "InvalidChange"
-  /** The command has no bytes that its codec reads back, or an option is none; `message` says why. */
+  /** The command cannot be encoded and decoded, or an option is invalid. See `message`. */
   | "InvalidRequest"
-  /** The state machine's `query` threw; `message` says what. */
+  /** The state machine's `query` threw. See `message`. */
   | "QueryFailed";
 
-/** The request certainly has no effect, and never will. */
+/** The request did not take effect and never will. */
 export interface ProposalRejected extends Tagged<"Rejected"> {
-  /** Why. */
+  /** The cause of the rejection. */
   readonly reason: WhyRejected;
-  /** Who leads, as far as this node knows. */
+  /** The current leader, if this node knows it. */
   readonly leader: Option<{
     readonly id: NodeId;
-    /** Where it listens for its peers. */
+    /** The leader's peer address. */
     readonly address: Option<Address>;
-    /** Where clients reach it. */
+    /** The leader's client addresses. */
     readonly clients?: ClientAddresses;
   }>;
-  /** What else there is to say: what is wrong with the request, or why the node has stopped. */
+  /** Details, such as what is invalid or why the node stopped. */
   readonly message?: string;
 }
 
-/** Perhaps it has an effect, and nobody here will learn it: the node stopped, or a snapshot passed over its entry. */
+/** The request may have taken effect, but this node cannot find out, for example because it stopped. */
 export interface ProposalUnknown extends Tagged<"Unknown"> {
-  /** Why, in a sentence. */
+  /** Why the outcome is unknown. */
   readonly message: string;
-  /** Where a leader has appended it, if this node has heard that. */
+  /** The log index of the entry, if known. */
   readonly index?: number;
 }
 
-/** Perhaps it has an effect, or will have: the deadline passed, or the request was aborted, while it was under way. */
+/** The request timed out or was aborted while in flight. It may have taken effect, or still may. */
 export type ProposalTimeout = Tagged<"Timeout"> & {
-  /** Where a leader has appended it, if this node has heard that. */
+  /** The log index of the entry, if known. */
   readonly index?: number;
 };
 
-/** Why there is no reply. */
+/** Why a proposal returned no reply. */
 export type ProposeError = ProposalRejected | ProposalUnknown | ProposalTimeout;
 
-/** Why a read was not answered. It had no effect in any case. */
+/** Why a read failed. Reads are always safe to retry. */
 export type ReadError = ProposalRejected | ProposalUnknown | ProposalTimeout;
 
-/** What a request may carry. */
+/** Options for a single request. */
 export interface RequestOptions {
-  /** Milliseconds until the answer is `Timeout`; the node's `requestTimeoutMs` if it is not given. */
+  /** The timeout in milliseconds. Default: the node's `requestTimeoutMs`. */
   readonly timeoutMs?: number;
-  /** Ends the wait. */
+  /** Stops waiting for the result. A command that was already submitted may still be applied. */
   readonly signal?: AbortSignal;
   /**
-   * Makes a retry of the same command harmless for as long as the key is remembered, and has another one refused; at most 128
-   * characters.
+   * A string of 1 to 128 characters that makes retries safe. While the cluster remembers the key, a retry returns the
+   * first reply and a different command is rejected.
    */
   readonly idempotencyKey?: string;
 }
 
-/** What a read may carry. */
+/** Options for a read. */
 export interface ReadOptions extends Omit<RequestOptions, "idempotencyKey"> {
-  /** `linearizable` (the default), or `stale`: whatever this node has applied, at once. */
+  /** `linearizable` (the default), or `stale` to read this node's state without contacting the leader. */
   readonly consistency?: "linearizable" | "stale";
 }
 
-/** A change of the membership: what is to be true of these nodes afterwards. More than one goes through a joint configuration. */
+/** A membership change. Changes to several voters use joint consensus. */
 export interface MemberChanges {
   /** Nodes that become voters: new ones are added as learners first, and promoted when they have caught up. */
   readonly add?: ReadonlyMap<NodeId, Address>;
@@ -103,86 +103,86 @@ export interface MemberChanges {
   readonly learners?: ReadonlyMap<NodeId, Address>;
   /** Learners that become voters. */
   readonly promote?: readonly NodeId[];
-  /** Nodes that leave. */
+  /** Nodes to remove. */
   readonly remove?: readonly NodeId[];
 }
 
-/** A session: its commands are applied exactly once, however often they have to be sent. */
+/** A client session, which retries commands and applies each at most once. */
 export interface Session<Command, Reply> {
-  /** Its number: the index of the entry that opened it. */
+  /** The index of the log entry that opened the session. */
   readonly id: number;
-  /** As `RaftNode.propose`, but it tries again until the deadline; commands are applied in the order of the calls. */
+  /** Like `RaftNode.propose`, but retries until the timeout. Commands are applied in call order. */
   propose(command: Command, options?: RequestOptions): Promise<Either<ProposeError, Reply>>;
-  /** Ends it. */
+  /** Waits for pending commands, then closes the session. */
   close(): Promise<void>;
 }
 
-/** What is known of a member. */
+/** A member, as seen by the reporting node. */
 export interface MemberStatus {
-  /** The node. */
+  /** The member's id. */
   readonly id: NodeId;
-  /** Where it listens for its peers. */
+  /** The member's peer address. */
   readonly address: Option<Address>;
-  /** Its part in the configuration. */
+  /** The member's role in the configuration. An `outgoing` voter leaves when joint consensus ends. */
   readonly part: "voter" | "learner" | "outgoing";
-  /** Whether it is a learner that gets a vote as soon as it has caught up. */
+  /** Set on a learner that will be promoted once it has caught up. */
   readonly promised?: true;
-  /** On a leader: the last entry that it is known to hold. */
+  /** The highest index known to be replicated on the member. Only a leader reports it. */
   readonly match: Option<number>;
-  /** Whether messages to it have a connection now. */
+  /** Whether the reporting node has a connection to the member. */
   readonly connected: boolean;
-  /** By how many milliseconds its clock is ahead of that of the node that tells this; missing where that is not known. */
+  /** How far the member's clock is ahead of the reporting node's, in milliseconds. Absent if unknown. */
   readonly clockAheadMs?: number;
-  /** Where clients reach it, by the name of what is served there (`resp`, `http`); missing where that is not known. */
+  /** The member's client addresses by protocol (`resp`, `http`). Absent if unknown. */
   readonly clients?: ClientAddresses;
 }
 
-/** A node at an instant. */
+/** A node's current state. */
 export interface Status {
-  /** The cluster. */
+  /** The cluster's identifier. */
   readonly cluster: string;
-  /** The node. */
+  /** The node's id. */
   readonly id: NodeId;
-  /** Its data folder. */
+  /** The random identifier of the node's data directory. */
   readonly incarnation: Incarnation;
-  /** Where it listens for its peers. */
+  /** The node's peer address. */
   readonly address: Address;
-  /** Its role. */
+  /** The node's Raft role. */
   readonly role: RoleName;
-  /** The latest term it has seen. */
+  /** The current term. */
   readonly term: number;
-  /** Its vote in that term. */
+  /** The candidate that the node voted for in the current term. */
   readonly vote: Option<NodeId>;
-  /** The leader, as far as it is known. */
+  /** The current leader, if known. */
   readonly lead: Option<NodeId>;
-  /** The last entry of its log. */
+  /** The index of the last log entry. */
   readonly last: number;
-  /** The first entry of its log that is still there. */
+  /** The index of the first log entry that has not been compacted. */
   readonly first: number;
-  /** The last entry that is known to be durable. */
+  /** The index of the last fsynced entry. */
   readonly stable: number;
-  /** The last entry that is known to be committed. */
+  /** The commit index. */
   readonly commit: number;
-  /** The last entry that is applied. */
+  /** The index of the last applied entry. */
   readonly applied: number;
-  /** The newest snapshot; 0 if there is none. */
+  /** The index of the latest snapshot, or 0 if there is none. */
   readonly snapshot: number;
   /**
-   * The time of the log, in milliseconds since 1970. It is missing as long as a member may be of version 0.1, which knows no
-   * time; from then on, such a node cannot join.
+   * The log time of the last applied entry, in Unix milliseconds. Absent before the first command, and while a member
+   * runs a release without log time.
    */
   readonly time?: number;
   /** The applied configuration. */
   readonly configuration: ConfigurationIds;
-  /** Its members. */
+  /** The members of the applied configuration. */
   readonly members: readonly MemberStatus[];
-  /** Requests that wait for their answer. */
+  /** The number of pending proposals and reads. */
   readonly waiting: number;
-  /** Counted since the start: each name is a metric of its own. */
+  /** Counters since the node started, by metric name. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** Something that happened. */
+/** An event reported by {@linkcode RaftNode.events}. */
 export type NodeEvent =
   | {
     readonly type: "RoleChanged";
@@ -210,49 +210,44 @@ export type StopReason =
 
 /** A running node. */
 export interface RaftNode<Command, Reply, Query, Answer> {
-  /** The node. */
+  /** The node's id. */
   readonly id: NodeId;
-  /** Has the command replicated and applied, on whatever node leads, at most once. It always answers, by the deadline. */
+  /** Replicates a command through the leader and applies it at most once. Always resolves by the timeout. */
   propose(command: Command, options?: RequestOptions): Promise<Either<ProposeError, Reply>>;
-  /** Reads the state as of an instant between the call and the answer. It always answers, by the deadline. */
+  /** Queries the state machine, linearizably by default. Always resolves by the timeout. */
   read(query: Query, options?: ReadOptions): Promise<Either<ReadError, Answer>>;
-  /** Opens a session; sessions that are not used for a long stretch of the log expire. */
+  /** Opens a session, which retries commands without applying them twice. */
   openSession(options?: RequestOptions): Promise<Either<ProposeError, Session<Command, Reply>>>;
   /**
-   * Waits until this node leads, and runs `work` with a signal that aborts before another node can be elected, and with
-   * the term, which grows with every leader: a resource that refuses lower ones is safe even from work that goes on.
+   * Waits until this node is the leader and has applied the log, then runs `work` once. `signal` aborts before another
+   * node can be elected. `fence` is a fencing token that grows with every leader: a resource that rejects lower tokens
+   * is safe even from work that ignores the signal.
    */
   whileLeader<A>(
     work: (signal: AbortSignal, fence: number) => Promise<A>,
     options?: { readonly signal?: AbortSignal },
   ): Promise<Either<ProposalRejected, A>>;
-  /** What the node has noticed in the last hours. */
+  /** The problems and elections that the node observed in the last 12 hours. */
   readonly journal: Journal;
-  /** What the node knows now. */
+  /** Returns the node's current state. */
   status(): Status;
-  /**
-   * What happens from now on. A listener that does not keep up loses events in the middle, never the last one of a kind.
-   * It ends when the node has stopped.
-   */
+  /** Yields future events until the node stops. A slow listener loses older events, but never the latest of a type. */
   events(): AsyncIterable<NodeEvent>;
   /**
-   * The commands that are applied after an index: each one once, in order, and the same on every node, so that a watcher can go
-   * on with another one. What is no longer in the log is told as such. One who reads slowly costs no memory. It ends when
-   * the node has stopped.
+   * Yields the commands applied after an index, once each and in order, until the node stops. Every node yields the
+   * same sequence, so a watcher can resume on another node. Compacted entries are reported as a gap. Nothing is
+   * buffered for a slow watcher.
    */
   watch(options?: WatchOptions): AsyncIterable<WatchEvent<Command, Reply>>;
-  /** Hands the leadership over: to `to`, or to the member that is furthest. Resolves when another node leads. */
+  /** Transfers leadership to `to`, or to the best available voter. Resolves with the new leader. */
   transferLeadership(to?: NodeId, options?: RequestOptions): Promise<Either<ProposeError, NodeId>>;
-  /** Changes the membership, on whatever node leads; resolves with the new configuration when all of it is done. */
+  /** Changes the membership through the leader. Resolves with the new configuration once the change is complete. */
   changeMembers(changes: MemberChanges, options?: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>>;
-  /** Makes a snapshot now, forgets what the log does not need any more, and resolves with the snapshot's index. */
+  /** Takes a snapshot, compacts the log, and resolves with the snapshot's index. */
   compact(): Promise<number>;
-  /**
-   * A snapshot that holds everything that was acknowledged before this call, made while the node goes on. Its file is a
-   * backup; it has to be closed.
-   */
+  /** Takes an online backup that contains every write acknowledged before the call. The caller must close the file. */
   backup(options?: RequestOptions): Promise<Either<ReadError, SnapshotFile>>;
-  /** Stops in order: a leader hands over first, unless `handOver` is false. */
+  /** Shuts down gracefully. A leader first transfers leadership, unless `handOver` is false. */
   close(options?: { readonly handOver?: boolean }): Promise<void>;
   /** Resolves when the node has stopped, with the reason. */
   readonly stopped: Promise<StopReason>;

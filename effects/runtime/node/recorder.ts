@@ -1,5 +1,5 @@
 /**
- * Takes every input of a node's reducer, in order: what is needed to replay the run.
+ * The hook through which a node's run is recorded for replay.
  *
  * @module
  */
@@ -7,12 +7,12 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 
-/** A recorder. It must not throw and must not block; what it cannot keep up with it leaves out, and says so. */
+/** Receives every reducer step. It must not throw or block: if it falls behind, it drops steps and marks the gap. */
 export interface Recorder {
-  /** The node as it was started, and the outbox of its start. */
+  /** Records the initial state and outbox. */
   begin(node: Node, outbox: Outbox): void;
-  /** The node has received `message`: this is its state afterwards, and the outbox. */
+  /** Records a message with the resulting state and outbox. */
   folded(message: Message, after: Node, outbox: Outbox): void;
-  /** Writes what is left. `why` says why the node stopped by itself; nothing if it was closed. */
+  /** Flushes and closes the recording. `why` is the failure that stopped the node, absent after a graceful shutdown. */
   close(why?: string): Promise<void>;
 }

@@ -1,5 +1,5 @@
 /**
- * Which part of a running node runs which effect of the reducer.
+ * Dispatches the reducer's effects to the node's components.
  *
  * @module
  */
@@ -10,14 +10,12 @@ import type { NodeParts } from "./assemble.ts";
 import type { CloseConnection, EffectHandler } from "./event_loop.ts";
 import type { StopReason } from "./raft_node.ts";
 
-/** Gives every effect to the part that runs it. */
 export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandler {
   readonly #parts: NodeParts<Command, Reply, Query, Answer>;
   readonly stop: (reason: StopReason) => void;
-  /** Up to where the log on the disk was cut. */
+  /** The index up to which the stored log is compacted. */
   #compacted: number;
 
-  /** Runs effects with these parts. */
   constructor(parts: NodeParts<Command, Reply, Query, Answer>, stop: (reason: StopReason) => void) {
     this.#parts = parts;
     this.stop = stop;
@@ -58,9 +56,9 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
         return this.#rejected(effect);
       case "RoleChanged":
         return this.#roleChanged(effect);
-      case "ForwardedReadReady": // this host forwards no reads by way of the reducer
-      case "Refused": // the event loop has told
-      case "Fault": // the event loop has stopped the node
+      case "ForwardedReadReady": // reads are forwarded outside the reducer
+      case "Refused": // handled by the event loop
+      case "Fault": // handled by the event loop
         return;
     }
   }
@@ -81,7 +79,7 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
     reads.prepare();
   }
 
-  /** A ticket belongs to one of these. */
+  /** Offers the rejection to each component until one recognizes its ticket. */
   #rejected(rejected: Rejected): void {
     const { leadership, proposals, reads } = this.#parts;
     if (!proposals.reject(rejected) && !reads.reject(rejected)) leadership.reject(rejected);
@@ -99,10 +97,10 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
     selfWatch.roleChanged(changed);
     events.emit(changed);
     proposals.tryAgain();
-    engine.wake(); // whoever waited for a leader may go on
+    engine.wake(); // submits requests that were waiting for a leader
   }
 
-  /** The reducer has cut its log; the `Persist` effects that the disk needs for that are written already. */
+  /** Mirrors the reducer's log compaction on disk. Must run after the turn's `Persist` effects are written. */
   #compactStorage(): void {
     const { engine, storage } = this.#parts;
     const { snapshot } = engine.node.log;

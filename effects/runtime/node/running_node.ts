@@ -1,5 +1,5 @@
 /**
- * A running node, as its program uses it: what clients ask for, ticks, and the end.
+ * Implements `RaftNode` on top of the assembled components.
  *
  * @module
  */
@@ -42,7 +42,6 @@ import { Ticker } from "./ticker.ts";
 import { watch } from "./watch/watch.ts";
 import type { WatchEvent, WatchOptions } from "./watch/watch_event.ts";
 
-/** A node that runs. */
 export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Command, Reply, Query, Answer> {
   readonly id: NodeId;
   readonly stopped: Promise<StopReason>;
@@ -50,14 +49,14 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   #ticker: Ticker | null = null;
   #resolveStopped: (reason: StopReason) => void = () => {};
 
-  /** The node that was started; `run` sets it going. */
+  /** The node is idle until `run` is called. */
   constructor(started: StartedNode<Command, Reply, Query, Answer>) {
     this.id = started.identity.id;
     this.stopped = new Promise((resolve) => this.#resolveStopped = resolve);
     this.#parts = assemble(started);
   }
 
-  /** Takes what the transport brings. */
+  /** The handler for incoming peer traffic. */
   get handler(): TransportHandler {
     return this.#parts.peerHandler;
   }
@@ -66,7 +65,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     return this.#parts.journal;
   }
 
-  /** A member has said where it is. */
+  /** Records the address that a member announced. */
   met(id: NodeId, address: Address): void {
     this.#parts.network.announced(id, address);
   }
@@ -210,7 +209,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
           askLeader(this.#parts, leader, { request: { type: "Members", changes }, options }),
           TE.flatMap(() =>
             changes.remove?.includes(this.id)
-              ? TE.right(configurationAfter(engine.node.configuration, changes)) // nobody tells it any more
+              ? TE.right(configurationAfter(engine.node.configuration, changes)) // a removed node receives no more entries
               : pipe(() => reads.ready(options), TE.map((): ConfigurationIds => engine.node.configuration))
           ),
         )
@@ -227,7 +226,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     return pipe(
       () => this.#answered(() => reads.ready(options)),
       TE.flatMap(() => async () =>
-        E.fromOption((): ReadError => ({ type: "Unknown", message: "No snapshot could be made." }))(
+        E.fromOption((): ReadError => ({
+          type: "Cannot create a snapshot. See the node's log for the cause.",
+          message: "No snapshot could be made.",
+        }))(
           await snapshots.file(),
         )
       ),
@@ -244,7 +246,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     await this.stopped;
   }
 
-  /** What the state machine answers now. Most machines do so at once, and then nobody waits for a promise. */
+  /** Queries the state machine, without allocating a promise if it answers synchronously. */
   #query(query: Query): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
     const { applier, replies, settings: { stateMachine } } = this.#parts;
     const failed = (error: unknown): Either<ReadError, never> =>
@@ -257,7 +259,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     }
   }
 
-  /** The bytes of a command, if every node can read them and they are not too many. */
+  /** Encodes a command, checking that it decodes again and fits the size limit. */
   #encode(command: Command): Either<ProposeError, Bytes> {
     const { replies, settings: { mostCommandBytes, stateMachine } } = this.#parts;
     const encoded = encodeReadably(stateMachine.codec.command, command);
@@ -265,7 +267,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     return encoded.right.length > mostCommandBytes ? E.left(replies.rejected("TooLarge")) : encoded;
   }
 
-  /** What `ask` answers, also where it throws: then it was given something that is no request. */
+  /** Runs a request, converting an exception caused by invalid arguments into a rejection. */
   async #answered<A>(ask: () => Promise<Either<ProposeError, A>>): Promise<Either<ProposeError, A>> {
     try {
       return await ask();
@@ -308,7 +310,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     }
   }
 
-  /** Has a leader that is to leave hand over first: otherwise nobody leads until the next election, and nobody answers. */
+  /** Transfers leadership away from a leader that is being removed, to avoid waiting for an election timeout. */
   #leaderThatStays(leader: NodeId, { remove = [] }: MemberChanges, options: RequestOptions): TaskEither<never, NodeId> {
     const { voters } = this.#parts.engine.node.configuration;
     if (!remove.includes(leader) || voters.every((id) => remove.includes(id))) return TE.right(leader);
@@ -322,8 +324,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   }
 }
 
-/** The key, if it is one: what is no text would be the same key for many commands. */
+/** Validates an idempotency key. Distinct malformed keys could otherwise encode to the same bytes. */
 function checkedKey(key: string): string {
   if (typeof key === "string" && key !== "" && key.length <= 128 && key.isWellFormed()) return key;
-  throw new TypeError("`idempotencyKey` has to be a text of 1 to 128 characters.");
+  throw new TypeError("`idempotencyKey` must be a well-formed string of 1 to 128 characters.");
 }

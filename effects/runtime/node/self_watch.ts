@@ -1,6 +1,6 @@
 /**
- * Notes what a node sees of its cluster: elections, members that it cannot reach or that start anew, writes that wait. It looks
- * once a tick, so that no request pays for it.
+ * Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
+ * which keeps the cost off the request path.
  *
  * @module
  */
@@ -15,50 +15,45 @@ import type { OpenTransport } from "../transport/transport.ts";
 import type { Engine } from "./engine.ts";
 import { leaderOf } from "./leader/leader_of.ts";
 
-/** What it looks at. */
 export interface SelfWatchParts {
   readonly engine: Pick<Engine, "node">;
   readonly clock: Pick<Clock, "now">;
   readonly journal: Journal;
-  /** How many commands wait. */
+  /** The number of pending proposals. */
   readonly waiting: () => number;
-  /** Up to where the state machine has applied the log. */
   readonly applied: () => number;
   readonly transport: () => Pick<OpenTransport, "counters"> | null;
-  /** By how much the clock of a member is ahead of this node's, if that is known. */
+  /** How far a member's clock is ahead of this node's, if known. */
   readonly clockAheadMs: (id: NodeId) => number | undefined;
-  /** How long a member takes to answer, if that is known. */
   readonly roundTripMs: (id: NodeId) => number | undefined;
-  /** Milliseconds of an election timeout. */
   readonly electionMs: number;
 }
 
-/** The members of a new cluster start one after the other: for so long they are not missed. */
+/** The grace period after startup in which absent members are not reported, since nodes start one by one. */
 const START_MS = 10_000;
 
-/** Clocks are not compared more exactly than that. */
+/** The smallest clock offset that is reported. */
 const CLOCK_MS = 1_000;
 
-/** Who lacks what was committed so many seconds ago is behind. */
+/** A member is lagging if it lacks entries committed this many seconds ago. */
 const BEHIND_S = 10;
 
-/** Watches one node. */
 export class SelfWatch {
   readonly #parts: SelfWatchParts;
   readonly #began: number;
-  /** The last leader that was known. */
+  /** The last known leader. */
   #leader: NodeId | null = null;
-  /** Who has had this node campaign in its place, and in which term. */
+  /** The leader that transferred leadership to this node, and the term of the resulting election. */
   #successorOf: { readonly id: NodeId; readonly term: number } | null = null;
   readonly #sessions = new Map<NodeId, string>();
-  /** How many messages of each member have arrived, and when the last one had. */
+  /** Each member's message count, and when it last grew. */
   readonly #heard = new Map<NodeId, { readonly received: number; readonly at: number }>();
-  /** Since when this node runs without a break, under the same leader. */
+  /** The time of the last process pause or leader change. Silence is measured from here. */
   #listensSince: number;
   #tickAt: number;
-  /** When this node had applied something last, or nobody waited for that. */
+  /** When the applied index last advanced, or no proposal was pending. */
   #progress: { readonly applied: number; readonly at: number };
-  /** What was committed in each of the last seconds, the newest last. */
+  /** The commit index in each of the last seconds, oldest first. */
   #commits: readonly number[] = [];
   #secondAt = 0;
 
@@ -68,7 +63,6 @@ export class SelfWatch {
     this.#progress = { applied: parts.applied(), at: this.#began };
   }
 
-  /** The outbox says that the role, the term or the leader is another. */
   roleChanged({ lead, reason, term, to }: RoleChanged): void {
     const { engine: { node }, journal } = this.#parts;
     const before = this.#leader;
@@ -92,7 +86,7 @@ export class SelfWatch {
     this.#listensSince = this.#parts.clock.now();
   }
 
-  /** A member is connected, by the process `session`. */
+  /** Detects a peer's restart from a change of `session`, which identifies its process. */
   connected(peer: NodeId, session: string): void {
     const before = this.#sessions.get(peer);
     this.#sessions.set(peer, session);
@@ -100,11 +94,10 @@ export class SelfWatch {
     this.#parts.journal.add({ type: "PeerStarted", peer, start: startsIn(session) });
   }
 
-  /** To be called with every tick. */
   tick(): void {
     const { clock, electionMs, engine: { node }, journal } = this.#parts;
     const now = clock.now();
-    if (now - this.#tickAt > electionMs / 2) this.#listensSince = now; // it stood still itself
+    if (now - this.#tickAt > electionMs / 2) this.#listensSince = now; // this process was paused
     this.#tickAt = now;
     const isStarting = now - this.#began < START_MS;
     if (O.isNone(leaderOf(node)) && (this.#leader !== null || !isStarting)) {
@@ -126,7 +119,7 @@ export class SelfWatch {
       const { connected = false, received = 0 } = counters?.get(peer) ?? {};
       const before = this.#heard.get(peer);
       if (connected && received !== before?.received) this.#heard.set(peer, { received, at: now });
-      // A leader and its followers hear each other with every heartbeat.
+      // Only a leader and its followers exchange heartbeats, so silence between followers is normal.
       const speaks = node.role === "leader" || (O.isSome(node.lead) && node.lead.value === peer);
       const silentMs = now - Math.max(before?.at ?? now, speaks ? this.#listensSince : 0);
       if (connected ? speaks && silentMs >= electionMs : before !== undefined || !isStarting) {

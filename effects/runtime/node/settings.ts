@@ -1,5 +1,5 @@
 /**
- * What a node is started with.
+ * The options of `startNode` and their defaults.
  *
  * @module
  */
@@ -20,69 +20,72 @@ import { COMPACTION_LIMITS, type CompactionLimits } from "./machine/compaction.t
 import type { ClientAddresses } from "./members/client_addresses.ts";
 import type { StateMachine } from "./state_machine.ts";
 
-/** What a node is made of. Whatever has a usual value may be left out. */
+/** The options of `startNode`. */
 export interface NodeSettings<Command, Reply, Query, Answer> {
-  /** The node: a number that no other node of the cluster has, had or will have. */
+  /** The node's id: a positive integer that no other node of the cluster ever uses. */
   readonly id: NodeId;
   /**
-   * The first members of the cluster and where they listen for each other; the same on every node, for ever. They give the
-   * cluster its identity. Who is a member now is in the log.
+   * The initial members and their peer addresses. Pass the same list on every node and every start. The current
+   * membership is stored in the log.
    */
   readonly cluster: ReadonlyMap<NodeId, Address> | Readonly<Record<NodeId, Address>>;
-  /** Whether this node is none of the first members: it waits until the others add it. */
+  /** Set on a node that is not an initial member: it waits until the cluster adds it. Default: false. */
   readonly join?: boolean;
-  /** Where its peers reach it now: if the cluster knows another address, it is told this one. */
+  /** The peer address to advertise, which replaces the stored one. Default: the address that the cluster has stored. */
   readonly address?: Address;
-  /** Where other members are now, if all have moved and cannot tell each other. The cluster learns it when they answer there. */
+  /** New addresses of other members, for when all have moved at once. Each is stored once the member answers there. */
   readonly peers?: ReadonlyMap<NodeId, Address> | Readonly<Record<NodeId, Address>>;
   /**
-   * Where clients reach it, by the name of what is served there; it is given where peers reach the node, if the cluster knows
-   * that. It is asked again and again: all members are told when that changes, and have it in their `status().members`.
+   * Returns this node's client addresses by protocol, given its peer address if known. Called on every tick; changes
+   * appear in `status().members` on all nodes. Default: no addresses.
    */
   readonly clients?: (address: Address | undefined) => ClientAddresses;
-  /** Its disk. */
+  /** Stores the log and snapshots, for example `fileStorage(directory)`. */
   readonly storage: Storage;
-  /** Its way to the others. */
+  /** Connects the node to its peers, for example `tcpTransport({ listen })`. */
   readonly transport: Transport;
-  /** What is replicated. */
+  /** The state machine to replicate. */
   readonly stateMachine: StateMachine<Command, Reply, Query, Answer>;
-  /** Takes every input of the reducer. */
+  /** Records every reducer step for replay. Default: no recording. */
   readonly recorder?: Recorder;
-  /** Time. */
+  /** The source of time and timers. Default: `systemClock`. */
   readonly clock?: Clock;
-  /** Randomness. */
+  /** The source of randomness. Default: `systemRandom`. */
   readonly random?: Random;
-  /** Where events go; if it is not given, errors go to standard error. `silentLogger` says nothing. */
+  /** Receives log lines. Default: only errors are logged, to stderr. */
   readonly logger?: Logger;
-  /** Traces proposals; nothing does if it is not given. */
+  /** Traces proposals. Default: no tracing. */
   readonly tracer?: NodeTracer;
-  /** Receives durations, for histograms. */
+  /** Receives fsync and apply latencies. Default: none. */
   readonly meters?: Meters;
-  /** Milliseconds without a leader after which the others begin an election, at the least; 1,000 if it is not given. */
+  /** The minimum election timeout in milliseconds. Each timeout is drawn from one to two times this. Default: 1,000. */
   readonly electionMs?: number;
-  /** Milliseconds between two heartbeats of a leader; 100 if it is not given. */
+  /** The heartbeat interval in milliseconds, at most half of `electionMs`. Default: 100. */
   readonly heartbeatMs?: number;
-  /** Milliseconds until a request is answered at the latest; 5,000 if it is not given. */
+  /** The timeout of requests without their own `timeoutMs`, in milliseconds. Default: 5,000. */
   readonly requestTimeoutMs?: number;
-  /** Whether a leader answers reads without a quorum round while it holds a lease. It relies on the clocks' rates. */
+  /**
+   * Lets a leader with a lease serve reads without a quorum round trip. Requires clock rates within 10 % of each other.
+   * Default: false.
+   */
   readonly leaseReads?: boolean;
-  /** When the log is cut. */
+  /** When the log is compacted. Default: at 100,000 entries or 256 MiB, keeping 10,000 entries. */
   readonly compaction?: Partial<CompactionLimits>;
-  /** When client sessions are forgotten; the same on every node. */
+  /** When sessions and idempotency keys expire. Must be the same on every node. Default: `SESSION_LIMITS`. */
   readonly sessions?: SessionLimits;
   /**
-   * Committed entries at which the state machine fails, by their index: they are taken for empty ones. It has to be the same list
-   * on every node of the cluster, until each has cut its log behind them. As long as there is a list, also an empty one, entries
-   * are applied one by one, so that a failure names its own.
+   * Indexes of committed entries to treat as empty because they crash the state machine. Every node needs the same list
+   * until it has compacted those entries. With any list, even an empty one, entries are applied singly so that a
+   * failure names its entry. Default: none.
    */
   readonly skipEntries?: readonly number[];
-  /** The most requests that may wait; 100,000 if it is not given. */
+  /** The maximum number of pending proposals, and of pending reads. Default: 100,000. */
   readonly mostWaiting?: number;
-  /** The most bytes of a command; 8 MiB if it is not given. */
+  /** The maximum size of an encoded command in bytes, up to 60 MiB. Default: 8 MiB. */
   readonly mostCommandBytes?: number;
 }
 
-/** Settings without anything left out. */
+/** Settings with defaults and derived values filled in. */
 export interface CompleteSettings<Command, Reply, Query, Answer> extends
   Required<
     Omit<
@@ -92,41 +95,32 @@ export interface CompleteSettings<Command, Reply, Query, Answer> extends
   > {
   readonly cluster: ReadonlyMap<NodeId, Address>;
   readonly peers: ReadonlyMap<NodeId, Address>;
-  /** When the log is cut. */
   readonly compaction: CompactionLimits;
-  /** Takes the inputs of the reducer. */
   readonly recorder: NodeSettings<Command, Reply, Query, Answer>["recorder"];
-  /** When sessions are forgotten. */
   readonly sessions: NodeSettings<Command, Reply, Query, Answer>["sessions"];
   readonly tracer: NodeSettings<Command, Reply, Query, Answer>["tracer"];
-  /** Receives durations, for histograms. */
   readonly meters: NodeSettings<Command, Reply, Query, Answer>["meters"];
-  /** Entries that are taken for empty ones. */
   readonly skipEntries: NodeSettings<Command, Reply, Query, Answer>["skipEntries"];
-  /** Where its peers reach it now. */
   readonly address: Address | undefined;
-  /** Milliseconds of a tick. */
   readonly tickMs: number;
-  /** Ticks of an election timeout. */
+  /** The election timeout in ticks. */
   readonly electionTick: number;
-  /** The most bytes of commands that may wait to be submitted. */
+  /** The maximum total size of queued commands. */
   readonly mostWaitingBytes: number;
-  /** Whether proposals gather while a sync is under way. */
-  readonly holdBack: boolean;
 }
 
 const NO_CLIENTS: ClientAddresses = {};
 
-/** Fills in the usual values. */
+/** Fills in the defaults. */
 export function completeSettings<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer>,
 ): CompleteSettings<Command, Reply, Query, Answer> {
   const { electionMs = 1_000, heartbeatMs = 100 } = settings;
   return {
     mostWaitingBytes: 256 * 1024 * 1024,
-    holdBack: true,
+
     ...settings,
-    // One that is given as undefined is as good as left out.
+    // An explicit `undefined` also selects the default.
     join: settings.join ?? false,
     clock: settings.clock ?? systemClock,
     random: settings.random ?? systemRandom,
@@ -152,7 +146,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
   };
 }
 
-/** Where nearly all entries stayed, the log would be cut again and again. */
+/** Caps `keep` at half of `entries`; otherwise compaction would free little and run constantly. */
 function compactionLimits({ bytes, entries, keep }: Partial<CompactionLimits> = {}): CompactionLimits {
   const most = entries ?? COMPACTION_LIMITS.entries;
   return {
@@ -167,8 +161,8 @@ function addressesOf(members: NodeSettings<never, never, never, never>["cluster"
 }
 
 /**
- * How the reducer behaves in a running node: with everything on that protects a cluster. It forwards no proposals, since this
- * node does that itself, and hears what became of them.
+ * The reducer's options in a running node, with pre-vote and check-quorum on. Proposal forwarding is off because the
+ * runtime forwards proposals itself, in order to learn their outcome.
  */
 export function reducerOptions({ electionTick }: { readonly electionTick: number }): Either<OptionsError, Options> {
   return options({

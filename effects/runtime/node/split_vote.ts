@@ -1,9 +1,8 @@
 /**
- * Ends split votes sooner (§5.2): if two candidates share the votes, both would wait for another election timeout, and every
- * client with them. A candidate that was refused campaigns again within a few ticks, each at another one.
+ * Resolves split votes (§5.2) without waiting for another election timeout: a rejected candidate campaigns again after
+ * a few ticks, staggered by its position in the configuration.
  *
- * It does so only in the first election after a leader. Where disks or links are slow, votes may take longer than that, and
- * candidates have to wait for them.
+ * Only the first election after a leader is shortened, because votes may need the full timeout on slow disks or links.
  *
  * @module
  */
@@ -11,20 +10,17 @@ import * as O from "fp-ts/lib/Option.js";
 import { positionOf } from "../../../core/configuration.ts";
 import type { Engine } from "./engine.ts";
 
-/** Has a candidate campaign again. */
 export class SplitVote {
   readonly #engine: Pick<Engine, "node" | "deliver">;
-  /** The term of the last leader that was known. */
+  /** The term of the last known leader. */
   #led = 0;
-  /** Ticks since this candidate was refused. */
+  /** Ticks since this candidate was first denied a vote. */
   #waited = 0;
 
-  /** No leader is known yet. */
   constructor(engine: Pick<Engine, "node" | "deliver">) {
     this.#engine = engine;
   }
 
-  /** To be called with every tick. */
   tick(): void {
     const { node } = this.#engine;
     if (O.isSome(node.lead)) this.#led = node.term;

@@ -1,6 +1,6 @@
 /**
- * Notices that the process of a node stood still: it was paused, or its machine was, or it was busy with one thing. Whoever
- * looks at the log learns it, and the disk is not blamed for that time.
+ * Detects process pauses (SIGSTOP, a suspended VM, a blocked thread), so that they are logged and not blamed on the
+ * disk.
  *
  * @module
  */
@@ -9,28 +9,24 @@ import type { Journal } from "../diagnosis/journal.ts";
 
 export interface StandstillParts {
   readonly clock: Pick<Clock, "now">;
-  /** Where it is noted. */
   readonly journal: Pick<Journal, "add">;
-  /** Whether this node leads. */
   readonly leads: () => boolean;
-  /** Nobody has to know of less, in milliseconds. */
+  /** Shorter gaps are not treated as pauses. */
   readonly limitMs: number;
 }
 
-/** The time in which the process of a node runs. */
 export class Standstill {
   readonly #parts: StandstillParts;
   #lastLook = Infinity;
   #stoodStillMs = 0;
-  /** Whether it led when it was looked at last: behind a pause, messages may come before the tick. */
+  /** Whether the node was leader before the pause. Afterwards, a message may depose it before the next tick. */
   #led = false;
 
-  /** The process runs. */
   constructor(parts: StandstillParts) {
     this.#parts = parts;
   }
 
-  /** The clock, without the time in which the process stood still. To be called with every tick, which it is noticed by. */
+  /** Monotonic time excluding pauses. Must be called on every tick, since a gap between calls counts as a pause. */
   awakeMs(): number {
     const { clock, journal, leads, limitMs } = this.#parts;
     const now = clock.now();

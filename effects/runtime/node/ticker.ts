@@ -1,10 +1,9 @@
 /**
- * Ticks at a steady pace from a monotonic clock.
+ * Delivers ticks at a steady rate from a monotonic clock.
  *
- * After a short pause the missed ticks are made up for. After a long one (a stopped process, a machine that was asleep) a node
- * is given one heartbeat's worth of them. A follower must not campaign before it had a chance to hear from a leader that is
- * alive. A leader asks its peers with one heartbeat whether it still leads: if it sent all those that it missed, and stepped
- * down then because nobody had answered meanwhile, their election timeouts would begin anew for nothing.
+ * Ticks missed in a short pause are delivered late. After a long pause only one heartbeat interval is delivered: a
+ * follower must get the chance to hear from a live leader before it campaigns, and a leader must not reset its
+ * followers' election timers with a burst of heartbeats just before stepping down.
  *
  * @module
  */
@@ -12,19 +11,16 @@ import type { Cancel, Clock } from "../clock/clock.ts";
 import type { Random } from "../random/random.ts";
 import type { Engine } from "./engine.ts";
 
-/** What a ticker is made of. */
 export interface TickerParts {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** The randomness that every tick carries. */
   readonly random: Random;
-  /** Milliseconds of a tick. */
   readonly tickMs: number;
-  /** Called with every wake-up, after the ticks are delivered. */
+  /** Called each time the timer fires, after the ticks are delivered. */
   readonly onTick: () => void;
 }
 
-/** A timer that comes when its tick is due must find it due, whatever the sum of fractions has lost. */
+/** Absorbs floating-point error, so that a punctual timer always finds its tick due. */
 const ROUNDING = 1e-6;
 
 export class Ticker {

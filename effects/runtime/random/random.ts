@@ -1,30 +1,30 @@
 /**
- * Randomness for the shell: election timeouts, incarnations, identities of requests.
+ * Randomness for election timeouts and identifiers.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 
-/** A source of randomness. A simulation has one that a seed determines. */
+/** A source of randomness. Tests and simulations use {@linkcode seededRandom}. */
 export interface Random {
   /** A number in [0, 1). */
   next(): number;
-  /** `length` bytes that nobody can guess (from {@linkcode systemRandom}). */
+  /** Returns `length` random bytes. Those of {@linkcode systemRandom} are cryptographically secure. */
   bytes(length: number): Bytes;
 }
 
-/** The machine's randomness. */
+/** The runtime's random number generators. */
 export const systemRandom: Random = {
   next: () => Math.random(),
   bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
 };
 
-/** A name that nobody else has: `length` random bytes, in two hexadecimal digits each. */
+/** A unique name: `length` random bytes in hexadecimal. */
 export function randomName(random: Random, length = 8): string {
   return Array.from(random.bytes(length), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-/** A generator that `seed` determines (mulberry32): for tests and simulations, never for secrets. */
+/** A deterministic generator (mulberry32) for tests and simulations. Do not use it for secrets. */
 export function seededRandom(seed: number): Random {
   let state = seed >>> 0;
   const next = (): number => {

@@ -1,5 +1,5 @@
 /**
- * What the data of a normal log entry is: a client's command, by itself or within a session, or what keeps sessions.
+ * The format of a normal log entry's data: a command, with or without deduplication, or a session operation.
  *
  * ```text
  * 0 command                                          applied as often as it is in the log
@@ -28,16 +28,16 @@ export interface Plain extends Tagged<"Plain"> {
 }
 
 export interface Open extends Tagged<"Open"> {
-  /** Distinguishes the requests of two clients; it has no other meaning. */
+  /** Random bytes that make each client's entry distinct. */
   readonly nonce: Bytes;
 }
 
 /** A command of a session. */
 export interface InSession extends Tagged<"InSession"> {
   readonly session: number;
-  /** The number of the command in its session, from 1. */
+  /** The command's sequence number in its session, starting at 1. */
   readonly sequence: number;
-  /** Every reply up to this number has arrived: it need not be kept any longer. */
+  /** The client has received all replies up to this sequence number, so they can be discarded. */
   readonly acknowledged: number;
   readonly command: Bytes;
 }
@@ -46,17 +46,15 @@ export interface Close extends Tagged<"Close"> {
   readonly session: number;
 }
 
-/** A command that a key makes harmless to repeat. */
+/** A command with an idempotency key. */
 export interface Keyed extends Tagged<"Keyed"> {
-  /** The client's own name for the command. */
   readonly key: string;
   readonly command: Bytes;
 }
 
-/** What an entry holds. */
+/** The decoded data of an entry. */
 export type Envelope = Plain | Open | InSession | Close | Keyed;
 
-/** The data of the entry that holds `envelope`. */
 export function encodeEnvelope(envelope: Envelope): Bytes {
   if (envelope.type === "Plain") return plain(envelope.command);
   const writer = new Writer();
@@ -85,7 +83,7 @@ export function encodeEnvelope(envelope: Envelope): Bytes {
   return writer.copy();
 }
 
-/** What an entry's data holds; the parts are views of it. */
+/** Decodes an entry's data. Byte fields of the result are views into `data`. */
 export function decodeEnvelope(data: Bytes): Either<string, Envelope> {
   if (data.length > 0 && data[0] === 0) return E.right({ type: "Plain", command: data.subarray(1) });
   return pipe(decode(data, readOther), E.mapLeft(({ message }) => message));
@@ -107,11 +105,11 @@ function readOther(reader: Reader): Envelope {
       return { type: "Keyed", key, command: reader.remaining() };
     }
     default:
-      throw reader.failure(`this version knows entries of the kinds 0 to 4, not ${kind}`);
+      throw reader.failure(`unknown entry kind ${kind}, possibly written by a newer release`);
   }
 }
 
-/** Entries are forgotten in the order in which they were made, so they may share pieces of memory. */
+/** Entries are freed in allocation order, so they can share buffers. */
 const SLAB = new Slab();
 
 function plain(command: Bytes): Bytes {

@@ -11,7 +11,7 @@
  */
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
-import type { SystemRecord } from "../node/state_machine.ts";
+import type { SystemRecord } from "./system_record.ts";
 import type { Stamp } from "./stamp.ts";
 
 /** The name of its record. */

@@ -14,7 +14,7 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { Reader } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";
 import { Writer } from "../wire/writer.ts";
-import type { SystemRecord } from "../node/state_machine.ts";
+import type { SystemRecord } from "./system_record.ts";
 import type { Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 

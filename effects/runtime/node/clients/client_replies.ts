@@ -1,5 +1,5 @@
 /**
- * What clients are told: the reply in an outcome, what the leader has responded, and who leads instead.
+ * Converts entry outcomes and leader responses into results for clients.
  *
  * @module
  */
@@ -15,26 +15,24 @@ import type { SystemState } from "../machine/system_state.ts";
 import type { ClientDirectory } from "../members/client_directory.ts";
 import type { ProposalRejected, ProposeError, WhyRejected } from "../raft_node.ts";
 
-/** The replies of a node to its clients. */
 export class ClientReplies<Reply> {
   readonly #engine: Engine;
   readonly #system: SystemState;
   readonly #clients: Pick<ClientDirectory, "about">;
   #whyStopped: string | undefined;
 
-  /** They depend on who leads, and where that node listens for its peers and its clients. */
   constructor(engine: Engine, system: SystemState, clients: Pick<ClientDirectory, "about">) {
     this.#engine = engine;
     this.#system = system;
     this.#clients = clients;
   }
 
-  /** The node stops: from now on rejections say why. */
+  /** Makes later rejections explain why the node stopped. */
   stopped(why: string): void {
     this.#whyStopped = why;
   }
 
-  /** A rejection, with the leader as far as it is known. */
+  /** Builds a rejection that names the current leader, if known. */
   readonly rejected = (reason: WhyRejected, message = this.#whyStopped): ProposalRejected => {
     const { addresses } = this.#system;
     const leader = pipe(
@@ -58,7 +56,7 @@ export class ClientReplies<Reply> {
       case "ReplyUnreadable":
         return E.left({
           type: "Unknown",
-          message: `The command was applied, but not its reply kept: ${outcome.message}`,
+          message: `The command was applied, but its cached reply cannot be decoded: ${outcome.message}`,
         });
       case "Nothing":
         return E.left(this.rejected("InvalidRequest", "The leader cannot read the command."));
@@ -69,7 +67,7 @@ export class ClientReplies<Reply> {
     }
   };
 
-  /** The number of the session that the entry has opened. */
+  /** The id of the session that the entry opened. */
   readonly session = (outcome: EntryOutcome<Reply>): Either<ProposeError, number> =>
     outcome.type === "Opened" ? E.right(outcome.session) : E.left(
       outcome.type === "TooManyKeys"
@@ -77,7 +75,7 @@ export class ClientReplies<Reply> {
         : { type: "Unknown", message: "No session was opened." },
     );
 
-  /** What the leader, which is another node, has responded. */
+  /** Converts the response to a forwarded request. Without a response, the outcome is unknown. */
   readonly ofLeader = (response: Option<Either<WhyRejected, LeaderResponse>>): Either<ProposeError, LeaderResponse> =>
     pipe(
       response,

@@ -1,12 +1,12 @@
 /**
- * Counts the requests of clients that fail although nothing is wrong with them. The journal learns with every tick how many.
+ * Counts valid client requests that failed, and reports them to the journal once per tick.
  *
  * @module
  */
 import type { Journal } from "../../diagnosis/journal.ts";
 import type { ProposeError, WhyRejected } from "../raft_node.ts";
 
-/** Why a request can be refused that is in order. */
+/** Rejections caused by the cluster's state and not by the request. */
 const NOT_TO_BLAME: ReadonlySet<WhyRejected> = new Set([
   "NoLeader",
   "ForwardingDisabled",
@@ -32,7 +32,7 @@ export class FailedRequestCounter {
     this.#journal = journal;
   }
 
-  /** A client has got this answer to a write. */
+  /** Counts a failed write. */
   write(error: ProposeError): void {
     if (error.type === "Rejected") return this.read(error);
     this.#hasAny = true;
@@ -40,7 +40,7 @@ export class FailedRequestCounter {
     this.#index = error.index ?? this.#index;
   }
 
-  /** A client has got this answer to a read, which has no effect. */
+  /** Counts a failed read. Reads have no effect, so none counts as undecided. */
   read(error: ProposeError): void {
     const why = error.type === "Rejected" ? error.reason : error.type;
     if (error.type === "Rejected" && !NOT_TO_BLAME.has(error.reason)) return;
@@ -48,7 +48,6 @@ export class FailedRequestCounter {
     this.#refused[why] = (this.#refused[why] ?? 0) + 1;
   }
 
-  /** To be called now and then. */
   tick(): void {
     if (!this.#hasAny) return;
     const [refused, undecided, index] = [this.#refused, this.#undecided, this.#index];

@@ -1,8 +1,8 @@
 /**
- * Proposals that are under way to a leader that is another node, and may never be answered: it was cut off, or stands still.
+ * Tracks proposals forwarded to a leader that may never answer, because it is partitioned or paused.
  *
- * The log tells what became of them. Terms never go back in it, so behind the first committed entry of a later term there is
- * nothing of the leader that was asked: what is not in the log by then will never be, and can be proposed again.
+ * The log reveals their outcome. Terms never decrease along a log, so once an entry of a later term commits, a proposal
+ * that has not appeared never will and is safe to retry.
  *
  * @module
  */
@@ -10,32 +10,31 @@ import type { Bytes, Entry, NodeId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../bytes.ts";
 import type { PendingProposal } from "./landed_proposals.ts";
 
-/** Proposals that go to a leader together; all are of one term. */
+/** Proposals submitted together, in one term. */
 export type Batch<Reply> = readonly PendingProposal<Reply>[];
 
-/** The batches that are under way to other nodes. */
+/** The forwarded batches that await a response. */
 export class ForwardedProposals<Reply> {
   readonly #leaders = new Map<Batch<Reply>, NodeId>();
-  /** What was committed since the first of them left. */
+  /** The entries committed since the oldest batch was sent. */
   #committed: (readonly Entry[])[] = [];
-  /** Whether a snapshot has hidden a part of that. */
+  /** Whether a snapshot skipped entries that belong in `#committed`. */
   #isIncomplete = false;
 
   get size(): number {
     return this.#leaders.size;
   }
 
-  /** All of them, the oldest first. */
+  /** The batches in flight, oldest first. */
   get batches(): readonly Batch<Reply>[] {
     return [...this.#leaders.keys()];
   }
 
-  /** A batch is sent to `leader`. */
   add(batch: Batch<Reply>, leader: NodeId): void {
     this.#leaders.set(batch, leader);
   }
 
-  /** The fate of a batch is known; whether it was still open. */
+  /** Stops tracking a batch. Returns false if it was already settled. */
   delete(batch: Batch<Reply>): boolean {
     const wasOpen = this.#leaders.delete(batch);
     if (this.#leaders.size === 0) {
@@ -45,32 +44,32 @@ export class ForwardedProposals<Reply> {
     return wasOpen;
   }
 
-  /** Whether `leader` has a batch for which somebody still waits. */
+  /** Whether a client still waits for a batch sent to `leader`. */
   isAsked(leader: NodeId): boolean {
     for (const [batch, to] of this.#leaders) if (to === leader && isAwaited(batch)) return true;
     return false;
   }
 
-  /** Whether somebody waits for what an earlier leader than that of `term` was asked. */
+  /** Whether a client still waits for a batch sent before `term`. */
   areInDoubt(term: number): boolean {
     for (const batch of this.#leaders.keys()) if (batch[0].term < term && isAwaited(batch)) return true;
     return false;
   }
 
-  /** These entries are committed. Returns the batches whose leader can add nothing any more. */
+  /** Records committed entries. Returns the batches of earlier terms, which can no longer commit. */
   committed(entries: readonly Entry[]): readonly Batch<Reply>[] {
     if (this.#leaders.size === 0 || entries.length === 0) return [];
     this.#committed.push(entries);
     return this.#before(entries[entries.length - 1].term);
   }
 
-  /** A snapshot that ends in `term` takes the place of entries. Returns the same as `committed`. */
+  /** Like `committed`, for a snapshot whose last entry has `term`. */
   skipped(term: number): readonly Batch<Reply>[] {
     this.#isIncomplete ||= this.#leaders.size > 0;
     return this.#before(term);
   }
 
-  /** Whether some of a batch may be in the log. Another client may have written the same, so this is never certain. */
+  /** Whether part of a batch may be in the log. A match is not proof: another client may have sent the same bytes. */
   mayHaveLanded(batch: Batch<Reply>): boolean {
     const { term } = batch[0];
     return this.#isIncomplete ||
@@ -88,7 +87,7 @@ function isAwaited(batch: Batch<unknown>): boolean {
   return batch.some(({ waiter }) => waiter.waits);
 }
 
-/** A leader puts stamps before what it appends, and nothing in the place of what it cannot read. */
+/** A leader may prefix a proposal with a timestamp, or replace an undecodable one with an empty entry. */
 function mayHold(entry: Bytes, proposal: Bytes): boolean {
   const before = entry.length - proposal.length;
   return entry.length === 0 || (before >= 0 && equalBytes(entry.subarray(before), proposal));

@@ -1,7 +1,7 @@
 /**
- * Proposals whose position in the log is known, and who waits for them. If an entry of the same term is applied at that
- * position, it is the proposal. If one of a later term is applied there or before, the proposal will never be: it has been
- * replaced, and can be made again.
+ * Tracks proposals whose log position is known. If the entry applied at that index has the same term, it is the
+ * proposal. If an entry of a later term is applied at or before that index, the proposal was overwritten and is safe to
+ * retry.
  *
  * @module
  */
@@ -13,41 +13,39 @@ import type { Waiting } from "./waiter.ts";
 
 /** A proposal that a client waits for. */
 export interface PendingProposal<Reply> {
-  /** Its place among all proposals of this node. */
+  /** The sequence number among this node's proposals. */
   readonly order: number;
-  /** What is to be appended. */
   readonly proposal: Proposal;
   readonly waiter: Waiting<EntryOutcome<Reply>>;
-  /** Its trace, if anything traces it. */
   readonly trace: ProposalTrace | undefined;
-  /** The term of the leader that it was handed to; 0 if it was to none. Until then it certainly has no effect. */
+  /** The term in which the proposal was submitted, or 0 while it is queued and can still be rejected safely. */
   term: number;
 }
 
 interface Landed<Reply> {
   readonly term: number;
   readonly pending: PendingProposal<Reply>;
-  /** Another one that landed at the same index in another term. */
+  /** A proposal appended at the same index in another term. */
   readonly other: Landed<Reply> | null;
 }
 
-/** The proposals that wait for being applied, by their index. */
+/** Appended proposals that wait to be applied. */
 export class LandedProposals<Reply> {
   readonly #replaced: (pending: readonly PendingProposal<Reply>[]) => void;
   /** The last entry that was applied. */
   #last: EntryId = ORIGIN;
   readonly #byIndex = new Map<number, Landed<Reply>>();
-  /** What was applied while proposals were under way to another node: its answer may come after the entry. */
+  /** Outcomes applied while a batch was being forwarded: the leader's response may arrive after the entries. */
   readonly #recent = new Map<number, { readonly term: number; readonly outcome: EntryOutcome<Reply> }>();
 
-  /** `replaced` is told of those that will never be applied, in their order. */
+  /** `replaced` receives overwritten proposals, in order. */
   constructor(replaced: (pending: readonly PendingProposal<Reply>[]) => void) {
     this.#replaced = replaced;
   }
 
   /**
-   * Whether somebody waits for a proposal that an earlier leader than that of `term` has appended. When the first entry of that
-   * term is applied, it is known whether it has to be made again.
+   * Whether a client waits for a proposal appended before `term`. Its outcome is known once the first entry of `term`
+   * is applied.
    */
   areInDoubt(term: number): boolean {
     if (this.#byIndex.size === 0 || this.#last.term === term) return false;
@@ -55,7 +53,7 @@ export class LandedProposals<Reply> {
     return false;
   }
 
-  /** A proposal is in the log of a leader, at this position. */
+  /** Records the position at which a leader appended a proposal. */
   add(pending: PendingProposal<Reply>, index: number, term: number): void {
     pending.trace?.appended(index, term);
     const recent = this.#recent.get(index);
@@ -64,14 +62,14 @@ export class LandedProposals<Reply> {
     this.#byIndex.set(index, { term, pending, other: this.#byIndex.get(index) ?? null });
   }
 
-  /** These entries are committed; only a tracer wants to know. */
+  /** Marks the traces of these entries as committed. */
   committed(entries: readonly Entry[]): void {
     for (const { index } of entries) {
       for (const { trace } of this.#at(index)) trace?.committed();
     }
   }
 
-  /** The entry at `id` was applied, with this outcome. */
+  /** Resolves the proposal at `id`, and reports proposals that the entry overwrote. */
   applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
     const isFirstOfTerm = id.term !== this.#last.term;
     this.#last = id;
@@ -86,17 +84,17 @@ export class LandedProposals<Reply> {
     if (replaced.length > 0) this.#replaced(replaced);
   }
 
-  /** Keeps the outcome of an entry for a proposal that may turn out to have landed there. */
+  /** Keeps an outcome in case a forwarded proposal turns out to have this position. */
   remember(id: EntryId, outcome: EntryOutcome<Reply>): void {
     this.#recent.set(id.index, { term: id.term, outcome });
   }
 
-  /** No proposal is under way any more: nobody needs the outcomes that were kept. */
+  /** Discards the kept outcomes. Call when no forwarded batch is in flight. */
   forgetRecent(): void {
     this.#recent.clear();
   }
 
-  /** A snapshot has taken the place of every entry up to `last`: what happened to proposals there is not known. */
+  /** Fails the proposals covered by an installed snapshot, since their outcomes are unknown. */
   passedOver(last: EntryId): void {
     for (const at of this.#byIndex.keys()) {
       if (at > last.index) continue;
@@ -109,7 +107,7 @@ export class LandedProposals<Reply> {
     if (replaced.length > 0) this.#replaced(replaced);
   }
 
-  /** Answers those whose deadline has passed, and forgets those for whom nobody waits any more. */
+  /** Times out overdue proposals and drops abandoned ones. */
   expire(now: number): void {
     for (const [index, first] of this.#byIndex) {
       let waits = false;
@@ -137,7 +135,7 @@ export class LandedProposals<Reply> {
     return all;
   }
 
-  /** Terms never go back in a log: behind the first entry of one there is nothing of an earlier one. */
+  /** Removes proposals of earlier terms at or after `first`, since terms never decrease along a log. */
   #takeReplaced(first: EntryId): PendingProposal<Reply>[] {
     const replaced: PendingProposal<Reply>[] = [];
     for (const [index, chain] of this.#byIndex) {

@@ -1,6 +1,6 @@
 /**
- * For how long requests wait that do not say it themselves. While a leader is elected, they wait for it until their timeout. Where
- * none was there for longer than that, most likely no majority is: then clients are told sooner, and can ask elsewhere.
+ * The default request timeout. Requests normally wait through an election. After a whole timeout without a leader the
+ * quorum is probably lost, so requests fail sooner and clients can try another node.
  *
  * @module
  */
@@ -9,38 +9,32 @@ import type { Clock } from "../../clock/clock.ts";
 import type { Engine } from "../engine.ts";
 import { leaderOf } from "../leader/leader_of.ts";
 
-/** What it takes to know. */
 export interface PatienceParts {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** Milliseconds until a request is answered at the latest. */
   readonly timeoutMs: number;
-  /** Milliseconds of an election timeout. */
   readonly electionMs: number;
 }
 
-/** An election takes about so many election timeouts, even if its first round fails. */
+/** The typical length of an election in election timeouts, allowing for one failed round. */
 const ELECTION = 2;
 
-/** The patience of a node with its cluster. */
 export class Patience {
   readonly #parts: PatienceParts;
   #ledAt: number;
 
-  /** A leader is expected. */
   constructor(parts: PatienceParts) {
     this.#parts = parts;
     this.#ledAt = parts.clock.now();
   }
 
-  /** Milliseconds until a request that comes now is answered at the latest. */
+  /** The timeout for a request that starts now. */
   get ms(): number {
     const { clock, electionMs, engine, timeoutMs } = this.#parts;
     const isHopeless = O.isNone(leaderOf(engine.node)) && clock.now() - this.#ledAt > timeoutMs;
     return isHopeless ? Math.min(timeoutMs, ELECTION * electionMs) : timeoutMs;
   }
 
-  /** To be called now and then. */
   tick(): void {
     if (O.isSome(leaderOf(this.#parts.engine.node))) this.#ledAt = this.#parts.clock.now();
   }

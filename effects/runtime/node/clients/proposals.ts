@@ -1,8 +1,10 @@
 /**
- * Proposals from the client to the log: they gather, and go to the leader together, which may be this node or another.
+ * The proposal queue, which is the only place where writes are batched. While one batch is in flight (being fsynced on
+ * a leader, or forwarded by a follower) the next one accumulates, so batches grow with the load and no timer delays
+ * them.
  *
- * A proposal is either not submitted yet (then it can still be rejected for certain), under way to the leader's log, or has
- * landed in the log (`landed_proposals.ts`).
+ * A proposal is first queued, where it can still be rejected safely, then submitted, then appended
+ * (`appended_proposals.ts`).
  *
  * @module
  */
@@ -24,37 +26,30 @@ import type { Gathering } from "./gathering.ts";
 import { LandedProposals, type PendingProposal } from "./landed_proposals.ts";
 import { deadlineOf, Waiter } from "./waiter.ts";
 
-/** Where proposals landed in a log, or why they did not. */
+/** The position of a batch's first entry, or why the batch was not appended. */
 export type Landing = Either<WhyRejected, EntryId>;
 
-/** What a client wants to know of an outcome. */
+/** Derives a client's result from an entry's outcome. */
 export type ReplyOf<Reply, A> = (outcome: EntryOutcome<Reply>) => Either<ProposeError, A>;
 
-/** What proposals are made of. */
 export interface ProposalParts {
   readonly engine: Engine;
   readonly clock: Pick<Clock, "now">;
-  /** Takes proposals to a leader that is another node; none if it did not answer, and they may have landed. */
+  /** Sends proposals to a remote leader. None means no response: they may have been appended. */
   readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<Landing>>;
-  /** A number that no other request of this node has. */
   readonly ticket: () => Ticket;
-  /** What this leader appends in the place of entries: the same, with its clock. */
+  /** Adds a timestamp to entries that this leader is about to append. */
   readonly stamp: (entries: readonly Proposal[]) => readonly Proposal[];
-  /** A rejection, with the leader as far as it is known. */
   readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  /** Hears of every error that a client is told. */
+  /** Called with every error returned to a client. */
   readonly failed?: (error: ProposeError) => void;
-  /** Whether what was proposed before has to be durable before more goes to the log of this leader. */
+  /** Whether this leader should keep accumulating proposals for now. */
   readonly holdBack: () => boolean;
-  /** Whether what has gathered goes to the leader now. */
   readonly gathering: Pick<Gathering, "isComplete" | "lacks">;
-  /** What traces proposals, if anything does. */
   readonly tracer?: NodeTracer;
-  /** The most proposals that may wait. */
   readonly mostWaiting: number;
-  /** The most bytes that may wait to be submitted. */
+  /** The maximum total size of queued proposals. */
   readonly mostBytes: number;
-  /** Milliseconds until a request is answered at the latest. */
   readonly timeoutMs: number;
 }
 
@@ -64,14 +59,13 @@ export class Proposals<Reply> {
   readonly #landed: LandedProposals<Reply>;
   #gathered: PendingProposal<Reply>[] = [];
   #gatheredBytes = 0;
-  /** Rejected for a reason that will pass: proposed again with the next tick. */
+  /** Proposals rejected for a transient reason, to be retried on the next tick. */
   #retrying: PendingProposal<Reply>[] = [];
-  /** Called when the outbox says at which position of the log a batch stands, by its ticket. */
+  /** Callbacks for batches that the reducer has yet to append or reject. */
   readonly #landings = new Map<Ticket, (landing: Landing) => void>();
   readonly #forwarded = new ForwardedProposals<Reply>();
-  /** How many were ever made here. */
   #made = 0;
-  /** The last one that the leader of the newest term has in its log, or may have. */
+  /** The latest proposal that may be in the newest leader's log. */
   #lastLanded = { term: 0, order: 0 };
   #waiting = 0;
   #closed = false;
@@ -88,19 +82,18 @@ export class Proposals<Reply> {
     return this.#waiting;
   }
 
-  /** Whether some are to be submitted. */
   get hasGathered(): boolean {
     return this.#gathered.length > 0;
   }
 
-  /** Proposes the data of one entry; `replyOf` is what the client wants to know of the outcome. */
+  /** Proposes one normal entry. */
   propose<A>(data: Bytes, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
     return this.enqueue(proposal(data), options, replyOf);
   }
 
   enqueue<A>(entry: Proposal, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
     const { clock, engine, mostWaiting, mostBytes, rejected, timeoutMs } = this.#parts;
-    const failed = entry.type === "normal" ? this.#parts.failed : undefined; // others are not of clients
+    const failed = entry.type === "normal" ? this.#parts.failed : undefined; // configuration changes are not client writes
     if (this.#closed) return Promise.resolve(E.left(rejected("Aborted")));
     if (this.#waiting >= mostWaiting || this.#gatheredBytes + entry.data.length > mostBytes) {
       const overloaded = rejected("Overloaded");
@@ -122,17 +115,17 @@ export class Proposals<Reply> {
     return waiter.answered;
   }
 
-  /** Appends entries that another node has forwarded to this leader; resolves with where they landed. */
+  /** Appends entries that a follower forwarded to this leader. */
   append(entries: readonly Proposal[]): Promise<Landing> {
     return new Promise((resolve) => this.#appendHere(entries, resolve));
   }
 
-  /** Submits what has gathered, if there is a leader. */
+  /** Submits the next batch, if a leader can take it. */
   flush(): void {
-    // What is tried again goes first: the writes of one client must not overtake each other.
+    // Retries go first, to keep each client's writes in order.
     if (this.#gathered.length === 0 || this.#retrying.length > 0) return;
     const { node } = this.#parts.engine;
-    // What an earlier leader had may have to be made again, and then it goes first too.
+    // Proposals sent to an earlier leader may still need a retry, so wait for their outcome.
     if (this.#landed.areInDoubt(node.term) || this.#forwarded.areInDoubt(node.term)) return;
     if (node.role === "leader") {
       if (this.#parts.holdBack() || !this.#parts.gathering.isComplete(this.#gathered.length)) return;
@@ -142,46 +135,46 @@ export class Proposals<Reply> {
       }
     } else {
       const leader = leaderOf(node);
-      // One batch at a time: what comes meanwhile gathers, and cannot overtake it.
+      // Only one batch is in flight, so that batches cannot be reordered.
       if (O.isNone(leader) || leader.value === node.id || this.#forwarded.isAsked(leader.value)) return;
       if (!this.#parts.gathering.isComplete(this.#gathered.length)) return;
       void this.#forward(leader.value, this.#take(MOST_FORWARDED_BYTES));
     }
   }
 
-  /** The outbox says where a batch landed. */
+  /** Handles the reducer's `Appended` effect. */
   appended({ ticket, first }: Appended): void {
     this.#land(ticket, E.right({ index: first, term: this.#parts.engine.node.term }));
   }
 
-  /** The outbox says that a request was rejected; whether it was one of these. */
+  /** Handles a `Rejected` effect. Returns whether its ticket belongs to a proposal. */
   reject({ ticket, reason }: Rejected): boolean {
     return O.isSome(ticket) && this.#land(ticket.value, E.left(reason));
   }
 
-  /** The outbox says that these entries are committed. */
+  /** Call with newly committed entries, before they are applied. */
   committed(entries: readonly Entry[]): void {
     if (this.#parts.tracer !== undefined) this.#landed.committed(entries);
     this.#leadersReplaced(this.#forwarded.committed(entries));
   }
 
-  /** The outbox says that a snapshot which ends in `term` takes the place of entries. */
+  /** Call when a snapshot is about to replace entries that this node has not seen. */
   skipped({ term }: EntryId): void {
     this.#leadersReplaced(this.#forwarded.skipped(term));
   }
 
-  /** The entry at `id` was applied, with this outcome. */
+  /** Call after each entry is applied. */
   applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
     if (this.#forwarded.size > 0) this.#landed.remember(id, outcome);
     this.#landed.applied(id, outcome);
   }
 
-  /** A snapshot has taken the place of every entry up to `last`. */
+  /** Call after a snapshot that ends at `last` has been restored. */
   passedOver(last: EntryId): void {
     this.#landed.passedOver(last);
   }
 
-  /** Some time has passed, or the leader is another: what had to wait for that is proposed again. */
+  /** Moves proposals that await a retry to the front of the queue. */
   tryAgain(): void {
     if (this.#retrying.length === 0) return;
     this.#gathered = [...this.#retrying, ...this.#gathered];
@@ -190,14 +183,14 @@ export class Proposals<Reply> {
     this.#parts.engine.wake();
   }
 
-  /** Answers those whose deadline has passed. */
+  /** Fails overdue proposals. */
   expire(now: number): void {
     this.tryAgain();
     const { engine, rejected } = this.#parts;
     const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
     if (this.#gathered.some(late)) {
       const lead = leaderOf(engine.node);
-      // Behind an earlier batch they would be under way soon; otherwise the leader cannot be reached.
+      // Report `NoLeader` only if the proposals were not simply queued behind another batch.
       const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.isAsked(lead.value));
       const reason = isReached ? "Aborted" : "NoLeader";
       for (const { waiter } of this.#gathered.filter(late)) waiter.reject(rejected(reason));
@@ -210,7 +203,7 @@ export class Proposals<Reply> {
     }
   }
 
-  /** The node stops: what was not submitted is rejected, the others will never learn. */
+  /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
   close(message: string): void {
     this.#closed = true;
     const gathered = [...this.#retrying, ...this.#gathered];
@@ -222,7 +215,7 @@ export class Proposals<Reply> {
     for (const land of [...this.#landings.values()]) land(E.left("Aborted"));
   }
 
-  /** The next batch: at least one, and no more than `mostBytes` beyond that. */
+  /** Dequeues up to `maxBytes` of proposals, but at least one. */
   #take(mostBytes = Infinity): readonly PendingProposal<Reply>[] {
     const waiting = this.#gathered.filter(({ waiter }) => waiter.waits);
     const count = this.#gatheredBytes <= mostBytes ? waiting.length : countWithin(waiting, mostBytes);
@@ -252,12 +245,12 @@ export class Proposals<Reply> {
     this.#forwarded.add(batch, leader);
     if (this.#parts.tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
     const landing = await this.#parts.forward(leader, batch.map((pending) => pending.proposal));
-    if (!this.#forwarded.delete(batch)) return; // the log has told before
+    if (!this.#forwarded.delete(batch)) return; // already settled from the log
     this.#settle(batch, landing);
     this.#parts.engine.wake();
   }
 
-  /** The leaders that have these batches were replaced, and may never answer. */
+  /** Settles batches whose leader was deposed and may never respond. */
   #leadersReplaced(batches: readonly Batch<Reply>[]): void {
     for (const batch of batches) {
       const landing: Option<Landing> = this.#forwarded.mayHaveLanded(batch) ? O.none : O.some(E.left("Replaced"));
@@ -267,7 +260,7 @@ export class Proposals<Reply> {
     if (batches.length > 0) this.tryAgain();
   }
 
-  /** The leader has answered for a batch, or can no longer answer. */
+  /** Handles the leader's response to a batch, or the lack of one. */
   #settle(batch: Batch<Reply>, landing: Option<Landing>): void {
     if (O.isNone(landing) || E.isRight(landing.value)) this.#mayHaveLanded(batch[batch.length - 1]);
     if (O.isNone(landing)) {
@@ -288,10 +281,10 @@ export class Proposals<Reply> {
     else if (term === last.term && order > last.order) last.order = order;
   }
 
-  /** What certainly has no effect can be proposed again, where that will help, unless a later one has overtaken it. */
+  /** Schedules a retry if the rejection is transient and no later proposal has overtaken the batch. */
   #tryLater(batch: readonly PendingProposal<Reply>[], reason: WhyRejected): void {
     const isRetryable = RETRYABLE.has(reason) && !this.#closed;
-    // What the same leader has appended behind a proposal that was replaced is replaced, too.
+    // Later entries of the same term were overwritten too, so they have not overtaken anything.
     const since = (batch[0]?.term ?? 0) + (reason === "Replaced" ? 1 : 0);
     const others = [this.#lastLanded, ...this.#forwarded.batches.map(([first]) => first)];
     const underWay = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
@@ -306,21 +299,21 @@ export class Proposals<Reply> {
   }
 }
 
-/** A request has to fit into a message to the leader, and beside others into the queue. */
+/** Keeps a forwarded batch well below the transport's message and queue limits. */
 const MOST_FORWARDED_BYTES = 4 * 1024 * 1024;
 
 function bytesOf(pending: readonly PendingProposal<unknown>[]): number {
   return pending.reduce((sum, { proposal }) => sum + proposal.data.length, 0);
 }
 
-/** How many of the first ones have at most `mostBytes` together; one always has. */
+/** The length of the longest prefix within `maxBytes`, but at least 1. */
 function countWithin(waiting: readonly PendingProposal<unknown>[], mostBytes: number): number {
   let bytes = 0;
   const end = waiting.findIndex(({ proposal }, i) => (bytes += proposal.data.length) > mostBytes && i > 0);
   return end < 0 ? waiting.length : end;
 }
 
-/** An election or a transfer will be over soon, or is. */
+/** Rejections that end with the current election or leadership transfer. */
 const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
   "NoLeader",
   "ForwardingDisabled",

@@ -1,6 +1,6 @@
 /**
- * What clients propose, as bytes that every node can read. What is in the log and cannot be read stops them all, at once and
- * after every start; so whoever proposes reads its own bytes back before they go anywhere.
+ * Keeps undecodable commands out of the log. Such an entry would stop every node, again after each restart, so commands
+ * are decoded once before they are proposed.
  *
  * @module
  */
@@ -11,11 +11,11 @@ import { reasonOf } from "../../problem.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
 import type { Codec } from "../state_machine.ts";
 
-/** The bytes of `command`; on the left why there are none, or none that `codec` takes back. */
+/** Encodes `command` and checks that it decodes. Returns the codec's error otherwise. */
 export function encodeReadably<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
   try {
     const bytes = codec.encode(command);
-    if (!(bytes instanceof Uint8Array)) return E.left("The codec's `encode` returned no Uint8Array.");
+    if (!(bytes instanceof Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");
     if (codec.readsWhatItWrites) return E.right(bytes);
     const readBack = codec.decode(bytes);
     return E.isLeft(readBack) ? readBack : E.right(bytes);
@@ -25,8 +25,8 @@ export function encodeReadably<Command>(codec: Codec<Command>, command: Command)
 }
 
 /**
- * What a leader appends in the place of what a follower has forwarded: nothing where a command cannot be read, as Raft does with
- * changes of the configuration that are not possible. So the entries around it, which other clients wait for, stay in their places.
+ * Replaces an undecodable forwarded command with an empty entry, so that the rest of its batch keeps the positions that
+ * the follower expects.
  */
 export function readableProposal<Command>(codec: Codec<Command>, forwarded: Proposal): Proposal {
   if (codec.readsWhatItWrites) return forwarded;

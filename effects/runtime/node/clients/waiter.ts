@@ -1,6 +1,5 @@
 /**
- * A request that waits for its answer. Whatever happens, it is answered once: by its outcome, by its deadline, by its
- * caller's signal, or when the node stops.
+ * A pending request. It settles exactly once: with its outcome, at its deadline, on abort, or when the node stops.
  *
  * @module
  */
@@ -9,25 +8,24 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Clock } from "../../clock/clock.ts";
 import type { ProposeError, RequestOptions } from "../raft_node.ts";
 
-/** Somebody who waits for an `A`. */
+/** A request that waits for a value of type `A`. */
 export interface Waiting<A> {
-  /** When it has to be answered, by the clock. */
+  /** When the request times out, in monotonic milliseconds. */
   readonly deadline: number;
-  /** Whether there is no answer yet. */
+  /** Whether the request is still pending. */
   readonly waits: boolean;
-  /** This will be the answer if nothing fails: whatever `resolve` would have to do is done now. */
+  /** Computes the result ahead of time, for `resolve` to deliver. */
   prepare(answer: A): void;
-  /** What was prepared will not be the answer. */
+  /** Discards the prepared result. */
   startAgain(): void;
   resolve(answer: A): void;
-  /** Answers that there is none. */
   reject(error: ProposeError): void;
 }
 
-/** What a waiter is told: perhaps later. */
+/** A request's result, which may be asynchronous. */
 export type Answer<B> = Either<ProposeError, B> | Promise<Either<ProposeError, B>>;
 
-/** A promise of a `B`, which is what `view` makes of an `A`. */
+/** Waits for an `A` and resolves with the `B` that `view` derives from it. */
 export class Waiter<A, B = A> implements Waiting<A> {
   readonly deadline: number;
   readonly answered: Promise<Either<ProposeError, B>>;
@@ -38,7 +36,7 @@ export class Waiter<A, B = A> implements Waiting<A> {
   #forget: (() => void) | null = null;
   readonly #failed: ((error: ProposeError) => void) | undefined;
 
-  /** Begins to wait, until `deadline` at the latest; `failed` hears of the error if there is no answer, and the caller still waits. */
+  /** `failed` is called if the request is rejected, but not if its caller aborts it. */
   constructor(deadline: number, view: (answer: A) => Answer<B>, failed?: (error: ProposeError) => void) {
     this.deadline = deadline;
     this.#view = view;
@@ -46,7 +44,7 @@ export class Waiter<A, B = A> implements Waiting<A> {
     this.answered = new Promise((resolve) => this.#resolve = resolve);
   }
 
-  /** The caller can give up; then `late` is the answer. */
+  /** Fails the request with `late()` when the caller's signal aborts. */
   abortWith({ signal }: RequestOptions, late: () => ProposeError): this {
     if (signal === undefined) return this;
     const abort = (): void => void (this.waits && this.#settle(E.left(late())));
@@ -56,7 +54,7 @@ export class Waiter<A, B = A> implements Waiting<A> {
     return this;
   }
 
-  /** Calls back as soon as there is an answer, before whoever waits for it goes on. */
+  /** Registers a callback that runs on settlement, before the caller resumes. */
   whenSettled(settled: () => void): void {
     this.#whenSettled = settled;
   }
@@ -94,14 +92,18 @@ export class Waiter<A, B = A> implements Waiting<A> {
   }
 }
 
-/** When a request that begins now has to be answered. What is no time is as good as none: without one it might never be. */
+/**
+ * The deadline of a request that starts now. An invalid `timeoutMs` selects the default, so that every request ends.
+ */
 export function deadlineOf(clock: Pick<Clock, "now">, { timeoutMs }: RequestOptions, usualMs: number): number {
   return clock.now() + (typeof timeoutMs !== "number" || Number.isNaN(timeoutMs) ? usualMs : timeoutMs);
 }
 
-/** Why these are no options, or null. */
+/** Describes what is invalid about `options`, or returns null. */
 export function wrongOptions(options: RequestOptions): string | null {
-  if (typeof options !== "object" || options === null) return `The options are ${options}.`;
+  if (typeof options !== "object" || options === null) return `The options must be an object, got ${options}.`;
   const { signal } = options;
-  return signal === undefined || typeof signal?.addEventListener === "function" ? null : "`signal` is no AbortSignal.";
+  return signal === undefined || typeof signal?.addEventListener === "function"
+    ? null
+    : "`signal` must be an AbortSignal.";
 }

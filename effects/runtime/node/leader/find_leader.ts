@@ -1,6 +1,5 @@
 /**
- * Finds the leader for what only a leader can do, and asks it where that is another node. After an election it may take a
- * moment until there is one, and until it can be reached.
+ * Routes administrative requests to the leader, waiting through elections and reconnects.
  *
  * @module
  */
@@ -14,7 +13,7 @@ import { deadlineOf } from "../clients/waiter.ts";
 import type { ProposeError, RequestOptions } from "../raft_node.ts";
 import type { LeaderRequest, LeaderResponse } from "./leader_requests.ts";
 
-/** The leader, this node or another, as soon as there is one before the deadline. */
+/** Waits until a leader is known, which may be this node. Fails with `NoLeader` at the deadline. */
 export function findLeader<Command, Reply, Query, Answer>(
   { engine, replies, settings, stopping: { signal } }: NodeParts<Command, Reply, Query, Answer>,
   options: RequestOptions,
@@ -31,7 +30,7 @@ export function findLeader<Command, Reply, Query, Answer>(
   };
 }
 
-/** What `leader`, which is another node, responds, as soon as it can be reached before the deadline. */
+/** Sends a request to a remote leader, retrying until the deadline while it is unreachable. */
 export function askLeader<Command, Reply, Query, Answer>(
   { identity, leaderClient, replies, settings, stopping: { signal } }: NodeParts<Command, Reply, Query, Answer>,
   leader: NodeId,
@@ -40,7 +39,7 @@ export function askLeader<Command, Reply, Query, Answer>(
   const { clock, requestTimeoutMs, tickMs } = settings;
   return async () => {
     const deadline = deadlineOf(clock, options, requestTimeoutMs);
-    // The leader hangs up when this node has left; asked again, it says that this is so.
+    // The leader disconnects a node that it removes, so the response may be lost. A retry confirms the removal.
     const isLeaving = request.type === "Members" && request.changes.remove?.includes(identity.id);
     for (;;) {
       const response = await leaderClient.ask(leader, request, options);

@@ -1,5 +1,5 @@
 /**
- * Asks the leader, which is another node, and waits for its response for as long as a request may take.
+ * Sends requests to peers, usually the leader, and enforces their timeouts.
  *
  * @module
  */
@@ -15,24 +15,20 @@ import type { RequestOptions, WhyRejected } from "../raft_node.ts";
 import { deadlineOf } from "../clients/waiter.ts";
 import { decodeResponse, encodeRequest, type LeaderRequest, type LeaderResponse } from "./leader_requests.ts";
 
-/** What it takes to ask. */
 export interface LeaderClientParts {
-  /** A random name of this run: together with a counter it names a request for ever. */
+  /** A random name for this process. Together with a counter it makes request ids unique across restarts. */
   readonly run: string;
   readonly clock: Clock;
-  /** Milliseconds until a request is given up. */
   readonly timeoutMs: number;
   readonly transport: () => OpenTransport | null;
   readonly signal: AbortSignal;
 }
 
-/** Asks leaders that are other nodes. */
 export class LeaderClient {
   readonly #parts: LeaderClientParts;
   readonly #waiting = new Map<AbortController, number>();
   #counter = 0;
 
-  /** Nothing was asked yet. */
   constructor(parts: LeaderClientParts) {
     this.#parts = parts;
     parts.signal.addEventListener("abort", () => {
@@ -41,8 +37,8 @@ export class LeaderClient {
   }
 
   /**
-   * Asks `leader` once. None: there was no response, and the request may have been carried out. What has never left this node is
-   * rejected, and can be asked again.
+   * Sends a request once. None means that no response arrived and the request may have been executed. A request that
+   * was never sent is rejected, and is safe to retry.
    */
   async ask(
     leader: NodeId,
@@ -67,7 +63,7 @@ export class LeaderClient {
     return pipe(response, O.chain((bytes) => O.fromEither(decodeResponse(bytes))));
   }
 
-  /** Gives up on what is late. */
+  /** Aborts overdue requests. */
   expire(now: number): void {
     for (const [controller, deadline] of this.#waiting) if (deadline <= now) controller.abort();
   }

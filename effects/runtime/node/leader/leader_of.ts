@@ -1,5 +1,5 @@
 /**
- * Whom the requests of clients are for.
+ * Determines where client requests are sent.
  *
  * @module
  */
@@ -10,8 +10,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 
 /**
- * The leader that `node` follows. One that was removed knows the last one for ever, but hears no more what becomes of requests: it
- * has none.
+ * The leader that `node` follows. A removed node has none: it remembers its last leader, but would never learn a
+ * request's outcome.
  */
 export function leaderOf({ configuration, id, lead, role }: Node): Option<NodeId> {
   return role === "leader" || positionOf(configuration, id) >= 0 ? lead : O.none;

@@ -1,6 +1,6 @@
 /**
- * What a node asks the leader for its clients, and the responses, as bytes. They travel beside Raft's messages, so that a
- * rejection comes back and a request that arrives twice is carried out once (`seen_requests.ts`).
+ * The requests that nodes send each other outside the Raft protocol, and their encoding. Unlike Raft messages they have
+ * responses and are deduplicated (`seen_requests.ts`).
  *
  * ```text
  * request    run, counter, kind, …            propose: term, proposals; read: nothing; transfer: to; members: changes;
@@ -29,41 +29,39 @@ import type { ClientAddresses } from "../members/client_addresses.ts";
 
 /** Asks to append entries to the log. */
 export interface ProposeRequest extends Tagged<"Propose"> {
-  /** The term in which the receiver led when it was asked; in another one the request has come too late. */
+  /** The leader's term as known to the sender. The request is rejected in any other term. */
   readonly term: number;
   readonly proposals: readonly Proposal[];
 }
 
-/** Asks from which index on a read may be served. */
+/** Asks for a read index. */
 export type ReadRequest = Tagged<"Read">;
 
-/** Asks to hand the leadership over: to a node, or to the one whose log is longest. */
+/** Asks for a leadership transfer, to `to` or to the best available voter. */
 export interface TransferRequest extends Tagged<"Transfer"> {
   readonly to: Option<NodeId>;
 }
 
 /** Asks to change the membership. */
 export interface MembersRequest extends Tagged<"Members"> {
-  /** What is to be true afterwards. */
   readonly changes: MemberChanges;
 }
 
-/** Tells where a member listens now. */
+/** Reports a member's new peer address. */
 export interface MovedRequest extends Tagged<"Moved"> {
   readonly id: NodeId;
   readonly address: Address;
 }
 
-/** Asks any node for its clock, in milliseconds since 1970, and for how much of the log it will always hold. */
+/** Asks any node for its date and its last committed, durable index. Older releases use it in place of `Probe`. */
 export type DateRequest = Tagged<"Date">;
 
-/** Tells any node where clients reach the one that asks. */
+/** Announces the sender's client addresses to any node. */
 export interface ClientsRequest extends Tagged<"Clients"> {
   readonly id: NodeId;
   readonly addresses: ClientAddresses;
 }
 
-/** What a leader is asked. */
 export type LeaderRequest =
   | ProposeRequest
   | ReadRequest
@@ -74,14 +72,14 @@ export type LeaderRequest =
   | ClientsRequest;
 
 /**
- * Where it did what it was asked: the position of the first entry, the index for a read, the node that leads now, or the clock;
- * that with the last entry that is committed and durable there, in the place of the term.
+ * A successful response. For `Propose` it is the position of the first entry. Otherwise `index` holds the result: a
+ * read index, the new leader, or a date. For `Date`, `term` holds the last committed, durable index.
  */
 export type LeaderResponse = EntryId;
 
-/** What tells a request from every other one, also from those of an earlier run of the same node. */
+/** Identifies a request, even across restarts of its sender. */
 export interface RequestId {
-  /** A random name of the run of the node that asks: it counts from 1 with every start. */
+  /** A random name for the sending process, whose counter starts at 1. */
   readonly run: string;
   readonly counter: number;
 }
@@ -101,7 +99,6 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
   KeyReused: 25,
 });
 
-/** The bytes of a request. */
 export function encodeRequest({ run, counter }: RequestId, request: LeaderRequest): Bytes {
   const writer = new Writer();
   writer.string(run);
@@ -125,7 +122,7 @@ export function encodeRequest({ run, counter }: RequestId, request: LeaderReques
       writeChanges(writer, request.changes);
       break;
     case "Moved":
-      writer.u8(4); // older versions know only those before
+      writer.u8(4);
       writer.varint(request.id);
       writer.string(request.address);
       break;
@@ -141,7 +138,7 @@ export function encodeRequest({ run, counter }: RequestId, request: LeaderReques
   return writer.copy();
 }
 
-/** Reads a request. Proposals hold copies of their bytes. */
+/** Decodes a request. Proposal data is copied, so `bytes` may be reused. */
 export function decodeRequest(bytes: Bytes): Either<string, readonly [RequestId, LeaderRequest]> {
   return read(bytes, (reader) => {
     const id: RequestId = { run: reader.string(), counter: reader.varint() };
@@ -149,7 +146,6 @@ export function decodeRequest(bytes: Bytes): Either<string, readonly [RequestId,
   });
 }
 
-/** The bytes of a response. */
 export function encodeResponse(response: Either<WhyRejected, LeaderResponse>): Bytes {
   const writer = new Writer();
   if (E.isLeft(response)) {

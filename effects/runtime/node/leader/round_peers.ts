@@ -1,6 +1,6 @@
 /**
- * Whose answers a leader needs to serve reads. A round (thesis §6.4) is over when a majority has answered; the others answer in
- * vain, and being woken for that costs a follower more than anything else in the round.
+ * Chooses the followers to contact first in a read round (thesis §6.4). A round needs only a majority, and waking the
+ * other followers is its largest cost.
  *
  * @module
  */
@@ -8,15 +8,15 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Heartbeat, HeartbeatResponse } from "../../../../core/message.ts";
 
-/** Remembers which answers were enough the last time. */
+/** Remembers which followers completed the previous read quorum. */
 export class RoundPeers {
-  /** The round under way: the position of its last read. */
+  /** The read position that identifies the current round. */
   #round = 0;
   #answered: NodeId[] = [];
-  /** Empty until a round is over. */
+  /** The followers in the previous quorum. Empty before the first round completes. */
   #enough: readonly NodeId[] = [];
 
-  /** This heartbeat is sent. Whether reads may wait for its answer. */
+  /** Records an outgoing heartbeat and returns whether it is urgent. */
   isAsked({ read, to }: Heartbeat): boolean {
     if (O.isNone(read)) return true;
     if (read.value !== this.#round) {
@@ -26,12 +26,11 @@ export class RoundPeers {
     return this.#enough.length === 0 || this.#enough.includes(to);
   }
 
-  /** A peer has answered a heartbeat. */
   answered({ from, read }: HeartbeatResponse): void {
     if (O.isSome(read) && read.value === this.#round) this.#answered.push(from);
   }
 
-  /** The round under way is over. */
+  /** Call when the current round has reached a quorum. */
   confirmed(): void {
     this.#enough = this.#answered;
     this.#answered = [];

@@ -1,32 +1,31 @@
 /**
- * Which requests a leader has seen, so that each is carried out once, however often the network delivers it.
+ * Deduplicates peer requests, which the network may deliver more than once.
  *
  * @module
  */
 import type { NodeId } from "../../../../core/entry.ts";
 import type { RequestId } from "./leader_requests.ts";
 
-/** How many requests of one run are told apart; older ones count as seen. */
+/** How many recent requests are tracked per peer process. Older ones count as duplicates. */
 const WINDOW = 4096;
 
-/** How many runs of other nodes are remembered. */
+/** The maximum number of peer processes tracked. */
 const MOST_RUNS = 1024;
 
-/** What was seen of one run of a node, by the numbers of its requests. */
+/** The request counters seen from one peer process. */
 interface Run {
   highest: number;
-  /** The last request with proposals. */
+  /** The counter of the latest `Propose` request. */
   lastProposals: number;
   readonly seen: Set<number>;
 }
 
-/** Which requests of its peers a node has seen: each is carried out once, whatever the network doubles. */
 export class SeenRequests {
   readonly #runs = new Map<string, Run>();
 
   /**
-   * Whether proposals that their node has sent later are here already. A node sends more to the same leader only when nobody
-   * waits for the earlier ones any more, so these can be left out; appended now, they would change the order of a client.
+   * Whether a later batch from the same sender has already arrived. Appending this one would reorder a client's writes.
+   * Dropping it is safe: a node sends the next batch only after giving up on the previous one.
    */
   isOvertaken(from: NodeId, { run, counter }: RequestId): boolean {
     const window = this.#window(`${from}/${run}`);

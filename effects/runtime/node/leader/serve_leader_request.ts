@@ -1,5 +1,5 @@
 /**
- * Carries out what another node asks this one, which it takes for the leader.
+ * Executes requests from other nodes.
  *
  * @module
  */
@@ -44,7 +44,7 @@ export async function serveLeaderRequest<Reply>(
 ): Promise<Either<WhyRejected, LeaderResponse>> {
   switch (request.type) {
     case "Propose":
-      // A request that was held up must not come behind what its client has proposed since, to another leader.
+      // A delayed request must not be appended after writes that its client has since sent to another leader.
       if (request.term !== engine.node.term) return E.left("SteppedDown");
       timing.peerAsked();
       return await proposals.append(request.proposals.map(readable));
@@ -73,7 +73,7 @@ function at(index: number): LeaderResponse {
   return { index, term: 0 };
 }
 
-/** Only a rejection can be told: of everything else the outcome is not known. */
+/** Only rejections can be encoded. For other errors the request fails, which the peer treats as an unknown outcome. */
 function whyRejected(error: ProposeError): WhyRejected {
   if (error.type === "Rejected") return error.reason;
   throw new Error(`The outcome is not known: ${error.type}.`);

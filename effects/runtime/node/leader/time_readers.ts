@@ -1,5 +1,5 @@
 /**
- * Who can read time in the log: as long as a member cannot, a leader puts none into it.
+ * Decides when a leader may start writing timestamps, which the oldest release cannot decode.
  *
  * @module
  */
@@ -10,9 +10,8 @@ import type { PeerAdmission } from "../peer_admission.ts";
 import type { PeerNetwork } from "../peer_network.ts";
 
 /**
- * Whether every member of a leader's cluster can read time in the log, and everybody who is connected: it may be about to
- * become a member. Who was never met is no reason to wait: it has no part in an older cluster, and state machines of a new one
- * count on having time from the first command on.
+ * Whether every member, and every connected node that may become one, can decode timestamps. A member that never
+ * connected is ignored, so that a new cluster has log time from its first command.
  */
 export function everybodyReadsTime({ node }: Engine, { transport }: PeerNetwork, admission: PeerAdmission): boolean {
   if (node.role !== "leader" || mayChangeMembers(node)) return false;
@@ -22,7 +21,7 @@ export function everybodyReadsTime({ node }: Engine, { transport }: PeerNetwork,
   );
 }
 
-/** Whether a change of the members is in the log and not applied. */
+/** Whether the log contains an unapplied membership change. */
 function mayChangeMembers({ applied, log, own: { pendingConfIndex } }: Leader): boolean {
   for (let index = applied + 1; index <= pendingConfIndex; index++) if (isConfChange(log.at(index))) return true;
   return false;
