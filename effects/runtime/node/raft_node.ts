@@ -216,6 +216,11 @@ export interface RaftNode<Command, Reply, Query, Answer> {
   propose(command: Command, options?: RequestOptions): Promise<Either<ProposeError, Reply>>;
   /** Queries the state machine, linearizably by default. Always resolves by the timeout. */
   read(query: Query, options?: ReadOptions): Promise<Either<ReadError, Answer>>;
+  /**
+   * Waits until a quorum has confirmed the leader and this node has applied everything committed before the call.
+   * Resolves with the applied index. This is a linearizable read without a query, suitable as a readiness check.
+   */
+  barrier(options?: Omit<ReadOptions, "consistency">): Promise<Either<ReadError, number>>;
   /** Opens a session, which retries commands without applying them twice. */
   openSession(options?: RequestOptions): Promise<Either<ProposeError, Session<Command, Reply>>>;
   /**

@@ -107,6 +107,11 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     }
   }
 
+  barrier(options: Omit<ReadOptions, "consistency"> = {}): Promise<Either<ReadError, number>> {
+    const { applier, reads } = this.#parts;
+    return this.#answered(pipe(() => reads.ready(options), TE.map(() => applier.index)));
+  }
+
   openSession(options: RequestOptions = {}): Promise<Either<ProposeError, Session<Command, Reply>>> {
     const { proposals, replies, settings, stopping } = this.#parts;
     const { clock, random, requestTimeoutMs, tickMs } = settings;
@@ -227,8 +232,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
       () => this.#answered(() => reads.ready(options)),
       TE.flatMap(() => async () =>
         E.fromOption((): ReadError => ({
-          type: "Cannot create a snapshot. See the node's log for the cause.",
-          message: "No snapshot could be made.",
+          type: "Unknown",
+          message: "Cannot create a snapshot. See the log for the cause.",
         }))(
           await snapshots.file(),
         )

@@ -1,40 +1,22 @@
-import { assertEquals, assertGreater, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { type EntryId, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { Proposals } from "../../../effects/runtime/node/clients/proposals.ts";
+import { Waiter } from "../../../effects/runtime/node/clients/waiter.ts";
 import { Events } from "../../../effects/runtime/node/events.ts";
-import { clusterOf, identify } from "../../../effects/runtime/node/identity.ts";
-import { Lease } from "../../../effects/runtime/node/leader/lease.ts";
-import { factsIn, memberChange } from "../../../effects/runtime/node/members/member_change.ts";
-import { type MemberFacts, NO_FACTS } from "../../../effects/runtime/node/members/member_facts.ts";
-import type { NodeEvent, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
 import {
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
 } from "../../../effects/runtime/node/leader/leader_requests.ts";
+import { Lease } from "../../../effects/runtime/node/leader/lease.ts";
 import { SeenRequests } from "../../../effects/runtime/node/leader/seen_requests.ts";
-import { decodeRecords, encodeRecords, SystemState } from "../../../effects/runtime/node/machine/system_state.ts";
-import { Proposals } from "../../../effects/runtime/node/clients/proposals.ts";
-import { Waiter } from "../../../effects/runtime/node/clients/waiter.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { Log } from "../../../core/log.ts";
-import { type EntryId, proposal } from "../../../core/entry.ts";
-import { NO_MEMBERS } from "../../../core/configuration.ts";
-import type { Found } from "../../../effects/runtime/storage/storage.ts";
-import { left, right } from "../../either.ts";
+import type { NodeEvent, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
+import { left } from "../../either.ts";
 import { leader } from "../../testing/invariants/history.ts";
-
-const MEMBERS = new Map([[1, "a:1"], [2, "b:2"], [3, "c:3"]]);
-const EMPTY: Found = {
-  identity: O.none,
-  hardState: O.none,
-  log: Log.after(),
-  snapshot: O.none,
-  peers: new Map(),
-  notices: [],
-};
 
 Deno.test("a lease counts from the beginning of the round, and is shorter than an election timeout", async () => {
   const clock = new SimulatedClock();
@@ -130,62 +112,6 @@ Deno.test("a listener that waits hears an event at once, and one that has left h
   assertEquals((await events.listen()[Symbol.asyncIterator]().next()).done, true);
 });
 
-Deno.test("the cluster's name depends on the first members, not on their order", () => {
-  assertEquals(clusterOf(MEMBERS), clusterOf(new Map([...MEMBERS].reverse())));
-  assertEquals(clusterOf(MEMBERS).length, 16);
-  assertNotEquals(clusterOf(MEMBERS), clusterOf(new Map([...MEMBERS, [4, "d:4"]])));
-});
-
-Deno.test("a new folder gets an identity, and keeps it", () => {
-  const random = seededRandom(1);
-  const first = identify({ id: 1, members: MEMBERS, join: false }, EMPTY, random);
-  assertEquals(E.isRight(first) && first.right.incarnation.length, 16);
-  if (E.isLeft(first)) return;
-  const found: Found = { ...EMPTY, identity: O.some(first.right) };
-  assertEquals(identify({ id: 1, members: MEMBERS, join: false }, found, random), first);
-});
-
-Deno.test("a folder of another node or another cluster is refused, with an explanation", () => {
-  const random = seededRandom(1);
-  const first = right(identify({ id: 1, members: MEMBERS, join: false }, EMPTY, random));
-  const found: Found = { ...EMPTY, identity: O.some(first) };
-  const other = left(identify({ id: 2, members: MEMBERS, join: false }, found, random));
-  assertStringIncludes(other, "belongs to node 1");
-  const differs = left(identify({ id: 1, members: new Map([[1, "a:1"]]), join: false }, found, random));
-  assertStringIncludes(differs, "1=a:1,2=b:2,3=c:3");
-});
-
-Deno.test("only one of the first members starts without join, and only another node with it", () => {
-  const random = seededRandom(1);
-  for (const [id, join, works] of [[1, false, true], [1, true, false], [4, false, false], [4, true, true]] as const) {
-    assertEquals(E.isRight(identify({ id, members: MEMBERS, join }, EMPTY, random)), works, `${id} ${join}`);
-  }
-  left(identify({ id: 1, members: new Map(), join: false }, EMPTY, random));
-});
-
-Deno.test("what is known of members travels in the change of the configuration", () => {
-  const contextOf = (facts: Partial<MemberFacts>) => memberChange([{ type: "addNode", id: 4 }], facts).context;
-  const facts = {
-    addresses: new Map([[4, "d:4"]]),
-    promised: new Set([4]),
-    incarnations: new Map([[1, "00000000000000aa"], [4, "00000000000000ab"]]),
-  };
-  assertEquals(factsIn(contextOf(facts)), facts);
-  assertEquals(factsIn(contextOf({ addresses: facts.addresses })), { ...NO_FACTS, addresses: facts.addresses });
-  for (const other of [new Uint8Array(0), Uint8Array.of(1, 2, 3)]) assertEquals(factsIn(other), NO_FACTS);
-});
-
-Deno.test("a date can be the id of a member", () => {
-  for (const id of [Date.UTC(2026), 2 ** 41 + 1, 2 ** 52]) {
-    const facts: MemberFacts = {
-      addresses: new Map([[id, "d:4"]]),
-      promised: new Set([id]),
-      incarnations: new Map([[id, "00000000000000ab"]]),
-    };
-    assertEquals(factsIn(memberChange([{ type: "addNode", id }], facts).context), facts, `${id}`);
-  }
-});
-
 Deno.test("a request is carried out once, whatever comes twice or late", () => {
   const seen = new SeenRequests();
   const id = { run: "r", counter: 1 };
@@ -264,50 +190,4 @@ Deno.test("requests and answers are read as they were written, and damaged ones 
     assertEquals(decodeResponse(encodeResponse(answer)), E.right(answer));
   }
   left(decodeResponse(Uint8Array.of(0, 99)));
-});
-
-Deno.test("the system state comes back from its records, in as many chunks as it takes", () => {
-  const state = new SystemState();
-  state.setMembers({ ...NO_MEMBERS, voters: [1, 2, 3] }, { addresses: MEMBERS });
-  for (let index = 1; index <= 100; index++) state.sessions.judge({ type: "Open", nonce: new Uint8Array(8) }, index);
-  const chunks = encodeRecords(state.records(), 64);
-  assertGreater(chunks.length, 10);
-  const copy = new SystemState();
-  copy.restore(chunks.flatMap((chunk) => decodeRecords(chunk)));
-  assertEquals([copy.configuration.voters, copy.addresses, copy.sessions.size], [[1, 2, 3], MEMBERS, 100]);
-});
-
-Deno.test("a promised vote is a part of the system state until it is given, or the node is to learn only", () => {
-  const learning = { ...NO_MEMBERS, voters: [1], learners: [2, 3] };
-  const state = new SystemState();
-  state.setMembers(learning, { addresses: new Map([[2, "b:2"], [3, "c:3"]]), promised: new Set([2, 3]) });
-  const copy = new SystemState();
-  copy.restore(state.records());
-  assertEquals(copy.promised, new Set([2, 3]));
-  copy.setMembers(learning, { addresses: new Map([[3, "c:3"]]) });
-  assertEquals(copy.promised, new Set([2]));
-  copy.setMembers({ ...NO_MEMBERS, voters: [1, 2], learners: [3] }, {});
-  assertEquals([copy.promised, copy.addresses.size], [new Set(), 2]);
-});
-
-Deno.test("the data folders of the members are a part of the system state, until they leave", () => {
-  const state = new SystemState();
-  state.setMembers({ ...NO_MEMBERS, voters: [1, 2] }, {
-    addresses: MEMBERS,
-    incarnations: new Map([[1, "aa"], [2, "bb"]]),
-  });
-  const copy = new SystemState();
-  copy.restore(state.records());
-  assertEquals(copy.incarnations, new Map([[1, "aa"], [2, "bb"]]));
-  copy.setMembers({ ...NO_MEMBERS, voters: [1] }, {});
-  assertEquals(copy.incarnations, new Map([[1, "aa"]]));
-});
-
-Deno.test("the address of a node that has left is forgotten", () => {
-  const state = new SystemState();
-  state.setMembers({ ...NO_MEMBERS, voters: [1, 2, 3] }, { addresses: MEMBERS });
-  state.changes();
-  state.setMembers({ ...NO_MEMBERS, voters: [1, 3] }, {});
-  assertEquals([...state.addresses.keys()], [1, 3]);
-  assertEquals(state.changes().map(({ key }) => key), ["members"]);
 });

@@ -68,7 +68,7 @@ Deno.test("propose() and read() answer whatever they are given", async () => {
     for (const idempotencyKey of [Symbol("key"), null, 17, "", "k".repeat(129), "\ud800"]) {
       const [reason, message = ""] = rejection(await node.propose(1, untyped({ idempotencyKey })));
       assertEquals(reason, "InvalidRequest");
-      assertStringIncludes(message, "`idempotencyKey` has to be a text of 1 to 128 characters");
+      assertStringIncludes(message, "`idempotencyKey` must be a well-formed string of 1 to 128 characters");
     }
     for (const options of [null, { signal: 1 }]) {
       assertEquals(rejection(await cluster.waitFor(node.read(null, untyped(options))))[0], "InvalidRequest");

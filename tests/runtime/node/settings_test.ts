@@ -5,23 +5,23 @@ import { StartFailure } from "../../../effects/runtime/node/start_node.ts";
 import { Cluster, type Wishes, withCluster } from "./cluster.ts";
 
 const REFUSED: readonly (readonly [Wishes, string])[] = [
-  [{ cluster: ["node-1"] }, "`cluster` has to name each node by its id"],
-  [{ cluster: { 1: "" } }, "`cluster` has to say where node 1 listens"],
+  [{ cluster: ["node-1"] }, "`cluster` must have positive integer ids"],
+  [{ cluster: { 1: "" } }, "`cluster` must give an address for node 1"],
   [{ cluster: {} }, "name its first members"],
-  [{ id: 0 }, "`id` has to be a whole number from 1 on, not 0"],
-  [{ id: NaN }, "`id` has to be a whole number from 1 on, not NaN"],
-  [{ electionMs: 100, heartbeatMs: 200 }, "`heartbeatMs` (200) may be at most half of `electionMs` (100)"],
-  [{ electionMs: 100 }, "`heartbeatMs` (100) may be at most half of `electionMs` (100)"],
-  [{ heartbeatMs: 0 }, "`heartbeatMs` has to be a number of milliseconds above 0, not 0"],
+  [{ id: 0 }, "`id` must be a positive integer, got 0"],
+  [{ id: NaN }, "`id` must be a positive integer, got NaN"],
+  [{ electionMs: 100, heartbeatMs: 200 }, "`heartbeatMs` must be at most half of `electionMs` (100)"],
+  [{ electionMs: 100 }, "`heartbeatMs` must be at most half of `electionMs` (100)"],
+  [{ heartbeatMs: 0 }, "`heartbeatMs` must be a positive number of milliseconds, got 0"],
   [{ electionMs: Infinity }, "at most half of `electionMs` (Infinity)"],
-  [{ requestTimeoutMs: NaN }, "`requestTimeoutMs` has to be"],
-  [{ compaction: { bytes: -1 } }, "`compaction.bytes` has to be a number from 0 on, not -1"],
-  [{ mostWaiting: NaN }, "`mostWaiting` has to be"],
-  [{ sessions: { entries: NaN, sessions: 10 } }, "`sessions.entries` has to be a number from 0 on, not NaN"],
-  [{ sessions: { entries: 10, sessions: 10, rememberMs: NaN } }, "`sessions.rememberMs` has to be"],
-  [{ skipEntries: JSON.parse('["17"]') }, '`skipEntries` has to be a list of indexes, as in [17], not "17"'],
-  [{ skipEntries: JSON.parse("17") }, "`skipEntries` has to be a list of indexes, as in [17], not 17"],
-  [{ mostCommandBytes: 2 ** 30 }, "`mostCommandBytes` may be at most"],
+  [{ requestTimeoutMs: NaN }, "`requestTimeoutMs` must be"],
+  [{ compaction: { bytes: -1 } }, "`compaction.bytes` must be a non-negative number, got -1"],
+  [{ mostWaiting: NaN }, "`mostWaiting` must be"],
+  [{ sessions: { entries: NaN, sessions: 10 } }, "`sessions.entries` must be a non-negative number, got NaN"],
+  [{ sessions: { entries: 10, sessions: 10, rememberMs: NaN } }, "`sessions.rememberMs` must be"],
+  [{ skipEntries: JSON.parse('["17"]') }, '`skipEntries` must be an array of log indexes, as in [17], got "17"'],
+  [{ skipEntries: JSON.parse("17") }, "`skipEntries` must be an array of log indexes, as in [17], got 17"],
+  [{ mostCommandBytes: 2 ** 30 }, "`mostCommandBytes` must be at most"],
 ];
 
 for (const [wishes, message] of REFUSED) {

@@ -19,7 +19,7 @@ import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from
 import { deadlineOf, Waiter } from "../clients/waiter.ts";
 
 /** What leadership is made of. */
-export interface LeadershipParts {
+interface LeadershipParts {
   readonly engine: Engine;
   readonly clock: Clock;
   /** How long nobody else can lead. */

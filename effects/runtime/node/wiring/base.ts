@@ -1,0 +1,55 @@
+/**
+ * Builds the services that all other components use.
+ *
+ * @module
+ */
+import { Journal } from "../../diagnosis/journal.ts";
+import { logObservation } from "../../diagnosis/log_observation.ts";
+import { randomName } from "../../random/random.ts";
+import { ClientReplies } from "../clients/client_replies.ts";
+import { Events } from "../events.ts";
+import { LeaderClient } from "../leader/leader_client.ts";
+import { PeerNetwork } from "../peer_network.ts";
+import { Persistence } from "../persistence.ts";
+import { Standstill } from "../standstill.ts";
+import type { BaseParts, NodeParts, StartedNode } from "./parts.ts";
+
+export function baseParts<Command, Reply, Query, Answer>(
+  parts: StartedNode<Command, Reply, Query, Answer>,
+  node: () => NodeParts<Command, Reply, Query, Answer>,
+): BaseParts<Command, Reply, Query, Answer> {
+  const { engine, identity, settings, storage, system } = parts;
+  const { clock, electionMs, logger, meters, random, requestTimeoutMs: timeoutMs, tickMs } = settings;
+  const stopping = new AbortController();
+  const network = new PeerNetwork(identity.id, system, clock, 3 * tickMs);
+  const journal = new Journal({ clock, tell: (observation) => logObservation(identity.id, observation, logger) });
+  const { count, crashes, stoppedAt } = parts.start;
+  const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
+  if (count > 1) journal.add({ type: "Started", start: count, crashes }, downMs);
+  const leads = (): boolean => engine.node.role === "leader";
+  const standstill = new Standstill({ clock, journal, leads, limitMs: electionMs / 2 });
+  const persistence = new Persistence({
+    engine,
+    storage,
+    send: (message) => network.send(message),
+    clock: { now: () => standstill.awakeMs() },
+    journal,
+    meters,
+    slowMs: tickMs,
+    notedMs: electionMs / 4,
+  });
+  const transport = () => network.transport;
+  let tickets = 0;
+  return {
+    ...parts,
+    events: new Events(),
+    journal,
+    stopping,
+    standstill,
+    persistence,
+    network,
+    leaderClient: new LeaderClient({ run: randomName(random), clock, timeoutMs, transport, signal: stopping.signal }),
+    replies: new ClientReplies<Reply>(engine, system, { about: (id) => node().clients.about(id) }),
+    ticket: () => ++tickets,
+  };
+}

@@ -1,0 +1,66 @@
+/**
+ * Builds the components that drive the state machine, and routes their results to the rest of the node.
+ *
+ * @module
+ */
+import { Applier, type ApplyObserver } from "../machine/applier.ts";
+import { Compaction } from "../machine/compaction.ts";
+import { MachineSnapshots } from "../machine/machine_snapshots.ts";
+import type { NodeEvent } from "../raft_node.ts";
+import { ChangeHistory } from "../watch/change_history.ts";
+import type { BaseParts, MachineParts, NodeParts } from "./parts.ts";
+
+export function machineParts<Command, Reply, Query, Answer>(
+  parts: BaseParts<Command, Reply, Query, Answer>,
+  node: () => NodeParts<Command, Reply, Query, Answer>,
+): MachineParts<Command, Reply, Query, Answer> {
+  const { engine, events, network, settings, stopping: { signal }, storage, system } = parts;
+  const { clock, logger, meters, stateMachine: machine, tickMs } = settings;
+  const emit = (event: NodeEvent): void => events.emit(event);
+  const transport = () => network.transport;
+  const history = new ChangeHistory<Command, Reply>(engine, machine, { index: parts.applied, time: system.time.now });
+  const observer: ApplyObserver<Command, Reply> = {
+    batchApplied: (batch) => history.applied(batch),
+    applied: (id, outcome) => node().proposals.applied(id, outcome),
+    appliedUpTo: (index, bytes) => {
+      node().reads.applied(index);
+      history.appliedUpTo(index);
+      compaction.appliedMore(bytes);
+    },
+    reconfigured: (configuration, index) => {
+      network.updateAddresses();
+      node().admission.membersChanged(engine.node.configuration.members);
+      snapshots.reconfigured();
+      emit({ type: "MembershipChanged", configuration, index });
+    },
+    restored: (snapshot) => {
+      node().proposals.passedOver(snapshot);
+      history.restored({ index: snapshot.index, time: applier.time });
+      compaction.restored();
+      snapshots.restored(snapshot);
+      network.updateAddresses();
+      node().admission.membersChanged(engine.node.configuration.members);
+    },
+  };
+  const applier = new Applier(
+    { engine, machine, system, storage, clock, logger, meters, slowMs: tickMs, skip: settings.skipEntries, observer },
+    parts.applied,
+  );
+  const snapshots = new MachineSnapshots(
+    { engine, machine, system, applier, storage, transport, signal, emit, clock, logger },
+    engine.node.snapshot,
+  );
+  const applied = (): number => applier.index;
+  const compaction = new Compaction({
+    engine,
+    machine,
+    applied,
+    snapshots,
+    limits: settings.compaction,
+    emit,
+    clock,
+    logger,
+  });
+
+  return { applier, history, snapshots, compaction };
+}

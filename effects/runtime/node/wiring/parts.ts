@@ -1,0 +1,111 @@
+/**
+ * The components of a running node, grouped by area. The other files in this directory each build one group.
+ *
+ * @module
+ */
+import type { Outbox } from "../../../../core/outbox.ts";
+import type { Journal } from "../../diagnosis/journal.ts";
+import type { Identity, OpenStorage } from "../../storage/storage.ts";
+import type { ClientReplies } from "../clients/client_replies.ts";
+import type { FailedRequestCounter } from "../clients/failed_requests.ts";
+import type { Patience } from "../clients/patience.ts";
+import type { Proposals } from "../clients/proposals.ts";
+import type { Reads } from "../clients/reads.ts";
+import type { EventLoop } from "../event_loop.ts";
+import type { Events } from "../events.ts";
+import type { Start } from "../folder_rollback.ts";
+import type { ClockDifferences } from "../leader/clock_differences.ts";
+import type { LeaderClient } from "../leader/leader_client.ts";
+import type { Leadership } from "../leader/leadership.ts";
+import type { Lease } from "../leader/lease.ts";
+import type { Stamping } from "../leader/stamping.ts";
+import type { Applier } from "../machine/applier.ts";
+import type { Compaction } from "../machine/compaction.ts";
+import type { MachineSnapshots } from "../machine/machine_snapshots.ts";
+import type { SystemState } from "../machine/system_state.ts";
+import type { AddressChanges } from "../members/address_changes.ts";
+import type { ClientDirectory } from "../members/client_directory.ts";
+import type { Membership } from "../members/membership.ts";
+import type { PeerAdmission } from "../peer_admission.ts";
+import type { PeerHandler } from "../peer_handler.ts";
+import type { PeerNetwork } from "../peer_network.ts";
+import type { Persistence } from "../persistence.ts";
+import type { SelfWatch } from "../self_watch.ts";
+import type { CompleteSettings } from "../settings.ts";
+import type { SplitVote } from "../split_vote.ts";
+import type { Standstill } from "../standstill.ts";
+import type { ChangeHistory } from "../watch/change_history.ts";
+
+/** A node whose storage is open and whose state machine is recovered. */
+export interface StartedNode<Command, Reply, Query, Answer> {
+  readonly settings: CompleteSettings<Command, Reply, Query, Answer>;
+  readonly identity: Identity;
+  readonly storage: OpenStorage;
+  /** The runtime's own replicated state. */
+  readonly system: SystemState;
+  /** The applied index at startup. */
+  readonly applied: number;
+  readonly start: Start;
+  readonly engine: EventLoop;
+  /** The reducer's initial effects. */
+  readonly outbox: Outbox;
+}
+
+/** The services that every group uses. */
+export interface BaseParts<Command, Reply, Query, Answer> extends StartedNode<Command, Reply, Query, Answer> {
+  readonly events: Events;
+  readonly journal: Journal;
+  /** Aborts when the node stops. */
+  readonly stopping: AbortController;
+  readonly standstill: Standstill;
+  readonly persistence: Persistence;
+  readonly network: PeerNetwork;
+  readonly leaderClient: LeaderClient;
+  readonly replies: ClientReplies<Reply>;
+  /** Returns a fresh ticket, which matches a request to the reducer's answer. */
+  readonly ticket: () => number;
+}
+
+/** The queues of client requests. */
+export interface RequestParts<Reply> {
+  readonly proposals: Proposals<Reply>;
+  readonly reads: Reads;
+  readonly patience: Patience;
+  readonly failedRequests: FailedRequestCounter;
+}
+
+/** Leases, leader work, leadership transfers and log time. */
+export interface LeadershipParts {
+  readonly lease: Lease;
+  readonly leadership: Leadership;
+  readonly splitVote: SplitVote;
+  readonly stamping: Stamping;
+  readonly clocks: ClockDifferences;
+}
+
+/** The components that drive the state machine. */
+export interface MachineParts<Command, Reply, Query, Answer> {
+  readonly applier: Applier<Command, Reply, Query, Answer>;
+  readonly history: ChangeHistory<Command, Reply>;
+  readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
+  readonly compaction: Compaction<Command, Reply, Query, Answer>;
+}
+
+/** Membership and incoming peer traffic. */
+export interface MemberParts<Reply> {
+  readonly admission: PeerAdmission;
+  readonly peerHandler: PeerHandler;
+  readonly membership: Membership<Reply>;
+  readonly clients: ClientDirectory;
+  readonly addressChanges: AddressChanges;
+  readonly selfWatch: SelfWatch;
+}
+
+/** Every component of a running node. */
+export interface NodeParts<Command, Reply, Query, Answer>
+  extends
+    BaseParts<Command, Reply, Query, Answer>,
+    RequestParts<Reply>,
+    LeadershipParts,
+    MachineParts<Command, Reply, Query, Answer>,
+    MemberParts<Reply> {}
