@@ -1,5 +1,5 @@
 /**
- * RaftKV's pairs in memory: for tests and simulations, and for nodes that restore their state from a snapshot and the log.
+ * An in-memory RaftKV store, for tests, simulations and nodes that rebuild their state from a snapshot and the log.
  *
  * @module
  */
@@ -13,36 +13,38 @@ import { SnapshotDecoder } from "./snapshot_decoder.ts";
 import { SnapshotEncoder } from "./snapshot_encoder.ts";
 import { type KvStore, StoreFailure } from "./store.ts";
 
-/** How a memory store behaves. */
+/** Options for {@linkcode memoryStore}. */
 export interface MemoryStoreOptions {
   /**
-   * Whether it survives a crash, as a store on a disk does. Then it has a `durability`, and `crash` returns what is left.
-   * If not, a node restores it from its newest snapshot and its log. False if it is not given.
+   * Whether to model a store on disk, which has a `durability` and keeps synced state across `crash`. Default: false,
+   * so a node rebuilds the store from its latest snapshot and its log.
    */
   readonly durable?: boolean;
-  /** Schedules the work between slices; the machine's clock if it is not given. */
+  /** Used to yield to the event loop during snapshots and restores. Default: the system clock. */
   readonly clock?: Clock;
 }
 
-/** A store in memory. */
+/** An in-memory store that can simulate a crash. */
 export interface MemoryStore extends KvStore {
-  /** What is left after a crash: the store as of the last `sync`. This one must not be used any more. */
+  /**
+   * Returns the store that would survive a crash: the state at the last `sync`. Do not use this instance afterwards.
+   */
   crash(): MemoryStore;
 }
 
-/** An empty store in memory. */
+/** Creates an empty in-memory store. */
 export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
   return new Memory(options, nothing());
 }
 
-/** A state that does not change any more. */
+/** An immutable copy of the store's contents. */
 interface State {
   readonly families: Families;
   readonly records: ReadonlyMap<string, Bytes>;
   readonly index: number;
 }
 
-/** Bytes that are copied before the event loop gets a turn. */
+/** Bytes to copy before yielding to the event loop. */
 const SLICE = 64 << 10;
 
 class Memory extends PairsInMemory implements MemoryStore {
@@ -123,7 +125,7 @@ class Memory extends PairsInMemory implements MemoryStore {
       durable: () => this.#synced.index,
       sync: async () => {
         const state = this.#state();
-        await this.#turn(); // Like a disk, it takes a while, and a crash may come first.
+        await this.#turn(); // Yield, so that a simulated crash can interrupt the sync.
         if (state.index > this.#synced.index) this.#synced = state;
         return this.#synced.index;
       },
@@ -148,7 +150,7 @@ class Memory extends PairsInMemory implements MemoryStore {
   }
 
   #state(): State {
-    if (this.#isInBatch) throw new StoreFailure("The store has failed: a batch was not ended.");
+    if (this.#isInBatch) throw new StoreFailure("Cannot sync or snapshot the store in the middle of a batch.");
     return { families: copyOf(this.families), records: new Map(this.#records), index: this.#index };
   }
 
@@ -157,7 +159,7 @@ class Memory extends PairsInMemory implements MemoryStore {
   }
 }
 
-/** Copies a key and its value into one buffer, so that the large one that they were read from can be freed. */
+/** Copies the key and value, so that the store does not retain the larger buffer they were decoded from. */
 function set(pairs: OrderedMap<Bytes>, key: Bytes, value: Bytes): void {
   const pair = new Uint8Array(key.length + value.length);
   pair.set(key);

@@ -1,16 +1,15 @@
 /**
- * An ordered map whose copies cost nothing: a B+tree whose versions share their nodes.
+ * A copy-on-write B+tree with constant-time copies.
  *
- * A map owns the nodes that it has made and changes them in place; those that it shares with a copy it copies before it
- * changes them. Nodes are split when they are full and go when they are empty; those in between are not merged, since a
- * store rarely shrinks for good, and a node that is nearly empty costs little.
+ * A map mutates the nodes it owns and clones shared nodes before changing them. Full nodes are split and empty nodes
+ * are removed. Sparse nodes are not merged, because they cost little and stores rarely shrink permanently.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../runtime/bytes.ts";
 
-/** The most keys of a leaf, and the most children of a branch. */
+/** The maximum number of keys in a leaf, or children in a branch. */
 const FULL = 32;
 
 /** Identifies the one map that may change a node. */
@@ -23,7 +22,7 @@ interface Leaf<V> {
   readonly children: null;
 }
 
-/** Everything below `children[i]` is at least `keys[i]` and less than `keys[i + 1]`; `keys[0]` is not looked at. */
+/** Keys under `children[i]` lie in `[keys[i], keys[i + 1])`. `keys[0]` is unused. */
 interface Branch<V> {
   readonly owner: Owner;
   readonly keys: Bytes[];
@@ -36,26 +35,21 @@ type Node<V> = Leaf<V> | Branch<V>;
 /** The root of every empty map. No map owns it. */
 const EMPTY: Leaf<never> = { owner: {}, keys: [], values: [], children: null };
 
-/** A key and its value. */
 export interface MapEntry<V> {
-  /** The key. */
   readonly key: Bytes;
-  /** The value. */
   readonly value: V;
 }
 
-/** A map in the order of its keys' bytes. Keys and values are kept as they are given, not copied. */
+/** A map sorted bytewise by key. It stores keys and values by reference. */
 export class OrderedMap<V> {
   #root: Node<V> = EMPTY;
   #owner: Owner = {};
   #count = 0;
 
-  /** The number of keys. */
   get size(): number {
     return this.#count;
   }
 
-  /** The value of `key`. */
   get(key: Bytes): V | undefined {
     let node = this.#root;
     while (node.children !== null) node = node.children[childOf(node.keys, key)];
@@ -63,7 +57,7 @@ export class OrderedMap<V> {
     return isAt(node.keys, at, key) ? node.values[at] : undefined;
   }
 
-  /** Sets the value of `key`, and returns the one before. */
+  /** Sets the value of `key` and returns the previous value. */
   set(key: Bytes, value: V): V | undefined {
     this.#root = this.#own(this.#root);
     if (this.#root.keys.length >= FULL) this.#root = this.#grow(this.#root);
@@ -73,7 +67,7 @@ export class OrderedMap<V> {
     const at = lowerBound(keys, key);
     if (isAt(keys, at, key)) {
       const before = values[at];
-      keys[at] = key; // The old one may be a part of a buffer together with the old value.
+      keys[at] = key; // The old key may share a buffer with the old value and keep it alive.
       values[at] = value;
       return before;
     }
@@ -93,12 +87,12 @@ export class OrderedMap<V> {
     return before;
   }
 
-  /** A copy. Later changes of one do not show in the other. */
+  /** Returns an independent copy in constant time. */
   copy(): OrderedMap<V> {
     const copy = new OrderedMap<V>();
     copy.#root = this.#root;
     copy.#count = this.#count;
-    this.#owner = {}; // What was this map's own is shared now.
+    this.#owner = {}; // Give up ownership: all existing nodes are now shared.
     return copy;
   }
 
@@ -130,11 +124,11 @@ export class OrderedMap<V> {
     return { owner, keys: node.keys.slice(), values: null, children: node.children.slice() };
   }
 
-  /** Moves the upper part of the full child at `slot`, which this map owns, into a new one behind it. */
+  /** Splits the full child at `slot`, which this map must own, into two siblings. */
   #split(parent: Branch<V>, slot: number, key: Bytes): void {
     const node = parent.children[slot];
     const owner = this.#owner;
-    // Keys that come in order fill their nodes, instead of leaving all of them half empty.
+    // Split unevenly for ascending inserts, which would otherwise leave every node half empty.
     const isLast = slot === parent.children.length - 1 && compareBytes(node.keys[FULL - 1], key) < 0;
     const at = isLast ? FULL - 1 : FULL >> 1;
     const keys = node.keys.splice(at);
@@ -145,7 +139,7 @@ export class OrderedMap<V> {
     insert(parent.children, slot + 1, upper);
   }
 
-  /** `node` without `key`, which is in it; null if nothing is left. */
+  /** Removes `key`, which must exist, from the subtree. Returns null if the subtree becomes empty. */
   #without(node: Node<V>, key: Bytes): Node<V> | null {
     const owned = this.#own(node);
     if (owned.children === null) {
@@ -188,7 +182,7 @@ function lowerBound(keys: readonly Bytes[], key: Bytes): number {
   return low;
 }
 
-/** The child below which `key` is, if it is anywhere: the last one that begins at or before it. */
+/** The index of the child whose range contains `key`. */
 function childOf(keys: readonly Bytes[], key: Bytes): number {
   let low = 1;
   let high = keys.length;

@@ -1,5 +1,5 @@
 /**
- * Pairs of keys and values, and the column families that they are kept in.
+ * Key-value pairs and column families.
  *
  * @module
  */
@@ -7,19 +7,19 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
 
-/** A key space of its own. */
+/** The name of an independent key space. */
 export type ColumnFamily = "default" | "lock" | "write";
 
 /** All column families. */
 export const COLUMN_FAMILIES: readonly ColumnFamily[] = ["default", "lock", "write"];
 
 /**
- * What a store keeps besides the column families, for the family `default`: `attributes` has, under the same keys, what there is
- * to say of a value besides its bytes, and `due` has the keys with a deadline in the order of their deadlines.
+ * A column family or an internal family. `attributes` holds metadata for the keys of `default`, and `due` indexes those
+ * keys by expiry time.
  */
 export type StoredFamily = ColumnFamily | "attributes" | "due";
 
-/** All that a store keeps. A number that stands for a family in stored bytes is its position here. */
+/** All stored families. Stored formats identify a family by its index in this list. */
 export const STORED_FAMILIES: readonly StoredFamily[] = [...COLUMN_FAMILIES, "attributes", "due"];
 
 /** A key and its value. */
@@ -30,10 +30,10 @@ export interface Pair {
   readonly value: Bytes;
 }
 
-/** Pairs in the order of their keys. */
+/** One page of a scan, in key order. */
 export interface Pairs extends Tagged<"Pairs"> {
-  /** At most as many as asked for. */
+  /** The pairs, up to the requested limit. */
   readonly pairs: readonly Pair[];
-  /** The first key after them, from which a scan can go on; none at the end. */
+  /** The key at which the next page starts, or none on the last page. */
   readonly next: Option<Bytes>;
 }

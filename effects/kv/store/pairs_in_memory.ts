@@ -1,5 +1,5 @@
 /**
- * The pairs of all families in memory, for as long as somebody works with them.
+ * Key-value operations on in-memory maps, without batches or snapshots.
  *
  * @module
  */
@@ -10,16 +10,14 @@ import { OrderedMap } from "./ordered_map.ts";
 import type { Pairs, StoredFamily } from "./pair.ts";
 import { firstPairs, type PairStore } from "./store.ts";
 
-/** The pairs of each family. */
+/** One ordered map per family. */
 export type Families = { readonly [CF in StoredFamily]: OrderedMap<Bytes> };
 
-/** Keeps pairs as they are given, without a copy. */
+/** Stores pairs by reference, without copying them. */
 export class PairsInMemory implements PairStore {
   readonly keepsAttributes = true;
-  /** The pairs. */
   protected families: Families;
 
-  /** Begins with these. */
   constructor(families: Families = noFamilies()) {
     this.families = families;
   }
@@ -55,7 +53,6 @@ export class PairsInMemory implements PairStore {
   }
 }
 
-/** No pairs. */
 export function noFamilies(): Families {
   return {
     default: new OrderedMap(),

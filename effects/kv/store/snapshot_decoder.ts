@@ -1,5 +1,5 @@
 /**
- * Reads a snapshot.
+ * Decodes the stream described in `snapshot_format.ts`.
  *
  * @module
  */
@@ -9,13 +9,13 @@ import { STORED_FAMILIES } from "./pair.ts";
 import { END, FIXED, HEADER, MAGIC, VERSION } from "./snapshot_format.ts";
 import { StoreFailure } from "./store.ts";
 
-/** Takes a pair; `family` is the number of its column family in `STORED_FAMILIES`. */
+/** Receives a decoded pair. `family` is an index into `STORED_FAMILIES`. */
 export type TakePair = (family: number, key: Bytes, value: Bytes) => void;
 
-/** Reads pairs from chunks. Throws a {@linkcode StoreFailure} for a damaged snapshot. */
+/** Decodes pairs from chunks. Throws a {@linkcode StoreFailure} if the snapshot is malformed. */
 export class SnapshotDecoder {
   readonly #take: TakePair;
-  /** The beginning of what is not complete yet, and how many bytes it takes to go on. */
+  /** Buffered bytes of an incomplete pair. Decoding resumes once `#needed` bytes are available. */
   #parts: Bytes[] = [];
   #length = 0;
   #needed = HEADER;
@@ -25,12 +25,11 @@ export class SnapshotDecoder {
   #family = 0;
   #last: Bytes | null = null;
 
-  /** Gives every pair to `take`. Its bytes are views of a chunk: whoever keeps them copies them. */
+  /** The callback receives views into a chunk and must copy any bytes it keeps. */
   constructor(take: TakePair) {
     this.#take = take;
   }
 
-  /** Reads the next chunk. */
   push(chunk: Bytes): void {
     this.#parts.push(chunk);
     this.#length += chunk.length;
@@ -44,12 +43,12 @@ export class SnapshotDecoder {
     this.#length = rest.length;
   }
 
-  /** Says that there are no more chunks. */
+  /** Call after the last chunk. Throws if the stream is truncated. */
   end(): void {
     if (!this.#ended || this.#length > 0) throw new StoreFailure("Cannot restore a snapshot: it is not complete.");
   }
 
-  /** Reads what is complete, and returns where it ends. */
+  /** Decodes all complete pairs and returns the number of bytes consumed. */
   #readAll(bytes: Bytes): number {
     const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let at = 0;
@@ -57,7 +56,7 @@ export class SnapshotDecoder {
     for (;;) {
       this.#needed = FIXED;
       if (this.#ended && at < bytes.length) {
-        throw new StoreFailure("Cannot restore a snapshot: it goes on behind its end.");
+        throw new StoreFailure("Cannot restore a snapshot: unexpected data after the end marker.");
       }
       if (bytes.length - at < FIXED) break;
       if (bytes[at] === END) {
@@ -72,18 +71,18 @@ export class SnapshotDecoder {
       this.#accept(bytes[at], key, bytes.subarray(at + FIXED + keyLength, at + this.#needed));
       at += this.#needed;
     }
-    // The last key is compared with the first one of the next chunk.
+    // Copy the last key: the order check needs it after the caller has reused the chunk.
     if (this.#last !== null) this.#last = this.#last.slice();
     return at;
   }
 
   #begin(bytes: Bytes): number {
     if (MAGIC.some((byte, i) => bytes[i] !== byte)) {
-      throw new StoreFailure("Cannot restore a snapshot: it is none of RaftKV.");
+      throw new StoreFailure("Cannot restore a snapshot: it is not a RaftKV snapshot.");
     }
     if (bytes[4] > VERSION[0]) {
       throw new StoreFailure(
-        `Cannot restore a snapshot of version ${bytes[4]}.${bytes[5]}: this program knows versions up to ${
+        `Cannot restore a snapshot of version ${bytes[4]}.${bytes[5]}: this release supports versions up to ${
           VERSION.join(".")
         }.`,
       );
@@ -94,7 +93,7 @@ export class SnapshotDecoder {
 
   #accept(family: number, key: Bytes, value: Bytes): void {
     if (family >= STORED_FAMILIES.length) {
-      throw new StoreFailure(`Cannot restore a snapshot: ${family} is no column family.`);
+      throw new StoreFailure(`Cannot restore a snapshot: unknown column family ${family}.`);
     }
     const inOrder = this.#last === null || family > this.#family ||
       (family === this.#family && compareBytes(this.#last, key) < 0);
@@ -107,7 +106,7 @@ export class SnapshotDecoder {
 
   #finish(pairs: bigint): void {
     if (pairs !== BigInt(this.#pairs)) {
-      throw new StoreFailure(`Cannot restore a snapshot: it has ${this.#pairs} pairs and should have ${pairs}.`);
+      throw new StoreFailure(`Cannot restore a snapshot: expected ${pairs} pairs, got ${this.#pairs}.`);
     }
     this.#ended = true;
   }

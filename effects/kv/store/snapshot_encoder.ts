@@ -1,14 +1,14 @@
 /**
- * Writes a snapshot.
+ * Encodes the stream described in `snapshot_format.ts`.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 import { CHUNK, END, FIXED, MAGIC, VERSION } from "./snapshot_format.ts";
 
-/** Puts pairs into chunks. Full ones collect in `ready`. */
+/** Encodes pairs into fixed-size chunks. */
 export class SnapshotEncoder {
-  /** Chunks that are full; the sender removes them. */
+  /** Completed chunks. The caller drains this array. */
   readonly ready: Uint8Array<ArrayBuffer>[] = [];
   #chunk: Uint8Array<ArrayBuffer> = new Uint8Array(CHUNK);
   #used = 0;
@@ -16,19 +16,18 @@ export class SnapshotEncoder {
   readonly #fixed = new Uint8Array(FIXED);
   readonly #words = new DataView(this.#fixed.buffer);
 
-  /** Begins the stream. */
   constructor() {
     this.#write(Uint8Array.of(...MAGIC, ...VERSION));
   }
 
-  /** Adds a pair; they have to come in order. `family` is the number of its column family in `STORED_FAMILIES`. */
+  /** Appends a pair. Pairs must be added in order. `family` is an index into `STORED_FAMILIES`. */
   add(family: number, key: Bytes, value: Bytes): void {
     this.#header(family, key.length, value.length);
     this.#write(key);
     this.#write(value);
   }
 
-  /** Adds many pairs: each key with its value behind it in `bytes`, and the lengths of both in `lengths`. */
+  /** Appends the pairs concatenated in `bytes`. `lengths` alternates key and value lengths. */
   addMany(family: number, bytes: Bytes, lengths: readonly number[]): void {
     for (let i = 0, at = 0; i < lengths.length; i += 2) {
       const end = at + lengths[i] + lengths[i + 1];
@@ -38,7 +37,7 @@ export class SnapshotEncoder {
     }
   }
 
-  /** Ends the stream: its last chunk is in `ready`. */
+  /** Writes the end marker and moves the last chunk to `ready`. */
   end(): void {
     this.#fixed[0] = END;
     this.#words.setBigUint64(1, BigInt(this.#pairs), true);

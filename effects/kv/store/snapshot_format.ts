@@ -1,5 +1,5 @@
 /**
- * The pairs of a snapshot as a stream of bytes: the same for every store.
+ * The snapshot stream that all stores share. Sizes are in bytes.
  *
  * ```text
  * stream  "RFKV" · major (1) · minor (1) · pairs · end
@@ -7,27 +7,26 @@
  * end     255 · number of pairs (8)
  * ```
  *
- * Pairs come in the order of their families and keys, each key once. The stream is cut into chunks without regard to pairs.
- * Version 1.1 added the families `attributes` and `due`.
- * The system records are no part of it: they travel with the snapshot's metadata.
+ * Pairs are unique and sorted by family and key. Chunk boundaries can fall inside a pair. Version 1.1 added the
+ * families `attributes` and `due`. System records are stored outside this stream.
  *
  * @module
  */
 
-/** The largest chunk. */
+/** The maximum chunk size in bytes. */
 export const CHUNK = 1 << 20;
 
-/** How a stream begins. */
+/** "RFKV" in ASCII. */
 export const MAGIC: readonly number[] = [0x52, 0x46, 0x4b, 0x56];
 
-/** The version that is written. A larger major version is refused; a larger minor one adds only what can be ignored. */
+/** The current version. Readers reject a newer major version and accept a newer minor version. */
 export const VERSION: readonly [major: number, minor: number] = [1, 1];
 
-/** The length of the header of the stream. */
+/** The size of the stream header in bytes. */
 export const HEADER = 6;
 
-/** In place of a family: the end. */
+/** The value of the family byte that marks the end of the stream. */
 export const END = 255;
 
-/** The length of the header of a pair, and of the end. */
+/** The size in bytes of a pair's header, and of the end marker. */
 export const FIXED = 9;

@@ -1,5 +1,5 @@
 /**
- * Where RaftKV keeps its pairs.
+ * The storage interface of RaftKV's state machine.
  *
  * @module
  */
@@ -12,57 +12,54 @@ import { Problem } from "../../runtime/problem.ts";
 import type { Pair, Pairs, StoredFamily } from "./pair.ts";
 
 /**
- * Pairs in the order of their keys' bytes, one key space for each family. Changes show in `get` at once, and are kept
- * all together or not at all with the next `commit`. What is kept are copies.
+ * An ordered key-value store with one key space per family. Writes are visible to reads immediately and are stored
+ * atomically by the next `commit`. The store copies keys and values.
  *
- * Where a method throws or rejects with a {@linkcode StoreFailure}, the store has failed for good.
+ * A {@linkcode StoreFailure} is permanent. After a `StateCorruption`, `restore` makes the store usable again.
  */
 export interface KvStore {
-  /** The value of `key`. */
+  /** Returns the value of `key`, or none if the key does not exist. */
   get(cf: StoredFamily, key: Bytes): Option<Bytes>;
-  /** The length of the value of `key`, without reading the value. A store that cannot do that leaves this out. */
+  /** Returns the length of a value in bytes without reading the value. Optional optimization. */
   lengthOf?(cf: StoredFamily, key: Bytes): Option<number>;
-  /** The same for many keys. If that takes long, it does not block the main thread. */
+  /** Like `lengthOf` for many keys. Returns a promise if the lookups would block the event loop for too long. */
   lengthsOf?(cf: StoredFamily, keys: readonly Bytes[]): ValueLengths | Promise<ValueLengths>;
   /**
-   * Up to `limit` pairs from `start` on, as of an instant between the call and the answer. There are fewer only at the end,
-   * or where they would be more than {@linkcode MAX_SCAN_BYTES}.
+   * Returns up to `limit` pairs from `start` (inclusive), all from one consistent state. Returns fewer only at the end
+   * of the family or at {@linkcode MAX_SCAN_BYTES}.
    */
   scan(cf: StoredFamily, start: Bytes, limit: number): Pairs | Promise<Pairs>;
-  /** The number of keys, as of an instant between the call and the answer. It costs the same whatever their number. */
+  /** Returns the number of keys in a family without scanning it. */
   count(cf: StoredFamily): number | Promise<number>;
   /** Sets a value. */
   put(cf: StoredFamily, key: Bytes, value: Bytes): void;
-  /** Removes a key, if it is there. */
+  /** Removes a key if it exists. */
   remove(cf: StoredFamily, key: Bytes): void;
   /**
-   * Removes every key, in a time that does not depend on their number. What it returns brings them back, before the batch ends, when
-   * later changes are undone. A store that cannot do that leaves this out.
+   * Removes all keys of a family without scanning it. Returns an undo function, which is valid within the current batch
+   * once all later writes have been undone. Optional optimization.
    */
   clear?(cf: StoredFamily): () => void;
   /**
-   * Ends a batch: the state is now that of `index`, and `records` have changed. What it returns resolves when the store has
-   * room for the next batch: a disk that is slower than the commands costs waiting, not memory.
+   * Ends the batch at log index `index` and stores the changed system `records` with it. Returns a promise to apply
+   * backpressure when the disk cannot keep up.
    */
   commit(index: number, records: readonly SystemRecord[]): void | Promise<void>;
-  /** The state as of this call, in chunks of at most 1 MiB. It has to be read to its end, or to be given up by `return`. */
+  /** Streams the current state in chunks of at most 1 MiB. The caller must exhaust the iterator or call `return`. */
   snapshot(): AsyncIterable<Bytes>;
-  /** Replaces the whole state by what `snapshot` of any store returned. Until all of it is there, the old state stands. */
+  /** Atomically replaces the state with a snapshot from any store. */
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
-  /**
-   * Whether it keeps the families `attributes` and `due` too. Keys cannot expire in a store that was written before there were
-   * these, and leaves this out.
-   */
+  /** Whether the store supports the `attributes` and `due` families, which key expiry requires. Default: false. */
   readonly keepsAttributes?: boolean;
-  /** The clock by which long work is split up; the system's if it is not given. */
+  /** Used to yield to the event loop during long operations. Default: the system clock. */
   readonly clock?: Clock;
-  /** What a store that survives its process tells. */
+  /** Present if the store persists its state across restarts. */
   readonly durability?: Durability;
-  /** Closes it. */
+  /** Flushes committed batches and releases the store's resources. */
   close(): Promise<void>;
 }
 
-/** The pairs of a store, whatever becomes of them. */
+/** The key-value operations of a store, without batches, snapshots or durability. */
 export type PairStore = Pick<
   KvStore,
   "get" | "lengthOf" | "lengthsOf" | "scan" | "count" | "put" | "remove" | "clear" | "keepsAttributes"
@@ -71,10 +68,10 @@ export type PairStore = Pick<
 /** The lengths of values; none where a key does not exist. */
 export type ValueLengths = readonly Option<number>[];
 
-/** A scan returns at most so many bytes of keys and values, but at least one pair. */
+/** The maximum total size of the keys and values in one scan. A single larger pair is still returned. */
 export const MAX_SCAN_BYTES: number = 4 << 20;
 
-/** The first of `found`, as many as a scan for `limit` pairs returns. */
+/** Takes one scan page from `found`, bounded by `limit` and {@linkcode MAX_SCAN_BYTES}. */
 export function firstPairs(found: Iterable<Pair>, limit: number): Pairs {
   const pairs: Pair[] = [];
   let bytes = 0;
@@ -87,7 +84,7 @@ export function firstPairs(found: Iterable<Pair>, limit: number): Pairs {
   return { type: "Pairs", pairs, next: O.none };
 }
 
-/** The store cannot go on. */
+/** A permanent failure of a store, such as an I/O error. */
 export class StoreFailure extends Problem {
   /** The name of the error. */
   override name = "StoreFailure";

@@ -1,12 +1,12 @@
 /**
- * All of a file of a disk at once.
+ * Reads a whole file from a `Disk`.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { DiskFile } from "./disk.ts";
 
-/** What is in `file`, which is closed then. */
+/** Reads all of `file` and closes it. */
 export function contentOf(file: DiskFile): Bytes {
   try {
     const bytes = new Uint8Array(file.size());

@@ -1,6 +1,6 @@
 /**
- * The few file operations that the storage needs, so that tests can put a disk in its place that loses what was not
- * synced, tears the last write, fills up or fails.
+ * The file operations that storage needs. Tests substitute a disk that loses unsynced data, tears writes, fills up or
+ * fails.
  *
  * @module
  */
@@ -8,35 +8,35 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Problem } from "../problem.ts";
 
-/** A file system. Paths are relative to wherever the disk begins, with `/` between folders. */
+/** A file system. Paths are relative to the disk's root and use `/` as the separator. */
 export interface Disk {
-  /** Makes `folder` and its parents where they do not exist, durably. */
+  /** Durably creates the directory `folder` and any missing parents. */
   makeFolder(folder: string): void;
-  /** The names in `folder`, sorted; none if there is no such folder. */
+  /** Returns the sorted file names in `folder`, or an empty list if it does not exist. */
   list(folder: string): readonly string[];
-  /** Opens a file for reading and writing; with `create`, makes it if it does not exist. Throws {@linkcode DiskError}. */
+  /** Opens a file for reading and writing. `create` creates a missing file. Throws {@linkcode DiskError}. */
   open(path: string, options?: { readonly create?: boolean }): DiskFile;
-  /** Gives a file a new name, in place of whatever has that name. Durable after `syncFolder`. */
+  /** Atomically renames a file, replacing any file at `to`. Durable after `syncFolder`. */
   rename(from: string, to: string): void;
   /** Removes a file. Durable after `syncFolder`. */
   remove(path: string): void;
-  /** Makes the names in `folder` durable: new, renamed and removed files. */
+  /** Fsyncs a directory, which makes file creations, renames and removals in it durable. */
   syncFolder(folder: string): void;
-  /** Locks `path` against every other process until the returned function is called; none if another one has it. */
+  /** Takes an exclusive lock on `path` and returns the unlock function, or none if the lock is already held. */
   lock(path: string): Option<() => void>;
 }
 
-/** An open file. Every operation throws {@linkcode DiskError} where it fails. */
+/** An open file. Every operation throws {@linkcode DiskError} on failure. */
 export interface DiskFile {
-  /** Its size in bytes. */
+  /** Returns the file size in bytes. */
   size(): number;
-  /** Reads into `into` from `at` on, and returns how many bytes there were: fewer only at the end of the file. */
+  /** Fills `into` from offset `at` and returns the number of bytes read, which is short only at the end of the file. */
   read(into: Bytes, at: number): number;
-  /** Hands all of `bytes` to the system. After a crash they may be gone, or there in part, until `sync` has said so. */
+  /** Writes `bytes` at offset `at`. A crash can lose or tear the write until `sync` has resolved. */
   write(bytes: Bytes, at: number): void;
-  /** Resolves when everything written before this call is durable. While it waits, other calls go on. */
+  /** Resolves when all earlier writes are durable. Other operations may run in the meantime. */
   sync(): Promise<void>;
-  /** Cuts or extends the file to `size` bytes. */
+  /** Truncates or extends the file to `size` bytes. */
   truncate(size: number): void;
   /** Closes the file. */
   close(): void;
@@ -46,12 +46,12 @@ export interface DiskFile {
 export class DiskError extends Problem {
   /** The name of the error. */
   override name = "DiskError";
-  /** What kind of failure. */
+  /** Whether the file is missing, the disk is full, or another I/O error occurred. */
   readonly kind: "NotFound" | "Full" | "Failed";
-  /** The file. */
+  /** The path of the affected file. */
   readonly path: string;
 
-  /** A failure of `kind` at `path`. */
+  /** Creates an error for the file at `path`. */
   constructor(kind: DiskError["kind"], path: string, message: string) {
     super(message);
     this.kind = kind;

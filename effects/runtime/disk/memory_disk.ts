@@ -1,10 +1,8 @@
 /**
- * A disk in memory that crashes, fails and fills up as real ones do, and is otherwise deterministic: for tests and
- * simulations.
+ * A deterministic in-memory disk that can crash, fail and fill up, for tests and simulations.
  *
- * What was written is durable when a `sync` that began afterwards has resolved, names when `syncFolder` has returned. In a
- * crash, of everything else any part may survive: writes whole, by sectors or torn at any byte, and changes of names. The
- * folder that `makeFolder` makes is durable.
+ * Writes are durable once a later `sync` resolves, and directory entries once `syncFolder` returns. A crash keeps an
+ * arbitrary subset of all other changes, and may tear writes by sector or at any byte.
  *
  * @module
  */
@@ -16,7 +14,7 @@ import { type Disk, DiskError, type DiskFile } from "./disk.ts";
 import { MemoryFile } from "./memory_file.ts";
 import { MemoryNames } from "./memory_names.ts";
 
-/** What may be done to a disk. */
+/** The disk operations that can be observed or made to fail. */
 export type DiskOperationType =
   | "makeFolder"
   | "create"
@@ -27,44 +25,44 @@ export type DiskOperationType =
   | "remove"
   | "syncFolder";
 
-/** Something that was done to a disk. */
+/** An operation reported to `onOperation`. */
 export interface DiskOperation {
-  /** What. */
+  /** The kind of operation. */
   readonly type: DiskOperationType;
-  /** To which file or folder. */
+  /** The affected file or directory. */
   readonly path: string;
 }
 
-/** How a disk behaves. */
+/** Options for {@linkcode memoryDisk}. */
 export interface MemoryDiskOptions {
-  /** How many bytes fit on it; any number by default. */
+  /** The disk size in bytes. Default: unlimited. */
   readonly capacity?: number;
-  /** Called in the middle of every operation: what it changes may or may not survive a crash now. */
+  /** Called during each operation, at a point where its effect may or may not survive a crash. */
   readonly onOperation?: (operation: DiskOperation) => void;
-  /** Called for every sync, which ends with the promise it returns. By default a sync ends at once. */
+  /** Delays each sync until the returned promise resolves. Default: no delay. */
   readonly onSync?: (path: string) => Promise<void>;
 }
 
-/** A disk in memory. */
+/** An in-memory disk with fault injection. */
 export interface MemoryDisk extends Disk {
-  /** A disk as a machine finds it after a crash now, every file closed and unlocked. This one is not changed. */
+  /** Returns a copy of the disk as a power failure could leave it, with all files closed and unlocked. */
   crash(random: Random, options?: MemoryDiskOptions): MemoryDisk;
-  /** Lets the next operation of `type` fail, or the one that comes `after` so many. */
+  /** Makes one operation of `type` fail, after `after` successful ones (default 0). */
   fail(type: DiskOperationType, after?: number): void;
   /** Flips a bit of the byte at `offset`. */
   flip(path: string, offset: number, bit?: number): void;
-  /** The bytes in all files. */
+  /** Returns the total size of all files in bytes. */
   used(): number;
-  /** From now on, so many bytes fit on it. */
+  /** Sets the disk size in bytes. */
   resize(capacity: number): void;
 }
 
-/** An empty disk. */
+/** Creates an empty in-memory disk. */
 export function memoryDisk(options: MemoryDiskOptions = {}): MemoryDisk {
   return wrappable(new Memory(new MemoryNames(), options));
 }
 
-/** The methods of `memory` as an object of their own: tests spread it, or make an object on top of it, to change one. */
+/** Exposes the methods as own properties, so that tests can spread the disk and override one. */
 function wrappable(memory: Memory): MemoryDisk {
   return {
     makeFolder: (folder) => memory.makeFolder(folder),
@@ -165,12 +163,12 @@ class Memory implements MemoryDisk {
     this.#capacity = capacity;
   }
 
-  /** The number of bytes that still fit. */
+  /** Free space in bytes. */
   room(): number {
     return this.#capacity === Infinity ? Infinity : Math.max(this.#capacity - this.used(), 0);
   }
 
-  /** Throws if the operation is one that is to fail. */
+  /** Throws if a failure was injected for this operation. */
   mayFail(type: DiskOperationType, path: string): void {
     const after = this.#failing.get(type);
     if (after === undefined) return;
@@ -179,12 +177,11 @@ class Memory implements MemoryDisk {
     throw new DiskError("Failed", path, `Input/output error (${path})`);
   }
 
-  /** Tells whoever wants to know that an operation is under way. */
   begun(type: DiskOperationType, path: string): void {
     this.#options.onOperation?.({ type, path });
   }
 
-  /** Resolves when a sync may end. */
+  /** Waits for the injected sync delay, if any. */
   async syncing(path: string): Promise<void> {
     if (this.#options.onSync !== undefined) await this.#options.onSync(path);
   }
@@ -223,7 +220,7 @@ class OpenFile implements DiskFile {
     return bytes.length;
   }
 
-  // A disk that fills up may still take the beginning of what did not fit.
+  // Like a real disk, a full one may still write a prefix of the data.
   write(bytes: Bytes, at: number): void {
     const file = this.#usable();
     this.#disk.mayFail("write", this.#path);

@@ -1,13 +1,12 @@
 /**
- * What a file of a {@linkcode MemoryDisk} holds: what everybody reads, what would survive a crash for certain, and the
- * changes in between.
+ * A file of a {@linkcode MemoryDisk}: its visible contents, its durable contents and the unsynced changes.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { Random } from "../random/random.ts";
 
-/** A disk writes so many bytes whole, or not at all. */
+/** The sector size in bytes. */
 const SECTOR = 512;
 
 /** A change that is not durable yet. */
@@ -15,42 +14,40 @@ type Change =
   | { readonly type: "write"; readonly at: number; readonly bytes: Bytes }
   | { readonly type: "size"; readonly size: number };
 
-/** A file, whatever its name. */
+/** A file's data, independent of its name, like an inode. */
 export class MemoryFile {
   readonly content = new Content();
   readonly #durable = new Content();
   #changes: Change[] = [];
-  /** How many changes there were before the first of `changes`. */
+  /** The number of changes already removed from the front of `#changes`. */
   #settled = 0;
 
-  /** A file that durably holds `bytes`. */
+  /** `bytes` is the initial, durable content. */
   constructor(bytes?: Bytes) {
     if (bytes === undefined) return;
     this.content.write(bytes, 0);
     this.#durable.write(bytes, 0);
   }
 
-  /** Changes what everybody reads. */
   write(bytes: Bytes, at: number): void {
     this.#change({ type: "write", at, bytes: bytes.slice() });
   }
 
-  /** Cuts or extends it. */
   resize(size: number): void {
     this.#change({ type: "size", size });
   }
 
-  /** Stands for everything that was changed before this call. */
+  /** Returns a token for `settle` or `lose` that covers all changes so far. */
   mark(): number {
     return this.#settled + this.#changes.length;
   }
 
-  /** Makes what was changed before `mark` durable. */
+  /** Makes the changes before `mark` durable. */
   settle(mark: number): void {
     for (const change of this.#forget(mark)) apply(this.#durable, change);
   }
 
-  /** A sync of what was changed before `mark` has failed: everybody still reads it, and no later sync makes it durable. */
+  /** Models a failed fsync: the changes before `mark` stay visible, but no later sync makes them durable. */
   lose(mark: number): void {
     this.#forget(mark);
   }
@@ -61,7 +58,7 @@ export class MemoryFile {
     this.#durable.flip(at, bit);
   }
 
-  /** What a machine finds after a crash now: of the changes that are not durable, any part. */
+  /** Returns the file as a crash could leave it, with a random subset of the unsynced changes. */
   afterCrash(random: Random): MemoryFile {
     const left = this.#durable.copy();
     const outcome = OUTCOMES[Math.floor(random.next() * OUTCOMES.length)];
@@ -88,10 +85,10 @@ export class MemoryFile {
   }
 }
 
-/** What becomes of the changes that are not durable: nothing of them, all, the first with the next one torn, or any. */
+/** Which unsynced changes survive a crash: none, all, a prefix followed by a torn write, or a random subset. */
 const OUTCOMES = ["none", "all", "first", "first", "some", "some"] as const;
 
-/** What becomes of a change that comes so many after the last one to survive whole. */
+/** Decides whether one change survives. `distance` is its position relative to the end of the surviving prefix. */
 function fateOf(outcome: typeof OUTCOMES[number], behind: number, random: Random): "whole" | "torn" | "lost" {
   switch (outcome) {
     case "none":
@@ -110,8 +107,8 @@ function apply(content: Content, change: Change): void {
   else content.resize(change.size);
 }
 
-// Sectors are written in any order; in some cases the one at which the power went off is written in part. The size of the
-// file may have grown although nothing was written there.
+// Sectors reach the disk in any order, and power loss can interrupt a sector. The file may also have grown without its
+// data being written.
 function tear(content: Content, change: Change, random: Random): void {
   if (change.type === "size") return apply(content, change);
   const { at, bytes } = change;

@@ -1,12 +1,12 @@
 /**
- * What the files of a {@linkcode MemoryDisk} are called: now, and after a crash.
+ * The directory entries of a {@linkcode MemoryDisk}, both visible and durable.
  *
  * @module
  */
 import type { Random } from "../random/random.ts";
 import type { MemoryFile } from "./memory_file.ts";
 
-/** A change of names that is not durable yet. It becomes so as a whole: no file is ever between two names. */
+/** An unsynced directory change. It is atomic, so a rename never loses the file. */
 interface Change {
   readonly folder: string;
   readonly removed: string | null;
@@ -14,44 +14,41 @@ interface Change {
 }
 
 export class MemoryNames {
-  /** The files by their paths. */
+  /** Visible files by path. */
   readonly files: Map<string, MemoryFile>;
   readonly #durable: Map<string, MemoryFile>;
   #changes: readonly Change[] = [];
 
-  /** Names that are durable. */
+  /** `files` are the initial, durable entries. */
   constructor(files: ReadonlyMap<string, MemoryFile> = new Map()) {
     this.files = new Map(files);
     this.#durable = new Map(files);
   }
 
-  /** Gives a new file its name. */
   add(path: string, file: MemoryFile): void {
     this.#change({ folder: folderOf(path), removed: null, added: { path, file } });
   }
 
-  /** Takes a name away. */
   remove(path: string): void {
     this.#change({ folder: folderOf(path), removed: path, added: null });
   }
 
-  /** Gives `file` another name in the same folder. */
+  /** Both paths must be in the same directory. */
   rename(from: string, to: string, file: MemoryFile): void {
     this.#change({ folder: folderOf(to), removed: from, added: { path: to, file } });
   }
 
-  /** Makes the names in `folder` durable. */
+  /** Makes the entries of `folder` durable. */
   settle(folder: string): void {
     for (const change of this.#changes) if (change.folder === folder) apply(this.#durable, change);
     this.#changes = this.#changes.filter((change) => change.folder !== folder);
   }
 
-  /** The names in `folder`, sorted. */
   list(folder: string): readonly string[] {
     return [...this.files.keys()].filter((path) => folderOf(path) === folder).map(nameOf).sort();
   }
 
-  /** What a machine finds after a crash now: of the changes that are not durable, none, all, the first, or any. */
+  /** Returns the entries as a crash could leave them: with none, all, a prefix or a subset of the unsynced changes. */
   afterCrash(random: Random): ReadonlyMap<string, MemoryFile> {
     const left = new Map(this.#durable);
     const outcome = Math.floor(random.next() * 4);

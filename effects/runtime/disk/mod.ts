@@ -1,5 +1,5 @@
 /**
- * Disks: the machine's, and one in memory that crashes, fails and fills up.
+ * The real file system, and an in-memory disk with fault injection.
  *
  * @module
  */

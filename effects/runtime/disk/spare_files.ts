@@ -1,6 +1,6 @@
 /**
- * Files that are held open so that the disk gets their places when this process may open no more: a log that cannot begin its next
- * file is the end of a node, while a client can come again.
+ * Reserves file descriptors for storage. A client that cannot connect can retry, but a node that cannot open its next
+ * log segment has to stop.
  *
  * @module
  */
@@ -9,13 +9,13 @@ import { devNull } from "node:os";
 
 const SPARES: number[] = [];
 
-/** Holds `count` files open; 0 gives up all of them. */
+/** Sets the number of reserved descriptors. 0 releases all of them. */
 export function holdSpareFiles(count: number): void {
   SPARES.splice(count).forEach((file) => closeSync(file));
   while (SPARES.length < count) SPARES.push(openSync(devNull, "r"));
 }
 
-/** What `open` returns, which gets the places of spare files if there are no others. */
+/** Calls `open`, releasing reserved descriptors and retrying if the process has run out. */
 export function withSpareFiles<A>(open: () => A): A {
   for (;;) {
     try {
@@ -28,7 +28,6 @@ export function withSpareFiles<A>(open: () => A): A {
   }
 }
 
-/** Whether this process or the machine has too many files open. */
 function isOutOfFiles(error: unknown): boolean {
   return error instanceof Error && "code" in error && (error.code === "EMFILE" || error.code === "ENFILE");
 }

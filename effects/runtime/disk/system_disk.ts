@@ -1,5 +1,5 @@
 /**
- * The machine's file system, through what Deno, Node and Bun have in common.
+ * A `Disk` on the real file system, for Deno, Node and Bun.
  *
  * @module
  */
@@ -10,11 +10,11 @@ import { type Disk, DiskError, type DiskFile } from "./disk.ts";
 import { lockFile } from "./lock_file.ts";
 import { withSpareFiles } from "./spare_files.ts";
 
-// Nobody but their owner reads what is made here: it holds the data of clients.
+// The files hold client data, so only their owner may read them.
 const OWNER_FOLDER = 0o700;
 const OWNER_FILE = 0o600;
 
-/** The file system below `root`; the folder `""` is `root` itself, which `makeFolder` makes where it does not exist. */
+/** Returns the file system under `root`. The path `""` is `root` itself, so `makeFolder("")` creates it. */
 export function systemDisk(root: string): Disk {
   const at = (path: string): string => path === "" ? root : `${root}/${path}`;
   return {
@@ -31,10 +31,10 @@ export function systemDisk(root: string): Disk {
   };
 }
 
-/** {@linkcode systemDisk}, which needs no Deno any more. */
+/** An alias of {@linkcode systemDisk}. It works in every runtime. */
 export const denoDisk: (root: string) => Disk = systemDisk;
 
-/** The number of no file: every operation refuses it. */
+/** An invalid file descriptor, on which every operation fails. */
 const CLOSED = -1;
 
 class SystemFile implements DiskFile {
@@ -83,7 +83,7 @@ class SystemFile implements DiskFile {
     attempt(this.#path, () => fs.ftruncateSync(this.#file, size));
   }
 
-  // The system gives the number to the next file that is opened.
+  // Forget the descriptor, because the operating system reuses it for the next file.
   close(): void {
     const file = this.#file;
     this.#file = CLOSED;
@@ -91,8 +91,8 @@ class SystemFile implements DiskFile {
   }
 }
 
-// Each level is durable in its parent before anything is made in it. So after a crash in between, only the lowest level that
-// exists can be one that is not durable yet.
+// Each directory is made durable before its child is created. After a crash, only the deepest existing directory can
+// therefore be unsynced.
 function makeFolder(folder: string): void {
   const missing: string[] = [];
   let lowest = folder;
@@ -107,7 +107,7 @@ function makeFolder(folder: string): void {
   }
 }
 
-// Another node that is started at the same time may need the same one, and be faster.
+// Another node that starts concurrently may create the same directory first.
 function makeOneFolder(folder: string): void {
   try {
     fs.mkdirSync(folder, { mode: OWNER_FOLDER });
@@ -123,7 +123,7 @@ function isFolder(path: string): boolean {
     if (codeOf(error) === "ENOENT") return false;
     throw error;
   }
-  throw new Error("it is no folder");
+  throw new Error("it is not a directory");
 }
 
 function parentOf(path: string): string {
@@ -132,7 +132,7 @@ function parentOf(path: string): string {
   return cut < 0 ? "." : end.slice(0, cut + 1);
 }
 
-// A folder that was there before us may lie in one that we may not open. Then somebody else has made it.
+// If the parent is inaccessible, this process did not create the directory and need not sync it.
 function syncIfAllowed(folder: string): void {
   try {
     syncFolder(folder);
@@ -141,7 +141,7 @@ function syncIfAllowed(folder: string): void {
   }
 }
 
-// Where Deno itself forbids it, there is a name instead of a code.
+// Deno's permission errors have a name but no code.
 function isForbidden(error: unknown): boolean {
   return codeOf(error) === "EACCES" || codeOf(error) === "EPERM" ||
     (error instanceof Error && error.name === "NotCapable");

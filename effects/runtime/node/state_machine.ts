@@ -1,58 +1,55 @@
 /**
- * What is replicated: a deterministic state machine (§2), which every node feeds with the same commands in the same order.
+ * The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
  *
  * @module
  */
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 
-/** Turns values into bytes and back. */
+/** Converts values to and from bytes. */
 export interface Codec<A> {
-  /** The bytes of `value`. */
+  /** Encodes `value`. */
   encode(value: A): Bytes;
-  /** The value, or on the left why these bytes are none. The bytes must not be kept: they belong to a larger buffer. */
+  /** Decodes a value or returns an error message. Do not retain `bytes`: it is a view into a larger buffer. */
   decode(bytes: Bytes): Either<string, A>;
   /**
-   * Whether `decode` takes back whatever `encode` returns, also for a value that the compiler would have refused. Only then are
-   * commands not read back before they are proposed: one in the log that cannot be read stops every node.
+   * Set to true if `decode` accepts every output of `encode`, even for ill-typed values. Default: false, so each
+   * command is decoded once before it is proposed, because an undecodable log entry stops every node.
    */
   readonly readsWhatItWrites?: boolean;
-  /** What the bytes are for HTTP clients, such as `application/json`; `application/octet-stream` if it is not given. */
+  /** The media type for HTTP clients, such as `application/json`. Default: `application/octet-stream`. */
   readonly mediaType?: string;
 }
 
 /** Committed commands, in order. */
 export interface Batch<Command, Reply> {
-  /** The commands; none where only bookkeeping is to be stored. */
+  /** The commands to apply. Empty if only the index, the time or system records have changed. */
   readonly commands: readonly Command[];
   /** The index of the last log entry that the batch covers. */
   readonly index: number;
   /**
-   * The time of the log at these commands, in milliseconds since 1970: the highest clock of a leader so far. Every node has
-   * the same one for the same command, and it never goes back. It is 0 as long as the log has none, because a member runs a
-   * version that knows no time. A node always says it; a test that calls `apply` may leave it out.
+   * The log time of these commands in Unix milliseconds. It is the same on every node and never decreases. It is 0
+   * while a member runs a release without log time. A node always sets it; tests may omit it.
    */
   readonly time?: number;
   /**
-   * What the shell keeps in the replicated state, as far as these commands, of which these are the replies, have changed
-   * it. A durable machine calls this, once, and stores the records and the index in one transaction with the effects. Any
-   * other may call it, once, to read them.
+   * Returns the system records that this batch changes, given its replies. Call it at most once. A durable state
+   * machine must store the records and `index` in the same transaction as the commands' effects.
    */
   records(replies: readonly Reply[]): readonly SystemRecord[];
 }
 
-/** A part of the shell's replicated state (sessions, configuration, addresses): `value` null removes it. */
+/** A piece of the runtime's own replicated state, such as a session or the member list. */
 export interface SystemRecord {
-  /** Its name, at most 64 characters. */
+  /** The record's name, at most 64 characters. */
   readonly key: string;
-  /** Opaque. */
+  /** Opaque bytes, or null to delete the record. */
   readonly value: Bytes | null;
 }
 
 /**
- * A replicated state machine. Commands change it, queries read it. `apply` must depend on nothing but the state and the
- * batch: no clock, no randomness. The time is in the batch. Where a method other than `query` throws, the node stops: it can no
- * longer know its state.
+ * A replicated state machine. Commands change it and queries read it. `apply` must be deterministic: use `batch.time`
+ * instead of a clock, and no randomness. If `apply` or `restore` throws, the node stops because its state is unknown.
  *
  * @example A counter
  * ```ts
@@ -79,63 +76,66 @@ export interface SystemRecord {
  * ```
  */
 export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown> {
-  /** How commands and replies travel and are stored. A reply is stored with the session of the client that asked. */
+  /** Encodes commands for the log, and replies for the session cache and for clients. */
   readonly codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> };
   /** Applies commands and returns a reply for each. */
   apply(batch: Batch<Command, Reply>): readonly Reply[] | Promise<readonly Reply[]>;
   /**
-   * Reads the state; called when it is as new as the read demands. Where it throws, the read is rejected. A node
-   * says the time of the log (see `Batch.time`).
+   * Reads the state once it is recent enough for the requested consistency. A query never overlaps `apply` or
+   * `restore`, even if either is asynchronous, so a slow query delays writes. If it throws, the read is rejected.
    */
   query(query: Query, at?: QueriedAt): Answer | Promise<Answer>;
   /**
-   * Only a machine in which something falls due: the next time at which it does, or null. If nobody writes by then, the
-   * leader has time pass by itself: `apply` is called with that time, and perhaps without commands.
+   * Returns the log time of the state machine's next deadline, such as an expiry, or null. If there are no writes by
+   * then, the leader advances log time, and `apply` is called with a possibly empty batch.
    */
   due?(): number | null;
   /**
-   * What whoever watches (`RaftNode.watch`) hears besides the command: nothing (undefined, as without this method), or a reply;
-   * with null, the command has changed nothing, and nobody hears of it. It is kept in memory with the log: let it be small.
-   * Like `apply`, it must depend on nothing but what it is given.
+   * Selects the reply that `RaftNode.watch` delivers with a command. Return undefined (the default) to deliver only the
+   * command, or null to suppress the event. It must be deterministic, and the result should be small because it is kept
+   * in memory.
    */
   toWatchers?(command: Command, reply: Reply): Reply | null | undefined;
   /**
-   * A consistent copy of the state as of this call, in one chunk or many. It is read while `apply` goes on, which must not show
-   * in it: the first chunk is asked for at once, so a generator that begins with a copy is safe. It is read to its end, or
-   * given up by `return`.
+   * Streams a consistent copy of the current state. `apply` continues meanwhile and must not affect the stream. The
+   * first chunk is requested immediately, so a generator that starts by copying its state is safe. The node exhausts
+   * the iterator or calls `return`.
    */
   snapshot(): AsyncIterable<Bytes>;
   /**
-   * Replaces the whole state by what `snapshot` of some node returned; a durable machine also stores `at`. Chunks of more than
-   * 1 MiB come in pieces of that size.
+   * Replaces the whole state with a snapshot from any node. A durable state machine must also store `at`. Chunks larger
+   * than 1 MiB arrive split into 1 MiB pieces.
    */
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
-  /** Only a machine that keeps its state on a disk of its own. Others are restored from the newest snapshot and the log. */
+  /**
+   * Present if the state machine persists its own state. Otherwise it is rebuilt from a snapshot and the log at
+   * startup.
+   */
   readonly durability?: Durability;
 }
 
-/** When a query is answered. */
+/** The context of a query. */
 export interface QueriedAt {
-  /** The time of the log, as of the last entry that was applied. */
+  /** The log time of the last applied entry, in Unix milliseconds. */
   readonly time: number;
 }
 
-/** Where in the log a restored state stands. */
+/** The metadata of a snapshot that is being restored. */
 export interface Restored {
-  /** The index of the last entry in it. */
+  /** The index of the last entry that the snapshot includes. */
   readonly index: number;
-  /** All the system records as of then. */
+  /** All system records at that index. */
   readonly records: readonly SystemRecord[];
 }
 
-/** What a machine with a disk of its own tells and does besides. */
+/** The additional interface of a state machine that persists its own state. */
 export interface Durability {
-  /** The index of the last batch in the state that was found when the machine was opened; 0 if it was new. */
+  /** The applied index recovered when the state machine was opened, or 0 if it is new. */
   readonly index: number;
-  /** The system records that were found. */
+  /** The system records recovered with that state. */
   readonly records: readonly SystemRecord[];
-  /** Up to which index a crash of the machine loses nothing. */
+  /** Returns the highest applied index that would survive a power failure. */
   durable(): number;
-  /** Makes everything that is applied durable without blocking, and resolves with the index. */
+  /** Makes all applied batches durable without blocking the event loop, and resolves with the durable index. */
   sync(): Promise<number>;
 }

@@ -1,12 +1,12 @@
 /**
- * How files begin.
+ * The header that segment and snapshot files share.
  *
  * ```text
  * file header  format header (see wire/version.ts) · frame of: the version again (4) · fields
  * ```
  *
- * This much stays in every version. The version stands in front, where everybody looks for it, and once more under the
- * checksum of the frame: where the two differ, that is damage and not another version.
+ * This layout is the same in every version. The version is repeated under the frame's checksum, so that corruption is
+ * not mistaken for a newer format.
  *
  * @module
  */
@@ -19,7 +19,7 @@ import type { Writer } from "../wire/writer.ts";
 
 const VERSION = 4;
 
-/** What a file begins with. */
+/** The result of parsing a file header. */
 export type FileHeader =
   | { readonly type: "Header"; readonly version: Version; readonly fields: Bytes; readonly next: number }
   | { readonly type: "UnknownVersion"; readonly message: string }
@@ -27,7 +27,7 @@ export type FileHeader =
 
 const NO_HEADER: FileHeader = { type: "NoHeader" };
 
-/** Writes the header of a file in `format` to an empty `writer`, with the fields that `write` writes. */
+/** Writes a file header to an empty `writer`. The callback writes the format's own fields. */
 export function writeFileHeader(writer: Writer, format: FormatName, write: (writer: Writer) => void): void {
   const { newest } = FORMATS[format];
   writeFormat(writer, format);
@@ -37,7 +37,7 @@ export function writeFileHeader(writer: Writer, format: FormatName, write: (writ
   endFrame(writer, at);
 }
 
-/** Reads what `bytes`, the beginning of a file, begin with. */
+/** Parses the header at the start of `bytes`. */
 export function readFileHeader(bytes: Bytes, format: FormatName): FileHeader {
   const frame = frameAt(bytes, FORMAT_HEADER, bytes.length);
   if (frame.type !== "Frame" || frame.payload.length < VERSION) return NO_HEADER;

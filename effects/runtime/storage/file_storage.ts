@@ -1,5 +1,5 @@
 /**
- * The storage in files.
+ * File-backed storage for the Raft log and snapshots.
  *
  * @module
  */
@@ -12,20 +12,20 @@ import type { Storage } from "./storage.ts";
 
 const LEAST_SEGMENT = 1 << 10;
 
-/** How a storage is kept. */
+/** Options for {@linkcode fileStorage}. */
 export interface FileStorageOptions {
-  /** Where the folder is; by default the machine's file system. */
+  /** The disk that holds the directory. Default: the real file system. */
   readonly disk?: Disk;
-  /** The size of a segment of the log; 16 MiB by default, at least 1 KiB. The first ones are smaller. */
+  /** The size of a log segment in bytes; the first few are smaller. Default: 16 MiB. Minimum: 1 KiB. */
   readonly segmentBytes?: number;
-  /** A record that has become so large does not wait for a sync; 1 MiB by default. */
+  /** The size in bytes at which a buffered record is written without waiting for a sync. Default: 1 MiB. */
   readonly recordBytes?: number;
-  /** Lets other work go on while a snapshot is read; by default the machine's. */
+  /** Used to yield to the event loop while reading a snapshot. Default: the system clock. */
   readonly clock?: Clock;
 }
 
 /**
- * The storage in `folder`, which is made when it is opened for the first time.
+ * Returns a storage in the directory `folder`, which is created on first open.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

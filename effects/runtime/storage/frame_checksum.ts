@@ -1,5 +1,5 @@
 /**
- * The checksum that a frame carries, as a fingerprint of what is in it.
+ * Reads a frame's stored checksum, which also serves as a fingerprint of its payload.
  *
  * @module
  */

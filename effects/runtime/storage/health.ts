@@ -1,32 +1,31 @@
 /**
- * Fail-stop: whether a storage can still be trusted (duty 5 of a shell: it never goes on with what it cannot trust).
+ * Fail-stop behaviour: after one I/O error the disk's contents are unknown, so every later operation fails too.
  *
  * @module
  */
 import { DiskError } from "../disk/disk.ts";
 import { type StorageError, StorageFailure } from "./storage.ts";
 
-/** What a storage and everything that belongs to it ask before every operation. */
+/** The failure state shared by all parts of one storage. */
 export class Health {
   #failure: StorageFailure | null = null;
 
-  /** Whether nothing has failed. */
   get isGood(): boolean {
     return this.#failure === null;
   }
 
-  /** Throws if anything has failed before. */
+  /** Rethrows the first failure, if there was one. */
   check(): void {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** From now on everything fails with the reason for the first failure, which is returned. */
+  /** Marks the storage as failed and returns its first failure. */
   fail(error: unknown): StorageFailure {
     this.#failure ??= error instanceof StorageFailure ? error : new StorageFailure(storageError(error));
     return this.#failure;
   }
 
-  /** Does what may fail. */
+  /** Runs `operation`, marking the storage as failed if it throws. */
   attempt<A>(operation: () => A): A {
     this.check();
     try {
@@ -36,7 +35,7 @@ export class Health {
     }
   }
 
-  /** Waits for what may fail, or for what may have failed elsewhere meanwhile. */
+  /** Awaits `operation`. Also rejects if another operation failed in the meantime. */
   async settled<A>(operation: Promise<A>): Promise<A> {
     try {
       const value = await operation;
@@ -48,16 +47,16 @@ export class Health {
   }
 }
 
-/** Why a storage failed, by what was thrown. */
+/** Converts a thrown value to a `StorageError`. */
 export function storageError(error: unknown): StorageError {
   if (error instanceof StorageFailure) return error.reason;
-  if (!(error instanceof DiskError)) return { type: "Failed", path: "", message: `Cannot go on: ${error}` };
+  if (!(error instanceof DiskError)) return { type: "Failed", path: "", message: `Storage failed: ${error}` };
   const { kind, path, message } = error;
   if (kind === "Full") return { type: "DiskFull", path, message: `Cannot write: the disk is full (${path}).` };
   return { type: "Failed", path, message: `Cannot use the disk: ${message}.` };
 }
 
-/** Damage at `offset` of `path`. */
+/** Builds the error for corruption at `offset` in `path`. */
 export function damaged(path: string, offset: number, what: string): StorageError {
   return {
     type: "Damaged",

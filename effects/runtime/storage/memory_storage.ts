@@ -1,5 +1,5 @@
 /**
- * A storage in memory, for tests of programs that use this library.
+ * In-memory storage for application tests.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { memoryDisk } from "../disk/memory_disk.ts";
 import { fileStorage } from "./file_storage.ts";
 import type { Storage } from "./storage.ts";
 
-/** A storage that lasts as long as this object: it can be closed and opened again, but by one node at a time. */
+/** Returns a storage that keeps its data in memory. It can be closed and reopened, by one node at a time. */
 export function memoryStorage(): Storage {
   return fileStorage("memory", { disk: memoryDisk() });
 }

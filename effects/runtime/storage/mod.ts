@@ -1,11 +1,9 @@
 /**
- * What a node keeps: a folder with a log in segments and snapshots in files, or the same in memory.
+ * A node's persistent state: a segmented write-ahead log and snapshot files.
  *
- * A log is written in records (`log/record.ts`), one for everything between two syncs, into segments (`log/segment.ts`) that
- * are prepared before they are used (`log/next_segment.ts`). When it is opened, it is read up to its end
- * (`log/read_segments.ts`, `log/replay_records.ts`), what a crash has left behind the end is told from damage
- * (`log/recover_log.ts`, `log/segment_footer.ts`), and the folder is made durable as it was read (`log/repair_folder.ts`).
- * Snapshots (`snapshots/snapshot_format.ts`) lie beside it.
+ * Everything between two fsyncs is one record (`log/record.ts`), appended to a preallocated segment (`log/segment.ts`).
+ * Opening replays the records (`log/replay_records.ts`), distinguishes a torn tail from corruption
+ * (`log/recover_log.ts`) and makes the recovered state durable (`log/repair_folder.ts`).
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * An open storage in a folder.
+ * The file-backed implementation of `OpenStorage`.
  *
  * @module
  */
@@ -22,24 +22,20 @@ import {
   StorageFailure,
 } from "./storage.ts";
 
-/** What an open storage is made of. */
 export interface StorageParts {
-  /** Whether it can be trusted. */
   readonly health: Health;
   readonly log: LogWriter;
   readonly snapshots: StoredSnapshots;
-  /** Lets others have the folder. */
+  /** Releases the directory lock. */
   unlock(): void;
 }
 
-/** A folder that is locked. */
 export class OpenFileStorage implements OpenStorage {
   readonly #parts: StorageParts;
   #syncing: Promise<void> | null = null;
   #identified: boolean;
   #closed = false;
 
-  /** What there was, and what there is. */
   constructor(readonly found: Found, parts: StorageParts) {
     this.#parts = parts;
     this.#identified = O.isSome(found.identity);
@@ -47,14 +43,13 @@ export class OpenFileStorage implements OpenStorage {
 
   async identify(identity: Identity): Promise<void> {
     this.#attempt(() => {
-      if (this.#identified) throw misuse("Cannot identify the owner of the folder: it has one already.");
+      if (this.#identified) throw misuse("Cannot set the identity: the data directory already has one.");
       this.#identified = true;
       this.#parts.log.identify(identity);
     });
     await this.sync();
   }
 
-  /** Writes what has to be durable at the next sync. */
   write(persists: readonly Persist[]): void {
     this.#attempt(() => {
       const { log, snapshots } = this.#parts;
@@ -69,7 +64,7 @@ export class OpenFileStorage implements OpenStorage {
   async sync(): Promise<void> {
     const { health, log } = this.#parts;
     while (this.#syncing !== null) await this.#settled();
-    health.attempt(() => log.beginSync()); // at once: nothing may be written behind a record that was written in part
+    health.attempt(() => log.beginSync()); // Fail synchronously, so that nothing is appended after a partial write.
     try {
       this.#syncing = log.sync();
       await this.#syncing;
@@ -81,12 +76,10 @@ export class OpenFileStorage implements OpenStorage {
     }
   }
 
-  /** Writes a peer's data folder. */
   rememberPeer(peer: NodeId, incarnation: Option<Incarnation>): void {
     this.#attempt(() => this.#parts.log.peer(peer, incarnation));
   }
 
-  /** Forgets the beginning of the log. */
   compact(to: EntryId): void {
     this.#attempt(() => {
       const { log, snapshots } = this.#parts;
@@ -95,17 +88,14 @@ export class OpenFileStorage implements OpenStorage {
     });
   }
 
-  /** Begins to make a snapshot. */
   createSnapshot(snapshot: Snapshot): SnapshotWriter {
     return this.#attempt(() => this.#parts.snapshots.create(snapshot));
   }
 
-  /** Begins to receive a snapshot, or goes on. */
   receiveSnapshot(from: NodeId, at: EntryId, size: number): SnapshotReceiver {
     return this.#attempt(() => this.#parts.snapshots.receive(from, at, size));
   }
 
-  /** Opens a complete snapshot. */
   openSnapshot(at: EntryId): Option<SnapshotFile> {
     return this.#attempt(() => this.#parts.snapshots.open(at));
   }
@@ -114,7 +104,7 @@ export class OpenFileStorage implements OpenStorage {
     this.#attempt(() => this.#parts.snapshots.keep(kept));
   }
 
-  /** Closes it. Whatever fails now was not promised to anybody. */
+  /** Errors from the final sync are ignored, because unsynced writes were never acknowledged. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -127,7 +117,7 @@ export class OpenFileStorage implements OpenStorage {
     unlock();
   }
 
-  /** Resolves when no sync is under way. */
+  /** Resolves when no sync is in flight. */
   async #settled(): Promise<void> {
     while (this.#syncing !== null) await this.#syncing.catch(() => {});
   }
@@ -139,7 +129,7 @@ export class OpenFileStorage implements OpenStorage {
 }
 
 function incomplete({ index, term }: EntryId): string {
-  return `Cannot replace the log by the snapshot at index ${index}, term ${term}: its data is not here.`;
+  return `Cannot install the snapshot at index ${index}, term ${term}: its file is missing.`;
 }
 
 function misuse(message: string): StorageFailure {

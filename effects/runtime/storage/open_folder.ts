@@ -1,5 +1,5 @@
 /**
- * Opens the storage in a folder: its log and its snapshots.
+ * Locks a data directory and loads its log and snapshots.
  *
  * @module
  */
@@ -26,13 +26,11 @@ import type { Pause } from "./snapshots/snapshot_reader.ts";
 import { StoredSnapshots } from "./snapshots/stored_snapshots.ts";
 import type { Found, OpenStorage, StorageError } from "./storage.ts";
 
-/** How an open storage behaves. */
 export interface StorageSettings {
-  /** The size of a segment. */
+  /** The maximum size of a log segment. */
   readonly segmentBytes: number;
-  /** A record that has become so large does not wait for a sync. */
+  /** The size at which a buffered record is written without waiting for a sync. */
   readonly recordBytes: number;
-  /** Lets other work go on. */
   readonly pause: Pause;
 }
 
@@ -47,7 +45,7 @@ const NOTHING: LogState = {
   position: { compacted: ORIGIN, covered: ORIGIN, last: ORIGIN },
 };
 
-/** Opens the storage in `folder`, and locks it. */
+/** Locks `folder` and opens the storage in it. The lock is released if opening fails. */
 export function openFolder(folder: Folder, settings: StorageSettings): TaskEither<StorageError, OpenStorage> {
   return pipe(
     () => Promise.resolve(lockFolder(folder)),
@@ -61,7 +59,7 @@ export function openFolder(folder: Folder, settings: StorageSettings): TaskEithe
   );
 }
 
-/** Lets nobody else open the folder until the function on the right is called. */
+/** Returns the unlock function, or `Locked` if another process holds the lock. */
 function lockFolder(folder: Folder): Either<StorageError, () => void> {
   const path = folder.show(LOCK);
   return pipe(
@@ -104,7 +102,7 @@ function openNew(
   };
 }
 
-// Nothing is changed before everything is found to be good.
+// No file is modified until both the log and the snapshots have been validated.
 function openExisting(
   folder: Folder,
   settings: StorageSettings,
@@ -126,7 +124,7 @@ function openExisting(
   );
 }
 
-/** What was found, and where to go on. */
+/** The recovered state, and the segment at which writing resumes. */
 interface Opened {
   readonly state: LogState;
   readonly log: Log;

@@ -1,5 +1,5 @@
 /**
- * What a node keeps on its disk (Figure 2: persistent state; thesis §3.8), and how the shell asks for it.
+ * The interface to a node's persistent state (Raft paper, Figure 2; thesis §3.8).
  *
  * @module
  */
@@ -11,39 +11,39 @@ import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { Problem } from "../problem.ts";
 
-/** Distinguishes one data folder from every other one, also from an earlier one of the same node: 16 hexadecimal digits. */
+/** The random id of a data directory, as 16 hexadecimal digits. It changes when a node's directory is recreated. */
 export type Incarnation = string;
 
-/** Where a node listens for its peers: host:port. */
+/** A node's peer address, as `host:port`. */
 export type Address = string;
 
-/** Who the owner of a data folder is. Written once, when it is first used. */
+/** The node and cluster that a data directory belongs to. Written once, on first use. */
 export interface Identity {
-  /** The cluster: 16 hexadecimal digits, a hash of its first member list. */
+  /** A hash of the cluster's initial member list, as 16 hexadecimal digits. */
   readonly cluster: string;
-  /** The node. */
+  /** The node's id. */
   readonly id: NodeId;
-  /** This data folder. */
+  /** The id of this data directory. */
   readonly incarnation: Incarnation;
-  /** The first member list of the cluster. */
+  /** The cluster's initial members and their peer addresses. */
   readonly members: ReadonlyMap<NodeId, Address>;
 }
 
-/** What a storage holds when it is opened. */
+/** The state recovered when a storage is opened. */
 export interface Found {
-  /** None in a new storage. */
+  /** The directory's owner, or none in a new storage. */
   readonly identity: Option<Identity>;
-  /** None if nothing was ever written. */
+  /** The last term, vote and commit index, or none if they were never written. */
   readonly hardState: Option<HardState>;
-  /** The log, behind the position up to which it was compacted. */
+  /** The log entries that have not been compacted. */
   readonly log: Log;
-  /** The newest snapshot whose data is complete here: made by this node, or received and accepted. */
+  /** The latest complete snapshot that this node created or installed. */
   readonly snapshot: Option<Snapshot>;
   /** The last known incarnation of every peer. */
   readonly peers: ReadonlyMap<NodeId, Incarnation>;
-  /** Whether whoever had it before has closed it; missing if nobody had it, or if that is not known. */
+  /** Whether the storage was closed cleanly last time. Undefined if it is new or does not track this. */
   readonly wasClosed?: boolean;
-  /** What was repaired, in sentences for the operator: a torn tail that was cut off, a leftover that was removed. */
+  /** Warnings for the operator about recovery, such as a truncated torn write or a removed leftover file. */
   readonly notices: readonly string[];
 }
 
@@ -55,91 +55,88 @@ export type StorageError =
   | { readonly type: "DiskFull"; readonly path: string; readonly message: string }
   | { readonly type: "Failed"; readonly path: string; readonly message: string };
 
-/** A place for what must survive. */
+/** Persistent storage for a node's log, hard state and snapshots. */
 export interface Storage {
-  /** Opens it, and locks it against any other process. */
+  /** Opens the storage and locks it against other processes. */
   open(): Promise<Either<StorageError, OpenStorage>>;
 }
 
 /**
- * An opened storage. Where an operation fails, it throws or rejects with a {@linkcode StorageFailure}; from then on every
- * operation does, and the node has to stop: nothing is ever tried again on a disk that has failed.
+ * An open storage. A failed operation throws or rejects with a {@linkcode StorageFailure}. After an I/O error every
+ * later operation fails too and the node must stop, because retrying a failed write or fsync is unsafe.
  */
 export interface OpenStorage {
-  /** What there was. */
+  /** The state recovered on open. */
   readonly found: Found;
-  /** Writes who owns the storage, once; durable when it resolves. */
+  /** Durably records the storage's owner. May be called only once. */
   identify(identity: Identity): Promise<void>;
   /**
-   * Writes what `persists` hold, in order; it is durable after the next `sync`. A `Persist` with a snapshot needs that
-   * snapshot's data to be complete (`receiveSnapshot`), and replaces the whole log.
+   * Appends `persists` in order. They are durable after the next `sync`. A `Persist` with a snapshot replaces the whole
+   * log, and its file must already be complete (see `receiveSnapshot`).
    */
   write(persists: readonly Persist[]): void;
-  /** Resolves when everything written before this call is durable. One call at a time. Writing goes on meanwhile. */
+  /** Resolves when all earlier writes are durable. Writes may continue meanwhile, but only one sync runs at a time. */
   sync(): Promise<void>;
-  /** The peer's data folder is this one (or, with none, the peer is forgotten); goes along with the next `sync`. */
+  /** Records a peer's incarnation, or forgets it if none is given. Durable after the next `sync`. */
   rememberPeer(peer: NodeId, incarnation: Option<Incarnation>): void;
-  /**
-   * Forgets the log up to `to`, whose term is known; what is written from then on does not need it. Files go when nothing
-   * in them is needed and what replaces them is durable.
-   */
+  /** Discards the log up to and including `to`. Fully compacted segments are deleted once the compaction is durable. */
   compact(to: EntryId): void;
-  /** Begins to write the data of a snapshot that this node makes; several may be under way. `snapshot.data` is not used. */
+  /** Starts writing a local snapshot. Several may be in progress. `snapshot.data` is ignored. */
   createSnapshot(snapshot: Snapshot): SnapshotWriter;
-  /** Begins or resumes to receive the file of a snapshot that another node has made. */
+  /** Starts or resumes receiving a snapshot file of `size` bytes from a peer. */
   receiveSnapshot(from: NodeId, at: EntryId, size: number): SnapshotReceiver;
-  /** The complete snapshot at `at`, if it is here. Snapshots are kept until `keepSnapshots` lets go of them. */
+  /** Opens the complete snapshot at `at`, or returns none if it is not stored. */
   openSnapshot(at: EntryId): Option<SnapshotFile>;
-  /** Removes every snapshot but these and the newest, also unfinished ones. */
+  /** Deletes all snapshots except `kept` and the latest one, as well as abandoned transfers. */
   keepSnapshots(kept: readonly EntryId[]): void;
-  /** Closes it after what is under way; durable is what was synced. */
+  /** Waits for operations in flight and closes the storage. Only synced writes are guaranteed to be durable. */
   close(): Promise<void>;
 }
 
-/** A snapshot that is being made. */
+/** Writes a local snapshot. */
 export interface SnapshotWriter {
-  /** Writes a chunk; chunks come out of `SnapshotFile.chunks` as they went in. At most 1 MiB each. */
+  /** Appends a chunk of at most 1 MiB. `SnapshotFile.chunks` preserves chunk boundaries. */
   write(chunk: Bytes): void;
-  /** Makes it durable and complete, and returns its size. */
+  /** Durably completes the snapshot and returns its file size in bytes. */
   finish(): Promise<number>;
-  /** Gives it up. */
+  /** Deletes the partial snapshot. */
   abandon(): void;
 }
 
-/** A snapshot's file that is being received, byte by byte as the sender has it. */
+/** Writes a byte-for-byte copy of a peer's snapshot file. */
 export interface SnapshotReceiver {
-  /** How many bytes are already here: the sender goes on from there. */
+  /** The number of bytes already received. The sender resumes at this offset. */
   readonly offset: number;
   /** Writes the next bytes. */
   write(bytes: Bytes): void;
-  /** Checks all checksums and makes it durable; if damaged it is removed, and the error says so. */
+  /** Verifies the checksums and makes the file durable. A corrupt file is deleted and the reason is returned. */
   finish(): Promise<Either<string, Snapshot>>;
-  /** Stops; what has arrived stays, for a later connection. */
+  /** Closes the file and keeps the received bytes, so that a later transfer can resume. */
   pause(): void;
 }
 
 /** A complete snapshot. */
 export interface SnapshotFile {
-  /** Its position and configuration. */
+  /** The snapshot's last included entry and cluster configuration. */
   readonly snapshot: Snapshot;
   /** The size of the file in bytes. */
   readonly size: number;
-  /** Reads up to `into.length` bytes of the file from `at` on, and returns how many. */
+  /** Reads raw, unverified file bytes from offset `at` into `into` and returns their number. */
   read(into: Bytes, at: number): number;
-  /** The chunks that were written, each checked. Throws {@linkcode StorageFailure} at damage. */
+  /** Yields the verified chunks. Throws {@linkcode StorageFailure} if the file is corrupt. */
   chunks(): AsyncIterable<Bytes>;
-  /** Closes it. */
+  /** Closes the file. */
   close(): void;
 }
 
-/** The storage failed, for good. */
+/** An I/O error or corruption in a storage. */
 export class StorageFailure extends Problem {
   /** The name of the error. */
   override name = "StorageFailure";
-  /** What happened. */
+  /** The kind of failure and the affected file. */
   readonly reason: StorageError;
 
-  /** A failure with its reason. */
+  /** Wraps `reason` in an error that can be thrown. */
   constructor(reason: StorageError) {
     super(reason.message, "offset" in reason ? { file: reason.path, at: reason.offset, unit: "byte" } : null);
     this.reason = reason;

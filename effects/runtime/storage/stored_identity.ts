@@ -1,5 +1,5 @@
 /**
- * How the owner of a data folder is stored.
+ * The binary encoding of a data directory's identity.
  *
  * @module
  */
@@ -27,7 +27,7 @@ export function readIdentity(reader: Reader): Identity {
   return { cluster, id, incarnation, members: new Map(members) };
 }
 
-/** Four bytes by which the files of one owner are told from those of another; 0 for none. */
+/** A CRC-32 of the identity, used to detect segments copied from another node. 0 if there is no identity. */
 export function fingerprint(identity: Option<Identity>): number {
   return O.isNone(identity) ? 0 : crc32(encode(identity.value, writeIdentity));
 }

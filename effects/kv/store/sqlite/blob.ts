@@ -1,5 +1,5 @@
 /**
- * Bytes as SQLite takes them in every runtime.
+ * Binds byte arrays portably across runtimes.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 
 const EMPTY: Bytes = new Uint8Array(1).subarray(1);
 
-/** The same bytes: Node 22 takes empty ones for NULL if there is no memory behind them. */
+/** Prepares `bytes` for binding. Node 22 would bind an empty array with an empty buffer as NULL. */
 export function blob(bytes: Bytes): Bytes {
   return bytes.length === 0 ? EMPTY : bytes;
 }

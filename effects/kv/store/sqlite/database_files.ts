@@ -1,9 +1,8 @@
 /**
- * The files of a SQLite store. SQLite opens its files by itself, past any `Disk`; so the few things that the store does with
- * their names are done here, and nowhere else.
+ * File naming for a SQLite store. SQLite does its own I/O, so the `Disk` abstraction is not used here.
  *
- * A folder holds one database, `pairs-N.db`. One that is being restored is called `pairs-N+1.db.part` until it is complete;
- * then it takes its name, which is what makes it count: of several, the one with the highest number is the newest.
+ * The directory holds one database, `pairs-N.db`. A restore writes `pairs-N+1.db.part` and commits it by renaming. If a
+ * crash leaves several databases, the highest number wins.
  *
  * @module
  */
@@ -23,20 +22,20 @@ import process from "node:process";
 const NAME = /^pairs-(\d+)\.db$/;
 const OURS = /^pairs-\d+\.db/;
 
-/** Makes `folder`, for its owner alone, if it does not exist, for good. */
+/** Durably creates `folder` with owner-only permissions, unless it exists. */
 export function makeFolder(folder: string): void {
   if (mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined) syncFolder(`${folder}/..`);
 }
 
 /**
- * Makes an empty file, for its owner alone, if there is none. One that exists is not opened: closing it would give up the locks
- * that SQLite holds on it in this process.
+ * Creates an empty file with owner-only permissions. An existing file is not opened, because closing it would release
+ * the POSIX locks that SQLite holds on it in this process.
  */
 export function createFile(path: string): void {
   if (!existsSync(path)) closeSync(openSync(path, "a", 0o600));
 }
 
-/** Throws the system's error if nothing can be written in `folder`: SQLite would tell no cause. */
+/** Throws the operating system's error if `folder` is not writable. SQLite's own error omits the cause. */
 export function checkWritable(folder: string): void {
   const path = `${folder}/written-by-${process.pid}`;
   try {
@@ -46,23 +45,22 @@ export function checkWritable(folder: string): void {
   }
 }
 
-/** The number of the newest database in `folder`; 1 where there is none yet. */
+/** The number of the newest database in `folder`, or 1 if there is none. */
 export function newestDatabase(folder: string): number {
   const numbers = readdirSync(folder).map((name) => Number(NAME.exec(name)?.[1] ?? 0));
   return Math.max(1, ...numbers);
 }
 
-/** The path of the database `number`. */
 export function databasePath(folder: string, number: number): string {
   return `${folder}/pairs-${number}.db`;
 }
 
-/** The path of the database `number` as long as it is not complete. */
+/** The temporary path of a database that is being restored. */
 export function partPath(folder: string, number: number): string {
   return `${databasePath(folder, number)}.part`;
 }
 
-/** Removes every file of a database but those of `kept`: older ones, and what was not completed. */
+/** Removes all database files, including partial ones, except those of database number `kept`. */
 export function removeOthers(folder: string, kept: number): void {
   const name = `pairs-${kept}.db`;
   for (const file of readdirSync(folder)) {
@@ -71,14 +69,13 @@ export function removeOthers(folder: string, kept: number): void {
   }
 }
 
-/** Makes a complete part durable and gives it its name. */
+/** Fsyncs a restored database and renames it into place. */
 export function completePart(folder: string, number: number): void {
   sync(partPath(folder, number));
   renameSync(partPath(folder, number), databasePath(folder, number));
   syncFolder(folder);
 }
 
-/** Makes the names in `folder` durable. */
 export function syncFolder(folder: string): void {
   sync(folder);
 }
@@ -87,7 +84,7 @@ function remove(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {
-    // Some systems keep a file that is still being read. It does not count any more, and goes the next time.
+    // Windows cannot delete an open file. The next call removes it.
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * One process at a time: a second one would take the files of a restore for leftovers.
+ * Locks a store's directory. A second process would delete the files of a restore in progress as leftovers.
  *
  * @module
  */
@@ -9,12 +9,12 @@ import { reasonOf } from "../../../runtime/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { checkWritable, createFile, makeFolder } from "./database_files.ts";
 
-/** So long the worker of a store that has just ended may take to let go. */
+/** How long to wait for a terminated worker to release the lock. */
 const PATIENCE_MS = 1000;
 
 /**
- * Locks `folder`, which is made if it does not exist, until what is returned is closed, or the process ends in any way. It is a
- * transaction of an empty database, since that is a lock which every system has.
+ * Creates and locks `folder` until the returned connection is closed or the process exits. The lock is an exclusive
+ * transaction on an empty database, which works on every platform.
  */
 export function lockFolder(folder: string): DatabaseSync {
   const refused = (why: string): StoreFailure => new StoreFailure(`Cannot open the store in ${folder}: ${why}.`);
@@ -35,7 +35,7 @@ export function lockFolder(folder: string): DatabaseSync {
   }
 }
 
-/** What SQLite's message means here: it gives no code. */
+/** Explains a SQLite error. It matches the message because not every runtime exposes the error code. */
 function causeOf(message: string): string {
   if (message.includes("is locked")) return "it is open already. Stop the node or the command that uses it";
   return message.includes("is full") ? "the disk is full" : message;

@@ -1,16 +1,12 @@
 /**
- * Changes that are not in the database yet: the newest value of every key that was set or removed, in blocks of bytes.
- *
- * A database of pages pays for every page that a transaction touches, and many changes at once, in the order of their keys,
- * touch each page once. So changes collect here, where they cost a fraction of a microsecond and no garbage, and go to the
- * database together. A block is handed over as it is:
+ * Buffers the latest value or tombstone of each written key. Flushing many keys in order touches each database page
+ * only once. Records are packed into byte blocks, which creates no garbage and lets the worker read them directly:
  *
  * ```text
  * record  family (1) · length of the key (4) · room for a value (4) · length of the value (4) · key · room
  * ```
  *
- * A family of {@linkcode SUPERSEDED} marks a record that a later one replaces; a length of {@linkcode REMOVED} says that the key is
- * removed.
+ * `room` is the capacity reserved for the value, which allows overwriting it in place.
  *
  * @module
  */
@@ -18,29 +14,28 @@ import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { Slab } from "../../../runtime/wire/slab.ts";
 
-/** In place of a family: a later record has the value of the key. */
+/** The family byte of a record that a later record replaces. */
 export const SUPERSEDED = 255;
 
-/** In place of the length of a value: the key is removed. */
+/** The value length that marks a tombstone. */
 export const REMOVED = 0xffff_ffff;
 
-/** The length of what stands before the key of a record. */
+/** The size of a record's header in bytes. */
 export const RECORD_HEADER = 13;
 
-/** The usual size of a block; only a record that is longer makes a longer one. */
+/** The default block size in bytes. A larger record gets a block of its own. */
 export const BLOCK = 1 << 20;
 
 const MAX_BLOCKS = 1 << 20;
 
 const LEAST_SLOTS = 1024;
 
-/** An entry of the table: the hash of its key, the number of its block counted from 1, and its offset in it. */
+/** Integers per hash table slot: key hash, block number (from 1; 0 is an empty slot) and offset in the block. */
 const STRIDE = 3;
 
-/** A value that is read is a copy, since the one in the memtable may be written over. */
+/** Backs the copies that `get` returns. Records can be overwritten in place, so views would be unsafe. */
 const read = new Slab();
 
-/** A part of the changes. */
 interface Block {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly words: DataView<ArrayBuffer>;
@@ -49,11 +44,11 @@ interface Block {
 
 /** A hash table from keys to the records in its blocks. */
 export class Memtable {
-  /** The index of the last batch in it. */
+  /** The log index of the last batch in this memtable. */
   index = 0;
   /** The system records that have changed. */
   readonly records = new Map<string, Bytes | null>();
-  /** The families that were emptied before anything that is here. */
+  /** Families that were cleared. Older memtables and the database must not be consulted for them. */
   #cleared: readonly number[] = [];
   readonly #blocks: Block[] = [];
   #table: Int32Array<ArrayBuffer>;
@@ -61,7 +56,7 @@ export class Memtable {
   #entries = 0;
   #total = 0;
 
-  /** A memtable with nothing in it, made for as many keys as `like` has. */
+  /** Creates an empty memtable, presized for as many keys as `like` holds. */
   constructor(like?: Memtable) {
     const keys = like === undefined ? 0 : like.#entries;
     this.#mask = LEAST_SLOTS - 1;
@@ -69,17 +64,17 @@ export class Memtable {
     this.#table = new Int32Array(STRIDE * (this.#mask + 1));
   }
 
-  /** The bytes that it holds. */
+  /** The total size of the records in bytes. */
   get size(): number {
     return this.#total;
   }
 
-  /** Whether it holds no batch. */
+  /** True until the first batch is committed. */
   get isEmpty(): boolean {
     return this.index === 0;
   }
 
-  /** A copy of the value of `key`, which has `hash`; null if it is removed, undefined if nothing is known of it here. */
+  /** Returns a copy of the value, null for a tombstone, or undefined if this memtable has no record of `key`. */
   get(family: number, key: Bytes, hash: number): Bytes | null | undefined {
     const entry = this.#find(family, key, hash);
     const table = this.#table;
@@ -93,7 +88,7 @@ export class Memtable {
     return read.copy(bytes, from, from + length);
   }
 
-  /** The length of the value of `key`, which has `hash`; null if it is removed, undefined if nothing is known of it here. */
+  /** Like `get`, but returns only the value's length. */
   lengthOf(family: number, key: Bytes, hash: number): number | null | undefined {
     const entry = this.#find(family, key, hash);
     const block = this.#table[entry + 1];
@@ -102,7 +97,7 @@ export class Memtable {
     return length === REMOVED ? null : length;
   }
 
-  /** Sets the value of `key`, which has `hash`, or removes it (null). Copies both. */
+  /** Stores a copy of the key and value. A null value writes a tombstone. */
   set(family: number, key: Bytes, hash: number, value: Bytes | null): void {
     const entry = this.#find(family, key, hash);
     const table = this.#table;
@@ -115,12 +110,12 @@ export class Memtable {
     if (known === 0 && ++this.#entries > this.#mask >> 1) this.#grow();
   }
 
-  /** The families that are to be emptied before the changes are written. */
+  /** Families to clear in the database before the records are written. */
   get cleared(): readonly number[] {
     return this.#cleared;
   }
 
-  /** A copy in which a family has no keys, whatever there was before. */
+  /** Returns a copy of this memtable in which `family` is cleared. */
   without(family: number): Memtable {
     const rest = new Memtable();
     rest.index = this.index;
@@ -142,17 +137,16 @@ export class Memtable {
     this.set(family, bytes.subarray(at + RECORD_HEADER, from), hash, value);
   }
 
-  /** Copies of the blocks, one by one. */
+  /** Yields copies of the blocks, which can be transferred to the worker. */
   *copies(): Generator<Uint8Array<ArrayBuffer>, void> {
     for (const { bytes, used } of this.#blocks) yield bytes.slice(0, used);
   }
 
-  /** The system records that have changed. */
   changedRecords(): readonly SystemRecord[] {
     return Array.from(this.records, ([key, value]) => ({ key, value }));
   }
 
-  /** Writes over the record at `at` if there is room; otherwise marks it as superseded. */
+  /** Overwrites the record in place if the value fits. Otherwise marks it superseded and returns false. */
   #overwrite({ bytes, words }: Block, at: number, keyLength: number, value: Bytes | null): boolean {
     if (value === null) {
       words.setUint32(at + 9, REMOVED, true);
@@ -186,14 +180,14 @@ export class Memtable {
   #blockFor(length: number): Block {
     const last = this.#blocks.at(-1);
     if (last !== undefined && last.used + length <= last.bytes.length) return last;
-    if (this.#blocks.length === MAX_BLOCKS) throw new RangeError("Cannot keep so many changes in memory.");
+    if (this.#blocks.length === MAX_BLOCKS) throw new RangeError("The batch is too large for the memtable.");
     const bytes = new Uint8Array(Math.max(length, this.#blocks.length === 0 ? BLOCK >> 4 : BLOCK));
     const block: Block = { bytes, words: new DataView(bytes.buffer), used: 0 };
     this.#blocks.push(block);
     return block;
   }
 
-  /** Where the entry of `key` is, or would be. */
+  /** Returns the table offset of the key's slot, or of the empty slot where it belongs. */
   #find(family: number, key: Bytes, hash: number): number {
     const table = this.#table;
     const mask = this.#mask;
@@ -221,7 +215,6 @@ export class Memtable {
   }
 }
 
-/** Whether the record at `at` is one of `key`. */
 function hasKey({ bytes, words }: Block, at: number, family: number, key: Bytes): boolean {
   if (bytes[at] !== family || words.getUint32(at + 1, true) !== key.length) return false;
   const from = at + RECORD_HEADER;
@@ -230,7 +223,7 @@ function hasKey({ bytes, words }: Block, at: number, family: number, key: Bytes)
 }
 
 /**
- * The hash of a key. Where nobody outside knows `seed`, nobody can choose keys that collide.
+ * Hashes a key. A secret `seed` prevents clients from choosing keys that collide.
  *
  * ```ts
  * import { assertNotEquals } from "@std/assert";

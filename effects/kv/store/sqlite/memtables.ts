@@ -1,6 +1,6 @@
 /**
- * The memtables of a database: one that grows, those that are being written into the database, and the one that was written
- * last. That one stays for a while, because new values are likely to be read.
+ * The active memtable, the frozen ones that are being flushed, and the last flushed one, which is kept as a read cache
+ * because recent writes are likely to be read.
  *
  * @module
  */
@@ -10,20 +10,20 @@ import { hashKey, Memtable } from "./memtable.ts";
 
 /** Reads the newest value of a key from all memtables. */
 export class Memtables {
-  /** The one that grows. */
+  /** The memtable that receives writes. */
   current: Memtable = new Memtable();
-  /** Whether there are changes of a batch that has not ended: it must not be frozen in two parts. */
+  /** Whether a batch is open. The memtable must not be frozen then, or half a batch would be flushed. */
   isInBatch = false;
   readonly #seed: number;
   #frozen: Memtable[] = [];
   #written: Memtable | null = null;
 
-  /** Empty memtables. Clients must not be able to guess `seed`. */
+  /** `seed` keys the hash function and must be unpredictable to clients. */
   constructor(seed: number) {
     this.#seed = seed | 0;
   }
 
-  /** The value of `key`; null if it is removed, undefined if the database has to be asked. */
+  /** Returns the value, null for a tombstone, or undefined if the caller must query the database. */
   get(family: number, key: Bytes): Bytes | null | undefined {
     const hash = hashKey(this.#seed, family, key);
     let value = this.current.get(family, key, hash);
@@ -33,7 +33,7 @@ export class Memtables {
     return value === undefined && this.#written !== null ? this.#written.get(family, key, hash) : value;
   }
 
-  /** The length of the value of `key`; null if it is removed, undefined if the database has to be asked. */
+  /** Like `get`, but returns only the value's length. */
   lengthOf(family: number, key: Bytes): number | null | undefined {
     const hash = hashKey(this.#seed, family, key);
     let length = this.current.lengthOf(family, key, hash);
@@ -43,13 +43,13 @@ export class Memtables {
     return length === undefined && this.#written !== null ? this.#written.lengthOf(family, key, hash) : length;
   }
 
-  /** Sets the value of `key`, or removes it (null). */
+  /** A null value writes a tombstone. */
   set(family: number, key: Bytes, value: Bytes | null): void {
     this.isInBatch = true;
     this.current.set(family, key, hashKey(this.#seed, family, key), value);
   }
 
-  /** Removes all keys of a family. What it returns undoes that, and has to be called before the batch ends. */
+  /** Removes all keys of a family. Returns an undo function that is valid until the batch ends. */
   clearFamily(family: number): () => void {
     this.isInBatch = true;
     const before = this.current;
@@ -57,14 +57,13 @@ export class Memtables {
     return () => this.current = before;
   }
 
-  /** Ends a batch: the state is that of `index`, and these records have changed. */
   endBatch(index: number, records: readonly SystemRecord[]): void {
     this.isInBatch = false;
     this.current.index = index;
     for (const { key, value } of records) this.current.records.set(key, value);
   }
 
-  /** Begins a new memtable, and returns the one that does not change any more. */
+  /** Starts a new active memtable and returns the previous one. */
   freeze(): Memtable {
     const memtable = this.current;
     this.current = new Memtable(memtable);
@@ -72,13 +71,13 @@ export class Memtables {
     return memtable;
   }
 
-  /** `memtable`, the oldest one, is in the database now. */
+  /** Call when the oldest frozen memtable has been flushed. */
   wrote(memtable: Memtable): void {
     this.#frozen.shift();
     this.#written = memtable;
   }
 
-  /** Forgets all changes: the database was replaced. */
+  /** Discards all memtables after the database has been replaced. */
   clear(): void {
     this.current = new Memtable();
     this.#frozen = [];

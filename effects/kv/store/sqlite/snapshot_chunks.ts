@@ -1,19 +1,19 @@
 /**
- * A snapshot of a SQLite store, as the main thread reads it from the worker.
+ * Streams a snapshot from the SQLite worker to the main thread.
  *
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
 import type { WorkerClient } from "./worker_client.ts";
 
-/** The chunks of a snapshot. The next one is requested while the one before is being used. */
+/** Iterates over a snapshot's chunks, prefetching one chunk ahead. */
 export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
   readonly #worker: WorkerClient;
   readonly #snapshot: number;
   #ahead: Promise<Bytes | null>;
   #ended = false;
 
-  /** Reads the snapshot with a number, as soon as it is `pinned`. */
+  /** Starts reading the snapshot with the given id once `pinned` resolves. */
   constructor(worker: WorkerClient, snapshot: number, pinned: Promise<unknown>) {
     this.#worker = worker;
     this.#snapshot = snapshot;
@@ -21,7 +21,6 @@ export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
     this.#ahead.catch(() => {}); // `next` reports the failure.
   }
 
-  /** These chunks, which can be read once. */
   [Symbol.asyncIterator](): this {
     return this;
   }
@@ -35,7 +34,7 @@ export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
     return { done: false, value: chunk };
   }
 
-  /** Lets go of the snapshot, also before its end. */
+  /** Releases the snapshot's read transaction. */
   async return(): Promise<IteratorReturnResult<undefined>> {
     const wasEnded = this.#ended;
     this.#ended = true;

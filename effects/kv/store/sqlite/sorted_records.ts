@@ -1,5 +1,5 @@
 /**
- * The records of a memtable in the order of their keys.
+ * Sorts a memtable's records by key, so that a flush touches each database page once.
  *
  * @module
  */
@@ -8,10 +8,10 @@ import { concatBytes } from "../../../runtime/bytes.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { RECORD_HEADER, REMOVED, SUPERSEDED } from "./memtable.ts";
 
-/** Takes a record; `value` is null if the key is removed. Both are views. */
+/** Receives views of a record's key and value. `value` is null for a tombstone. */
 export type TakeRecord = (family: number, key: Bytes, value: Bytes | null) => void;
 
-/** Gives the records in `blocks` that are not superseded to `take`, in the order of families and keys. */
+/** Visits the live records of `blocks`, ordered by family and key. */
 export function takeInOrder(blocks: readonly Bytes[], take: TakeRecord): void {
   const records = new Records(concatBytes(blocks));
   for (let family = 0; family < STORED_FAMILIES.length; family++) {
@@ -19,18 +19,18 @@ export function takeInOrder(blocks: readonly Bytes[], take: TakeRecord): void {
   }
 }
 
-/** So many records can be sorted by their digests: these have 32 of the 53 bits of a number, and 21 are left to count. */
+/** The limit for numeric sorting: of a double's 53 bits, 32 hold the key prefix and 21 the record number. */
 const MOST_DIGESTED = 1 << 21;
 
 const MOST_DIGITS = 16;
 
-/** A byte as a digit: 0 if the key ends before it, otherwise how much more than `least` it is, plus 1. */
+/** Maps a key byte to a digit: 0 past the end of the key, otherwise `byte - min + 1`. */
 interface Digit {
   readonly base: number;
   readonly least: number;
 }
 
-/** Records one behind the other; a record is named by its position. */
+/** Concatenated records, each identified by its offset. */
 class Records {
   readonly #bytes: Uint8Array<ArrayBuffer>;
   readonly #words: DataView<ArrayBuffer>;
@@ -50,7 +50,7 @@ class Records {
     return length === REMOVED ? null : this.#bytes.subarray(from, from + length);
   }
 
-  /** The records of a family that are not superseded, in the order of their keys. */
+  /** Returns the offsets of a family's live records in key order. */
   sorted(family: number): readonly number[] {
     const records = this.#live(family);
     if (records.length > MOST_DIGESTED) return records.sort((a, b) => this.#compare(a, b));
@@ -71,9 +71,8 @@ class Records {
   }
 
   /**
-   * For each record, a number for the first bytes in which the keys differ, and behind it the record's place in `records`:
-   * most of them are in order when these numbers are, and to sort numbers takes a fraction of the time that it takes to
-   * compare keys all over memory.
+   * Packs each record's first distinguishing key bytes and its index into one number. Sorting these numbers orders most
+   * records and is much faster than comparing keys scattered in memory.
    */
   #digests(records: readonly number[]): Float64Array<ArrayBuffer> {
     const shared = this.#sharedPrefix(records);
@@ -92,7 +91,7 @@ class Records {
     return digests;
   }
 
-  /** How the bytes behind the shared ones become the digits of a number: the fewer values they have, the more of them fit. */
+  /** Chooses a radix for each byte after the shared prefix. Narrower byte ranges let more bytes fit into 32 bits. */
   #digits(records: readonly number[], shared: number): readonly Digit[] {
     const digits: Digit[] = [];
     for (let j = 0, size = 1; j < MOST_DIGITS; j++) {
@@ -104,7 +103,7 @@ class Records {
         if (byte < least) least = byte;
         if (byte > most) most = byte;
       }
-      const base = Math.max(0, most - least + 1) + 1; // One more: the end of a key comes before every byte.
+      const base = Math.max(0, most - least + 1) + 1; // The extra digit makes shorter keys sort first.
       size *= base;
       if (size > 2 ** 32) break;
       digits.push({ base, least });
@@ -125,7 +124,7 @@ class Records {
     return shared;
   }
 
-  /** Sorts the records that have the same digest. */
+  /** Breaks ties between equal packed prefixes by comparing the full keys. */
   #sortRuns(records: number[], digests: Float64Array): void {
     for (let from = 0, to = 1; from < records.length; from = to++) {
       const end = (Math.floor(digests[from] / MOST_DIGESTED) + 1) * MOST_DIGESTED;

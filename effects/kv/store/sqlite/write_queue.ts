@@ -1,5 +1,5 @@
 /**
- * Writes changes into a database in order, and runs jobs between them.
+ * Flushes memtables in order and runs jobs between the flushes.
  *
  * @module
  */
@@ -7,45 +7,45 @@ import { StoreFailure } from "../store.ts";
 import type { Memtable } from "./memtable.ts";
 import type { Memtables } from "./memtables.ts";
 
-/** What is to be done when the changes up to a certain one are in the database. */
+/** Work that runs after a particular memtable has been flushed. */
 interface Job {
   readonly run: () => Promise<void>;
   readonly reject: (failure: StoreFailure) => void;
 }
 
-/** A memtable that is to be written, and what is to be done then. */
+/** A frozen memtable and the jobs to run once it is flushed. */
 interface Step {
   readonly memtable: Memtable;
   readonly jobs: readonly Job[];
 }
 
-/** Writes memtables one after the other, each when it is full or when somebody needs it in the database. */
+/** Flushes a memtable when it is full or when a job needs its contents in the database. */
 export class WriteQueue {
-  /** Why nothing is written any more. */
+  /** Set once the queue has failed. Nothing is flushed after that. */
   failure: StoreFailure | null = null;
   readonly #memtables: Memtables;
   readonly #layerBytes: number;
   readonly #write: (memtable: Memtable) => Promise<void>;
   #steps: Step[] = [];
-  /** Jobs that may see later changes too: they share the next memtable. */
+  /** Jobs that tolerate later writes and can therefore share the next flush. */
   #patient: Job[] = [];
-  /** Jobs that wait until there is room for more changes. */
+  /** Commits that are blocked by backpressure. */
   #waiting: Job[] = [];
   #isWriting = false;
 
-  /** A queue that hands over `memtables` to `write`, each when it has `layerBytes`. */
+  /** `layerBytes` is the memtable size that triggers a call to `write`. */
   constructor(memtables: Memtables, layerBytes: number, write: (memtable: Memtable) => Promise<void>) {
     this.#memtables = memtables;
     this.#layerBytes = layerBytes;
     this.#write = write;
   }
 
-  /** Whether everything is in the database, and nothing is being done. */
+  /** Whether all committed batches are flushed and no job is running. */
   get isEmpty(): boolean {
     return this.#memtables.current.isEmpty && this.#steps.length === 0;
   }
 
-  /** Runs `work` when exactly the changes up to now are in the database. */
+  /** Runs `work` when the database holds exactly the batches committed so far. */
   now<A>(work: () => A | Promise<A>): Promise<A> {
     const jobs: Job[] = [];
     const result = promised(jobs, work);
@@ -53,20 +53,20 @@ export class WriteQueue {
     return result;
   }
 
-  /** Runs `work` when at least the changes up to now are in the database. */
+  /** Runs `work` when the database holds at least the batches committed so far. */
   soon<A>(work: () => A | Promise<A>): Promise<A> {
     const result = promised(this.#patient, work);
     if (this.#steps.length === 0) this.#freeze(this.#patient.splice(0));
     return result;
   }
 
-  /** After a batch: begins to write if there is enough. What it returns resolves when there is room for more. */
+  /** Call after each batch. Starts a flush if one is due, and returns a promise if the caller must wait for it. */
   room(): void | Promise<void> {
     if (this.#steps.length === 0) this.#freezeIfNeeded();
     else if (this.#memtables.current.size >= 2 * this.#layerBytes) return promised(this.#waiting, () => {});
   }
 
-  /** Rejects everything that waits, and writes nothing more. */
+  /** Rejects all pending jobs and stops flushing. */
   fail(failure: StoreFailure): void {
     this.failure ??= failure;
     const jobs = [...this.#steps.splice(0).flatMap(({ jobs }) => jobs), ...this.#patient.splice(0)];
@@ -104,7 +104,7 @@ export class WriteQueue {
   }
 }
 
-/** Puts `work` into `jobs`, and returns what comes of it. A store that fails takes the whole queue with it. */
+/** Adds `work` to `jobs` and returns its result. A `StoreFailure` also fails the whole queue. */
 function promised<A>(jobs: Job[], work: () => A | Promise<A>): Promise<A> {
   return new Promise((resolve, reject) => {
     jobs.push({

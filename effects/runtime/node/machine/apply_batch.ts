@@ -1,6 +1,5 @@
 /**
- * Committed entries on their way through the state machine: which of their commands are to be applied, and what became of
- * each entry.
+ * Decodes committed entries into a batch of commands, filters out duplicates, and maps replies back to entries.
  *
  * @module
  */
@@ -16,7 +15,7 @@ import type { EntryOutcome } from "./entry_outcome.ts";
 import type { Batch, Codec, SystemRecord } from "../state_machine.ts";
 import type { SystemState } from "./system_state.ts";
 
-/** What a batch keeps of an entry until the replies are there. */
+/** How to determine an entry's outcome once the batch has been applied. */
 type Plan =
   | { readonly type: "Reply"; readonly position: number }
   | { readonly type: "Repeat"; readonly kept: KeptReply }
@@ -24,7 +23,6 @@ type Plan =
 
 const NOTHING: Plan = { type: "Settled", outcome: { type: "Nothing" } };
 
-/** A batch that grows entry by entry. */
 export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   readonly #codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> };
   readonly #system: SystemState;
@@ -33,13 +31,12 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   readonly #plans: Plan[] = [];
   readonly #kept: { readonly kept: KeptReply; readonly position: number }[] = [];
   readonly #commands: Command[] = [];
-  /** Entries with data that do not reach the state machine. */
   readonly #unchanged: number[] = [];
   #bytes = 0;
   #time = 0;
   #replies: readonly Reply[] | null = null;
 
-  /** An empty batch; the entries `skip` are taken for empty ones. */
+  /** Entries whose index is in `skip` are treated as empty. */
   constructor(
     codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> },
     system: SystemState,
@@ -50,22 +47,21 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     this.#skip = skip;
   }
 
-  /** How many entries it covers. */
+  /** The number of entries. */
   get size(): number {
     return this.#entries.length;
   }
 
-  /** How many bytes of data they have. */
+  /** The total size of the entries' data. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** What the state machine has to apply. */
   get commands(): readonly Command[] {
     return this.#commands;
   }
 
-  /** The entries that look like commands, and have changed nothing: repeated, refused or left out. */
+  /** The indexes of non-empty entries that do not reach the state machine: duplicates, rejected or skipped entries. */
   get unchanged(): readonly number[] {
     return this.#unchanged;
   }
@@ -80,17 +76,17 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     return this.#entries[this.#entries.length - 1].index;
   }
 
-  /** The time of the log at every entry of the batch. */
+  /** The log time, which is the same for all entries of a batch. */
   get time(): number {
     return this.#time;
   }
 
-  /** Whether `entry` can be in this batch: nodes have other batches, and yet a command has the same time on all of them. */
+  /** A timestamped entry must start a new batch, so that a command sees the same time however a node batches. */
   takes({ data }: Entry): boolean {
     return this.#entries.length === 0 || !isStamped(data);
   }
 
-  /** Adds the next entry, which is no change of the configuration. */
+  /** Adds the next entry, which must not be a configuration change. */
   add(entry: Entry): void {
     const first = this.#entries.length === 0;
     this.#entries.push(entry);
@@ -102,15 +98,15 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     if (plan.type !== "Reply" && data.length > 0) this.#unchanged.push(entry.index);
   }
 
-  /** For a durable machine: what the shell has to have stored along with the effects. It may be taken out of the batch. */
+  /** An arrow function, so that state machines can destructure it from the batch. */
   readonly records = (replies: readonly Reply[]): readonly SystemRecord[] => {
     this.#keep(replies);
     return this.#system.changes();
   };
 
-  /** The commands are applied, with these replies. */
+  /** Validates the state machine's replies and caches them in their sessions. */
   settle(replies: readonly Reply[]): void {
-    const count = replies?.length ?? 0; // a program without types may forget to return them
+    const count = replies?.length ?? 0; // Untyped code may return nothing.
     if (count !== this.#commands.length) {
       throw new Error(
         `The state machine gave ${count} replies to ${this.#commands.length} commands: \`apply\` returns one for each.`,
@@ -120,7 +116,9 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     this.#system.forgetChanges();
   }
 
-  /** What the state machine has thrown, with the entries that it was about; a failure of the disk is about none. */
+  /**
+   * Adds the batch's log position to an error from `apply`. Storage errors are not caused by an entry and pass through.
+   */
   failure(error: unknown): unknown {
     if (error instanceof StorageFailure) return error;
     const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
@@ -132,12 +130,12 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     );
   }
 
-  /** Tells what became of each entry. */
+  /** Visits the outcome of each entry. */
   outcomes(tell: (id: EntryId, outcome: EntryOutcome<Reply>) => void): void {
     for (let i = 0; i < this.#entries.length; i++) tell(this.#entries[i], this.#outcome(this.#plans[i]));
   }
 
-  /** Tells what the state machine has replied, and to what. */
+  /** Visits each applied command with its reply. */
   replies(tell: (index: number, command: Command, reply: Reply) => void): void {
     const replies = this.#replies ?? [];
     for (let i = 0; i < this.#entries.length; i++) {
@@ -147,7 +145,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     }
   }
 
-  /** Takes the stamp of an entry, and returns what is behind it. */
+  /** Advances log time to the entry's timestamp and returns the entry's remaining data. */
   #timePasses(entry: Entry): Bytes {
     const stamped = readStamp(entry.data);
     if (E.isLeft(stamped)) throw cannotRead(entry, stamped.left);
@@ -184,14 +182,14 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     }
   }
 
-  /** The replies that sessions keep; once, since encoding costs. */
+  /** Encodes the replies that sessions cache. Runs only once, because encoding is expensive. */
   #keep(replies: readonly Reply[]): void {
     if (this.#replies !== null) return;
     this.#replies = replies;
     for (const { kept, position } of this.#kept) kept.reply = this.#encoded(replies[position]);
   }
 
-  /** A reply that has no bytes is kept as none: the command is applied, and every node finds the same. */
+  /** A reply that cannot be encoded is cached as empty on every node, since its command is already applied. */
   #encoded(reply: Reply): Bytes {
     try {
       const bytes = this.#codec.reply.encode(reply);
@@ -225,7 +223,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   }
 }
 
-/** What is committed and cannot be read would leave this node with another state than the others: it stops. */
+/** An unreadable committed entry stops the node, because skipping it would make the replicas diverge. */
 function cannotRead(entry: EntryId, why: string): Error {
   return stuckAt(entry, `Cannot read the committed entry ${nameOf(entry)}: ${why}`);
 }

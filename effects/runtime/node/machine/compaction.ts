@@ -1,8 +1,8 @@
 /**
- * Decides when the log is cut, and how far (§7).
+ * Decides when to compact the log, and how far (§7).
  *
- * A machine without a disk of its own is snapshotted first: the log is cut behind the snapshot. One with a disk is a snapshot
- * itself: the log is cut up to what is durable in it.
+ * An in-memory state machine is snapshotted first. A durable state machine needs no snapshot: the log is compacted up
+ * to its durable index.
  *
  * @module
  */
@@ -16,47 +16,44 @@ import type { StateMachine } from "../state_machine.ts";
 import { stopReason } from "../stop_reason.ts";
 import type { MachineSnapshots } from "./machine_snapshots.ts";
 
-/** When a log is cut. */
+/** Thresholds for log compaction. */
 export interface CompactionLimits {
-  /** With so many applied entries in the log it is time. */
+  /** Compact when the log holds this many applied entries. Default: 100,000. */
   readonly entries: number;
-  /** With so many bytes of applied entries in the log it is time. */
+  /** Compact when the log holds this many bytes of applied entries. Default: 256 MiB. */
   readonly bytes: number;
-  /** So many entries stay, for peers that are a little behind; at most half of those at which it is time. */
+  /** The number of entries to retain for lagging followers, at most half of `entries`. Default: 10,000. */
   readonly keep: number;
 }
 
-/** A hundred thousand entries or 256 MiB, of which ten thousand entries stay. */
+/** The default compaction thresholds. */
 export const COMPACTION_LIMITS: CompactionLimits = { entries: 100_000, bytes: 256 * 1024 * 1024, keep: 10_000 };
 
-/** What compaction is made of. */
 export interface CompactionParts<Command, Reply, Query, Answer> {
   readonly engine: Engine;
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
-  /** Up to where the machine has applied the log. */
+  /** Returns the applied index. */
   readonly applied: () => number;
-  /** Makes snapshots, and knows who is receiving one. */
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
-  /** When the log is cut. */
   readonly limits: CompactionLimits;
   readonly emit: (event: NodeEvent) => void;
-  /** Lets other work go on. */
   readonly clock: Clock;
-  /** Where failures are reported. */
   readonly logger: Logger;
 }
 
-/** A peer that receives a snapshot needs the entries after it: meanwhile the log may grow to so many times its usual length. */
+/**
+ * The factor by which the log may exceed its limits while a follower receives a snapshot and needs the entries after
+ * it.
+ */
 const PATIENCE = { entries: 10, bytes: 4 };
 
-/** Cuts the log of a node. */
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
-  /** The bytes of the entries that were applied since the log was cut; at the start, of all that were found. */
+  /** Bytes of entries applied since the last compaction. */
   #bytes: number;
   #isSyncing = false;
 
-  /** A node that starts again and again must cut its log too. */
+  /** Counts the recovered entries too, so that a node that restarts often still compacts. */
   constructor(parts: CompactionParts<Command, Reply, Query, Answer>) {
     this.#parts = parts;
     const { log } = parts.engine.node;
@@ -64,18 +61,20 @@ export class Compaction<Command, Reply, Query, Answer> {
     for (let index = log.first; index <= parts.applied(); index++) this.#bytes += log.at(index).data.length;
   }
 
-  /** So many more bytes of entries were applied. */
+  /** Call after each batch with the size of its entries. */
   appliedMore(bytes: number): void {
     this.#bytes += bytes;
     this.cutIfDue();
   }
 
-  /** A snapshot of a leader has taken the place of the log. */
+  /** Call when a leader's snapshot has replaced the log. */
   restored(): void {
     this.#bytes = 0;
   }
 
-  /** Cuts the log if it is time. To be asked now and then, since what stood in the way may be over. */
+  /**
+   * Compacts if a threshold is reached. Also call it periodically, because a snapshot transfer can postpone compaction.
+   */
   cutIfDue(): void {
     const { applied, engine, limits, machine, snapshots } = this.#parts;
     const { index } = engine.node.log.snapshot;
@@ -85,7 +84,9 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));
   }
 
-  /** Makes a snapshot, or has the machine become durable, and cuts the log as far as it may be; resolves with the index. */
+  /**
+   * Snapshots or syncs the state machine and compacts as far as allowed. Resolves with the index that is now durable.
+   */
   async compact(): Promise<number> {
     const { clock, engine, machine, snapshots } = this.#parts;
     let covered = engine.node.log.snapshot.index;
@@ -95,7 +96,7 @@ export class Compaction<Command, Reply, Query, Answer> {
       if (O.isSome(made)) covered = made.value.index;
     }
     this.#cut(covered);
-    // When this resolves, the log is cut; and other work can go on between two calls.
+    // Let the event loop process the compaction before resolving.
     await new Promise<void>((resolve) => clock.soon(resolve));
     return covered;
   }
@@ -119,14 +120,14 @@ export class Compaction<Command, Reply, Query, Answer> {
     );
   }
 
-  /** Cuts the log up to `covered`, which a snapshot or a durable machine stands for, less what is kept for peers. */
+  /** Compacts up to the durable index `covered`, minus the entries retained for followers. */
   #cut(covered: number): void {
     const { emit, engine, snapshots } = this.#parts;
     const { log, applied, configuration } = engine.node;
     const to = this.#cuttable(Math.min(covered, applied));
     if (to <= log.snapshot.index) return;
     const id = log.idAt(Math.min(covered, applied));
-    // The reducer cuts only behind a snapshot; a durable machine is one, but none that could be sent.
+    // The reducer compacts only up to a snapshot, so report the durable state as one, although it cannot be sent.
     engine.deliver({ type: "SnapshotAvailable", index: id.index, term: id.term, configuration, data: NO_BYTES });
     engine.deliver({ type: "Compact", index: to });
     snapshots.offerBehind(to);
@@ -134,13 +135,13 @@ export class Compaction<Command, Reply, Query, Answer> {
     emit({ type: "Compacted", index: to });
   }
 
-  /** How far the log may be cut where everything up to `covered` is in a snapshot, or durable in the machine. */
+  /** Returns the highest index that may be compacted, given that the state is durable up to `covered`. */
   #cuttable(covered: number): number {
     const { engine, limits, snapshots } = this.#parts;
     let to = covered - this.#keep();
     if (this.#bytes >= PATIENCE.bytes * limits.bytes) return to;
     for (const { index } of snapshots.sending) {
-      const isOfUse = index >= engine.node.log.snapshot.index; // otherwise it needs another one in any case
+      const isOfUse = index >= engine.node.log.snapshot.index; // Otherwise the follower needs a newer snapshot anyway.
       if (isOfUse && to - index < PATIENCE.entries * limits.entries) to = Math.min(to, index);
     }
     return to;

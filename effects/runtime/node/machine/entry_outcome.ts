@@ -1,15 +1,14 @@
 /**
- * What became of an entry when it was applied.
+ * The result of applying a log entry.
  *
  * @module
  */
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 
-/** The outcome of one entry. */
 export type EntryOutcome<Reply> =
-  /** The state machine has answered, now or when the command was first applied. */
+  /** The state machine's reply, or the cached reply if the command is a duplicate. */
   | { readonly type: "Replied"; readonly reply: Reply }
-  /** The command was applied before, and its reply is not known any more: its codec could not write it, or not read it back. */
+  /** A duplicate command whose cached reply could not be encoded or decoded. */
   | { readonly type: "ReplyUnreadable"; readonly message: string }
   | { readonly type: "Opened"; readonly session: number }
   | { readonly type: "Closed" }
@@ -17,7 +16,7 @@ export type EntryOutcome<Reply> =
   | { readonly type: "TooManyKeys" }
   | { readonly type: "KeyReused" }
   | { readonly type: "AlreadyAcknowledged" }
-  /** The configuration is this one now; `changed` is false where the change was vetoed. */
+  /** The configuration after a membership change. `changed` is false if the change was rejected. */
   | { readonly type: "Reconfigured"; readonly configuration: ConfigurationIds; readonly changed: boolean }
   /** An entry without data. */
   | { readonly type: "Nothing" };

@@ -1,6 +1,6 @@
 /**
- * Makes snapshots of the state machine, and sends them to peers whose next entry is not in the log any more (§7). When one is
- * made so that the log can be cut is decided in `compaction.ts`.
+ * Creates state machine snapshots and sends them to followers that need compacted entries (§7). `compaction.ts` decides
+ * when to take one for compaction.
  *
  * @module
  */
@@ -22,47 +22,41 @@ import type { StateMachine } from "../state_machine.ts";
 import { stopReason } from "../stop_reason.ts";
 import type { SystemState } from "./system_state.ts";
 
-/** What it takes to make and to send snapshots. */
 export interface SnapshotParts<Command, Reply, Query, Answer> {
   readonly engine: Engine;
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
-  /** The shell's part of it. */
   readonly system: SystemState;
   readonly applier: Applier<Command, Reply, Query, Answer>;
   readonly storage: OpenStorage;
-  /** The way to peers. */
   readonly transport: () => OpenTransport | null;
-  /** Ends what is under way. */
+  /** Aborts when the node stops. */
   readonly signal: AbortSignal;
   readonly emit: (event: NodeEvent) => void;
-  /** Time, for the log. */
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** Milliseconds between two tries, where the state machine fails. */
+/** The delay before retrying after the state machine failed to produce a snapshot. */
 const REST_MS = 60_000;
 
-/** The snapshots of a node. */
 export class MachineSnapshots<Command, Reply, Query, Answer> {
   readonly #parts: SnapshotParts<Command, Reply, Query, Answer>;
   #making: Promise<Option<Snapshot>> | null = null;
   #made: Option<Snapshot> = O.none;
-  /** Whether peers may be sent the snapshot that was made. */
+  /** Whether the latest snapshot may be sent to followers. */
   #offered = true;
-  /** The state machine could give none: until then it is not asked again by itself. */
+  /** The earliest time for an automatic retry after a failed snapshot. */
   #restsUntil = 0;
   readonly #sending = new Map<NodeId, EntryId>();
-  /** Counted since the start. */
   readonly counters = { snapshotsMade: 0, snapshotsSent: 0, snapshotsFailed: 0 };
 
-  /** `made` is the snapshot that was found. */
+  /** `made` is the snapshot recovered at startup. */
   constructor(parts: SnapshotParts<Command, Reply, Query, Answer>, made: Option<Snapshot>) {
     this.#parts = parts;
     this.#made = made;
   }
 
-  /** Whether one can be begun: none is being made, nor has one failed just now. */
+  /** True unless a snapshot is in progress or has failed recently. */
   get isReady(): boolean {
     return this.#making === null && this.#parts.clock.now() >= this.#restsUntil;
   }
@@ -72,17 +66,16 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     return this.#sending.values();
   }
 
-  /** A peer needs one, and there is none. */
+  /** Handles `SnapshotWanted`: a follower needs a snapshot and none is available. */
   wanted(): void {
     if (this.isReady) this.make().catch((error) => this.failed(error));
   }
 
-  /** Sends one to a peer. */
   send(message: InstallSnapshot): void {
     this.#send(message).catch((error) => this.failed(error));
   }
 
-  /** The state machine or the disk has failed: the node stops, unless it does already. */
+  /** Stops the node after a state machine or disk failure, unless it is already stopping. */
   failed(error: unknown): void {
     if (!this.#parts.signal.aborted) this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
   }
@@ -108,7 +101,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     engine.deliver({ type: "SnapshotStatus", peer, arrived });
   }
 
-  /** A snapshot of a leader has taken the place of the log. */
+  /** Call when a leader's snapshot has replaced the log. */
   restored(snapshot: Snapshot): void {
     this.#made = O.some(snapshot);
     this.#offered = true;
@@ -116,7 +109,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.#parts.emit({ type: "SnapshotRestored", index: snapshot.index });
   }
 
-  /** A member that a snapshot does not know could not use it: there has to be another one for it. */
+  /** Withdraws the snapshot if a member is missing from its configuration, because that member would reject it. */
   reconfigured(): void {
     const { node } = this.#parts.engine;
     if (O.isNone(node.snapshot) || node.snapshot.value.index === 0) return;
@@ -128,27 +121,27 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     }
   }
 
-  /** The log was cut up to `index`: the reducer learns which snapshot peers can be sent now, if there is one. */
+  /** After compaction up to `index`, notifies the reducer whether the latest snapshot can still be sent. */
   offerBehind(index: number): void {
     if (O.isSome(this.#made) && this.#made.value.index >= index && this.#offered) this.#offer(this.#made.value);
     else this.#parts.engine.deliver({ type: "SnapshotUnavailable" });
   }
 
-  /** Makes a snapshot of what is applied, and opens it. */
+  /** Takes a snapshot at the applied index and opens it. */
   async file(): Promise<Option<SnapshotFile>> {
-    await this.#making; // it may have begun before what this one has to hold
+    await this.#making; // A snapshot in progress may predate this call.
     const made = await this.make();
     return O.isSome(made) ? this.#parts.storage.openSnapshot(made.value) : O.none;
   }
 
-  /** Opens the newest snapshot if it holds everything up to `index`, else one that is made now. */
+  /** Opens a snapshot that includes `index`, taking a new one if necessary. */
   async fileWith(index: number): Promise<Option<SnapshotFile>> {
     const made = this.#made;
     const file = O.isSome(made) && made.value.index >= index ? this.#parts.storage.openSnapshot(made.value) : O.none;
     return O.isSome(file) ? file : await this.file();
   }
 
-  /** Makes a snapshot of what is applied, unless one is being made. */
+  /** Takes a snapshot at the applied index, or joins the one in progress. */
   make(): Promise<Option<Snapshot>> {
     this.#making ??= this.#makeOne().finally(() => this.#making = null);
     return this.#making;
@@ -160,12 +153,12 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     return await new Promise((resolve) => applier.whenAtRest(() => resolve(this.#makeNow())));
   }
 
-  /** The state is at rest: its copy is begun before anything more is applied. */
+  /** Must be called between batches. It captures the state before its first `await`. */
   async #makeNow(): Promise<Option<Snapshot>> {
     const { applier, clock, emit, engine, logger, machine, signal, storage, system } = this.#parts;
     const { index } = applier;
     const { configuration, log } = engine.node;
-    // Behind the beginning of the log the state is about to be replaced, and its term is not known any more.
+    // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
     if (index === 0 || index < log.snapshot.index || signal.aborted) return O.none;
     if (O.isSome(this.#made) && this.#made.value.index === index) return this.#offer(this.#made.value);
     const snapshot: Snapshot = { index, term: log.termAt(index), configuration, data: NO_BYTES };
@@ -188,7 +181,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       if (error instanceof StorageFailure) {
         logger.log("error", "A snapshot could not be made", fields);
         this.failed(error);
-      } else { // every node would stop at that, at once and after every start, although nothing is lost
+      } else { // Keep running: nothing is lost, and the same error would stop every node after every restart.
         logger.log("error", "A snapshot could not be made: the log is not cut", fields);
         this.#restsUntil = clock.now() + REST_MS;
       }
@@ -213,11 +206,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 }
 
-/** A storage that has failed removes nothing any more. */
 function abandon(writer: SnapshotWriter | null): void {
   try {
     writer?.abandon();
   } catch {
-    // The node stops for the reason for which the storage has failed.
+    // The storage has already failed, and the node stops with that error.
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Brings a state machine to where it can go on with the log, when a node starts.
+ * Restores the state machine at startup.
  *
  * @module
  */
@@ -14,8 +14,8 @@ import { restoreMachine } from "./snapshot_stream.ts";
 import type { SystemState } from "./system_state.ts";
 
 /**
- * Restores `machine` and `system`; resolves with the index up to which the log is applied. A machine with a disk of its own
- * goes on where it was, any other one from the newest snapshot. On the left is why neither is possible.
+ * Restores `machine` and `system` and returns the applied index, or an error message. A durable state machine resumes
+ * from its own state, any other from the latest snapshot.
  */
 export async function recoverMachine<Command, Reply, Query, Answer>(
   machine: StateMachine<Command, Reply, Query, Answer>,
@@ -32,8 +32,8 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
   if (O.isNone(file)) {
     if (log.snapshot.index === 0) return E.right(0);
     return E.left(
-      `Cannot start: the log begins behind ${log.snapshot.index}, and the state machine has nothing of what was before. Start ` +
-        `it with the store that it had. If that is lost, ${REPLACE_IT}`,
+      `Cannot start: the log is compacted up to index ${log.snapshot.index}, but the state machine lacks those entries. ` +
+        `Start the node with its original store. If that is lost, ${REPLACE_IT}`,
     );
   }
   try {

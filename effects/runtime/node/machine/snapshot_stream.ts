@@ -1,5 +1,5 @@
 /**
- * What is in a snapshot: the shell's own records, then the chunks of the state machine.
+ * The contents of a snapshot: the system records, followed by the state machine's chunks.
  *
  * ```text
  * chunk 1       number of chunks with records
@@ -20,8 +20,8 @@ import { chunksOf, decodeRecords, type SystemState } from "./system_state.ts";
 const CHUNK = 256 * 1024;
 
 /**
- * Writes the snapshot that `records` and `chunks` are. The first chunk is asked for at once, so that a generator that begins
- * with copying its state does so now, before anything else is applied. Other work goes on with every `pause`.
+ * Writes the system records and the state machine's chunks. The first chunk is requested synchronously, so that a
+ * generator copies its state before the next batch is applied. `pause` yields to the event loop.
  */
 export async function writeSnapshot(
   writer: SnapshotWriter,
@@ -37,18 +37,18 @@ export async function writeSnapshot(
     for (const chunk of chunksOf(records, CHUNK)) {
       if (encoded.push(chunk) > 1) await pause();
     }
-    if (signal.aborted) throw new Error("The node stops.");
+    if (signal.aborted) throw new Error("The node is stopping.");
     writeRecords(writer, encoded);
     for (let result = await first; !result.done; result = await iterator.next()) {
-      if (signal.aborted) throw new Error("The node stops.");
+      if (signal.aborted) throw new Error("The node is stopping.");
       if (!(result.value instanceof Uint8Array)) {
-        throw new TypeError("`snapshot` yields something that is no Uint8Array.");
+        throw new TypeError("`snapshot` must yield Uint8Array chunks.");
       }
       let at = 0;
       do writer.write(result.value.subarray(at, at += LONGEST_CHUNK)); while (at < result.value.length);
     }
   } catch (error) {
-    await iterator.return?.(); // it may hold something for as long as it is read
+    await iterator.return?.(); // Lets the state machine release the snapshot's resources.
     throw error;
   }
 }
@@ -60,7 +60,7 @@ function writeRecords(writer: SnapshotWriter, encoded: readonly Bytes[]): void {
   for (const chunk of encoded) writer.write(chunk);
 }
 
-/** Replaces the state of `machine`, and the shell's part of it, by what is in `file`. */
+/** Replaces the state of `machine` and `system` with the snapshot in `file`. */
 export async function restoreMachine<Command, Reply, Query, Answer>(
   file: SnapshotFile,
   machine: StateMachine<Command, Reply, Query, Answer>,
@@ -72,12 +72,12 @@ export async function restoreMachine<Command, Reply, Query, Answer>(
   system.restore(records);
 }
 
-/** The shell's records at the beginning of a snapshot; the state machine's chunks follow. */
+/** Reads the system records at the start of a snapshot, leaving `chunks` at the state machine's data. */
 export async function readRecords(chunks: AsyncIterator<Bytes>): Promise<readonly SystemRecord[]> {
   const next = async (): Promise<Bytes> => {
     const chunk = await chunks.next();
     if (!chunk.done) return chunk.value;
-    const message = "The snapshot ends before its records do.";
+    const message = "The snapshot is truncated within its system records.";
     throw new StorageFailure({ type: "Damaged", path: "snapshot", offset: 0, message });
   };
   const records: SystemRecord[] = [];

@@ -1,5 +1,5 @@
 /**
- * The first segment of a new log.
+ * Initializes a new log.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { beginRecord, sealRecord } from "./record.ts";
 import { SEGMENT_HEADER, segmentHeader, segmentName, sequenceOf } from "./segment.ts";
 import { type CurrentSegment, segmentSize } from "./segments.ts";
 
-/** Makes the first segment in `folder`, durably. What an attempt before has left there is of no use. */
+/** Durably creates the first segment, after removing the leftovers of an interrupted attempt. */
 export async function createLog(folder: Folder, largest: number): Promise<CurrentSegment> {
   for (const name of folder.list()) if (sequenceOf(name) > 0) folder.remove(name);
   const sequence = 1;

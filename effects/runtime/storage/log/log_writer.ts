@@ -1,5 +1,5 @@
 /**
- * Writes the log: what comes between two syncs is one record, written when the sync begins.
+ * Appends to the log. Writes between two syncs are buffered into one record, which is written when the sync starts.
  *
  * @module
  */
@@ -23,16 +23,14 @@ import { beginRecord, isEmpty } from "./record.ts";
 import type { LogAtRotation, Segments } from "./segments.ts";
 import type { Identity, Incarnation } from "../storage.ts";
 
-/** What the records of a log say, but for its entries. */
+/** The log's metadata: everything except its entries. */
 export interface LogState {
   readonly owner: Option<Identity>;
   readonly hard: Option<HardState>;
-  /** The peers' data folders. */
   readonly peers: ReadonlyMap<NodeId, Incarnation>;
   readonly position: Base;
 }
 
-/** A log, from its end on. */
 export class LogWriter implements LogAtRotation {
   readonly #segments: Segments;
   readonly #recordBytes: number;
@@ -43,12 +41,12 @@ export class LogWriter implements LogAtRotation {
   #compacted: EntryId;
   #covered: EntryId;
   #end: EntryId;
-  /** The entry before the next one in the record. */
+  /** The previous entry in the buffered record. Entries are delta-encoded against it. */
   #before: EntryId = ORIGIN;
-  /** Whether the hard state belongs into the record. */
+  /** Whether the hard state has changed since the last record. */
   #moved = false;
 
-  /** Goes on where `state` is durable. A record that has become larger than `recordBytes` does not wait for a sync. */
+  /** Resumes from the durable `state`. A record that reaches `recordBytes` is written without waiting for a sync. */
   constructor(segments: Segments, recordBytes: number, state: LogState) {
     this.#segments = segments;
     this.#recordBytes = recordBytes;
@@ -61,7 +59,7 @@ export class LogWriter implements LogAtRotation {
     beginRecord(this.#writer);
   }
 
-  /** The fingerprint of the owner. */
+  /** The fingerprint of the directory's identity. */
   get owner(): number {
     return fingerprint(this.#identity);
   }
@@ -70,13 +68,12 @@ export class LogWriter implements LogAtRotation {
     return this.#end.index;
   }
 
-  /** Writes whose the folder is. */
   identify(identity: Identity): void {
     this.#identity = O.some(identity);
     writeIdentityPart(this.#writer, identity);
   }
 
-  /** Writes what `persist` holds: all of it is in one record. */
+  /** Buffers a `Persist`. It is never split across records, which makes it atomic. */
   persist({ hardState, entries, snapshot }: Persist): void {
     if (O.isSome(snapshot)) this.#install({ index: snapshot.value.index, term: snapshot.value.term });
     if (O.isSome(hardState)) {
@@ -99,14 +96,13 @@ export class LogWriter implements LogAtRotation {
     if (this.#writer.length >= this.#recordBytes) this.#flush();
   }
 
-  /** Writes a peer's data folder. */
   peer(peer: NodeId, incarnation: Option<Incarnation>): void {
     if (O.isSome(incarnation)) this.#peers.set(peer, incarnation.value);
     else this.#peers.delete(peer);
     writePeerPart(this.#writer, peer, incarnation);
   }
 
-  /** Writes that the log is compacted up to `to`, and that it goes on from a snapshot at `covered`. */
+  /** Records compaction up to `to`. Recovery then requires the snapshot at `covered`, or a newer one. */
   compact(to: EntryId, covered: EntryId): void {
     if (to.index <= this.#compacted.index) return;
     this.#compacted = to;
@@ -114,7 +110,7 @@ export class LogWriter implements LogAtRotation {
     writeCompactedPart(this.#writer, to, covered);
   }
 
-  /** Writes what waits. What `sync` makes durable then is what was written before this call. */
+  /** Writes the buffered record. The following `sync` covers everything up to this call. */
   beginSync(): void {
     this.#flush();
     this.#segments.rotate(this.#writer, this);
@@ -128,7 +124,7 @@ export class LogWriter implements LogAtRotation {
     this.#segments.removeOne(index);
   }
 
-  /** Makes everything durable, and writes down that it is. */
+  /** Syncs everything and appends the record that marks a clean shutdown. */
   async finish(): Promise<void> {
     const segments = this.#segments;
     this.#flush();
@@ -137,12 +133,11 @@ export class LogWriter implements LogAtRotation {
     await segments.sync();
   }
 
-  /** Closes the files, after what is under way. */
   async close(): Promise<void> {
     await this.#segments.close();
   }
 
-  /** Writes the first record of a segment. */
+  /** Writes the log's metadata, with which every segment starts. */
   writeBase(writer: Writer): void {
     if (O.isSome(this.#identity)) writeIdentityPart(writer, this.#identity.value);
     if (O.isSome(this.#hardState)) writeHardStatePart(writer, this.#hardState.value);

@@ -1,7 +1,6 @@
 /**
- * The file that the log goes on in when the current segment is full. It is filled with zeros and synced before: writing over
- * zeros changes nothing but data, so that a sync takes half of the time. That happens in slices while the log is written, in
- * step with it, so that nothing waits for it.
+ * Preallocates the next segment by filling it with zeros. Overwriting zeros changes no file metadata, which halves
+ * fsync latency. The filling is spread over the log's appends, so that no write has to wait for it.
  *
  * @module
  */
@@ -10,15 +9,14 @@ import type { Folder } from "../folder.ts";
 import type { Health } from "../health.ts";
 import { segmentName } from "./segment.ts";
 
-/** The most that is written at once, so that the event loop is not held up. */
+/** The maximum bytes per write, to avoid blocking the event loop. */
 const SLICE = 1 << 20;
 
-/** Less is not worth a sync of its own. */
+/** The minimum bytes per write, because each write costs an fsync. */
 const LEAST_SLICE = 1 << 17;
 
 const ZEROS = new Uint8Array(SLICE);
 
-/** A segment in preparation. */
 export class NextSegment {
   readonly #health: Health;
   readonly file: DiskFile;
@@ -26,7 +24,6 @@ export class NextSegment {
   #synced = 0;
   #syncing: Promise<void> | null = null;
 
-  /** Makes the file of segment `sequence`, which is to have `size` bytes. */
   constructor(folder: Folder, health: Health, readonly sequence: number, readonly size: number) {
     this.#health = health;
     this.file = folder.create(segmentName(sequence));
@@ -38,12 +35,12 @@ export class NextSegment {
     }
   }
 
-  /** Whether it can be used. */
+  /** Whether the file is fully preallocated and synced. */
   get isReady(): boolean {
     return this.#synced === this.size;
   }
 
-  /** Fills it up to `share` of its size, but not more than a slice at a time. */
+  /** Preallocates up to the fraction `share` of the file, by at most one slice per call. */
   advance(share: number): void {
     const due = Math.min(Math.ceil(share * this.size), this.size) - this.#filled;
     if (due >= LEAST_SLICE || (due > 0 && share >= 1)) {
@@ -54,12 +51,12 @@ export class NextSegment {
     if (this.#syncing === null && this.#synced < this.#filled) this.#syncing = this.#sync();
   }
 
-  /** Resolves when no sync is under way. */
+  /** Resolves when no sync is in flight. */
   async settle(): Promise<void> {
     if (this.#syncing !== null) await this.#syncing;
   }
 
-  // Nobody waits for it: if it fails, the next operation of the storage says so.
+  // Runs in the background. The next storage operation reports a failure.
   async #sync(): Promise<void> {
     const filled = this.#filled;
     try {

@@ -1,5 +1,5 @@
 /**
- * Reads the segments of a log one behind the other, as far as each continues the one before.
+ * Replays log segments in order, for as long as each one continues the previous one.
  *
  * @module
  */
@@ -15,44 +15,40 @@ import { segmentName } from "./segment.ts";
 import { type Begun, readSegment, readSegmentStart } from "./segment_reader.ts";
 import type { StorageError } from "../storage.ts";
 
-/** A segment of a log that was read. */
+/** A segment that is part of the recovered log. */
 export interface RecoveredSegment {
   readonly sequence: number;
-  /** The position of its first byte. */
+  /** The log position of the segment's first byte. */
   readonly start: number;
-  /** What is in the file. */
   readonly bytes: Bytes;
-  /** The offset behind its last record. */
+  /** The file offset just past the last record. */
   readonly end: number;
   /** The checksum of its last record. */
   readonly chain: number;
-  /** Whether its last record says that everything before it is durable, and nothing else. */
+  /** Whether the last record marks a clean shutdown. */
   readonly sealed: boolean;
-  /** The last index of the log at its end. Nothing in it is needed when the log is compacted up to there. */
+  /** The last log index at the end of the segment. It can be deleted once that index is compacted. */
   readonly last: number;
 }
 
 /** A file that does not continue the log. */
 export interface StraySegment {
   readonly sequence: number;
-  /** What is in the file. */
   readonly bytes: Bytes;
-  /** Its beginning, if it has one. */
+  /** The header and first record, or null if either is invalid. */
   readonly begun: Begun | null;
 }
 
 export interface ReadLog {
-  /** What the records say. */
   readonly replay: Replay;
-  /** The segments, in order. */
   readonly segments: readonly RecoveredSegment[];
-  /** The files behind them. */
+  /** Segment files after the end of the log. */
   readonly beyond: readonly StraySegment[];
-  /** The highest position that a record calls synced. */
+  /** The highest log position that any record reports as durable. */
   readonly synced: number;
 }
 
-/** Reads the segments with these sequence numbers, which follow each other. */
+/** Reads the segments with the given consecutive sequence numbers. */
 export function readSegments(folder: Folder, sequences: readonly number[]): Either<StorageError, ReadLog> {
   const replay = new Replay();
   let segments: readonly RecoveredSegment[] = [];
@@ -84,7 +80,7 @@ function continues({ header }: Begun, before: RecoveredSegment | undefined): boo
   return before === undefined || (header.start === before.start + before.end && header.chain === before.chain);
 }
 
-// Behind a snapshot, the log began anew.
+// An installed snapshot makes all entries in earlier segments obsolete.
 function neededUpTo(segments: readonly RecoveredSegment[], index: number): readonly RecoveredSegment[] {
   return segments.map((segment) => ({ ...segment, last: Math.min(segment.last, index) }));
 }
@@ -108,7 +104,7 @@ function readInto(
 }
 
 function cutOff(folder: Folder, sequence: number, size: number): StorageError {
-  return damaged(folder.show(segmentName(sequence)), size, "the file ends, although it was longer");
+  return damaged(folder.show(segmentName(sequence)), size, "the file is truncated");
 }
 
 function unknown(folder: Folder, sequence: number, message: string): StorageError {

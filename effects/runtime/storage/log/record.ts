@@ -1,15 +1,14 @@
 /**
- * Records: what a log is written in. A record is what was written between two syncs, and is there as a whole or not at all.
+ * Log records. A record holds everything written between two fsyncs and is atomic.
  *
  * ```text
  * record  frame (see wire/frame.ts) of: parts · zeros · seal (20); its length is a multiple of 8
  * seal    checksum of the record before (4) · position of this record (8) · synced (8)
  * ```
  *
- * Positions count the bytes of all segments, so no two records of a log have the same. `synced` is the position up to which
- * everything was known to be durable when the record was written: it tells damage from a tail that a crash has torn off.
- * The checksum of the record before makes a chain, so that what is left of an earlier history is never taken for the
- * continuation of a later one.
+ * A log position is a byte offset across all segments. `synced` is the position known to be durable when the record was
+ * written, which lets recovery distinguish corruption from a torn write. The checksum chain prevents leftovers of a
+ * truncated tail from being read as a continuation of the log.
  *
  * @module
  */
@@ -19,31 +18,31 @@ import { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
 import { frameChecksum } from "../frame_checksum.ts";
 
-/** Records begin at multiples of this, so that they can be looked for. */
+/** Records are aligned to this many bytes, so that recovery can search for them after a corrupt region. */
 export const ALIGNMENT = 8;
 
 const SEAL = 20;
 
-/** What a record says of itself. */
+/** A record's trailer. */
 export interface Seal {
-  /** The checksum of the record before; of the first in a log, 0. */
+  /** The checksum of the previous record, or 0 for the first record. */
   readonly previous: number;
-  /** The position of its first byte. */
+  /** The log position of the record's first byte. */
   readonly position: number;
-  /** The position up to which everything was durable when it was written. */
+  /** The log position that was known to be durable when the record was written. */
   readonly synced: number;
 }
 
-/** A record that was found in some bytes. */
+/** A parsed record with a valid checksum. */
 export interface FoundRecord extends Seal {
   readonly checksum: number;
-  /** What it holds, and zeros. */
+  /** The encoded parts, followed by zero padding. */
   readonly parts: Bytes;
-  /** Where the next one begins. */
+  /** The offset of the next record. */
   readonly next: number;
 }
 
-/** Begins a record in an empty `writer`. */
+/** Resets `writer` and starts a record in it. */
 export function beginRecord(writer: Writer): void {
   writer.reset();
   beginFrame(writer);
@@ -54,7 +53,7 @@ export function isEmpty(writer: Writer): boolean {
   return writer.length === FRAME_HEADER;
 }
 
-/** Ends the record in `writer`, and returns its bytes: valid until the writer is used again. */
+/** Appends the trailer and returns the record's bytes, which are valid until `writer` is reused. */
 export function sealRecord(writer: Writer, { previous, position, synced }: Seal): Bytes {
   while ((writer.length + SEAL) % ALIGNMENT !== 0) writer.u8(0);
   writer.u32(previous);
@@ -64,7 +63,7 @@ export function sealRecord(writer: Writer, { previous, position, synced }: Seal)
   return writer.view();
 }
 
-/** The record that begins at `at`, if an undamaged one does. The caller has to check that it belongs there. */
+/** Parses the record at offset `at`, or returns null. The caller must check its position and checksum chain. */
 export function recordAt(bytes: Bytes, at: number): FoundRecord | null {
   const frame = frameAt(bytes, at, bytes.length);
   if (frame.type !== "Frame" || (frame.next - at) % ALIGNMENT !== 0 || frame.payload.length < SEAL) return null;

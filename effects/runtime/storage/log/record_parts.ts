@@ -1,8 +1,8 @@
 /**
- * What the records of a log are made of. A part is a byte that says what it is, and its content.
+ * Encodes the parts of a log record. Each part is a type byte followed by its content.
  *
- * An entry replaces what the log holds at its index and behind (§5.3); of everything else, the last one counts. A kind of
- * part that this version does not know is never skipped: nobody could say what it would have changed.
+ * An entry replaces the log from its index onwards (§5.3). For other parts, the last one wins. An unknown type is an
+ * error, because skipping it could lose state.
  *
  * @module
  */
@@ -26,71 +26,65 @@ const PEER = 5;
 const IDENTITY = 6;
 const BASE = 7;
 
-/** Where a log stands at the beginning of a segment. */
+/** The log's bounds at the start of a segment. */
 export interface Base {
-  /** Up to where it was compacted. */
+  /** The last compacted entry. */
   readonly compacted: EntryId;
-  /** A snapshot that has to be here, or a newer one: the log goes on from it; the origin if there need be none. */
+  /** The snapshot that recovery requires (a newer one also works), or `ORIGIN` if none is required. */
   readonly covered: EntryId;
-  /** The end of the log. */
+  /** The last entry. */
   readonly last: EntryId;
 }
 
-/** Takes the parts of a record, in order. */
+/** Receives the parts of a record in order. */
 export interface PartTaker {
   entry(entry: Entry): void;
   hardState(hardState: HardState): void;
   /** A snapshot that replaces the whole log. */
   installed(at: EntryId): void;
-  /** The log was compacted up to `to`; a snapshot at `covered`, or a newer one, has to be here. */
+  /** The log was compacted up to `to` and requires the snapshot at `covered`, or a newer one. */
   compacted(to: EntryId, covered: EntryId): void;
-  /** The data folder of a peer, or that it is forgotten. */
+  /** A peer's incarnation. None removes the peer. */
   peer(peer: NodeId, incarnation: Option<Incarnation>): void;
-  /** Whose the folder is. */
   identity(identity: Identity): void;
-  /** Where the log stands; only at the beginning of a segment. */
+  /** Appears only in a segment's first record. */
   base(base: Base): void;
 }
 
-/** Writes an entry behind `before`, the entry before it in the same record, or the origin. */
+/** Writes an entry, delta-encoded against `before`: the record's previous entry, or `ORIGIN`. */
 export function writeEntryPart(writer: Writer, entry: Entry, before: EntryId): void {
   writer.u8(ENTRY);
   writeEntry(writer, entry, before);
 }
 
-/** Writes a hard state. */
 export function writeHardStatePart(writer: Writer, hardState: HardState): void {
   writer.u8(HARD_STATE);
   writeHardState(writer, hardState);
 }
 
-/** Writes that a snapshot replaces the whole log. */
+/** Records that the snapshot at `at` replaces the whole log. */
 export function writeInstalledPart(writer: Writer, at: EntryId): void {
   writer.u8(INSTALLED);
   writeEntryId(writer, at);
 }
 
-/** Writes that the log was compacted. */
 export function writeCompactedPart(writer: Writer, to: EntryId, covered: EntryId): void {
   writer.u8(COMPACTED);
   writeEntryId(writer, to);
   writeEntryId(writer, covered);
 }
 
-/** Writes the data folder of a peer. */
 export function writePeerPart(writer: Writer, peer: NodeId, incarnation: Option<Incarnation>): void {
   writer.u8(PEER);
   writer.varint(peer);
   writeOption(writer, incarnation, (writer, text) => writer.string(text));
 }
 
-/** Writes whose the folder is. */
 export function writeIdentityPart(writer: Writer, identity: Identity): void {
   writer.u8(IDENTITY);
   writeIdentity(writer, identity);
 }
 
-/** Writes where the log stands. */
 export function writeBasePart(writer: Writer, { compacted, covered, last }: Base): void {
   writer.u8(BASE);
   writeEntryId(writer, compacted);
@@ -98,7 +92,7 @@ export function writeBasePart(writer: Writer, { compacted, covered, last }: Base
   writeEntryId(writer, last);
 }
 
-/** Reads the parts of a record and the zeros behind them. Throws `WireError` at anything else. */
+/** Decodes a record's parts and padding. Throws `WireError` if they are malformed. */
 export function readParts(reader: Reader, taker: PartTaker): void {
   let before = ORIGIN;
   while (reader.rest > 0) {
@@ -130,10 +124,10 @@ function readPart(reader: Reader, type: number, taker: PartTaker): void {
     case BASE:
       return taker.base({ compacted: readEntryId(reader), covered: readEntryId(reader), last: readEntryId(reader) });
     default:
-      throw reader.failure(`${type} is no kind of part`);
+      throw reader.failure(`unknown part type ${type}`);
   }
 }
 
 function readZeros(reader: Reader): void {
-  while (reader.rest > 0) if (reader.u8() !== 0) throw reader.failure("there is something behind the last part");
+  while (reader.rest > 0) if (reader.u8() !== 0) throw reader.failure("unexpected data after the last part");
 }

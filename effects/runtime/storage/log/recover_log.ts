@@ -1,9 +1,8 @@
 /**
- * Finds the log of a data folder, and tells a tail that a crash has torn off from damage.
+ * Recovers the log and distinguishes a torn write from corruption.
  *
- * The log ends at the first bytes that are not the next record. What is behind them was written later, and may be there in
- * any part if it was never synced. But if an undamaged record there says that the bytes had been synced already when it was
- * written, they were lost to something else than a crash, and the log is not touched.
+ * The log ends at the first invalid record. Unsynced data after that point may survive a crash in any state and is
+ * discarded. If the invalid record is known to have been synced, it is corrupt: recovery fails and changes nothing.
  *
  * @module
  */
@@ -21,31 +20,29 @@ import { claimedBehind, endOfData } from "./segment_reader.ts";
 import { hasSegmentFooter } from "./segment_footer.ts";
 import type { StorageError } from "../storage.ts";
 
-const LOST = "something is damaged that had been synced";
+const LOST = "synced data is corrupt";
 
-/** A log as it was found. */
 export interface RecoveredLog {
-  /** What its records say. */
   readonly replay: Replay;
   readonly log: Log;
-  /** Its segments, of which there is at least one. */
+  /** Never empty. */
   readonly segments: readonly RecoveredSegment[];
-  /** The last of them. */
+  /** The last segment, to which new records are appended. */
   readonly current: RecoveredSegment;
-  /** The position up to which it is known to be durable. */
+  /** The log position known to be durable. */
   readonly synced: number;
-  /** Segments that are not needed any more. */
+  /** The names of fully compacted segments, to be deleted. */
   readonly superfluous: readonly string[];
-  /** Segments behind the end, which were never synced, the last one first: only in this order they leave no gap. */
+  /** The names of unsynced segments after the end of the log, newest first so that deleting them leaves no gap. */
   readonly beyond: readonly string[];
-  /** What the operator should know. */
+  /** Warnings for the operator. */
   readonly notices: readonly string[];
 }
 
-/** The log in `folder`; none if nothing was ever durable there. */
+/** Reads the log in `folder`. Returns none if no log was ever durably created. */
 export function recoverLog(folder: Folder): Either<StorageError, Option<RecoveredLog>> {
   const found = folder.list().map(sequenceOf).filter((sequence) => sequence > 0);
-  // Segments are removed from the first one on, in any order after a crash. So what is before a gap was to be removed.
+  // A crash can reorder deletions. Segments before a gap in the numbering were already due for deletion.
   let first = found.length - 1;
   while (first > 0 && found[first - 1] === found[first] - 1) first--;
   const sequences = found.slice(first);
@@ -68,14 +65,14 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
     superfluous: earlier,
     beyond: beyond.map(({ sequence }) => segmentName(sequence)).reverse(),
     notices: [
-      ...earlier.map((name) => `Removed ${folder.show(name)}: nothing in it is needed.`),
+      ...earlier.map((name) => `Removed the obsolete segment ${folder.show(name)}.`),
       ...tornOff(folder, current),
       ...beyond.flatMap((segment) => neverSynced(folder, segment)),
     ],
   }));
 }
 
-/** What is wrong if something behind the end of the log says that the log went on, durably. */
+/** Returns an error if there is evidence that the log was durable beyond its last valid record. */
 function damageBehind(folder: Folder, { segments, beyond }: ReadLog): StorageError | null {
   const current = segments.at(-1);
   const position = current === undefined ? 0 : current.start + current.end;
@@ -94,7 +91,7 @@ function tornOff(folder: Folder, current: RecoveredSegment): readonly string[] {
   const torn = tornBytes(current);
   if (torn === 0) return [];
   const path = folder.show(segmentName(current.sequence));
-  return [`Cut off ${torn} bytes of ${path}, from byte ${current.end} on: they were written, but never synced.`];
+  return [`Truncated a torn write: ${torn} bytes of ${path} from byte ${current.end} were never synced.`];
 }
 
 function tornBytes({ bytes, end }: RecoveredSegment): number {
@@ -102,16 +99,16 @@ function tornBytes({ bytes, end }: RecoveredSegment): number {
 }
 
 function neverSynced(folder: Folder, { sequence, bytes }: StraySegment): readonly string[] {
-  if (endOfData(bytes, 0) === 0) return []; // it was only prepared
-  return [`Removed ${folder.show(segmentName(sequence))}: it was begun, but never synced.`];
+  if (endOfData(bytes, 0) === 0) return []; // Preallocated but unused.
+  return [`Removed ${folder.show(segmentName(sequence))}: the segment was never synced.`];
 }
 
 function headless(folder: Folder, { sequence, bytes }: StraySegment): StorageError {
   const wasPrepared = endOfData(bytes, 0) === 0;
   if (wasPrepared) return damaged(folder.show(segmentName(sequence - 1)), 0, "the file is missing");
-  return damaged(folder.show(segmentName(sequence)), 0, "its beginning is damaged, or the file before it is missing");
+  return damaged(folder.show(segmentName(sequence)), 0, "the header is corrupt, or the previous segment is missing");
 }
 
 function missing(folder: Folder, sequence: number): StorageError {
-  return damaged(folder.show(segmentName(sequence)), 0, "the file is missing, and entries were in it");
+  return damaged(folder.show(segmentName(sequence)), 0, "the file is missing and held uncompacted entries");
 }

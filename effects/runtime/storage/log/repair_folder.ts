@@ -1,8 +1,8 @@
 /**
- * Brings a data folder into the state in which it was read, durably, before anybody relies on it.
+ * Makes the recovered log durable before the node relies on it.
  *
- * What the last records hold may have been written by a process that was killed, or whose sync failed: then the system shows
- * it, calls it clean, and the disk never gets it. So everything that no record calls synced is written once more.
+ * After a kill or a failed fsync, the last records may exist only in the page cache, possibly marked clean. Everything
+ * not known to be synced is therefore written again.
  *
  * @module
  */
@@ -56,7 +56,7 @@ async function rewrite(file: DiskFile, { bytes, start, end }: RecoveredSegment, 
   await file.sync();
 }
 
-// After a crash, the segment before may lack its footer.
+// A crash may have left the previous segment without its footer.
 async function finishPrevious(folder: Folder, { segments, current }: RecoveredLog): Promise<void> {
   const before = segments.at(-2);
   if (before === undefined || hasSegmentFooter(before.bytes, before)) return;

@@ -1,13 +1,13 @@
 /**
- * Segments: the files of a log.
+ * The layout of a log segment file.
  *
  * ```text
- * segment  header (64) · record of where the log stands · records · zeros
+ * segment  header (64) · base record · records · zeros
  * header   file header with: sequence number (4) · checksum of the last record before (4) · fingerprint of the owner (4) ·
  *          position of the first byte (8) · size (8) · zeros
  * ```
  *
- * `size` is what was filled with zeros before the segment was used. A file that is shorter was cut off by something else.
+ * `size` is the preallocated size, so a shorter file must have been truncated externally.
  *
  * @module
  */
@@ -17,42 +17,39 @@ import type { Version } from "../../wire/version.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readFileHeader, writeFileHeader } from "../file_header.ts";
 
-/** The number of bytes of a header. */
+/** The size of a segment header in bytes. */
 export const SEGMENT_HEADER = 64;
 
 const ZEROS = 15;
 
-/** What a segment says of itself. */
 export interface SegmentHeader {
-  /** Segments are numbered from 1 on. */
+  /** The segment's number, starting at 1. */
   readonly sequence: number;
-  /** The checksum of the last record before it; 0 in the first. */
+  /** The checksum of the previous segment's last record, or 0 in the first segment. */
   readonly chain: number;
-  /** The fingerprint of its owner; 0 if there was none yet. */
+  /** The fingerprint of the directory's identity, or 0 if it had none yet. */
   readonly owner: number;
-  /** The position of its first byte. */
+  /** The log position of the segment's first byte. */
   readonly start: number;
-  /** The least size of the file. */
+  /** The preallocated size. The file may be longer, but never shorter. */
   readonly size: number;
 }
 
-/** What stands at the beginning of a segment. */
+/** The result of parsing a segment header. */
 export type HeaderAt =
   | { readonly type: "Header"; readonly header: SegmentHeader; readonly version: Version }
   | { readonly type: "UnknownVersion"; readonly message: string }
   | { readonly type: "NoHeader" };
 
-/** The name of the segment with this sequence number. */
 export function segmentName(sequence: number): string {
   return `log-${String(sequence).padStart(10, "0")}.seg`;
 }
 
-/** The sequence number in `name`, or 0 if it is not that of a segment. */
+/** Returns the sequence number in a segment's file name, or 0 for other files. */
 export function sequenceOf(name: string): number {
   return /^log-\d{10}\.seg$/.test(name) ? Number(name.slice(4, 14)) : 0;
 }
 
-/** The bytes of `header`. */
 export function segmentHeader({ sequence, chain, owner, start, size }: SegmentHeader): Bytes {
   const writer = new Writer(SEGMENT_HEADER);
   writeFileHeader(writer, "segment", (writer) => {
@@ -63,7 +60,6 @@ export function segmentHeader({ sequence, chain, owner, start, size }: SegmentHe
   return writer.view();
 }
 
-/** Reads what stands at the beginning of a segment. */
 export function readSegmentHeader(bytes: Bytes): HeaderAt {
   const found = readFileHeader(bytes, "segment");
   if (found.type !== "Header") return found;

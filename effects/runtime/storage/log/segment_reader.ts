@@ -1,5 +1,5 @@
 /**
- * Reads the records of a segment up to the first bytes that are none, and judges what is behind them.
+ * Reads a segment's valid records and inspects the bytes that follow them.
  *
  * @module
  */
@@ -10,49 +10,46 @@ import { ALIGNMENT, type FoundRecord, recordAt } from "./record.ts";
 import type { Replay } from "./replay_records.ts";
 import { readSegmentHeader, SEGMENT_HEADER, type SegmentHeader } from "./segment.ts";
 
-/** A segment that was begun: its header and its first record are undamaged. */
+/** The valid header and first record of a segment. */
 export interface Begun {
-  /** What it says of itself. */
   readonly header: SegmentHeader;
-  /** The version of its format. */
   readonly version: Version;
-  /** Where the log stands. */
+  /** The record that holds the log's metadata. */
   readonly first: FoundRecord;
 }
 
-/** What a file is that has the name of a segment. */
+/** The result of parsing the start of a segment file. */
 export type SegmentStart =
   | { readonly type: "Begun"; readonly begun: Begun }
-  /** As after a crash before its first sync. */
+  /** No valid header and first record, as after a crash before the first sync. */
   | { readonly type: "NotBegun" }
-  /** It has become shorter than it was before anything was written to it. */
+  /** The file is shorter than its preallocated size. */
   | { readonly type: "CutOff" }
   | { readonly type: "UnknownVersion"; readonly message: string };
 
 const NOT_BEGUN: SegmentStart = { type: "NotBegun" };
 
-/** What is wrong with a record that is undamaged. */
+/** Why a record with a valid checksum cannot be replayed. */
 export interface Contradiction {
-  /** Whether the file is newer than this program, so that the record may be right. */
+  /** Whether the file has a newer format version, in which case the record may be valid. */
   readonly newer: boolean;
   readonly message: string;
 }
 
-/** How far a segment was read. */
+/** The result of replaying a segment. */
 export interface ReadSegment {
-  /** The offset behind the last record. */
+  /** The file offset just past the last valid record. */
   readonly end: number;
   /** The checksum of the last record. */
   readonly chain: number;
-  /** The highest position that a record calls synced. */
+  /** The highest log position that any record reports as durable. */
   readonly synced: number;
-  /** Whether the last record says that everything before it is durable, and nothing else. */
+  /** Whether the last record marks a clean shutdown. */
   readonly sealed: boolean;
-  /** Why the record at `end` cannot be believed, although it is undamaged. */
+  /** Set if the record at `end` has a valid checksum but could not be replayed. */
   readonly contradiction: Contradiction | null;
 }
 
-/** What the file of the segment `sequence` is. */
 export function readSegmentStart(bytes: Bytes, sequence: number): SegmentStart {
   const found = readSegmentHeader(bytes);
   if (found.type === "UnknownVersion") return found;
@@ -66,7 +63,7 @@ export function readSegmentStart(bytes: Bytes, sequence: number): SegmentStart {
   return first === null ? NOT_BEGUN : { type: "Begun", begun: { header, version, first } };
 }
 
-/** Gives the records of a segment to `replay`. */
+/** Feeds a segment's records to `replay`, up to the first invalid one. */
 export function readSegment(bytes: Bytes, { header, version, first }: Begun, replay: Replay): ReadSegment {
   let end = SEGMENT_HEADER;
   let chain = header.chain;
@@ -89,9 +86,9 @@ export function readSegment(bytes: Bytes, { header, version, first }: Begun, rep
 }
 
 /**
- * The highest position that a record at or behind `from` calls synced: whatever is before it was durable once. The segment
- * begins at the position `start`, or, where its header is not readable, somewhere behind `least`; records at other positions
- * are copies in the data of somebody.
+ * Searches for intact records from offset `from`. `start` is the segment's log position; if its header is unreadable,
+ * only the lower bound `min` is known. A record whose position does not match is a copy inside user data and is
+ * skipped.
  */
 export function claimedBehind(
   bytes: Bytes,
@@ -110,7 +107,7 @@ export function claimedBehind(
   return claimed;
 }
 
-/** The offset behind the last byte that is not zero; `from` if there is none from there on. */
+/** Returns the offset just past the last non-zero byte, but at least `from`. */
 export function endOfData(bytes: Bytes, from: number): number {
   let end = bytes.length;
   while (end > from && bytes[end - 1] === 0) end--;
@@ -122,7 +119,7 @@ function recordAfter(bytes: Bytes, at: number, header: SegmentHeader, chain: num
   return record !== null && record.position === header.start + at && record.previous === chain ? record : null;
 }
 
-// A segment is mostly zeros, or data of which nearly nothing can be the length of a record.
+// A cheap filter: most offsets do not hold a plausible record length.
 function mayBeRecord(bytes: Bytes, at: number): boolean {
   const length = (bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24)) >>> 0;
   return length !== 0 && length < bytes.length - at;

@@ -1,5 +1,5 @@
 /**
- * The files of a log: records are added to the current one; the next one is prepared; those that are not needed go.
+ * Manages the log's files: appends to the current segment, preallocates the next and deletes compacted ones.
  *
  * @module
  */
@@ -18,19 +18,19 @@ import { type SegmentEnd, writeSegmentFooter } from "./segment_footer.ts";
 export interface CurrentSegment {
   readonly sequence: number;
   readonly file: DiskFile;
-  /** The position of its first byte. */
+  /** The log position of the segment's first byte. */
   readonly start: number;
-  /** The offset behind its last record. */
+  /** The file offset just past the last record. */
   readonly end: number;
   /** The checksum of its last record. */
   readonly chain: number;
-  /** Whether its last record says that everything before it is durable, and nothing else. */
+  /** Whether the last record marks a clean shutdown. */
   readonly sealed: boolean;
 }
 
-/** The log, as the first record of a new segment describes it. */
+/** The log metadata needed to start a new segment. */
 export interface LogAtRotation {
-  /** The fingerprint of the owner. */
+  /** The fingerprint of the directory's identity. */
   readonly owner: number;
   /** The last index of the log. */
   readonly last: number;
@@ -38,23 +38,21 @@ export interface LogAtRotation {
   writeBase(writer: Writer): void;
 }
 
-/** The size of the first segment. Each is larger than the one before, so that a log that stays small takes little room. */
+/** The size of the first segment. Segments grow geometrically, so that a small log uses little disk space. */
 export const FIRST_SEGMENT = 1 << 16;
 
 const GROWTH = 4;
 
-/** The size of a segment. */
 export function segmentSize(sequence: number, largest: number): number {
   return sequence > 16 ? largest : Math.min(largest, FIRST_SEGMENT * GROWTH ** (sequence - 1));
 }
 
-/** The segment before the current one, until the current one has been synced for the first time. */
+/** The previous segment, which stays open until the current one has been synced once. */
 interface PreviousSegment extends SegmentEnd, ClosedSegment {
   readonly file: DiskFile;
   readonly isSynced: boolean;
 }
 
-/** The segments of a log that is durable up to its end. */
 export class Segments {
   readonly #folder: Folder;
   readonly #health: Health;
@@ -69,16 +67,16 @@ export class Segments {
   #chain: number;
   /** The size at which the current segment is full. */
   #limit: number;
-  /** The offset behind the first record of the current segment. */
+  /** The file offset just past the current segment's first record. */
   #begun: number;
   #previous: PreviousSegment | null = null;
-  /** Resolves when the footer in the segment before is durable, or has failed. */
+  /** Resolves when the previous segment's footer has been synced or has failed. */
   #footer: Promise<void> | null = null;
   #next: NextSegment | null = null;
-  /** Whether the last record says that everything before it is durable, and nothing else. */
+  /** Whether the last record marks a clean shutdown. */
   #sealed: boolean;
 
-  /** Goes on with `current`. */
+  /** Resumes appending to `current`, which must be durable up to its end. */
   constructor(
     folder: Folder,
     health: Health,
@@ -104,7 +102,7 @@ export class Segments {
     return this.#start + this.#end;
   }
 
-  /** Adds the record in `writer`. */
+  /** Seals the record in `writer` and writes it to the current segment. */
   append(writer: Writer): void {
     const { position, synced } = this;
     const previous = this.#chain;
@@ -116,7 +114,7 @@ export class Segments {
     this.#prepare();
   }
 
-  /** Begins the next segment, if the current one is full and the next one is ready. */
+  /** Switches to the next segment if the current one is full and the next is preallocated. */
   rotate(writer: Writer, log: LogAtRotation): void {
     const next = this.#next;
     const chain = this.#chain;
@@ -160,20 +158,20 @@ export class Segments {
     }
   }
 
-  /** A snapshot at `index` has replaced the log: nothing written before is needed when the log is compacted up to there. */
+  /** Call when a snapshot at `index` replaces the log, which makes all earlier segments obsolete. */
   replaced(index: number): void {
     const previous = this.#previous;
     this.#closed.replaced(index);
     if (previous !== null) this.#previous = { ...previous, last: Math.min(previous.last, index) };
   }
 
-  /** Removes a segment, if one is not needed, since the log is durably compacted up to `index`. */
+  /** Deletes at most one segment that durable compaction up to `index` has made obsolete. */
   removeOne(index: number): void {
     if (this.#closed.count === 1 && this.synced < this.#start + this.#begun) return;
     this.#closed.removeOne(index);
   }
 
-  /** Adds a record in which there is nothing but that everything before it is durable, unless the last one is one. */
+  /** Appends the empty record that marks a clean shutdown, unless the log already ends with one. */
   seal(writer: Writer): void {
     if (this.#sealed) return;
     beginRecord(writer);
@@ -181,7 +179,7 @@ export class Segments {
     this.#sealed = true;
   }
 
-  /** Closes the files, after what is under way. */
+  /** Waits for background syncs and closes the files. */
   async close(): Promise<void> {
     await this.#next?.settle();
     await this.#footer;
@@ -195,7 +193,7 @@ export class Segments {
     this.synced = position;
   }
 
-  // A snapshot may have replaced the log during the sync, so it has to be looked at again.
+  // Reads `#previous` again, because a snapshot may have replaced the log during the sync.
   #closePrevious(): void {
     const previous = this.#previous;
     if (previous === null) return;
@@ -211,7 +209,7 @@ export class Segments {
     this.#footer = this.#writeFooter(previous, footer);
   }
 
-  // Nobody waits for it: if it fails, the next operation of the storage says so.
+  // Runs in the background. The next storage operation reports a failure.
   async #writeFooter(segment: PreviousSegment, before: Promise<void> | null): Promise<void> {
     try {
       writeSegmentFooter(segment.file, segment, this.synced);
@@ -223,7 +221,7 @@ export class Segments {
     await before;
   }
 
-  // The next segment is prepared while the second half of this one is written, and ready when a quarter is left.
+  // Preallocation starts when the current segment is half full and finishes at three quarters.
   #prepare(): void {
     const half = this.#limit / 2;
     if (this.#end < half) return;

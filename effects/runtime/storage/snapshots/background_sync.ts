@@ -1,6 +1,5 @@
 /**
- * Writes a long file so that its bytes reach the disk while it is written, and not all at once at the end: a large sync
- * makes those of the log wait.
+ * Fsyncs a large file incrementally while it is written. One large fsync at the end would stall the log's fsyncs.
  *
  * @module
  */
@@ -10,7 +9,7 @@ import type { Health } from "../health.ts";
 
 const UNSYNCED = 1 << 22;
 
-/** A file that is written at its end. */
+/** An append-only file that is synced in the background. */
 export class BackgroundSync {
   readonly #file: DiskFile;
   readonly #health: Health;
@@ -19,19 +18,16 @@ export class BackgroundSync {
   #syncing: Promise<void> | null = null;
   #open = true;
 
-  /** Goes on at the end of `file`. */
   constructor(file: DiskFile, health: Health) {
     this.#file = file;
     this.#health = health;
     this.#end = file.size();
   }
 
-  /** The size of the file. */
   get size(): number {
     return this.#end;
   }
 
-  /** Writes `bytes` at the end. */
   write(bytes: Bytes): void {
     this.#health.attempt(() => this.#file.write(bytes, this.#end));
     this.#end += bytes.length;
@@ -47,14 +43,14 @@ export class BackgroundSync {
     await this.#health.settled(this.#file.sync());
   }
 
-  /** Closes the file. What is not durable yet may never be. */
+  /** Closes the file without syncing it. */
   close(): void {
     if (!this.#open) return;
     this.#open = false;
     this.#file.close();
   }
 
-  // Nobody waits for it: if it fails, the next operation of the storage says so.
+  // Runs in the background. The next storage operation reports a failure.
   async #syncOnce(): Promise<void> {
     try {
       await this.#file.sync();

@@ -1,5 +1,5 @@
 /**
- * Finds the snapshots in a data folder, and judges them by the log beside them.
+ * Lists the snapshots in a data directory and validates them against the log.
  *
  * @module
  */
@@ -19,15 +19,15 @@ import type { StorageError } from "../storage.ts";
 
 export interface LoadedSnapshots {
   readonly complete: readonly CompleteSnapshot[];
-  /** The newest from which the log goes on. */
+  /** The latest snapshot that the log continues from. */
   readonly newest: Option<Snapshot>;
-  /** Files that are good for nothing. */
+  /** The names of leftover files, to be deleted. */
   readonly superfluous: readonly string[];
-  /** What the operator should know. */
+  /** Warnings for the operator. */
   readonly notices: readonly string[];
 }
 
-/** The snapshots in `folder`. One at `covered`, or a newer one, has to be here; none has to be for the origin. */
+/** Loads the snapshots in `folder`. Fails unless one is at least as recent as `covered`. */
 export function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<StorageError, LoadedSnapshots> {
   const complete: CompleteSnapshot[] = [];
   const superfluous: string[] = [];
@@ -41,7 +41,7 @@ export function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Eithe
       continue;
     }
     if (what.type === "Making" || (what.type === "Received" && isLeftover(what.at, log, covered))) {
-      const why = what.type === "Making" ? "it was not finished" : "it was received, but never taken up";
+      const why = what.type === "Making" ? "it was not finished" : "it was received, but never installed";
       superfluous.push(name);
       notices.push(`Removed the snapshot ${folder.show(name)}: ${why}.`);
       continue;
@@ -71,12 +71,12 @@ function snapshotNames(folder: Folder): readonly (readonly [string, SnapshotName
   });
 }
 
-// The log has taken up a snapshot that was received if it begins behind it, or has begun there.
+// A received snapshot beyond the log's compaction point was never installed.
 function isLeftover(at: EntryId, log: Log, covered: EntryId): boolean {
   return at.index > log.snapshot.index && !(at.index === covered.index && at.term === covered.term);
 }
 
-/** Whether the log has no such position, and never had. */
+/** Whether the snapshot's last entry lies beyond the log or conflicts with it. */
 function isAhead({ index, term }: EntryId, log: Log): boolean {
   return index > log.last.index || (log.knows(index) && log.termAt(index) !== term);
 }
@@ -89,7 +89,7 @@ function load(folder: Folder, name: string, at: EntryId): Either<StorageError, C
     if (E.isLeft(ends)) return ends;
     const { index, term } = ends.right.snapshot;
     if (index !== at.index || term !== at.term) {
-      return E.left(damaged(path, 0, "the snapshot stands at another position"));
+      return E.left(damaged(path, 0, "the snapshot's index and term do not match its file name"));
     }
     return E.right({ ...ends.right, name });
   } finally {
@@ -99,10 +99,14 @@ function load(folder: Folder, name: string, at: EntryId): Either<StorageError, C
 
 function ahead(path: string, log: Log): StorageError {
   const { index, term } = log.last;
-  return damaged(path, 0, `the snapshot is of a log that went on: its end is lost behind index ${index}, term ${term}`);
+  return damaged(
+    path,
+    0,
+    `the snapshot is ahead of the log, which has lost its entries after index ${index}, term ${term}`,
+  );
 }
 
 function missing(folder: Folder, covered: EntryId): StorageError {
   const path = folder.show(completeName("Made", covered));
-  return damaged(path, 0, "the snapshot is missing, and the log begins behind it");
+  return damaged(path, 0, "the snapshot is missing, and the entries it covers are compacted");
 }

@@ -1,5 +1,5 @@
 /**
- * The format of snapshot files: the same bytes on every node that has the file.
+ * The layout of a snapshot file.
  *
  * ```text
  * file     file header with the snapshot (see wire/snapshot.ts), without data · chunks · end
@@ -7,8 +7,8 @@
  * end      frame of: 2 · number of chunks (8) · their bytes (8) · checksum of the checksums of their frames (4)
  * ```
  *
- * The end has a fixed size, so that a file can be judged by its two ends: the chunks between them are checked when they are
- * read.
+ * The end frame has a fixed size, so a file can be validated quickly from its header and end. Chunks are verified when
+ * they are read.
  *
  * @module
  */
@@ -26,32 +26,32 @@ import { frameChecksum } from "../frame_checksum.ts";
 
 export const LONGEST_CHUNK = 1 << 20;
 
-/** The longest frame of a file, and the longest header. */
+/** The maximum size in bytes of a frame or of the file header. */
 export const LONGEST_FRAME = FRAME_HEADER + 1 + LONGEST_CHUNK;
 
-/** The number of bytes of the end. */
+/** The size of the end frame in bytes. */
 export const SNAPSHOT_END = FRAME_HEADER + 21;
 
 const CHUNK = 1;
 const END = 2;
 
-/** What the chunks of a file add up to. */
+/** Running totals over a file's chunks. */
 export interface Total {
   readonly chunks: number;
   readonly bytes: number;
-  /** The checksum of their checksums. */
+  /** A CRC-32 over the chunks' checksums, which detects missing or reordered chunks. */
   readonly digest: number;
 }
 
 export const NO_CHUNKS: Total = { chunks: 0, bytes: 0, digest: 0 };
 
-/** The beginning of a file. */
+/** The result of parsing a snapshot header. */
 export type SnapshotHeader =
   | { readonly type: "Header"; readonly snapshot: Snapshot; readonly next: number }
   | { readonly type: "UnknownVersion"; readonly message: string }
   | { readonly type: "NoHeader" };
 
-/** What stands at a position behind the header. */
+/** The result of parsing one frame after the header. */
 export type SnapshotPart =
   | { readonly type: "Chunk"; readonly bytes: Bytes; readonly next: number; readonly total: Total }
   | { readonly type: "End"; readonly next: number }
@@ -71,7 +71,7 @@ export function readSnapshotHeader(bytes: Bytes): SnapshotHeader {
   return { type: "Header", snapshot: { ...snapshot.right, data: NO_BYTES }, next: found.next };
 }
 
-/** Writes a chunk behind those that add up to `total` to an empty `writer`, and returns what they add up to with it. */
+/** Writes a chunk to an empty `writer` and returns the updated totals. */
 export function writeChunk(writer: Writer, chunk: Bytes, total: Total): Total {
   const at = beginFrame(writer);
   writer.u8(CHUNK);
@@ -80,7 +80,7 @@ export function writeChunk(writer: Writer, chunk: Bytes, total: Total): Total {
   return plus(total, chunk, frameChecksum(writer.view(), at));
 }
 
-/** Writes the end to an empty `writer`. */
+/** Writes the end frame to an empty `writer`. */
 export function writeSnapshotEnd(writer: Writer, { chunks, bytes, digest }: Total): void {
   const at = beginFrame(writer);
   writer.u8(END);
@@ -90,7 +90,7 @@ export function writeSnapshotEnd(writer: Writer, { chunks, bytes, digest }: Tota
   endFrame(writer, at);
 }
 
-/** Reads what stands at `at`, behind chunks that add up to `total`. */
+/** Parses the frame at offset `at`. `total` covers the preceding chunks. */
 export function readSnapshotPart(bytes: Bytes, at: number, total: Total): SnapshotPart {
   const frame = frameAt(bytes, at, 1 + LONGEST_CHUNK);
   if (frame.type === "CutShort") return frame;
@@ -103,16 +103,16 @@ export function readSnapshotPart(bytes: Bytes, at: number, total: Total): Snapsh
   const end = readEnd(payload);
   const complete = E.isRight(end) && end.right.chunks === total.chunks && end.right.bytes === total.bytes &&
     end.right.digest === total.digest;
-  return complete ? { type: "End", next } : { type: "Damaged", message: "Chunks are missing, or in another order." };
+  return complete ? { type: "End", next } : { type: "Damaged", message: "Chunks are missing or out of order." };
 }
 
-/** What the last `SNAPSHOT_END` bytes of a file say that its chunks add up to. */
+/** Parses the totals from the last `SNAPSHOT_END` bytes of a file. */
 export function readSnapshotEnd(bytes: Bytes): Either<string, Total> {
   const frame = frameAt(bytes, 0, SNAPSHOT_END);
   return frame.type === "Frame" ? readEnd(frame.payload) : E.left("it has no end");
 }
 
-/** The size of a file whose header has `header` bytes. */
+/** The expected file size, given the header size and the totals. */
 export function snapshotSize(header: number, { chunks, bytes }: Total): number {
   return header + bytes + chunks * (FRAME_HEADER + 1) + SNAPSHOT_END;
 }

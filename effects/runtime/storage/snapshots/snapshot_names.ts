@@ -1,35 +1,34 @@
 /**
- * What the files of snapshots are called, by what they are.
+ * Snapshot file names, which encode each file's origin and state.
  *
  * @module
  */
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 
-/** What a file is, by its name. */
+/** A parsed snapshot file name. */
 export type SnapshotName =
-  /** Complete, and made here, or received: that one counts only if the log has accepted it. */
+  /** A complete snapshot. A received one is used for recovery only if the log records its installation. */
   | { readonly type: "Made" | "Received"; readonly at: EntryId }
-  /** Being made. */
+  /** A local snapshot that is still being written. */
   | { readonly type: "Making" }
-  /** Being received. */
+  /** A peer's snapshot that is still being received. */
   | { readonly type: "Incoming" };
 
-/** The name of a complete snapshot. */
 export function completeName(type: "Made" | "Received", { index, term }: EntryId): string {
   return `${type === "Made" ? "snapshot" : "received"}-${index}-${term}.snap`;
 }
 
-/** The name of the `count`-th snapshot that is being made. */
+/** The temporary name of a local snapshot. `count` keeps concurrent ones apart. */
 export function makingName(count: number): string {
   return `making-${count}.part`;
 }
 
-/** The name of a snapshot of `size` bytes that is being received. */
+/** The temporary name of an incoming snapshot. It is deterministic so that a transfer can resume. */
 export function incomingName(from: NodeId, { index, term }: EntryId, size: number): string {
   return `incoming-${from}-${index}-${term}-${size}.part`;
 }
 
-/** What the file called `name` is; null if it is none of a snapshot. */
+/** Parses a file name. Returns null if the file is not a snapshot. */
 export function snapshotName(name: string): SnapshotName | null {
   const complete = /^(snapshot|received)-(\d+)-(\d+)\.snap$/.exec(name);
   if (complete !== null) {

@@ -1,5 +1,5 @@
 /**
- * Reads complete snapshots, and judges files that may be one.
+ * Reads and verifies snapshot files.
  *
  * @module
  */
@@ -21,39 +21,40 @@ import {
 } from "./snapshot_format.ts";
 import { type StorageError, StorageFailure } from "../storage.ts";
 
-/** Lets everything else go on that waits in the event loop. */
+/** Yields to the event loop. */
 export type Pause = () => Promise<void>;
 
-/** What is read between two pauses. */
+/** Bytes to read before yielding to the event loop. */
 const AT_ONCE = 1 << 21;
 
-/** The ends of a snapshot's file. */
+/** Metadata from a snapshot file's header and end frame. */
 export interface SnapshotEnds {
-  /** Its position and configuration. */
   readonly snapshot: Snapshot;
   /** The offset of the first chunk. */
   readonly begin: number;
-  /** The size of the file. */
+  /** The file size in bytes. */
   readonly size: number;
 }
 
-/** Judges `file`, called `path`, by its two ends. */
+/** Validates a file's header, end frame and size without reading its chunks. `path` is used in errors. */
 export function readEnds(file: DiskFile, path: string): Either<StorageError, SnapshotEnds> {
   const size = file.size();
   const header = readSnapshotHeader(readAt(file, 0, Math.min(size, LONGEST_FRAME)));
   if (header.type === "UnknownVersion") {
     return E.left({ type: "UnknownVersion", path, message: `Cannot open ${path}: ${header.message}` });
   }
-  if (header.type === "NoHeader") return E.left(damaged(path, 0, "the beginning of the snapshot is damaged"));
+  if (header.type === "NoHeader") return E.left(damaged(path, 0, "the snapshot header is corrupt"));
   const at = Math.max(size - SNAPSHOT_END, 0);
   const end = readSnapshotEnd(readAt(file, at, SNAPSHOT_END));
   if (E.isLeft(end)) return E.left(damaged(path, at, "the end of the snapshot is damaged"));
-  if (snapshotSize(header.next, end.right) !== size) return E.left(damaged(path, at, "the snapshot has another size"));
+  if (snapshotSize(header.next, end.right) !== size) {
+    return E.left(damaged(path, at, "the snapshot has the wrong size"));
+  }
   return E.right({ snapshot: header.snapshot, begin: header.next, size });
 }
 
 /**
- * The chunks of `file`, each checked, and their order and number. Throws {@linkcode StorageFailure} at damage.
+ * Yields the chunks of `file`, verifying checksums, order and count. Throws {@linkcode StorageFailure} on corruption.
  */
 export async function* readChunks(
   file: DiskFile,
@@ -63,7 +64,7 @@ export async function* readChunks(
   let total = NO_CHUNKS;
   let unpaused = 0;
   for (let at = begin; at < size;) {
-    const buffer = new Uint8Array(Math.min(LONGEST_FRAME, size - at)); // whoever collects the chunks keeps what was read
+    const buffer = new Uint8Array(Math.min(LONGEST_FRAME, size - at)); // Not reused: callers may keep the chunks.
     const bytes = buffer.subarray(0, file.read(buffer, at));
     let read = 0;
     for (;;) {

@@ -1,6 +1,6 @@
 /**
- * Receives the file of a snapshot that another node has made. What has arrived stays when the connection breaks, and after
- * a restart; all of it is checked at the end.
+ * Receives a peer's snapshot file. Partial data survives disconnects and restarts, and the whole file is verified at
+ * the end.
  *
  * @module
  */
@@ -13,29 +13,25 @@ import { readChunks, readEnds, type SnapshotEnds } from "./snapshot_reader.ts";
 import type { ActiveSnapshot, SnapshotStore } from "./snapshot_store.ts";
 import { type SnapshotReceiver, StorageFailure } from "../storage.ts";
 
-/** What is to arrive. */
+/** The snapshot that the sender announced. */
 export interface Expected {
-  /** The file where it is kept meanwhile. */
+  /** The temporary file name. */
   readonly name: string;
-  /** The position of the snapshot. */
   readonly at: EntryId;
-  /** The size of the file. */
+  /** The file size in bytes. */
   readonly size: number;
 }
 
-const TAKEN_OVER = E.left("Cannot finish: it was stopped, or another connection has taken over.");
+const TAKEN_OVER = E.left("The snapshot transfer was paused, or another connection has taken over.");
 
-/** A snapshot that is being received. */
 export class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
   readonly #store: SnapshotStore;
   readonly #expected: Expected;
-  /** How many bytes were there. */
   readonly offset: number;
   readonly #file: BackgroundSync;
   #surplus = 0;
   #state: "receiving" | "finishing" | "over" = "receiving";
 
-  /** Begins, or goes on. */
   constructor(store: SnapshotStore, expected: Expected) {
     this.#store = store;
     this.#expected = expected;
@@ -50,7 +46,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
     return this.#expected.name;
   }
 
-  /** Writes what has arrived. What comes after another connection has taken over is dropped. */
+  /** Ignores data that arrives after another connection has taken over. */
   write(bytes: Bytes): void {
     this.#store.health.check();
     if (this.#state !== "receiving") return;
@@ -59,23 +55,20 @@ export class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
     this.#file.write(bytes.subarray(0, room));
   }
 
-  /** Checks it and makes it durable. */
   finish(): Promise<Either<string, Snapshot>> {
     return this.#store.track(this.#end());
   }
 
-  /** Stops; what has arrived stays, for a later connection. */
   pause(): void {
     this.giveWay();
   }
 
-  /** Stops; but a check that is under way is brought to its end, although nobody needs it any more. */
+  /** Stops receiving. A verification in progress runs to completion and closes the file itself. */
   giveWay(): void {
     if (this.#state === "receiving") this.close();
     this.#state = "over";
   }
 
-  /** Closes the file, wherever it stands. */
   close(): void {
     this.#state = "over";
     this.#file.close();
@@ -118,7 +111,9 @@ export class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
       const path = store.folder.show(name);
       const ends = readEnds(reading, path);
       if (E.isLeft(ends)) return E.left(ends.left.message);
-      if (!this.#isExpected(ends.right.snapshot)) return E.left("The snapshot stands at another position.");
+      if (!this.#isExpected(ends.right.snapshot)) {
+        return E.left("The snapshot's index and term differ from the announced ones.");
+      }
       for await (const _ of readChunks(reading, ends.right, { path, pause: store.pause }));
       return ends;
     } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * What snapshots that are under way need of the storage they belong to.
+ * The interface between snapshot writers or receivers and the storage that owns them.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import type { Pause, SnapshotEnds } from "./snapshot_reader.ts";
 /** A snapshot that is being made or received. */
 export interface ActiveSnapshot {
   readonly name: string;
-  /** Somebody else goes on with the file. */
+  /** Stops using the file, because another transfer is taking it over. */
   giveWay(): void;
   close(): void;
 }
@@ -19,21 +19,18 @@ export interface CompleteSnapshot extends SnapshotEnds {
   readonly name: string;
 }
 
-/** Where snapshots are, and what they depend on. */
+/** The directory and services that all snapshots of a storage share. */
 export interface SnapshotPlace {
   readonly folder: Folder;
-  /** Whether it can be trusted. */
   readonly health: Health;
-  /** Lets other work go on. */
   readonly pause: Pause;
 }
 
-/** The snapshots of a storage. */
 export interface SnapshotStore extends SnapshotPlace {
-  /** Those that are under way. */
+  /** Snapshots that are being written or received. */
   readonly active: Set<ActiveSnapshot>;
-  /** The storage is not closed before `operation` is over. */
+  /** Delays closing the storage until `operation` settles. */
   track<A>(operation: Promise<A>): Promise<A>;
-  /** A file that is durable becomes a complete snapshot. */
+  /** Renames a synced temporary file into place and registers it as a complete snapshot. */
   complete(type: "Made" | "Received", file: CompleteSnapshot): void;
 }

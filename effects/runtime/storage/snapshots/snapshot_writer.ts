@@ -1,5 +1,5 @@
 /**
- * Writes the file of a snapshot that this node makes.
+ * Writes a local snapshot to a file.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { LONGEST_CHUNK, NO_CHUNKS, writeChunk, writeSnapshotEnd, writeSnapshotHe
 import type { ActiveSnapshot, SnapshotStore } from "./snapshot_store.ts";
 import type { SnapshotWriter } from "../storage.ts";
 
-/** A snapshot that is being made, in the file `name`. */
+/** Writes to the temporary file `name`, which `finish` renames into place. */
 export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
   readonly #store: SnapshotStore;
   readonly #snapshot: Snapshot;
@@ -36,13 +36,12 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
   write(chunk: Bytes): void {
     this.#refuseIfOver();
     if (chunk.length > LONGEST_CHUNK) {
-      throw new RangeError(`Cannot write ${chunk.length} bytes: a chunk has at most 1 MiB.`);
+      throw new RangeError(`A snapshot chunk must be at most 1 MiB, got ${chunk.length} bytes.`);
     }
     this.#total = writeChunk(this.#writer, chunk, this.#total);
     this.#flush();
   }
 
-  /** Makes it durable and complete. */
   finish(): Promise<number> {
     return this.#store.track(this.#end());
   }
@@ -54,10 +53,9 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
     health.attempt(() => folder.remove(this.name));
   }
 
-  /** Nobody else knows its file. */
+  /** Nothing to do: a local snapshot's file is never shared. */
   giveWay(): void {}
 
-  /** Closes the file, wherever it stands. */
   close(): void {
     this.#over = true;
     this.#file.close();
@@ -80,7 +78,7 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
 
   #refuseIfOver(): void {
     this.#store.health.check();
-    if (this.#over) throw new TypeError("Cannot go on with a snapshot that is finished or given up.");
+    if (this.#over) throw new TypeError("Cannot write to a snapshot that is finished or abandoned.");
   }
 
   #flush(): void {

@@ -1,8 +1,8 @@
 /**
- * The snapshots in a data folder.
+ * Tracks the snapshots in a data directory.
  *
- * A snapshot that was made here stands for a part of the log that was durable. One that was received counts only when the
- * log has accepted it. The newest that counts is never removed: the log may begin behind it.
+ * A local snapshot is usable for recovery at once, a received one only after the log has installed it. The latest
+ * usable snapshot is never deleted, because the entries it covers may be compacted.
  *
  * @module
  */
@@ -20,21 +20,17 @@ import type { ActiveSnapshot, CompleteSnapshot, SnapshotPlace, SnapshotStore } f
 import { FileSnapshotWriter } from "./snapshot_writer.ts";
 import type { SnapshotFile, SnapshotReceiver, SnapshotWriter } from "../storage.ts";
 
-/** The snapshots of an open storage. */
 export class StoredSnapshots implements SnapshotStore {
   #newest: EntryId;
   readonly folder: Folder;
-  /** Whether they can be trusted. */
   readonly health: Health;
-  /** Lets other work go on. */
   readonly pause: Pause;
-  /** Those that are under way. */
   readonly active = new Set<ActiveSnapshot>();
   readonly #tracked = new Set<Promise<unknown>>();
   readonly #all = new Map<string, CompleteSnapshot>();
   #made = 0;
 
-  /** `found` are complete, and the newest that counts is at `newest`, or at the origin if none does. */
+  /** `newest` is the latest snapshot usable for recovery, or `ORIGIN`. */
   constructor(place: SnapshotPlace, found: readonly CompleteSnapshot[], newest: EntryId) {
     this.#newest = newest;
     this.folder = place.folder;
@@ -43,31 +39,30 @@ export class StoredSnapshots implements SnapshotStore {
     for (const snapshot of found) this.#all.set(key(snapshot.snapshot), snapshot);
   }
 
-  /** A snapshot from which a log that is compacted up to `to` goes on; the origin if none is here. */
+  /** Returns the snapshot that covers the log up to `to`, or `ORIGIN` if there is none. */
   covering(to: EntryId): EntryId {
     return this.#newest.index >= to.index ? this.#newest : ORIGIN;
   }
 
-  /** The log accepts the snapshot at `at`; false if it is not here. */
+  /** Marks the snapshot at `at` as installed. Returns false if it is not stored. */
   accept(at: EntryId): boolean {
     if (!this.#all.has(key(at))) return false;
     this.#newest = { index: at.index, term: at.term };
     return true;
   }
 
-  /** Begins to make one. */
   create(snapshot: Snapshot): SnapshotWriter {
     return new FileSnapshotWriter(this, makingName(this.#made++), snapshot);
   }
 
-  /** Begins to receive one. A connection that brought the same one before is broken, if it does not know that yet. */
+  /** Starts or resumes a transfer. An earlier transfer of the same file is assumed dead and is stopped. */
   receive(from: NodeId, at: EntryId, size: number): SnapshotReceiver {
     const name = incomingName(from, at, size);
     for (const other of this.active) if (other.name === name) other.giveWay();
     return new FileSnapshotReceiver(this, { name, at, size });
   }
 
-  /** Takes up a file that is durable. One that was made here is as good as one that was received, and counts for sure. */
+  /** A local snapshot takes precedence over a received one at the same index, because it needs no installation. */
   complete(type: "Made" | "Received", file: CompleteSnapshot): void {
     const { index, term } = file.snapshot;
     const name = completeName(type, { index, term });
@@ -82,7 +77,6 @@ export class StoredSnapshots implements SnapshotStore {
     if (type === "Made" && index > this.#newest.index) this.#newest = { index, term };
   }
 
-  /** Opens the one at `at`. */
   open(at: EntryId): Option<SnapshotFile> {
     const found = this.#all.get(key(at));
     if (found === undefined) return O.none;
@@ -90,7 +84,7 @@ export class StoredSnapshots implements SnapshotStore {
     return O.some(new OpenSnapshot(this, found, file));
   }
 
-  /** Removes all but `kept`, the newest, and those behind it, which the log may be about to accept. */
+  /** Deletes snapshots older than the latest usable one, except `kept`. Newer ones may be about to be installed. */
   keep(kept: readonly EntryId[]): void {
     const keys = new Set(kept.map(key));
     for (const [key, { name, snapshot }] of this.#all) {
@@ -104,7 +98,6 @@ export class StoredSnapshots implements SnapshotStore {
     }
   }
 
-  /** Waits for `operation` before it closes. */
   async track<A>(operation: Promise<A>): Promise<A> {
     this.#tracked.add(operation);
     try {
@@ -114,7 +107,7 @@ export class StoredSnapshots implements SnapshotStore {
     }
   }
 
-  /** Closes what is under way. */
+  /** Waits for tracked operations, then closes all unfinished snapshots. */
   async close(): Promise<void> {
     await Promise.allSettled(this.#tracked);
     for (const each of this.active) each.close();
