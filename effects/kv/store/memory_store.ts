@@ -8,7 +8,7 @@ import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import type { Durability, Restored, SystemRecord } from "../../runtime/node/state_machine.ts";
 import type { OrderedMap } from "./ordered_map.ts";
 import { STORED_FAMILIES, type StoredFamily } from "./pair.ts";
-import { type Families, noFamilies, PairsInMemory } from "./pairs_in_memory.ts";
+import { emptyFamilies, type Families, PairsInMemory } from "./pairs_in_memory.ts";
 import { SnapshotDecoder } from "./snapshot_decoder.ts";
 import { SnapshotEncoder } from "./snapshot_encoder.ts";
 import { type KvStore, StoreFailure } from "./store.ts";
@@ -34,7 +34,7 @@ export interface MemoryStore extends KvStore {
 
 /** Creates an empty in-memory store. */
 export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
-  return new Memory(options, nothing());
+  return new Memory(options, emptyState());
 }
 
 /** An immutable copy of the store's contents. */
@@ -45,7 +45,7 @@ interface State {
 }
 
 /** Bytes to copy before yielding to the event loop. */
-const SLICE = 64 << 10;
+const YIELD_BYTES = 64 << 10;
 
 class Memory extends PairsInMemory implements MemoryStore {
   readonly durability?: Durability;
@@ -95,12 +95,12 @@ class Memory extends PairsInMemory implements MemoryStore {
   }
 
   async restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
-    const families = noFamilies();
+    const families = emptyFamilies();
     const decoder = new SnapshotDecoder((family, key, value) => set(families[STORED_FAMILIES[family]], key, value));
     for await (const chunk of chunks) {
-      for (let at = 0; at < chunk.length; at += SLICE) {
-        decoder.push(chunk.subarray(at, at + SLICE));
-        await this.#turn();
+      for (let at = 0; at < chunk.length; at += YIELD_BYTES) {
+        decoder.push(chunk.subarray(at, at + YIELD_BYTES));
+        await this.#yield();
       }
     }
     decoder.end();
@@ -111,7 +111,7 @@ class Memory extends PairsInMemory implements MemoryStore {
   }
 
   crash(): MemoryStore {
-    return new Memory(this.#options, this.#options.durable === true ? this.#synced : nothing());
+    return new Memory(this.#options, this.#options.durable === true ? this.#synced : emptyState());
   }
 
   close(): Promise<void> {
@@ -125,7 +125,7 @@ class Memory extends PairsInMemory implements MemoryStore {
       durable: () => this.#synced.index,
       sync: async () => {
         const state = this.#state();
-        await this.#turn(); // Yield, so that a simulated crash can interrupt the sync.
+        await this.#yield(); // Yield, so that a simulated crash can interrupt the sync.
         if (state.index > this.#synced.index) this.#synced = state;
         return this.#synced.index;
       },
@@ -139,10 +139,10 @@ class Memory extends PairsInMemory implements MemoryStore {
       for (const { key, value } of families[STORED_FAMILIES[family]].from(NO_BYTES)) {
         encoder.add(family, key, value);
         bytes += key.length + value.length;
-        if (bytes < SLICE) continue;
+        if (bytes < YIELD_BYTES) continue;
         bytes = 0;
         yield* encoder.ready.splice(0);
-        await this.#turn();
+        await this.#yield();
       }
     }
     encoder.end();
@@ -154,7 +154,7 @@ class Memory extends PairsInMemory implements MemoryStore {
     return { families: copyOf(this.families), records: new Map(this.#records), index: this.#index };
   }
 
-  #turn(): Promise<void> {
+  #yield(): Promise<void> {
     return new Promise((resolve) => this.clock.soon(resolve));
   }
 }
@@ -167,8 +167,8 @@ function set(pairs: OrderedMap<Bytes>, key: Bytes, value: Bytes): void {
   pairs.set(pair.subarray(0, key.length), pair.subarray(key.length));
 }
 
-function nothing(): State {
-  return { families: noFamilies(), records: new Map(), index: 0 };
+function emptyState(): State {
+  return { families: emptyFamilies(), records: new Map(), index: 0 };
 }
 
 function copyOf({ default: values, lock, write, attributes, due }: Families): Families {

@@ -10,7 +10,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../runtime/bytes.ts";
 
 /** The maximum number of keys in a leaf, or children in a branch. */
-const FULL = 32;
+const MAX_KEYS = 32;
 
 /** Identifies the one map that may change a node. */
 type Owner = Record<never, never>;
@@ -60,7 +60,7 @@ export class OrderedMap<V> {
   /** Sets the value of `key` and returns the previous value. */
   set(key: Bytes, value: V): V | undefined {
     this.#root = this.#own(this.#root);
-    if (this.#root.keys.length >= FULL) this.#root = this.#grow(this.#root);
+    if (this.#root.keys.length >= MAX_KEYS) this.#root = this.#grow(this.#root);
     let node = this.#root;
     while (node.children !== null) node = this.#descend(node, key);
     const { keys, values } = node;
@@ -104,7 +104,7 @@ export class OrderedMap<V> {
   #descend(parent: Branch<V>, key: Bytes): Node<V> {
     let slot = childOf(parent.keys, key);
     let child = parent.children[slot] = this.#own(parent.children[slot]);
-    if (child.keys.length >= FULL) {
+    if (child.keys.length >= MAX_KEYS) {
       this.#split(parent, slot, key);
       if (compareBytes(parent.keys[slot + 1], key) <= 0) slot++;
       child = parent.children[slot];
@@ -129,8 +129,8 @@ export class OrderedMap<V> {
     const node = parent.children[slot];
     const owner = this.#owner;
     // Split unevenly for ascending inserts, which would otherwise leave every node half empty.
-    const isLast = slot === parent.children.length - 1 && compareBytes(node.keys[FULL - 1], key) < 0;
-    const at = isLast ? FULL - 1 : FULL >> 1;
+    const isLast = slot === parent.children.length - 1 && compareBytes(node.keys[MAX_KEYS - 1], key) < 0;
+    const at = isLast ? MAX_KEYS - 1 : MAX_KEYS >> 1;
     const keys = node.keys.splice(at);
     const upper: Node<V> = node.children === null
       ? { owner, keys, values: node.values.splice(at), children: null }

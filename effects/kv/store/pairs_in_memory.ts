@@ -18,7 +18,7 @@ export class PairsInMemory implements PairStore {
   readonly keepsAttributes = true;
   protected families: Families;
 
-  constructor(families: Families = noFamilies()) {
+  constructor(families: Families = emptyFamilies()) {
     this.families = families;
   }
 
@@ -53,7 +53,7 @@ export class PairsInMemory implements PairStore {
   }
 }
 
-export function noFamilies(): Families {
+export function emptyFamilies(): Families {
   return {
     default: new OrderedMap(),
     lock: new OrderedMap(),

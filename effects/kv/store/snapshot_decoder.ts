@@ -6,28 +6,28 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../runtime/bytes.ts";
 import { STORED_FAMILIES } from "./pair.ts";
-import { END, FIXED, HEADER, MAGIC, VERSION } from "./snapshot_format.ts";
+import { END, HEADER, MAGIC, PAIR_HEADER, VERSION } from "./snapshot_format.ts";
 import { StoreFailure } from "./store.ts";
 
 /** Receives a decoded pair. `family` is an index into `STORED_FAMILIES`. */
-export type TakePair = (family: number, key: Bytes, value: Bytes) => void;
+export type PairCallback = (family: number, key: Bytes, value: Bytes) => void;
 
 /** Decodes pairs from chunks. Throws a {@linkcode StoreFailure} if the snapshot is malformed. */
 export class SnapshotDecoder {
-  readonly #take: TakePair;
+  readonly #onPair: PairCallback;
   /** Buffered bytes of an incomplete pair. Decoding resumes once `#needed` bytes are available. */
   #parts: Bytes[] = [];
   #length = 0;
   #needed = HEADER;
-  #begun = false;
+  #hasHeader = false;
   #ended = false;
   #pairs = 0;
   #family = 0;
   #last: Bytes | null = null;
 
   /** The callback receives views into a chunk and must copy any bytes it keeps. */
-  constructor(take: TakePair) {
-    this.#take = take;
+  constructor(onPair: PairCallback) {
+    this.#onPair = onPair;
   }
 
   push(chunk: Bytes): void {
@@ -52,23 +52,23 @@ export class SnapshotDecoder {
   #readAll(bytes: Bytes): number {
     const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let at = 0;
-    if (!this.#begun) at = this.#begin(bytes);
+    if (!this.#hasHeader) at = this.#begin(bytes);
     for (;;) {
-      this.#needed = FIXED;
+      this.#needed = PAIR_HEADER;
       if (this.#ended && at < bytes.length) {
         throw new StoreFailure("Cannot restore a snapshot: unexpected data after the end marker.");
       }
-      if (bytes.length - at < FIXED) break;
+      if (bytes.length - at < PAIR_HEADER) break;
       if (bytes[at] === END) {
         this.#finish(words.getBigUint64(at + 1, true));
-        at += FIXED;
+        at += PAIR_HEADER;
         continue;
       }
       const keyLength = words.getUint32(at + 1, true);
-      this.#needed = FIXED + keyLength + words.getUint32(at + 5, true);
+      this.#needed = PAIR_HEADER + keyLength + words.getUint32(at + 5, true);
       if (bytes.length - at < this.#needed) break;
-      const key = bytes.subarray(at + FIXED, at + FIXED + keyLength);
-      this.#accept(bytes[at], key, bytes.subarray(at + FIXED + keyLength, at + this.#needed));
+      const key = bytes.subarray(at + PAIR_HEADER, at + PAIR_HEADER + keyLength);
+      this.#accept(bytes[at], key, bytes.subarray(at + PAIR_HEADER + keyLength, at + this.#needed));
       at += this.#needed;
     }
     // Copy the last key: the order check needs it after the caller has reused the chunk.
@@ -87,7 +87,7 @@ export class SnapshotDecoder {
         }.`,
       );
     }
-    this.#begun = true;
+    this.#hasHeader = true;
     return HEADER;
   }
 
@@ -101,7 +101,7 @@ export class SnapshotDecoder {
     this.#family = family;
     this.#last = key;
     this.#pairs++;
-    this.#take(family, key, value);
+    this.#onPair(family, key, value);
   }
 
   #finish(pairs: bigint): void {

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
-import { CHUNK, END, FIXED, MAGIC, VERSION } from "./snapshot_format.ts";
+import { CHUNK, END, MAGIC, PAIR_HEADER, VERSION } from "./snapshot_format.ts";
 
 /** Encodes pairs into fixed-size chunks. */
 export class SnapshotEncoder {
@@ -13,8 +13,8 @@ export class SnapshotEncoder {
   #chunk: Uint8Array<ArrayBuffer> = new Uint8Array(CHUNK);
   #used = 0;
   #pairs = 0;
-  readonly #fixed = new Uint8Array(FIXED);
-  readonly #words = new DataView(this.#fixed.buffer);
+  readonly #pairHeader = new Uint8Array(PAIR_HEADER);
+  readonly #words = new DataView(this.#pairHeader.buffer);
 
   constructor() {
     this.#write(Uint8Array.of(...MAGIC, ...VERSION));
@@ -39,17 +39,17 @@ export class SnapshotEncoder {
 
   /** Writes the end marker and moves the last chunk to `ready`. */
   end(): void {
-    this.#fixed[0] = END;
+    this.#pairHeader[0] = END;
     this.#words.setBigUint64(1, BigInt(this.#pairs), true);
-    this.#write(this.#fixed);
+    this.#write(this.#pairHeader);
     this.ready.push(this.#chunk.slice(0, this.#used));
   }
 
   #header(family: number, keyLength: number, valueLength: number): void {
-    this.#fixed[0] = family;
+    this.#pairHeader[0] = family;
     this.#words.setUint32(1, keyLength, true);
     this.#words.setUint32(5, valueLength, true);
-    this.#write(this.#fixed);
+    this.#write(this.#pairHeader);
     this.#pairs++;
   }
 

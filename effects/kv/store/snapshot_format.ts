@@ -29,4 +29,4 @@ export const HEADER = 6;
 export const END = 255;
 
 /** The size in bytes of a pair's header, and of the end marker. */
-export const FIXED = 9;
+export const PAIR_HEADER = 9;

@@ -143,7 +143,7 @@ class Sqlite implements SqliteStore {
   commit(index: number, records: readonly SystemRecord[]): void | Promise<void> {
     if (this.#queue.failure !== null) throw this.#queue.failure;
     this.#memtables.endBatch(index, records);
-    return this.#queue.room();
+    return this.#queue.afterBatch();
   }
 
   snapshot(): AsyncIterable<Bytes> {
@@ -221,7 +221,7 @@ class Sqlite implements SqliteStore {
     for (const block of memtable.copies()) await this.#worker.do({ type: "Changes", block }, [block.buffer]);
     const { cleared, index } = memtable;
     this.#status = await this.#worker.do({ type: "Commit", cleared, index, records: memtable.changedRecords() });
-    this.#memtables.wrote(memtable);
+    this.#memtables.markFlushed(memtable);
     this.#reader.refresh();
     if (this.#status.logBytes >= this.#logBytes) await this.#checkpoint(false);
   }

@@ -109,7 +109,7 @@ class Memory implements MemoryDisk {
     const file = new MemoryFile();
     this.mayFail("create", path);
     this.#names.add(path, file);
-    this.begun("create", path);
+    this.notify("create", path);
     return new OpenFile(this, path, file);
   }
 
@@ -117,14 +117,14 @@ class Memory implements MemoryDisk {
     const file = this.#existing(from);
     this.mayFail("rename", from);
     this.#names.rename(from, to, file);
-    this.begun("rename", from);
+    this.notify("rename", from);
   }
 
   remove(path: string): void {
     this.#existing(path);
     this.mayFail("remove", path);
     this.#names.remove(path);
-    this.begun("remove", path);
+    this.notify("remove", path);
   }
 
   syncFolder(folder: string): void {
@@ -164,7 +164,7 @@ class Memory implements MemoryDisk {
   }
 
   /** Free space in bytes. */
-  room(): number {
+  freeBytes(): number {
     return this.#capacity === Infinity ? Infinity : Math.max(this.#capacity - this.used(), 0);
   }
 
@@ -177,7 +177,7 @@ class Memory implements MemoryDisk {
     throw new DiskError("Failed", path, `Input/output error (${path})`);
   }
 
-  begun(type: DiskOperationType, path: string): void {
+  notify(type: DiskOperationType, path: string): void {
     this.#options.onOperation?.({ type, path });
   }
 
@@ -188,7 +188,7 @@ class Memory implements MemoryDisk {
 
   #begin(type: DiskOperationType, path: string): void {
     this.mayFail(type, path);
-    this.begun(type, path);
+    this.notify(type, path);
   }
 
   #existing(path: string): MemoryFile {
@@ -225,16 +225,16 @@ class OpenFile implements DiskFile {
     const file = this.#usable();
     this.#disk.mayFail("write", this.#path);
     const grows = at + bytes.length - file.content.length;
-    const missing = grows > 0 ? grows - this.#disk.room() : 0;
+    const missing = grows > 0 ? grows - this.#disk.freeBytes() : 0;
     file.write(missing > 0 ? bytes.subarray(0, Math.max(bytes.length - missing, 0)) : bytes, at);
-    this.#disk.begun("write", this.#path);
+    this.#disk.notify("write", this.#path);
     if (missing > 0) throw new DiskError("Full", this.#path, `No space left on device (${this.#path})`);
   }
 
   async sync(): Promise<void> {
     const file = this.#usable();
     const mark = file.mark();
-    this.#disk.begun("sync", this.#path);
+    this.#disk.notify("sync", this.#path);
     await this.#disk.syncing(this.#path);
     try {
       this.#disk.mayFail("sync", this.#path);
@@ -249,7 +249,7 @@ class OpenFile implements DiskFile {
     const file = this.#usable();
     this.#disk.mayFail("truncate", this.#path);
     file.resize(size);
-    this.#disk.begun("truncate", this.#path);
+    this.#disk.notify("truncate", this.#path);
   }
 
   close(): void {

@@ -60,15 +60,15 @@ export class MemoryFile {
 
   /** Returns the file as a crash could leave it, with a random subset of the unsynced changes. */
   afterCrash(random: Random): MemoryFile {
-    const left = this.#durable.copy();
+    const survivor = this.#durable.copy();
     const outcome = OUTCOMES[Math.floor(random.next() * OUTCOMES.length)];
     const last = Math.floor(random.next() * (this.#changes.length + 1));
     this.#changes.forEach((change, i) => {
-      const fate = fateOf(outcome, i - last, random);
-      if (fate === "whole") apply(left, change);
-      else if (fate === "torn") tear(left, change, random);
+      const survival = survivalOf(outcome, i - last, random);
+      if (survival === "whole") apply(survivor, change);
+      else if (survival === "torn") tear(survivor, change, random);
     });
-    return new MemoryFile(left.view());
+    return new MemoryFile(survivor.view());
   }
 
   #change(change: Change): void {
@@ -89,14 +89,14 @@ export class MemoryFile {
 const OUTCOMES = ["none", "all", "first", "first", "some", "some"] as const;
 
 /** Decides whether one change survives. `distance` is its position relative to the end of the surviving prefix. */
-function fateOf(outcome: typeof OUTCOMES[number], behind: number, random: Random): "whole" | "torn" | "lost" {
+function survivalOf(outcome: typeof OUTCOMES[number], distance: number, random: Random): "whole" | "torn" | "lost" {
   switch (outcome) {
     case "none":
       return "lost";
     case "all":
       return "whole";
     case "first":
-      return behind < 0 ? "whole" : behind === 0 ? "torn" : "lost";
+      return distance < 0 ? "whole" : distance === 0 ? "torn" : "lost";
     case "some":
       return random.next() < 0.5 ? "torn" : random.next() < 0.5 ? "whole" : "lost";
   }

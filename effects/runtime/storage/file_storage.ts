@@ -10,7 +10,7 @@ import { Folder } from "./folder.ts";
 import { openFolder } from "./open_folder.ts";
 import type { Storage } from "./storage.ts";
 
-const LEAST_SEGMENT = 1 << 10;
+const MIN_SEGMENT_BYTES = 1 << 10;
 
 /** Options for {@linkcode fileStorage}. */
 export interface FileStorageOptions {
@@ -50,5 +50,5 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
   const { disk, segmentBytes = 1 << 24, recordBytes = 1 << 20, clock = systemClock } = options;
   const place = disk === undefined ? new Folder(systemDisk(folder), "", folder) : new Folder(disk, folder);
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
-  return { open: openFolder(place, { segmentBytes: Math.max(segmentBytes, LEAST_SEGMENT), recordBytes, pause }) };
+  return { open: openFolder(place, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause }) };
 }

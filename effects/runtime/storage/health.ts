@@ -10,7 +10,7 @@ import { type StorageError, StorageFailure } from "./storage.ts";
 export class Health {
   #failure: StorageFailure | null = null;
 
-  get isGood(): boolean {
+  get isHealthy(): boolean {
     return this.#failure === null;
   }
 

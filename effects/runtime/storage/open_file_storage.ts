@@ -111,7 +111,7 @@ export class OpenFileStorage implements OpenStorage {
     const { health, log, snapshots, unlock } = this.#parts;
     await this.#settled();
     await snapshots.close();
-    if (health.isGood) await health.settled(log.finish()).catch(() => {});
+    if (health.isHealthy) await health.settled(log.finish()).catch(() => {});
     health.fail(misuse("Cannot use the storage: it is closed."));
     await log.close();
     unlock();

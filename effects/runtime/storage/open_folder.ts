@@ -36,7 +36,7 @@ export interface StorageSettings {
 
 const LOCK = "lock";
 
-const NO_SNAPSHOTS: LoadedSnapshots = { complete: [], newest: O.none, superfluous: [], notices: [] };
+const NO_SNAPSHOTS: LoadedSnapshots = { complete: [], newest: O.none, obsolete: [], notices: [] };
 
 const NOTHING: LogState = {
   owner: O.none,
@@ -112,7 +112,7 @@ function openExisting(
   return pipe(
     TE.fromEither(loadSnapshots(folder, log, state.position.covered)),
     TE.flatMap((snapshots) => async () => {
-      const file = await repairFolder(folder, recovered, snapshots.superfluous);
+      const file = await repairFolder(folder, recovered, snapshots.obsolete);
       const current = { ...recovered.current, file };
       const notices = [...recovered.notices, ...snapshots.notices];
       const closed = segments.filter(({ sequence }) => sequence !== current.sequence);

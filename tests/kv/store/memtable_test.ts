@@ -8,7 +8,7 @@ import fc from "fast-check";
 import type { Bytes } from "../../../core/mod.ts";
 import { BLOCK, hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
-import { takeInOrder } from "../../../effects/kv/store/sqlite/sorted_records.ts";
+import { forEachSorted } from "../../../effects/kv/store/sqlite/sorted_records.ts";
 import { compareBytes } from "../../../effects/runtime/bytes.ts";
 import { bytes } from "../../bytes.ts";
 import { record } from "./kv_support.ts";
@@ -116,9 +116,9 @@ Deno.test("Memtables", async (t) => {
     const second = freeze();
     memtables.set(0, bytes("c"), null);
     assertEquals(get(), [bytes("1"), bytes("2"), null]);
-    memtables.wrote(first);
+    memtables.markFlushed(first);
     assertEquals(get(), [bytes("1"), bytes("2"), null]); // The one that was written last can still be read here.
-    memtables.wrote(second);
+    memtables.markFlushed(second);
     assertEquals(get(), [undefined, bytes("2"), null]);
     memtables.clear();
     assertEquals(get(), [undefined, undefined, undefined]);
@@ -146,7 +146,7 @@ function hash({ family, key }: Change): number {
 
 function inOrder(memtable: Memtable): readonly Change[] {
   const changes: Change[] = [];
-  takeInOrder([...memtable.copies()], (family, key, value) => {
+  forEachSorted([...memtable.copies()], (family, key, value) => {
     changes.push({ family, key: key.slice(), value: value === null ? null : value.slice() });
   });
   return changes;

@@ -16,7 +16,7 @@ Deno.test("waiting for room ends with the failure of the store", async () => {
   const fill = (index: number): void | Promise<void> => {
     memtables.set(0, bytes(`key ${index}`), new Uint8Array(300));
     memtables.current.index = index;
-    return queue.room();
+    return queue.afterBatch();
   };
   assertEquals(fill(1), undefined, "the first changes are being written, and there is room for more");
   let outcome = "waits";

@@ -20,7 +20,7 @@ import {
 import process from "node:process";
 
 const NAME = /^pairs-(\d+)\.db$/;
-const OURS = /^pairs-\d+\.db/;
+const DATABASE_FILE = /^pairs-\d+\.db/;
 
 /** Durably creates `folder` with owner-only permissions, unless it exists. */
 export function makeFolder(folder: string): void {
@@ -65,7 +65,7 @@ export function removeOthers(folder: string, kept: number): void {
   const name = `pairs-${kept}.db`;
   for (const file of readdirSync(folder)) {
     const isKept = file === name || file === `${name}-wal` || file === `${name}-shm`;
-    if (OURS.test(file) && !isKept) remove(`${folder}/${file}`);
+    if (DATABASE_FILE.test(file) && !isKept) remove(`${folder}/${file}`);
   }
 }
 

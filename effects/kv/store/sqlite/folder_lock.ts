@@ -10,7 +10,7 @@ import { StoreFailure } from "../store.ts";
 import { checkWritable, createFile, makeFolder } from "./database_files.ts";
 
 /** How long to wait for a terminated worker to release the lock. */
-const PATIENCE_MS = 1000;
+const LOCK_TIMEOUT_MS = 1000;
 
 /**
  * Creates and locks `folder` until the returned connection is closed or the process exits. The lock is an exclusive
@@ -27,7 +27,7 @@ export function lockFolder(folder: string): DatabaseSync {
   }
   const lock = new DatabaseSync(`${folder}/lock`);
   try {
-    lock.exec(`PRAGMA busy_timeout = ${PATIENCE_MS}; BEGIN EXCLUSIVE`);
+    lock.exec(`PRAGMA busy_timeout = ${LOCK_TIMEOUT_MS}; BEGIN EXCLUSIVE`);
     return lock;
   } catch (error) {
     lock.close();

@@ -28,7 +28,7 @@ export const BLOCK = 1 << 20;
 
 const MAX_BLOCKS = 1 << 20;
 
-const LEAST_SLOTS = 1024;
+const MIN_SLOTS = 1024;
 
 /** Integers per hash table slot: key hash, block number (from 1; 0 is an empty slot) and offset in the block. */
 const STRIDE = 3;
@@ -59,7 +59,7 @@ export class Memtable {
   /** Creates an empty memtable, presized for as many keys as `like` holds. */
   constructor(like?: Memtable) {
     const keys = like === undefined ? 0 : like.#entries;
-    this.#mask = LEAST_SLOTS - 1;
+    this.#mask = MIN_SLOTS - 1;
     while (this.#mask >> 1 < keys) this.#mask = 2 * this.#mask + 1;
     this.#table = new Int32Array(STRIDE * (this.#mask + 1));
   }
@@ -123,12 +123,12 @@ export class Memtable {
     rest.#cleared = [...this.#cleared.filter((other) => other !== family), family];
     const table = this.#table;
     for (let entry = 0; entry < table.length; entry += STRIDE) {
-      if (table[entry + 1] !== 0) rest.#take(this.#blocks[table[entry + 1] - 1], table[entry + 2], table[entry]);
+      if (table[entry + 1] !== 0) rest.#copyRecord(this.#blocks[table[entry + 1] - 1], table[entry + 2], table[entry]);
     }
     return rest;
   }
 
-  #take({ bytes, words }: Block, at: number, hash: number): void {
+  #copyRecord({ bytes, words }: Block, at: number, hash: number): void {
     const family = bytes[at];
     if (this.#cleared.at(-1) === family) return;
     const from = at + RECORD_HEADER + words.getUint32(at + 1, true);

@@ -16,7 +16,7 @@ export class Memtables {
   isInBatch = false;
   readonly #seed: number;
   #frozen: Memtable[] = [];
-  #written: Memtable | null = null;
+  #lastFlushed: Memtable | null = null;
 
   /** `seed` keys the hash function and must be unpredictable to clients. */
   constructor(seed: number) {
@@ -30,7 +30,7 @@ export class Memtables {
     for (let i = this.#frozen.length - 1; i >= 0 && value === undefined; i--) {
       value = this.#frozen[i].get(family, key, hash);
     }
-    return value === undefined && this.#written !== null ? this.#written.get(family, key, hash) : value;
+    return value === undefined && this.#lastFlushed !== null ? this.#lastFlushed.get(family, key, hash) : value;
   }
 
   /** Like `get`, but returns only the value's length. */
@@ -40,7 +40,7 @@ export class Memtables {
     for (let i = this.#frozen.length - 1; i >= 0 && length === undefined; i--) {
       length = this.#frozen[i].lengthOf(family, key, hash);
     }
-    return length === undefined && this.#written !== null ? this.#written.lengthOf(family, key, hash) : length;
+    return length === undefined && this.#lastFlushed !== null ? this.#lastFlushed.lengthOf(family, key, hash) : length;
   }
 
   /** A null value writes a tombstone. */
@@ -72,15 +72,15 @@ export class Memtables {
   }
 
   /** Call when the oldest frozen memtable has been flushed. */
-  wrote(memtable: Memtable): void {
+  markFlushed(memtable: Memtable): void {
     this.#frozen.shift();
-    this.#written = memtable;
+    this.#lastFlushed = memtable;
   }
 
   /** Discards all memtables after the database has been replaced. */
   clear(): void {
     this.current = new Memtable();
     this.#frozen = [];
-    this.#written = null;
+    this.#lastFlushed = null;
   }
 }

@@ -10,15 +10,15 @@ import type { WorkerClient } from "./worker_client.ts";
 export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
   readonly #worker: WorkerClient;
   readonly #snapshot: number;
-  #ahead: Promise<Bytes | null>;
+  #prefetched: Promise<Bytes | null>;
   #ended = false;
 
   /** Starts reading the snapshot with the given id once `pinned` resolves. */
   constructor(worker: WorkerClient, snapshot: number, pinned: Promise<unknown>) {
     this.#worker = worker;
     this.#snapshot = snapshot;
-    this.#ahead = pinned.then(() => worker.chunk(snapshot));
-    this.#ahead.catch(() => {}); // `next` reports the failure.
+    this.#prefetched = pinned.then(() => worker.chunk(snapshot));
+    this.#prefetched.catch(() => {}); // `next` reports the failure.
   }
 
   [Symbol.asyncIterator](): this {
@@ -27,10 +27,10 @@ export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
 
   async next(): Promise<IteratorResult<Bytes, undefined>> {
     if (this.#ended) return { done: true, value: undefined };
-    const chunk = await this.#ahead;
+    const chunk = await this.#prefetched;
     if (chunk === null) return await this.return();
-    this.#ahead = this.#worker.chunk(this.#snapshot);
-    this.#ahead.catch(() => {});
+    this.#prefetched = this.#worker.chunk(this.#snapshot);
+    this.#prefetched.catch(() => {});
     return { done: false, value: chunk };
   }
 
@@ -39,7 +39,7 @@ export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
     const wasEnded = this.#ended;
     this.#ended = true;
     if (!wasEnded) {
-      await this.#ahead;
+      await this.#prefetched;
       await this.#worker.do({ type: "Unpin", snapshot: this.#snapshot });
     }
     return { done: true, value: undefined };

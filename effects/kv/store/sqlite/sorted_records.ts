@@ -9,25 +9,25 @@ import { STORED_FAMILIES } from "../pair.ts";
 import { RECORD_HEADER, REMOVED, SUPERSEDED } from "./memtable.ts";
 
 /** Receives views of a record's key and value. `value` is null for a tombstone. */
-export type TakeRecord = (family: number, key: Bytes, value: Bytes | null) => void;
+export type RecordCallback = (family: number, key: Bytes, value: Bytes | null) => void;
 
 /** Visits the live records of `blocks`, ordered by family and key. */
-export function takeInOrder(blocks: readonly Bytes[], take: TakeRecord): void {
+export function forEachSorted(blocks: readonly Bytes[], visit: RecordCallback): void {
   const records = new Records(concatBytes(blocks));
   for (let family = 0; family < STORED_FAMILIES.length; family++) {
-    for (const at of records.sorted(family)) take(family, records.key(at), records.value(at));
+    for (const at of records.sorted(family)) visit(family, records.key(at), records.value(at));
   }
 }
 
 /** The limit for numeric sorting: of a double's 53 bits, 32 hold the key prefix and 21 the record number. */
-const MOST_DIGESTED = 1 << 21;
+const MAX_PACKED_RECORDS = 1 << 21;
 
-const MOST_DIGITS = 16;
+const MAX_DIGITS = 16;
 
 /** Maps a key byte to a digit: 0 past the end of the key, otherwise `byte - min + 1`. */
 interface Digit {
   readonly base: number;
-  readonly least: number;
+  readonly min: number;
 }
 
 /** Concatenated records, each identified by its offset. */
@@ -53,11 +53,11 @@ class Records {
   /** Returns the offsets of a family's live records in key order. */
   sorted(family: number): readonly number[] {
     const records = this.#live(family);
-    if (records.length > MOST_DIGESTED) return records.sort((a, b) => this.#compare(a, b));
-    const digests = this.#digests(records).sort();
+    if (records.length > MAX_PACKED_RECORDS) return records.sort((a, b) => this.#compare(a, b));
+    const sortKeys = this.#sortKeys(records).sort();
     const sorted = new Array<number>(records.length);
-    for (let i = 0; i < sorted.length; i++) sorted[i] = records[digests[i] % MOST_DIGESTED];
-    this.#sortRuns(sorted, digests);
+    for (let i = 0; i < sorted.length; i++) sorted[i] = records[sortKeys[i] % MAX_PACKED_RECORDS];
+    this.#sortRuns(sorted, sortKeys);
     return sorted;
   }
 
@@ -74,39 +74,39 @@ class Records {
    * Packs each record's first distinguishing key bytes and its index into one number. Sorting these numbers orders most
    * records and is much faster than comparing keys scattered in memory.
    */
-  #digests(records: readonly number[]): Float64Array<ArrayBuffer> {
+  #sortKeys(records: readonly number[]): Float64Array<ArrayBuffer> {
     const shared = this.#sharedPrefix(records);
     const digits = this.#digits(records, shared);
-    const digests = new Float64Array(records.length);
+    const sortKeys = new Float64Array(records.length);
     for (let i = 0; i < records.length; i++) {
       const length = this.#keyLength(records[i]) - shared;
       const from = records[i] + RECORD_HEADER + shared;
-      let digest = 0;
+      let packed = 0;
       for (let j = 0; j < digits.length; j++) {
-        const { base, least } = digits[j];
-        digest = base * digest + (j < length ? this.#bytes[from + j] - least + 1 : 0);
+        const { base, min } = digits[j];
+        packed = base * packed + (j < length ? this.#bytes[from + j] - min + 1 : 0);
       }
-      digests[i] = digest * MOST_DIGESTED + i;
+      sortKeys[i] = packed * MAX_PACKED_RECORDS + i;
     }
-    return digests;
+    return sortKeys;
   }
 
   /** Chooses a radix for each byte after the shared prefix. Narrower byte ranges let more bytes fit into 32 bits. */
   #digits(records: readonly number[], shared: number): readonly Digit[] {
     const digits: Digit[] = [];
-    for (let j = 0, size = 1; j < MOST_DIGITS; j++) {
-      let least = 255;
-      let most = 0;
+    for (let j = 0, size = 1; j < MAX_DIGITS; j++) {
+      let min = 255;
+      let max = 0;
       for (const at of records) {
         if (shared + j >= this.#keyLength(at)) continue;
         const byte = this.#bytes[at + RECORD_HEADER + shared + j];
-        if (byte < least) least = byte;
-        if (byte > most) most = byte;
+        if (byte < min) min = byte;
+        if (byte > max) max = byte;
       }
-      const base = Math.max(0, most - least + 1) + 1; // The extra digit makes shorter keys sort first.
+      const base = Math.max(0, max - min + 1) + 1; // The extra digit makes shorter keys sort first.
       size *= base;
       if (size > 2 ** 32) break;
-      digits.push({ base, least });
+      digits.push({ base, min });
     }
     return digits;
   }
@@ -125,10 +125,10 @@ class Records {
   }
 
   /** Breaks ties between equal packed prefixes by comparing the full keys. */
-  #sortRuns(records: number[], digests: Float64Array): void {
+  #sortRuns(records: number[], sortKeys: Float64Array): void {
     for (let from = 0, to = 1; from < records.length; from = to++) {
-      const end = (Math.floor(digests[from] / MOST_DIGESTED) + 1) * MOST_DIGESTED;
-      while (to < records.length && digests[to] < end) to++;
+      const end = (Math.floor(sortKeys[from] / MAX_PACKED_RECORDS) + 1) * MAX_PACKED_RECORDS;
+      while (to < records.length && sortKeys[to] < end) to++;
       if (to - from === 1) continue;
       const run = records.slice(from, to).sort((a, b) => this.#compare(a, b));
       for (let i = 0; i < run.length; i++) records[from + i] = run[i];

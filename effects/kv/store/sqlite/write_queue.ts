@@ -28,7 +28,7 @@ export class WriteQueue {
   readonly #write: (memtable: Memtable) => Promise<void>;
   #steps: Step[] = [];
   /** Jobs that tolerate later writes and can therefore share the next flush. */
-  #patient: Job[] = [];
+  #deferred: Job[] = [];
   /** Commits that are blocked by backpressure. */
   #waiting: Job[] = [];
   #isWriting = false;
@@ -48,34 +48,34 @@ export class WriteQueue {
   /** Runs `work` when the database holds exactly the batches committed so far. */
   now<A>(work: () => A | Promise<A>): Promise<A> {
     const jobs: Job[] = [];
-    const result = promised(jobs, work);
+    const result = enqueue(jobs, work);
     this.#freeze(jobs);
     return result;
   }
 
   /** Runs `work` when the database holds at least the batches committed so far. */
   soon<A>(work: () => A | Promise<A>): Promise<A> {
-    const result = promised(this.#patient, work);
-    if (this.#steps.length === 0) this.#freeze(this.#patient.splice(0));
+    const result = enqueue(this.#deferred, work);
+    if (this.#steps.length === 0) this.#freeze(this.#deferred.splice(0));
     return result;
   }
 
   /** Call after each batch. Starts a flush if one is due, and returns a promise if the caller must wait for it. */
-  room(): void | Promise<void> {
+  afterBatch(): void | Promise<void> {
     if (this.#steps.length === 0) this.#freezeIfNeeded();
-    else if (this.#memtables.current.size >= 2 * this.#layerBytes) return promised(this.#waiting, () => {});
+    else if (this.#memtables.current.size >= 2 * this.#layerBytes) return enqueue(this.#waiting, () => {});
   }
 
   /** Rejects all pending jobs and stops flushing. */
   fail(failure: StoreFailure): void {
     this.failure ??= failure;
-    const jobs = [...this.#steps.splice(0).flatMap(({ jobs }) => jobs), ...this.#patient.splice(0)];
+    const jobs = [...this.#steps.splice(0).flatMap(({ jobs }) => jobs), ...this.#deferred.splice(0)];
     for (const { reject } of [...jobs, ...this.#waiting.splice(0)]) reject(this.failure);
   }
 
   #freezeIfNeeded(): void {
     const isFull = this.#memtables.current.size >= this.#layerBytes;
-    if (isFull || this.#patient.length > 0) this.#freeze(this.#patient.splice(0));
+    if (isFull || this.#deferred.length > 0) this.#freeze(this.#deferred.splice(0));
   }
 
   #freeze(jobs: readonly Job[]): void {
@@ -85,10 +85,10 @@ export class WriteQueue {
     }
     this.#steps.push({ memtable: this.#memtables.freeze(), jobs });
     for (const { run } of this.#waiting.splice(0)) void run();
-    if (!this.#isWriting) void this.#takeSteps();
+    if (!this.#isWriting) void this.#drain();
   }
 
-  async #takeSteps(): Promise<void> {
+  async #drain(): Promise<void> {
     this.#isWriting = true;
     try {
       for (let step = this.#steps[0]; step !== undefined; step = this.#steps[0]) {
@@ -105,7 +105,7 @@ export class WriteQueue {
 }
 
 /** Adds `work` to `jobs` and returns its result. A `StoreFailure` also fails the whole queue. */
-function promised<A>(jobs: Job[], work: () => A | Promise<A>): Promise<A> {
+function enqueue<A>(jobs: Job[], work: () => A | Promise<A>): Promise<A> {
   return new Promise((resolve, reject) => {
     jobs.push({
       reject,

@@ -12,7 +12,7 @@ import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { PairReader, tableOf } from "./pair_reader.ts";
 import { checkVersion, connect, createTables, migrate, PAGE, writeFacts, writeRecords } from "./schema.ts";
-import { takeInOrder } from "./sorted_records.ts";
+import { forEachSorted } from "./sorted_records.ts";
 import { TableWriter } from "./table_writer.ts";
 import type { Commit, DatabaseStatus } from "./worker_messages.ts";
 
@@ -64,7 +64,7 @@ export class WritingConnection {
     const tables = this.#tables;
     database.exec("BEGIN IMMEDIATE");
     for (const family of cleared) tables[family].clear();
-    takeInOrder(blocks, (family, key, value) => {
+    forEachSorted(blocks, (family, key, value) => {
       if (value === null) tables[family].remove(key);
       else tables[family].put(key, value);
     });

@@ -91,7 +91,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     const first = this.#entries.length === 0;
     this.#entries.push(entry);
     this.#bytes += entry.data.length;
-    const data = first && isStamped(entry.data) ? this.#timePasses(entry) : entry.data;
+    const data = first && isStamped(entry.data) ? this.#advanceTime(entry) : entry.data;
     if (first) this.#time = this.#system.time.now;
     const plan = data.length === 0 || this.#skip.includes(entry.index) ? NOTHING : this.#plan(entry, data);
     this.#plans.push(plan);
@@ -100,7 +100,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 
   /** An arrow function, so that state machines can destructure it from the batch. */
   readonly records = (replies: readonly Reply[]): readonly SystemRecord[] => {
-    this.#keep(replies);
+    this.#cacheReplies(replies);
     return this.#system.changes();
   };
 
@@ -112,7 +112,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
         `The state machine gave ${count} replies to ${this.#commands.length} commands: \`apply\` returns one for each.`,
       );
     }
-    this.#keep(replies);
+    this.#cacheReplies(replies);
     this.#system.forgetChanges();
   }
 
@@ -131,22 +131,22 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   }
 
   /** Visits the outcome of each entry. */
-  outcomes(tell: (id: EntryId, outcome: EntryOutcome<Reply>) => void): void {
-    for (let i = 0; i < this.#entries.length; i++) tell(this.#entries[i], this.#outcome(this.#plans[i]));
+  outcomes(visit: (id: EntryId, outcome: EntryOutcome<Reply>) => void): void {
+    for (let i = 0; i < this.#entries.length; i++) visit(this.#entries[i], this.#outcome(this.#plans[i]));
   }
 
   /** Visits each applied command with its reply. */
-  replies(tell: (index: number, command: Command, reply: Reply) => void): void {
+  replies(visit: (index: number, command: Command, reply: Reply) => void): void {
     const replies = this.#replies ?? [];
     for (let i = 0; i < this.#entries.length; i++) {
       const plan = this.#plans[i];
       if (plan.type !== "Reply") continue;
-      tell(this.#entries[i].index, this.#commands[plan.position], replies[plan.position]);
+      visit(this.#entries[i].index, this.#commands[plan.position], replies[plan.position]);
     }
   }
 
   /** Advances log time to the entry's timestamp and returns the entry's remaining data. */
-  #timePasses(entry: Entry): Bytes {
+  #advanceTime(entry: Entry): Bytes {
     const stamped = readStamp(entry.data);
     if (E.isLeft(stamped)) throw cannotRead(entry, stamped.left);
     const { data, stamp } = stamped.right;
@@ -158,10 +158,10 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   #plan(entry: Entry, data: Bytes): Plan {
     const envelope = decodeEnvelope(data);
     if (E.isLeft(envelope)) throw cannotRead(entry, envelope.left);
-    return this.#judged(entry, this.#system.sessions.judge(envelope.right, entry.index));
+    return this.#planFor(entry, this.#system.sessions.judge(envelope.right, entry.index));
   }
 
-  #judged(entry: Entry, verdict: Verdict): Plan {
+  #planFor(entry: Entry, verdict: Verdict): Plan {
     switch (verdict.type) {
       case "Apply": {
         const decoded = this.#codec.command.decode(verdict.command);
@@ -183,7 +183,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   }
 
   /** Encodes the replies that sessions cache. Runs only once, because encoding is expensive. */
-  #keep(replies: readonly Reply[]): void {
+  #cacheReplies(replies: readonly Reply[]): void {
     if (this.#replies !== null) return;
     this.#replies = replies;
     for (const { kept, position } of this.#kept) kept.reply = this.#encoded(replies[position]);

@@ -45,7 +45,7 @@ export interface CompactionParts<Command, Reply, Query, Answer> {
  * The factor by which the log may exceed its limits while a follower receives a snapshot and needs the entries after
  * it.
  */
-const PATIENCE = { entries: 10, bytes: 4 };
+const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
@@ -79,8 +79,8 @@ export class Compaction<Command, Reply, Query, Answer> {
     const { applied, engine, limits, machine, snapshots } = this.#parts;
     const { index } = engine.node.log.snapshot;
     if (applied() - index < limits.entries && this.#bytes < limits.bytes) return;
-    if (this.#cuttable(applied()) <= index) return;
-    if (machine.durability !== undefined) return this.#cutDurable(machine.durability.durable());
+    if (this.#compactableIndex(applied()) <= index) return;
+    if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));
   }
 
@@ -95,22 +95,22 @@ export class Compaction<Command, Reply, Query, Answer> {
       const made = await snapshots.make();
       if (O.isSome(made)) covered = made.value.index;
     }
-    this.#cut(covered);
+    this.#compactTo(covered);
     // Let the event loop process the compaction before resolving.
     await new Promise<void>((resolve) => clock.soon(resolve));
     return covered;
   }
 
-  #cutDurable(durable: number): void {
+  #compactDurable(durable: number): void {
     const { applied, engine, limits, logger, machine } = this.#parts;
-    if (durable - this.#keep() > engine.node.log.snapshot.index) this.#cut(durable);
+    if (durable - this.#retainedEntries() > engine.node.log.snapshot.index) this.#compactTo(durable);
     const isBehind = applied() - durable >= limits.entries / 2 || this.#bytes >= limits.bytes;
     if (!isBehind || this.#isSyncing || machine.durability === undefined) return;
     this.#isSyncing = true;
     machine.durability.sync().then(
       (index) => {
         this.#isSyncing = false;
-        this.#cut(index);
+        this.#compactTo(index);
       },
       (error) => {
         this.#isSyncing = false;
@@ -121,33 +121,33 @@ export class Compaction<Command, Reply, Query, Answer> {
   }
 
   /** Compacts up to the durable index `covered`, minus the entries retained for followers. */
-  #cut(covered: number): void {
+  #compactTo(covered: number): void {
     const { emit, engine, snapshots } = this.#parts;
     const { log, applied, configuration } = engine.node;
-    const to = this.#cuttable(Math.min(covered, applied));
+    const to = this.#compactableIndex(Math.min(covered, applied));
     if (to <= log.snapshot.index) return;
     const id = log.idAt(Math.min(covered, applied));
     // The reducer compacts only up to a snapshot, so report the durable state as one, although it cannot be sent.
     engine.deliver({ type: "SnapshotAvailable", index: id.index, term: id.term, configuration, data: NO_BYTES });
     engine.deliver({ type: "Compact", index: to });
-    snapshots.offerBehind(to);
+    snapshots.compactedTo(to);
     this.#bytes = 0;
     emit({ type: "Compacted", index: to });
   }
 
   /** Returns the highest index that may be compacted, given that the state is durable up to `covered`. */
-  #cuttable(covered: number): number {
+  #compactableIndex(covered: number): number {
     const { engine, limits, snapshots } = this.#parts;
-    let to = covered - this.#keep();
-    if (this.#bytes >= PATIENCE.bytes * limits.bytes) return to;
+    let to = covered - this.#retainedEntries();
+    if (this.#bytes >= TRANSFER_SLACK.bytes * limits.bytes) return to;
     for (const { index } of snapshots.sending) {
-      const isOfUse = index >= engine.node.log.snapshot.index; // Otherwise the follower needs a newer snapshot anyway.
-      if (isOfUse && to - index < PATIENCE.entries * limits.entries) to = Math.min(to, index);
+      const isUsable = index >= engine.node.log.snapshot.index; // Otherwise the follower needs a newer snapshot anyway.
+      if (isUsable && to - index < TRANSFER_SLACK.entries * limits.entries) to = Math.min(to, index);
     }
     return to;
   }
 
-  #keep(): number {
+  #retainedEntries(): number {
     const { applied, engine, limits } = this.#parts;
     return this.#bytes >= limits.bytes
       ? Math.min(limits.keep, (applied() - engine.node.log.snapshot.index) >> 1)

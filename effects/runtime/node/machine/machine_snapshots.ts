@@ -37,28 +37,28 @@ export interface SnapshotParts<Command, Reply, Query, Answer> {
 }
 
 /** The delay before retrying after the state machine failed to produce a snapshot. */
-const REST_MS = 60_000;
+const RETRY_DELAY_MS = 60_000;
 
 export class MachineSnapshots<Command, Reply, Query, Answer> {
   readonly #parts: SnapshotParts<Command, Reply, Query, Answer>;
   #making: Promise<Option<Snapshot>> | null = null;
-  #made: Option<Snapshot> = O.none;
+  #latest: Option<Snapshot> = O.none;
   /** Whether the latest snapshot may be sent to followers. */
   #offered = true;
   /** The earliest time for an automatic retry after a failed snapshot. */
-  #restsUntil = 0;
+  #retryAt = 0;
   readonly #sending = new Map<NodeId, EntryId>();
   readonly counters = { snapshotsMade: 0, snapshotsSent: 0, snapshotsFailed: 0 };
 
   /** `made` is the snapshot recovered at startup. */
   constructor(parts: SnapshotParts<Command, Reply, Query, Answer>, made: Option<Snapshot>) {
     this.#parts = parts;
-    this.#made = made;
+    this.#latest = made;
   }
 
   /** True unless a snapshot is in progress or has failed recently. */
   get isReady(): boolean {
-    return this.#making === null && this.#parts.clock.now() >= this.#restsUntil;
+    return this.#making === null && this.#parts.clock.now() >= this.#retryAt;
   }
 
   /** The snapshots that are being sent. */
@@ -103,7 +103,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Call when a leader's snapshot has replaced the log. */
   restored(snapshot: Snapshot): void {
-    this.#made = O.some(snapshot);
+    this.#latest = O.some(snapshot);
     this.#offered = true;
     this.#removeOthers();
     this.#parts.emit({ type: "SnapshotRestored", index: snapshot.index });
@@ -122,8 +122,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
   }
 
   /** After compaction up to `index`, notifies the reducer whether the latest snapshot can still be sent. */
-  offerBehind(index: number): void {
-    if (O.isSome(this.#made) && this.#made.value.index >= index && this.#offered) this.#offer(this.#made.value);
+  compactedTo(index: number): void {
+    if (O.isSome(this.#latest) && this.#latest.value.index >= index && this.#offered) this.#offer(this.#latest.value);
     else this.#parts.engine.deliver({ type: "SnapshotUnavailable" });
   }
 
@@ -136,7 +136,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Opens a snapshot that includes `index`, taking a new one if necessary. */
   async fileWith(index: number): Promise<Option<SnapshotFile>> {
-    const made = this.#made;
+    const made = this.#latest;
     const file = O.isSome(made) && made.value.index >= index ? this.#parts.storage.openSnapshot(made.value) : O.none;
     return O.isSome(file) ? file : await this.file();
   }
@@ -160,7 +160,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const { configuration, log } = engine.node;
     // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
     if (index === 0 || index < log.snapshot.index || signal.aborted) return O.none;
-    if (O.isSome(this.#made) && this.#made.value.index === index) return this.#offer(this.#made.value);
+    if (O.isSome(this.#latest) && this.#latest.value.index === index) return this.#offer(this.#latest.value);
     const snapshot: Snapshot = { index, term: log.termAt(index), configuration, data: NO_BYTES };
     const began = clock.now();
     let writer: SnapshotWriter | null = null;
@@ -171,7 +171,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       this.counters.snapshotsMade++;
       logger.log("info", "A snapshot was made", { index, bytes: size, ms: Math.round(clock.now() - began) });
       emit({ type: "SnapshotMade", index, size });
-      if (O.isNone(this.#made) || this.#made.value.index < index) this.#made = O.some(snapshot);
+      if (O.isNone(this.#latest) || this.#latest.value.index < index) this.#latest = O.some(snapshot);
       this.#removeOthers();
       return this.#offer(snapshot);
     } catch (error) {
@@ -183,7 +183,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
         this.failed(error);
       } else { // Keep running: nothing is lost, and the same error would stop every node after every restart.
         logger.log("error", "A snapshot could not be made: the log is not cut", fields);
-        this.#restsUntil = clock.now() + REST_MS;
+        this.#retryAt = clock.now() + RETRY_DELAY_MS;
       }
       return O.none;
     }
@@ -201,7 +201,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   #removeOthers(): void {
     const kept = [...this.#sending.values()];
-    if (O.isSome(this.#made)) kept.push(this.#made.value);
+    if (O.isSome(this.#latest)) kept.push(this.#latest.value);
     this.#parts.storage.keepSnapshots(kept);
   }
 }

@@ -13,10 +13,10 @@ import { SEGMENT_HEADER, segmentHeader, segmentName, sequenceOf } from "./segmen
 import { type CurrentSegment, segmentSize } from "./segments.ts";
 
 /** Durably creates the first segment, after removing the leftovers of an interrupted attempt. */
-export async function createLog(folder: Folder, largest: number): Promise<CurrentSegment> {
+export async function createLog(folder: Folder, maxBytes: number): Promise<CurrentSegment> {
   for (const name of folder.list()) if (sequenceOf(name) > 0) folder.remove(name);
   const sequence = 1;
-  const size = segmentSize(sequence, largest);
+  const size = segmentSize(sequence, maxBytes);
   const file = folder.create(segmentName(sequence));
   try {
     file.write(new Uint8Array(size), 0);

@@ -44,7 +44,7 @@ export class LogWriter implements LogAtRotation {
   /** The previous entry in the buffered record. Entries are delta-encoded against it. */
   #before: EntryId = ORIGIN;
   /** Whether the hard state has changed since the last record. */
-  #moved = false;
+  #hardStateChanged = false;
 
   /** Resumes from the durable `state`. A record that reaches `recordBytes` is written without waiting for a sync. */
   constructor(segments: Segments, recordBytes: number, state: LogState) {
@@ -78,7 +78,7 @@ export class LogWriter implements LogAtRotation {
     if (O.isSome(snapshot)) this.#install({ index: snapshot.value.index, term: snapshot.value.term });
     if (O.isSome(hardState)) {
       this.#hardState = hardState;
-      this.#moved = true;
+      this.#hardStateChanged = true;
     }
     const { length } = entries;
     if (length === 0) return;
@@ -152,8 +152,8 @@ export class LogWriter implements LogAtRotation {
   }
 
   #flush(): void {
-    if (this.#moved && O.isSome(this.#hardState)) writeHardStatePart(this.#writer, this.#hardState.value);
-    this.#moved = false;
+    if (this.#hardStateChanged && O.isSome(this.#hardState)) writeHardStatePart(this.#writer, this.#hardState.value);
+    this.#hardStateChanged = false;
     if (isEmpty(this.#writer)) return;
     this.#segments.append(this.#writer);
     beginRecord(this.#writer);

@@ -13,7 +13,7 @@ import { segmentName } from "./segment.ts";
 const SLICE = 1 << 20;
 
 /** The minimum bytes per write, because each write costs an fsync. */
-const LEAST_SLICE = 1 << 17;
+const MIN_SLICE = 1 << 17;
 
 const ZEROS = new Uint8Array(SLICE);
 
@@ -43,7 +43,7 @@ export class NextSegment {
   /** Preallocates up to the fraction `share` of the file, by at most one slice per call. */
   advance(share: number): void {
     const due = Math.min(Math.ceil(share * this.size), this.size) - this.#filled;
-    if (due >= LEAST_SLICE || (due > 0 && share >= 1)) {
+    if (due >= MIN_SLICE || (due > 0 && share >= 1)) {
       const slice = Math.min(due, SLICE);
       this.file.write(ZEROS.subarray(0, slice), this.#filled);
       this.#filled += slice;

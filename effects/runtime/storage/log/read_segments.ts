@@ -12,7 +12,7 @@ import { damaged } from "../health.ts";
 import { fingerprint } from "../stored_identity.ts";
 import { Replay } from "./replay_records.ts";
 import { segmentName } from "./segment.ts";
-import { type Begun, readSegment, readSegmentStart } from "./segment_reader.ts";
+import { readSegment, readSegmentStart, type SegmentHead } from "./segment_reader.ts";
 import type { StorageError } from "../storage.ts";
 
 /** A segment that is part of the recovered log. */
@@ -36,7 +36,7 @@ export interface StraySegment {
   readonly sequence: number;
   readonly bytes: Bytes;
   /** The header and first record, or null if either is invalid. */
-  readonly begun: Begun | null;
+  readonly head: SegmentHead | null;
 }
 
 export interface ReadLog {
@@ -58,14 +58,14 @@ export function readSegments(folder: Folder, sequences: readonly number[]): Eith
     const bytes = contentOf(folder.open(segmentName(sequence)));
     const found = readSegmentStart(bytes, sequence);
     if (found.type === "UnknownVersion") return E.left(unknown(folder, sequence, found.message));
-    if (found.type === "CutOff") return E.left(cutOff(folder, sequence, bytes.length));
-    const begun = found.type === "Begun" ? found.begun : null;
-    if (begun === null || beyond.length > 0 || !continues(begun, segments.at(-1))) {
-      beyond.push({ sequence, bytes, begun });
+    if (found.type === "CutOff") return E.left(truncated(folder, sequence, bytes.length));
+    const head = found.type === "Begun" ? found.head : null;
+    if (head === null || beyond.length > 0 || !continues(head, segments.at(-1))) {
+      beyond.push({ sequence, bytes, head });
       continue;
     }
     const { replacedBy } = replay;
-    const read = readInto(replay, folder, { sequence, bytes, begun });
+    const read = readInto(replay, folder, { sequence, bytes, head });
     if (E.isLeft(read)) return read;
     if (replay.replacedBy !== replacedBy && replay.replacedBy !== null) {
       segments = neededUpTo(segments, replay.replacedBy.index);
@@ -76,7 +76,7 @@ export function readSegments(folder: Folder, sequences: readonly number[]): Eith
   return E.right({ replay, segments, beyond, synced });
 }
 
-function continues({ header }: Begun, before: RecoveredSegment | undefined): boolean {
+function continues({ header }: SegmentHead, before: RecoveredSegment | undefined): boolean {
   return before === undefined || (header.start === before.start + before.end && header.chain === before.chain);
 }
 
@@ -88,11 +88,11 @@ function neededUpTo(segments: readonly RecoveredSegment[], index: number): reado
 function readInto(
   replay: Replay,
   folder: Folder,
-  { sequence, bytes, begun }: StraySegment & { readonly begun: Begun },
+  { sequence, bytes, head }: StraySegment & { readonly head: SegmentHead },
 ): Either<StorageError, RecoveredSegment & { readonly synced: number }> {
-  const { start, owner } = begun.header;
+  const { start, owner } = head.header;
   const path = folder.show(segmentName(sequence));
-  const { contradiction, ...read } = readSegment(bytes, begun, replay);
+  const { contradiction, ...read } = readSegment(bytes, head, replay);
   if (contradiction !== null) {
     if (contradiction.newer) return E.left(unknown(folder, sequence, contradiction.message));
     return E.left(damaged(path, read.end, `a record contradicts those before it: ${contradiction.message}`));
@@ -103,7 +103,7 @@ function readInto(
   return E.right({ sequence, start, bytes, last: replay.log.last.index, ...read });
 }
 
-function cutOff(folder: Folder, sequence: number, size: number): StorageError {
+function truncated(folder: Folder, sequence: number, size: number): StorageError {
   return damaged(folder.show(segmentName(sequence)), size, "the file is truncated");
 }
 

@@ -37,7 +37,7 @@ export interface Base {
 }
 
 /** Receives the parts of a record in order. */
-export interface PartTaker {
+export interface PartVisitor {
   entry(entry: Entry): void;
   hardState(hardState: HardState): void;
   /** A snapshot that replaces the whole log. */
@@ -93,36 +93,36 @@ export function writeBasePart(writer: Writer, { compacted, covered, last }: Base
 }
 
 /** Decodes a record's parts and padding. Throws `WireError` if they are malformed. */
-export function readParts(reader: Reader, taker: PartTaker): void {
+export function readParts(reader: Reader, visitor: PartVisitor): void {
   let before = ORIGIN;
   while (reader.rest > 0) {
     const type = reader.u8();
     if (type === ENTRY) {
       const entry = readEntry(reader, before);
       before = entry;
-      taker.entry(entry);
+      visitor.entry(entry);
     } else if (type === END) {
       return readZeros(reader);
     } else {
-      readPart(reader, type, taker);
+      readPart(reader, type, visitor);
     }
   }
 }
 
-function readPart(reader: Reader, type: number, taker: PartTaker): void {
+function readPart(reader: Reader, type: number, visitor: PartVisitor): void {
   switch (type) {
     case HARD_STATE:
-      return taker.hardState(readHardState(reader));
+      return visitor.hardState(readHardState(reader));
     case INSTALLED:
-      return taker.installed(readEntryId(reader));
+      return visitor.installed(readEntryId(reader));
     case COMPACTED:
-      return taker.compacted(readEntryId(reader), readEntryId(reader));
+      return visitor.compacted(readEntryId(reader), readEntryId(reader));
     case PEER:
-      return taker.peer(reader.varint(), readOption(reader, (reader) => reader.string()));
+      return visitor.peer(reader.varint(), readOption(reader, (reader) => reader.string()));
     case IDENTITY:
-      return taker.identity(readIdentity(reader));
+      return visitor.identity(readIdentity(reader));
     case BASE:
-      return taker.base({ compacted: readEntryId(reader), covered: readEntryId(reader), last: readEntryId(reader) });
+      return visitor.base({ compacted: readEntryId(reader), covered: readEntryId(reader), last: readEntryId(reader) });
     default:
       throw reader.failure(`unknown part type ${type}`);
   }

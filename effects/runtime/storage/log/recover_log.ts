@@ -20,7 +20,7 @@ import { claimedBehind, endOfData } from "./segment_reader.ts";
 import { hasSegmentFooter } from "./segment_footer.ts";
 import type { StorageError } from "../storage.ts";
 
-const LOST = "synced data is corrupt";
+const CORRUPT = "synced data is corrupt";
 
 export interface RecoveredLog {
   readonly replay: Replay;
@@ -32,7 +32,7 @@ export interface RecoveredLog {
   /** The log position known to be durable. */
   readonly synced: number;
   /** The names of fully compacted segments, to be deleted. */
-  readonly superfluous: readonly string[];
+  readonly obsolete: readonly string[];
   /** The names of unsynced segments after the end of the log, newest first so that deleting them leaves no gap. */
   readonly beyond: readonly string[];
   /** Warnings for the operator. */
@@ -49,7 +49,7 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
   const read = readSegments(folder, sequences);
   if (E.isLeft(read)) return read;
   const { replay, segments, beyond, synced } = read.right;
-  const damage = damageBehind(folder, read.right);
+  const damage = findCorruption(folder, read.right);
   if (damage !== null) return E.left(damage);
   const current = segments.at(-1);
   if (current === undefined) return sequences[0] > 1 ? E.left(headless(folder, beyond[0])) : E.right(O.none);
@@ -62,32 +62,32 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
     segments,
     current,
     synced,
-    superfluous: earlier,
+    obsolete: earlier,
     beyond: beyond.map(({ sequence }) => segmentName(sequence)).reverse(),
     notices: [
       ...earlier.map((name) => `Removed the obsolete segment ${folder.show(name)}.`),
-      ...tornOff(folder, current),
-      ...beyond.flatMap((segment) => neverSynced(folder, segment)),
+      ...tornWriteNotices(folder, current),
+      ...beyond.flatMap((segment) => unsyncedSegmentNotices(folder, segment)),
     ],
   }));
 }
 
 /** Returns an error if there is evidence that the log was durable beyond its last valid record. */
-function damageBehind(folder: Folder, { segments, beyond }: ReadLog): StorageError | null {
+function findCorruption(folder: Folder, { segments, beyond }: ReadLog): StorageError | null {
   const current = segments.at(-1);
   const position = current === undefined ? 0 : current.start + current.end;
-  const claims = beyond.map(({ bytes, begun }) =>
-    claimedBehind(bytes, 0, { start: begun === null ? null : begun.header.start, least: position })
+  const claims = beyond.map(({ bytes, head }) =>
+    claimedBehind(bytes, 0, { start: head === null ? null : head.header.start, least: position })
   );
   if (current !== undefined) claims.push(claimedBehind(current.bytes, current.end, { start: current.start, least: 0 }));
   if (Math.max(0, ...claims) <= position) return null;
-  if (current === undefined) return damaged(folder.show(segmentName(beyond[0].sequence)), 0, LOST);
+  if (current === undefined) return damaged(folder.show(segmentName(beyond[0].sequence)), 0, CORRUPT);
   return hasSegmentFooter(current.bytes, current)
-    ? damaged(folder.show(segmentName(current.sequence + 1)), 0, `the file is missing, or ${LOST}`)
-    : damaged(folder.show(segmentName(current.sequence)), current.end, LOST);
+    ? damaged(folder.show(segmentName(current.sequence + 1)), 0, `the file is missing, or ${CORRUPT}`)
+    : damaged(folder.show(segmentName(current.sequence)), current.end, CORRUPT);
 }
 
-function tornOff(folder: Folder, current: RecoveredSegment): readonly string[] {
+function tornWriteNotices(folder: Folder, current: RecoveredSegment): readonly string[] {
   const torn = tornBytes(current);
   if (torn === 0) return [];
   const path = folder.show(segmentName(current.sequence));
@@ -98,7 +98,7 @@ function tornBytes({ bytes, end }: RecoveredSegment): number {
   return endOfData(bytes, end) - end;
 }
 
-function neverSynced(folder: Folder, { sequence, bytes }: StraySegment): readonly string[] {
+function unsyncedSegmentNotices(folder: Folder, { sequence, bytes }: StraySegment): readonly string[] {
   if (endOfData(bytes, 0) === 0) return []; // Preallocated but unused.
   return [`Removed ${folder.show(segmentName(sequence))}: the segment was never synced.`];
 }

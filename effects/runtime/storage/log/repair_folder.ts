@@ -14,13 +14,13 @@ import { segmentName } from "./segment.ts";
 import { endOfData } from "./segment_reader.ts";
 import { hasSegmentFooter, writeSegmentFooter } from "./segment_footer.ts";
 
-const AT_ONCE = 1 << 20;
+const SLICE_BYTES = 1 << 20;
 
-/** Repairs `folder`, removes `superfluous` files, and returns the open file of the current segment. */
+/** Repairs `folder`, removes `obsolete` files, and returns the open file of the current segment. */
 export async function repairFolder(
   folder: Folder,
   log: RecoveredLog,
-  superfluous: readonly string[],
+  obsolete: readonly string[],
 ): Promise<DiskFile> {
   const { segments, current, synced } = log;
   for (const segment of segments) {
@@ -37,7 +37,7 @@ export async function repairFolder(
     clear(file, current.end, endOfData(current.bytes, current.end));
     await rewrite(file, current, synced);
     await finishPrevious(folder, log);
-    for (const name of [...log.superfluous, ...superfluous]) folder.remove(name);
+    for (const name of [...log.obsolete, ...obsolete]) folder.remove(name);
     folder.sync();
     for (const name of log.beyond) {
       folder.remove(name);
@@ -70,5 +70,5 @@ async function finishPrevious(folder: Folder, { segments, current }: RecoveredLo
 }
 
 function clear(file: DiskFile, from: number, to: number): void {
-  for (let at = from; at < to; at += AT_ONCE) file.write(new Uint8Array(Math.min(AT_ONCE, to - at)), at);
+  for (let at = from; at < to; at += SLICE_BYTES) file.write(new Uint8Array(Math.min(SLICE_BYTES, to - at)), at);
 }

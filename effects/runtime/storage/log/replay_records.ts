@@ -13,12 +13,12 @@ import { Log } from "../../../../core/log.ts";
 import type { HardState } from "../../../../core/outbox.ts";
 import { Reader } from "../../wire/reader.ts";
 import { WireError } from "../../wire/wire_error.ts";
-import { type Base, type PartTaker, readParts } from "./record_parts.ts";
+import { type Base, type PartVisitor, readParts } from "./record_parts.ts";
 import type { FoundRecord } from "./record.ts";
 import type { Identity, Incarnation } from "../storage.ts";
 
 /** The state accumulated from the records replayed so far. */
-export class Replay implements PartTaker {
+export class Replay implements PartVisitor {
   owner: Option<Identity> = O.none;
   hard: Option<HardState> = O.none;
   readonly peers = new Map<NodeId, Incarnation>();
@@ -27,7 +27,7 @@ export class Replay implements PartTaker {
   replacedBy: EntryId | null = null;
   #compactedTo: EntryId = ORIGIN;
   #coveredBy: EntryId = ORIGIN;
-  #begun = false;
+  #hasBase = false;
   #run: Entry[] = [];
 
   get position(): Base {
@@ -88,12 +88,12 @@ export class Replay implements PartTaker {
   /** The first base initializes the log. Later ones must match the replayed state. */
   base(base: Base): void {
     this.#append();
-    if (this.#begun) {
+    if (this.#hasBase) {
       const { compacted, last } = this.position;
       if (isSame(base.compacted, compacted) && isSame(base.last, last)) return;
       throw new WireError("the segment's base does not match the log");
     }
-    this.#begun = true;
+    this.#hasBase = true;
     this.log = Log.after(base.last);
     this.#compactedTo = base.compacted;
     this.#coveredBy = base.covered;

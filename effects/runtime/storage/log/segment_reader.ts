@@ -11,7 +11,7 @@ import type { Replay } from "./replay_records.ts";
 import { readSegmentHeader, SEGMENT_HEADER, type SegmentHeader } from "./segment.ts";
 
 /** The valid header and first record of a segment. */
-export interface Begun {
+export interface SegmentHead {
   readonly header: SegmentHeader;
   readonly version: Version;
   /** The record that holds the log's metadata. */
@@ -20,7 +20,7 @@ export interface Begun {
 
 /** The result of parsing the start of a segment file. */
 export type SegmentStart =
-  | { readonly type: "Begun"; readonly begun: Begun }
+  | { readonly type: "Begun"; readonly head: SegmentHead }
   /** No valid header and first record, as after a crash before the first sync. */
   | { readonly type: "NotBegun" }
   /** The file is shorter than its preallocated size. */
@@ -60,11 +60,11 @@ export function readSegmentStart(bytes: Bytes, sequence: number): SegmentStart {
   if (header.sequence !== sequence) return NOT_BEGUN;
   if (bytes.length < header.size) return { type: "CutOff" };
   const first = recordAfter(bytes, SEGMENT_HEADER, header, header.chain);
-  return first === null ? NOT_BEGUN : { type: "Begun", begun: { header, version, first } };
+  return first === null ? NOT_BEGUN : { type: "Begun", head: { header, version, first } };
 }
 
 /** Feeds a segment's records to `replay`, up to the first invalid one. */
-export function readSegment(bytes: Bytes, { header, version, first }: Begun, replay: Replay): ReadSegment {
+export function readSegment(bytes: Bytes, { header, version, first }: SegmentHead, replay: Replay): ReadSegment {
   let end = SEGMENT_HEADER;
   let chain = header.chain;
   let synced = 0;

@@ -43,8 +43,8 @@ export const FIRST_SEGMENT = 1 << 16;
 
 const GROWTH = 4;
 
-export function segmentSize(sequence: number, largest: number): number {
-  return sequence > 16 ? largest : Math.min(largest, FIRST_SEGMENT * GROWTH ** (sequence - 1));
+export function segmentSize(sequence: number, maxBytes: number): number {
+  return sequence > 16 ? maxBytes : Math.min(maxBytes, FIRST_SEGMENT * GROWTH ** (sequence - 1));
 }
 
 /** The previous segment, which stays open until the current one has been synced once. */
@@ -56,7 +56,7 @@ interface PreviousSegment extends SegmentEnd, ClosedSegment {
 export class Segments {
   readonly #folder: Folder;
   readonly #health: Health;
-  readonly #largest: number;
+  readonly #maxBytes: number;
   /** The position up to which everything is durable. */
   synced: number;
   readonly #closed: ClosedSegments;
@@ -68,7 +68,7 @@ export class Segments {
   /** The size at which the current segment is full. */
   #limit: number;
   /** The file offset just past the current segment's first record. */
-  #begun: number;
+  #baseEnd: number;
   #previous: PreviousSegment | null = null;
   /** Resolves when the previous segment's footer has been synced or has failed. */
   #footer: Promise<void> | null = null;
@@ -80,18 +80,18 @@ export class Segments {
   constructor(
     folder: Folder,
     health: Health,
-    largest: number,
+    maxBytes: number,
     { closed, current }: { readonly closed: readonly ClosedSegment[]; readonly current: CurrentSegment },
   ) {
     this.#folder = folder;
     this.#health = health;
-    this.#largest = largest;
+    this.#maxBytes = maxBytes;
     this.#closed = new ClosedSegments(folder, closed);
     this.#sequence = current.sequence;
-    this.#limit = segmentSize(current.sequence, largest);
+    this.#limit = segmentSize(current.sequence, maxBytes);
     this.#file = current.file;
     this.#start = current.start;
-    this.#end = this.#begun = current.end;
+    this.#end = this.#baseEnd = current.end;
     this.#chain = current.chain;
     this.#sealed = current.sealed;
     this.synced = this.position;
@@ -134,7 +134,7 @@ export class Segments {
       isSynced: false,
     };
     this.#sequence = sequence;
-    this.#limit = segmentSize(sequence, this.#largest);
+    this.#limit = segmentSize(sequence, this.#maxBytes);
     this.#file = file;
     this.#start = start;
     this.#end = SEGMENT_HEADER;
@@ -142,7 +142,7 @@ export class Segments {
     beginRecord(writer);
     log.writeBase(writer);
     this.append(writer);
-    this.#begun = this.#end;
+    this.#baseEnd = this.#end;
   }
 
   /** Resolves when everything that was added before `rotate` is durable. */
@@ -167,7 +167,7 @@ export class Segments {
 
   /** Deletes at most one segment that durable compaction up to `index` has made obsolete. */
   removeOne(index: number): void {
-    if (this.#closed.count === 1 && this.synced < this.#start + this.#begun) return;
+    if (this.#closed.count === 1 && this.synced < this.#start + this.#baseEnd) return;
     this.#closed.removeOne(index);
   }
 
@@ -226,7 +226,7 @@ export class Segments {
     const half = this.#limit / 2;
     if (this.#end < half) return;
     const sequence = this.#sequence + 1;
-    this.#next ??= new NextSegment(this.#folder, this.#health, sequence, segmentSize(sequence, this.#largest));
+    this.#next ??= new NextSegment(this.#folder, this.#health, sequence, segmentSize(sequence, this.#maxBytes));
     this.#next.advance((this.#end - half) / (half / 2));
   }
 }

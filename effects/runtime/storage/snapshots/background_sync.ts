@@ -7,7 +7,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import type { DiskFile } from "../../disk/disk.ts";
 import type { Health } from "../health.ts";
 
-const UNSYNCED = 1 << 22;
+const MAX_UNSYNCED_BYTES = 1 << 22;
 
 /** An append-only file that is synced in the background. */
 export class BackgroundSync {
@@ -32,7 +32,7 @@ export class BackgroundSync {
     this.#health.attempt(() => this.#file.write(bytes, this.#end));
     this.#end += bytes.length;
     this.#unsynced += bytes.length;
-    if (this.#unsynced < UNSYNCED || this.#syncing !== null) return;
+    if (this.#unsynced < MAX_UNSYNCED_BYTES || this.#syncing !== null) return;
     this.#unsynced = 0;
     this.#syncing = this.#syncOnce();
   }

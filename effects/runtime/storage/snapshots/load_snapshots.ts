@@ -22,7 +22,7 @@ export interface LoadedSnapshots {
   /** The latest snapshot that the log continues from. */
   readonly newest: Option<Snapshot>;
   /** The names of leftover files, to be deleted. */
-  readonly superfluous: readonly string[];
+  readonly obsolete: readonly string[];
   /** Warnings for the operator. */
   readonly notices: readonly string[];
 }
@@ -30,19 +30,19 @@ export interface LoadedSnapshots {
 /** Loads the snapshots in `folder`. Fails unless one is at least as recent as `covered`. */
 export function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<StorageError, LoadedSnapshots> {
   const complete: CompleteSnapshot[] = [];
-  const superfluous: string[] = [];
+  const obsolete: string[] = [];
   const notices: string[] = [];
   let newest: Option<Snapshot> = O.none;
   const names = snapshotNames(folder);
   for (const [name, what] of names) {
     if (what.type === "Incoming") continue;
     if (what.type === "Received" && names.some(([name]) => name === completeName("Made", what.at))) {
-      superfluous.push(name);
+      obsolete.push(name);
       continue;
     }
     if (what.type === "Making" || (what.type === "Received" && isLeftover(what.at, log, covered))) {
       const why = what.type === "Making" ? "it was not finished" : "it was received, but never installed";
-      superfluous.push(name);
+      obsolete.push(name);
       notices.push(`Removed the snapshot ${folder.show(name)}: ${why}.`);
       continue;
     }
@@ -56,7 +56,7 @@ export function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Eithe
   }
   const index = O.isSome(newest) ? newest.value.index : 0;
   if (index < covered.index) return E.left(missing(folder, covered));
-  return E.right({ complete, newest, superfluous, notices });
+  return E.right({ complete, newest, obsolete, notices });
 }
 
 /** Whether there is a complete snapshot. */

@@ -25,7 +25,7 @@ import { type StorageError, StorageFailure } from "../storage.ts";
 export type Pause = () => Promise<void>;
 
 /** Bytes to read before yielding to the event loop. */
-const AT_ONCE = 1 << 21;
+const SLICE_BYTES = 1 << 21;
 
 /** Metadata from a snapshot file's header and end frame. */
 export interface SnapshotEnds {
@@ -78,7 +78,7 @@ export async function* readChunks(
     }
     at += read;
     unpaused += read;
-    if (unpaused >= AT_ONCE) {
+    if (unpaused >= SLICE_BYTES) {
       unpaused = 0;
       await pause();
     }

@@ -60,11 +60,11 @@ export class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
   }
 
   pause(): void {
-    this.giveWay();
+    this.relinquish();
   }
 
   /** Stops receiving. A verification in progress runs to completion and closes the file itself. */
-  giveWay(): void {
+  relinquish(): void {
     if (this.#state === "receiving") this.close();
     this.#state = "over";
   }

@@ -11,7 +11,7 @@ import type { Pause, SnapshotEnds } from "./snapshot_reader.ts";
 export interface ActiveSnapshot {
   readonly name: string;
   /** Stops using the file, because another transfer is taking it over. */
-  giveWay(): void;
+  relinquish(): void;
   close(): void;
 }
 
@@ -20,13 +20,13 @@ export interface CompleteSnapshot extends SnapshotEnds {
 }
 
 /** The directory and services that all snapshots of a storage share. */
-export interface SnapshotPlace {
+export interface SnapshotContext {
   readonly folder: Folder;
   readonly health: Health;
   readonly pause: Pause;
 }
 
-export interface SnapshotStore extends SnapshotPlace {
+export interface SnapshotStore extends SnapshotContext {
   /** Snapshots that are being written or received. */
   readonly active: Set<ActiveSnapshot>;
   /** Delays closing the storage until `operation` settles. */

@@ -19,7 +19,7 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
   readonly #file: BackgroundSync;
   readonly #begin: number;
   #total = NO_CHUNKS;
-  #over = false;
+  #isClosed = false;
 
   constructor(store: SnapshotStore, readonly name: string, snapshot: Snapshot) {
     this.#store = store;
@@ -34,7 +34,7 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
   }
 
   write(chunk: Bytes): void {
-    this.#refuseIfOver();
+    this.#checkOpen();
     if (chunk.length > LONGEST_CHUNK) {
       throw new RangeError(`A snapshot chunk must be at most 1 MiB, got ${chunk.length} bytes.`);
     }
@@ -47,24 +47,24 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
   }
 
   abandon(): void {
-    if (this.#over) return;
+    if (this.#isClosed) return;
     this.close();
     const { folder, health } = this.#store;
     health.attempt(() => folder.remove(this.name));
   }
 
   /** Nothing to do: a local snapshot's file is never shared. */
-  giveWay(): void {}
+  relinquish(): void {}
 
   close(): void {
-    this.#over = true;
+    this.#isClosed = true;
     this.#file.close();
     this.#store.active.delete(this);
   }
 
   async #end(): Promise<number> {
-    this.#refuseIfOver();
-    this.#over = true;
+    this.#checkOpen();
+    this.#isClosed = true;
     const { name } = this;
     const file = this.#file;
     const snapshot = { ...this.#snapshot, data: NO_BYTES };
@@ -76,9 +76,9 @@ export class FileSnapshotWriter implements SnapshotWriter, ActiveSnapshot {
     return file.size;
   }
 
-  #refuseIfOver(): void {
+  #checkOpen(): void {
     this.#store.health.check();
-    if (this.#over) throw new TypeError("Cannot write to a snapshot that is finished or abandoned.");
+    if (this.#isClosed) throw new TypeError("Cannot write to a snapshot that is finished or abandoned.");
   }
 
   #flush(): void {

@@ -16,7 +16,7 @@ import type { Health } from "../health.ts";
 import { completeName, incomingName, makingName, snapshotName } from "./snapshot_names.ts";
 import { type Pause, readChunks } from "./snapshot_reader.ts";
 import { FileSnapshotReceiver } from "./snapshot_receiver.ts";
-import type { ActiveSnapshot, CompleteSnapshot, SnapshotPlace, SnapshotStore } from "./snapshot_store.ts";
+import type { ActiveSnapshot, CompleteSnapshot, SnapshotContext, SnapshotStore } from "./snapshot_store.ts";
 import { FileSnapshotWriter } from "./snapshot_writer.ts";
 import type { SnapshotFile, SnapshotReceiver, SnapshotWriter } from "../storage.ts";
 
@@ -31,7 +31,7 @@ export class StoredSnapshots implements SnapshotStore {
   #made = 0;
 
   /** `newest` is the latest snapshot usable for recovery, or `ORIGIN`. */
-  constructor(place: SnapshotPlace, found: readonly CompleteSnapshot[], newest: EntryId) {
+  constructor(place: SnapshotContext, found: readonly CompleteSnapshot[], newest: EntryId) {
     this.#newest = newest;
     this.folder = place.folder;
     this.health = place.health;
@@ -58,7 +58,7 @@ export class StoredSnapshots implements SnapshotStore {
   /** Starts or resumes a transfer. An earlier transfer of the same file is assumed dead and is stopped. */
   receive(from: NodeId, at: EntryId, size: number): SnapshotReceiver {
     const name = incomingName(from, at, size);
-    for (const other of this.active) if (other.name === name) other.giveWay();
+    for (const other of this.active) if (other.name === name) other.relinquish();
     return new FileSnapshotReceiver(this, { name, at, size });
   }
 
