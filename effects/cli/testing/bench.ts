@@ -1,17 +1,17 @@
 /**
- * `bench`: runs one workload of the speed protocol and prints what it took.
+ * `bench`: measures the reducer on one workload.
  *
  * @module
  */
 import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import type { Problem } from "../../runtime/problem.ts";
-import { bundledWorkloads } from "../../testing/bench/bundled.ts";
+import { attempt, type Problem } from "../../runtime/problem.ts";
+import { bundledWorkloads, touchYoungHeap, TUNED_V8_FLAGS } from "../../testing/bench/bundled.ts";
 import { measure, type Stopwatch, WORKLOADS } from "../../testing/bench/workloads.ts";
+import { isBundled, ownProgram } from "../../testing/processes/own_program.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { BenchOptions } from "./bench_options.ts";
@@ -23,17 +23,30 @@ export function bench({ bundled, operations, workload }: BenchOptions, output: O
     const why = `Cannot run ${workload}: there is no such workload. Choose one of ${names.join(", ")}.`;
     return TE.fromEither(E.left(new BadInput(why)));
   }
-  return pipe(
-    bundled ? bundledWorkloads : TE.right({ measure }),
-    TE.orElse(({ message }) => { // as where the registry, which has the bundler, cannot be reached
-      output.err(message);
-      return TE.right({ measure });
-    }),
-    TE.map(({ measure }) => {
-      output.out(JSON.stringify(measure(workload, operations, clock)));
-      return 0;
-    }),
-  );
+  if (bundled) return attempt(() => spawnTuned(workload, operations, output));
+  return TE.fromIO(() => {
+    if (isBundled) output.err("note: this CLI is a bundle; a program that imports the modules is somewhat slower.");
+    output.out(JSON.stringify(measure(workload, operations, clock)));
+    return 0;
+  });
+}
+
+/** The child process of `bench --bundled`. Runs unbundled if the bundler is unavailable, for example offline. */
+export async function benchTuned(workload: string, operations: number, output: Output): Promise<void> {
+  const workloads = await bundledWorkloads();
+  if (E.isLeft(workloads)) output.err(workloads.left.message);
+  const run = E.isRight(workloads) ? workloads.right.measure : measure;
+  output.out(JSON.stringify(run(workload, operations, clock, undefined, touchYoungHeap)));
+}
+
+// V8 reads its flags only at startup.
+async function spawnTuned(workload: string, operations: number, output: Output): Promise<ExitCode> {
+  const [program, ...args] = ownProgram(`--v8-flags=${TUNED_V8_FLAGS.join()}`);
+  const child = await new Deno.Command(program, { args: [...args, "bench-tuned", workload, `${operations}`] }).output();
+  const [stdout, stderr] = [child.stdout, child.stderr].map((bytes) => new TextDecoder().decode(bytes).trimEnd());
+  if (stderr !== "") output.err(stderr);
+  if (stdout !== "") output.out(stdout);
+  return child.success ? 0 : 1;
 }
 
 const clock: Stopwatch = {

@@ -14,7 +14,7 @@ export const benchOptions = {
     text,
   ),
   operations: argument("<operations>", "how many", wholeNumber({ least: 64, most: 100_000_000 })),
-  bundled: flag("run them in one file, as deno bundle makes it: a tenth faster"),
+  bundled: flag("measure the best case: bundled, with tuned V8 flags and a pre-touched heap"),
 };
 
 /** What they mean. */

@@ -9,7 +9,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
-import { loadSubject } from "../../testing/sim/batch/load_subject.ts";
+import { loadSubject } from "../../testing/sim/batch/run_seed.ts";
 import { runSeeds } from "../../testing/sim/batch/pool.ts";
 import { Sums } from "../../testing/sim/batch/sums.ts";
 import { missingPairs, unexpectedPairs } from "../../testing/sim/observe/coverage.ts";

@@ -6,6 +6,7 @@
 import { type AnyCommand, command } from "../command.ts";
 import { benchOptions } from "./bench_options.ts";
 import { benchClusterOptions } from "./bench_cluster_options.ts";
+import { addChildCommands } from "./child_commands.ts";
 import { exploreOptions } from "./explore_options.ts";
 import { failoverOptions } from "./failover_options.ts";
 import { incidentsOptions } from "./incidents_options.ts";
@@ -122,4 +123,5 @@ export const testingCommands: readonly AnyCommand[] = [
   benchCommand,
   simulateCommand,
   exploreCommand,
+  { addTo: addChildCommands },
 ];

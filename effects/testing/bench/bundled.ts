@@ -1,19 +1,41 @@
 /**
- * The workloads in one file, as a program that was bundled has them. V8 looks up every function of another module at each call,
- * which costs the reducer a tenth of its time; compiled languages do that once, when they link.
+ * The tuned set-up of `bench --bundled`: a single file, V8 flags and a pre-touched heap. V8 resolves an imported function at every
+ * call, which costs the reducer about a tenth of its time.
  *
  * @module
  */
+import { pathToFileURL } from "node:url";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { bundle } from "../../replay/viewer/bundle.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
+import { isBundled } from "../processes/own_program.ts";
 
-/** Bundles the workloads and imports the result. */
+/** More inlining, and a large young generation that is collected on one thread. */
+export const TUNED_V8_FLAGS: readonly string[] = [
+  "--max-inlined-bytecode-size-cumulative=3000",
+  "--no-lazy-feedback-allocation",
+  "--no-allocation-site-pretenuring",
+  "--no-parallel-scavenge",
+  "--min-semi-space-size=128",
+  "--max-semi-space-size=128",
+  "--initial-old-space-size=256",
+  "--max-valid-polymorphic-map-count=5",
+];
+
+/** Imports the workloads as a single file, bundling them first unless this program is already a bundle. */
 export const bundledWorkloads: TaskEither<BadInput, typeof import("./workloads.ts")> = TE.tryCatch(
   async () => {
-    const text = await bundle(new URL("./", import.meta.url), "workloads.ts");
+    if (isBundled) return await import("./workloads.ts");
+    if (Deno.build.standalone) throw new Error("A compiled executable has no bundler.");
+    const here = new URL("./", import.meta.url);
+    const text = await bundle(here.protocol === "file:" ? here : pathToFileURL("./"), `${here}workloads.ts`);
     return await import(`data:text/javascript,${encodeURIComponent(text)}`);
   },
-  (error) => new BadInput(`The workloads run from many files, and slower. ${String(error)}`),
+  (error) => new BadInput(`Running the workloads unbundled, which is slower. ${String(error)}`),
 );
+
+/** Allocates 320 MB, so that the page faults of both 128 MB semi-spaces happen before the timed part. */
+export function touchYoungHeap(): void {
+  for (let i = 0; i < 5_000; i++) new Array<number>(8_192).fill(i);
+}

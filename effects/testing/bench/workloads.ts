@@ -58,7 +58,13 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
 };
 
 /** Runs `workload` with `count` operations, after `before` operations on a cluster that is thrown away. */
-export function measure(name: string, count: number, clock: Stopwatch, before = WARM_UP): Figures {
+export function measure(
+  name: string,
+  count: number,
+  clock: Stopwatch,
+  before = WARM_UP,
+  afterWarmUp?: () => void,
+): Figures {
   const workload = WORKLOADS[name];
   const whole = (n: number): number => workload.batched ? n - (n % BATCH) : n;
   const settings = (compacts: boolean): ClusterSettings => ({
@@ -68,7 +74,7 @@ export function measure(name: string, count: number, clock: Stopwatch, before = 
     compacts: compacts && workload.only === undefined,
   });
   warmUp(workload, elected(settings(true)), whole(before));
-  useYoungHeap();
+  afterWarmUp?.();
 
   const ops = whole(count);
   const from = workload.long ? ops - Math.floor(ops / 10) : 0;
@@ -118,12 +124,6 @@ function warmUp(workload: Workload, cluster: Cluster, count: number): void {
   elect(cluster, 2);
   elect(cluster, 1);
   workload.run(cluster, part + cluster.member(1).machine.index - before, count);
-}
-
-// The system hands out memory when it is first written to, and not every warm-up writes to all of the young heap. These are 320 MB;
-// the task `bench` gives it two halves of 128.
-function useYoungHeap(): void {
-  for (let i = 0; i < 5_000; i++) new Array<number>(8_192).fill(i);
 }
 
 function replicate(cluster: Cluster, from: number, to: number): void {

@@ -1,12 +1,47 @@
 /**
- * This very program, for other processes.
+ * Starts the raftfold CLI in a child process, whether it runs from source, JSR, a bundle or a compiled executable.
  *
  * @module
  */
+import { BadInput } from "../../runtime/input/bad_input.ts";
 
-/** The program and its first arguments; those of the command line follow. `flags` are for Deno. */
+/** Whether a bundler has merged this module into another file. */
+export const isBundled: boolean = isBundle(import.meta.url);
+
+/** How the current process was started. */
+export interface Launch {
+  readonly execPath: string;
+  /** The URL of this module, or of the bundle that contains it. */
+  readonly moduleUrl: string;
+  /** Whether `execPath` was built by `deno compile`. */
+  readonly standalone: boolean;
+  readonly args: readonly string[];
+}
+
+const COMMANDS_WITH_CHILDREN = ["start", "torture", "failover", "incidents", "bench", "bench-cluster"];
+
+/** The executable and the arguments that precede a CLI command. `flags` go to `deno run`. */
 export function ownProgram(...flags: readonly string[]): readonly string[] {
-  const cli = new URL("../../cli.ts", import.meta.url).href;
-  // From the cache: processes that start together would wait for each other to fill a folder.
-  return [Deno.execPath(), "run", "--quiet", "--node-modules-dir=none", "--allow-all", ...flags, cli];
+  const { args, build: { standalone } } = Deno;
+  return programOf({ execPath: Deno.execPath(), moduleUrl: import.meta.url, standalone, args }, flags);
+}
+
+/** {@linkcode ownProgram} for a given launch. */
+export function programOf(
+  { args, execPath, moduleUrl, standalone }: Launch,
+  flags: readonly string[] = [],
+): readonly string[] {
+  const isSingleFile = standalone || isBundle(moduleUrl);
+  // A wrapper that calls `main` with fixed arguments would spawn copies of itself without end.
+  if (isSingleFile && !COMMANDS_WITH_CHILDREN.includes(args[0])) {
+    throw new BadInput("Cannot start a child process: a bundled or compiled program must pass Deno.args to main().");
+  }
+  if (standalone) return [execPath];
+  const cli = isSingleFile ? moduleUrl : new URL("../../cli.ts", moduleUrl).href;
+  // Use the global cache: processes that start together would contend for the lock on node_modules.
+  return [execPath, "run", "--quiet", "--node-modules-dir=none", "--allow-all", ...flags, cli];
+}
+
+function isBundle(moduleUrl: string): boolean {
+  return !moduleUrl.endsWith("/processes/own_program.ts");
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { SourceCopy } from "./copy.ts";
 import type { Found } from "./detector.ts";
 import { huntFor } from "./hunts.ts";
@@ -61,5 +62,5 @@ function tableOf(found: ReadonlyMap<Mutant, Found>): string {
 if (import.meta.main) {
   const table = tableOf(await huntForAll(MUTANTS));
   Deno.writeTextFileSync(PAGE, Deno.readTextFileSync(PAGE).replace(TABLE, () => table));
-  await new Deno.Command(Deno.execPath(), { args: ["fmt", "--quiet", PAGE.pathname] }).output();
+  await new Deno.Command(Deno.execPath(), { args: ["fmt", "--quiet", fileURLToPath(PAGE)] }).output();
 }

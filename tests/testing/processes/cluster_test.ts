@@ -6,6 +6,7 @@
 import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import { fileURLToPath } from "node:url";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
 import { NodeProcess } from "../../../effects/testing/processes/node_process.ts";
@@ -101,7 +102,7 @@ test("a process whose output only looks like the line that says it is ready is n
   }));
 
 test("no node outlives the program that has started it, also if that is killed", async () => {
-  const program = new URL("./abandon_node.ts", import.meta.url).pathname;
+  const program = fileURLToPath(new URL("./abandon_node.ts", import.meta.url));
   const args = ["run", "--allow-all", "--no-check", decodeURIComponent(program)];
   const parent = new Deno.Command(Deno.execPath(), { args, stdin: "null", stdout: "piped" }).spawn();
   let address = "";

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import type { ProcessClusterOptions } from "../../../effects/testing/processes/cluster.ts";
 
 /** The program of a stand-in, for `ProcessCluster`. */
@@ -11,7 +12,7 @@ export const FAKE_NODE: readonly string[] = [
   "run",
   "--node-modules-dir=none",
   "--allow-all",
-  decodeURIComponent(new URL("fake_node.ts", import.meta.url).pathname),
+  fileURLToPath(new URL("fake_node.ts", import.meta.url)),
 ];
 
 /** Options of a cluster of stand-ins. */

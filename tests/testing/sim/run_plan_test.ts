@@ -8,6 +8,7 @@ import {
   assertNotEquals,
   assertStringIncludes,
 } from "@std/assert";
+import { fileURLToPath } from "node:url";
 import { violated } from "../../../effects/replay/check.ts";
 import type { Recorder } from "../../../effects/runtime/node/recorder.ts";
 import type { App } from "../../../effects/testing/sim/app.ts";
@@ -51,7 +52,7 @@ import { PROFILES } from "${new URL("../../../effects/testing/sim/plan/profiles.
     import { counterApp, proposals, shortPlan } from "${new URL("./setup.ts", import.meta.url)}";
     const { hash } = await runPlan(counterApp, shortPlan(7, PROFILES.chaos, 15), { workload: proposals });
     console.log(hash);`;
-  const config = new URL("../../../deno.json", import.meta.url).pathname;
+  const config = fileURLToPath(new URL("../../../deno.json", import.meta.url));
   const command = new Deno.Command(Deno.execPath(), {
     args: ["run", "--no-check", "--config", config, `data:application/typescript,${encodeURIComponent(code)}`],
   });

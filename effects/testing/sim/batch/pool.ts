@@ -1,25 +1,30 @@
 /**
- * Runs seeds on all cores: a worker for each, which runs one seed after the other.
+ * Distributes seeds over worker threads.
  *
  * @module
  */
+import { existsSync } from "node:fs";
 import type { Job, Ran, SeedResult } from "./job.ts";
+import { runSeed } from "./run_seed.ts";
 
-/** What to run, and who takes the results. */
+const WORKER = new URL("./seed_worker.ts", import.meta.url);
+
+/** A batch of seeds and the consumer of their results. */
 export interface Work {
   readonly workers: number;
-  /** What they are told first. */
   readonly job: Job;
-  /** The seeds, each of which is run once. They are begun in order. */
+  /** Each seed runs once; seeds start in this order. */
   readonly seeds: Iterator<number>;
-  /** Takes the results in the order of the seeds, whichever worker was done first. */
+  /** Receives the results in seed order, regardless of which worker finishes first. */
   readonly take: (result: SeedResult) => Promise<void>;
   /** Whether another seed may begin. */
   readonly goesOn: () => boolean;
 }
 
-/** Runs the seeds, and resolves when all that were begun are done and taken. */
+/** Runs the seeds, and resolves when every started seed has been passed to `take`. */
 export async function runSeeds({ workers, job, seeds, take, goesOn }: Work): Promise<void> {
+  // Bundles and compiled executables may lack the worker's file. Seeds then run on this thread, one at a time.
+  const hasWorker = WORKER.protocol !== "file:" || existsSync(WORKER);
   const done = new Map<number, SeedResult>();
   let [begun, taken] = [0, 0];
   let taking = Promise.resolve();
@@ -31,23 +36,23 @@ export async function runSeeds({ workers, job, seeds, take, goesOn }: Work): Pro
     }
   };
   const work = async (): Promise<void> => {
-    const worker = new SeedWorker(job);
+    const worker = hasWorker ? new SeedWorker(job) : null;
     try {
       while (!broken && goesOn()) {
         const next = seeds.next();
         if (next.done) return;
         const number = begun++;
-        done.set(number, await worker.run(next.value));
+        done.set(number, await (worker?.run(next.value) ?? runSeed(job, next.value)));
         await (taking = taking.then(takeInOrder));
       }
     } catch (error) {
       broken = true;
       throw error;
     } finally {
-      worker.close();
+      worker?.close();
     }
   };
-  const ends = await Promise.allSettled(Array.from({ length: workers }, work));
+  const ends = await Promise.allSettled(Array.from({ length: hasWorker ? workers : 1 }, work));
   for (const end of ends) if (end.status === "rejected") throw end.reason;
 }
 
@@ -55,11 +60,11 @@ class SeedWorker {
   readonly #worker: Worker;
 
   constructor(job: Job) {
-    this.#worker = new Worker(new URL("./seed_worker.ts", import.meta.url), { type: "module" });
+    this.#worker = new Worker(WORKER, { type: "module" });
     this.#worker.postMessage(job);
   }
 
-  /** Runs a seed; rejects if the worker cannot go on. */
+  /** Runs a seed; rejects if the worker fails. */
   run(seed: number): Promise<SeedResult> {
     const { promise, resolve, reject } = Promise.withResolvers<SeedResult>();
     this.#worker.onmessage = ({ data }: MessageEvent<Ran>) =>

@@ -1,13 +1,12 @@
 /**
- * A worker that runs seeds: it receives its job first, and then one seed after the other.
+ * The worker thread of `simulate`. It receives a job, then one seed at a time.
  *
  * @module
  */
-import { makePlan } from "../plan/make_plan.ts";
-import type { Job, Ran, SeedResult } from "./job.ts";
-import { loadSubject } from "./load_subject.ts";
+import type { Job, Ran } from "./job.ts";
+import { runSeed } from "./run_seed.ts";
 
-/** The global object of a worker, for which the compiler has no type here. */
+/** The worker's global scope, which the project's `lib` setting does not declare. */
 interface WorkerPort {
   onmessage: ((event: MessageEvent<Job | number>) => void) | null;
   postMessage(message: Ran): void;
@@ -34,10 +33,4 @@ async function attempt(job: Job, seed: number): Promise<Ran> {
   } catch (error) {
     return { type: "Broken", message: error instanceof Error ? error.stack ?? error.message : String(error) };
   }
-}
-
-async function runSeed({ subject, plan, histories }: Job, seed: number): Promise<SeedResult> {
-  const { run } = await loadSubject(subject);
-  const { outcome, history } = await run(makePlan(seed, plan));
-  return { seed, outcome, history: histories ? history() : "" };
 }

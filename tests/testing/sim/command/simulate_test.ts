@@ -8,7 +8,7 @@ import { simulateCommand } from "../../../../effects/cli/testing/testing_command
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { RunRecording } from "../../../../effects/testing/sim/batch/recording.ts";
-import { loadSubject } from "../../../../effects/testing/sim/batch/load_subject.ts";
+import { loadSubject } from "../../../../effects/testing/sim/batch/run_seed.ts";
 import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
 import { CapturedOutput } from "../../../../effects/cli/terminal/output.ts";

@@ -1,11 +1,19 @@
 /**
- * Loads the application that the command simulates.
+ * Runs one seed of the `simulate` command.
  *
  * @module
  */
+import { makePlan } from "../plan/make_plan.ts";
+import type { Job, SeedResult } from "./job.ts";
 import type { Subject } from "./subject.ts";
 
-/** What the module at `specifier` exports as `subject`; RaftKV without one. */
+export async function runSeed({ subject, plan, histories }: Job, seed: number): Promise<SeedResult> {
+  const { run } = await loadSubject(subject);
+  const { outcome, history } = await run(makePlan(seed, plan));
+  return { seed, outcome, history: histories ? history() : "" };
+}
+
+/** Imports the `subject` export of the module at `specifier`, or RaftKV if `specifier` is null. */
 export async function loadSubject(specifier: string | null): Promise<Subject> {
   const module: unknown = specifier === null ? await import("./kv_subject.ts") : await import(specifier);
   if (hasSubject(module)) return module.subject;

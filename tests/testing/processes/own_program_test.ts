@@ -1,0 +1,46 @@
+/**
+ * The CLI can start itself however it was distributed.
+ *
+ * @module
+ */
+import { assertEquals, assertThrows } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { bundle } from "../../../effects/replay/viewer/bundle.ts";
+import { programOf } from "../../../effects/testing/processes/own_program.ts";
+import { longTest } from "../../long.ts";
+
+describe("programOf", () => {
+  const root = "https://jsr.io/@raftfold/raftfold/0.1.0/effects";
+  const moduleUrl = `${root}/testing/processes/own_program.ts`;
+  const launch = { execPath: "/bin/app", moduleUrl, standalone: false, args: ["start"] };
+
+  it("runs the CLI of the same JSR version", () => assertEquals(programOf(launch).at(-1), `${root}/cli.ts`));
+
+  it("runs a bundle under any name", () => {
+    assertEquals(programOf({ ...launch, moduleUrl: "file:///opt/raft.js" }).at(-1), "file:///opt/raft.js");
+  });
+
+  it("passes no Deno arguments to a compiled executable", () => {
+    assertEquals(programOf({ ...launch, standalone: true }), ["/bin/app"]);
+  });
+
+  it("refuses to respawn a wrapper that ignores its arguments", () => {
+    assertThrows(() => programOf({ ...launch, standalone: true, args: [] }), Error, "must pass Deno.args");
+  });
+});
+
+longTest("a bundle of the CLI runs bench --bundled and simulate without any other file", async () => {
+  const cwd = await Deno.makeTempDir();
+  const run = async (...args: string[]) => {
+    const { stdout } = await new Deno.Command(Deno.execPath(), { args: ["run", "-A", "raft.js", ...args], cwd })
+      .output();
+    return JSON.parse(new TextDecoder().decode(stdout));
+  };
+  try {
+    await Deno.writeTextFile(`${cwd}/raft.js`, await bundle(new URL("../../../effects/", import.meta.url), "cli.ts"));
+    assertEquals((await run("bench", "--bundled", "W1", "128")).checksum, 1171923336);
+    assertEquals((await run("simulate", "--seeds", "1..2", "--seconds", "1", "--json")).tally.runs, 2);
+  } finally {
+    await Deno.remove(cwd, { recursive: true });
+  }
+});
