@@ -1,5 +1,5 @@
 /**
- * `bench-cluster`: how fast three node processes on this machine are, with durable writes.
+ * `bench-cluster`: measures the throughput and latency of local node processes with durable writes.
  *
  * @module
  */
@@ -75,7 +75,7 @@ async function measure(cluster: ProcessCluster, options: BenchClusterOptions, ou
   return rows.some(({ failures }) => failures > 0) ? 1 : 0;
 }
 
-/** By the log, all of it is kept; by a snapshot, hardly anything. */
+/** Keeps the whole log for `--catch-up`, and compacts aggressively to force a snapshot for `--snapshot`. */
 function backlogFlags({ catchUp, snapshot }: BenchClusterOptions): readonly string[] {
   if (catchUp !== undefined) return ["--compact-entries", "10000000"];
   return snapshot === undefined ? [] : ["--compact-entries", "2000", "--keep-entries", "100"];
@@ -105,7 +105,7 @@ async function followerReturns(
       `${backlog.writes.toLocaleString("en")} writes of ${backlog.valueBytes} bytes while a follower was down`,
     );
     output.out(
-      `applied ${seconds.toFixed(2)} s after it was ready: ${
+      `caught up ${seconds.toFixed(2)} s after restarting: ${
         Math.round(backlog.writes / seconds).toLocaleString("en")
       } entries/s`,
     );
@@ -113,14 +113,14 @@ async function followerReturns(
       output.out(`snapshot of ${(bytes / 1e6).toFixed(0)} MB sent in ${ms} ms: ${(bytes / 1e3 / ms).toFixed(0)} MB/s`);
     }
     output.out(
-      `memory above before: leader ${leaderMiB?.toFixed(0) ?? "?"} MiB, follower ${followerMiB?.toFixed(0) ?? "?"} MiB`,
+      `peak memory growth: leader ${leaderMiB?.toFixed(0) ?? "?"} MiB, follower ${followerMiB?.toFixed(0) ?? "?"} MiB`,
     );
     output.out(`elections: ${elections}`);
   }
   return returned.elections === 0 ? 0 : 1;
 }
 
-/** What the leader's log says of snapshots that have arrived. */
+/** Reads the completed snapshot transfers from the leader's log file. */
 async function snapshotsSent(log: string): Promise<readonly { readonly bytes: number; readonly ms: number }[]> {
   const lines = (await Deno.readTextFile(log)).split("\n").filter((line) => line.includes('"A snapshot was sent"'));
   return lines.map((line) => JSON.parse(line)).filter(({ arrived }) => arrived);

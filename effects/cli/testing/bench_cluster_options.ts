@@ -1,5 +1,5 @@
 /**
- * What `bench-cluster` takes.
+ * The options of `bench-cluster`.
  *
  * @module
  */
@@ -11,27 +11,27 @@ import { nodes } from "./cluster_options.ts";
 export const benchClusterOptions = {
   clients: withDefault(
     "<list>",
-    "how many at the same time",
+    "numbers of concurrent clients to measure",
     listOf(wholeNumber({ least: 1, most: 4_096 })),
     "1,64,256",
   ),
   operations: withDefault("<list>", "put, get", listOf(oneOf(["put", "get"])), "put,get"),
-  seconds: withDefault("<n>", "how long each is measured", decimalNumber({ least: 0.001, most: 600 }), "5"),
+  seconds: withDefault("<n>", "duration of each measurement", decimalNumber({ least: 0.001, most: 600 }), "5"),
   nodes: nodes(1),
-  store: withDefault("<kind>", `where the pairs are kept: ${STORES.join(", ")}`, oneOf(STORES), "sqlite"),
+  store: withDefault("<kind>", `storage engine: ${STORES.join(", ")}`, oneOf(STORES), "sqlite"),
   catchUp: optional(
     "<entries>",
-    "instead: how fast a follower that was down for so many entries gets them from the log",
+    "instead, measure how fast a follower catches up on this many log entries",
     positive,
   ),
   snapshot: optional(
     "<MB>",
-    "instead: how fast one that was down gets a snapshot of so many megabytes",
+    "instead, measure how fast a follower installs a snapshot of this size",
     decimalNumber({ least: 0.001 }),
   ),
   tls: optional(
     "<folder>",
-    "with TLS between the nodes: ca.pem, and N.pem with N.key for node N, are in the folder",
+    "use TLS between nodes; the directory holds ca.pem, and N.pem and N.key for node N",
     text,
   ),
   json,

@@ -1,21 +1,19 @@
 /**
- * What `bench` takes.
+ * The arguments and options of `bench`.
  *
  * @module
  */
 import { argument, flag, type ValuesOf } from "../parameter.ts";
 import { text, wholeNumber } from "../option_parsers.ts";
 
-/** Its arguments. */
 export const benchOptions = {
   workload: argument(
     "<workload>",
     "W1 replicate-3, W2 replicate-5, W3 pipeline-3, W4 batch-3, W5 elections-3, W6 heartbeat-5, W7 tick-idle, W8 long-log-3",
     text,
   ),
-  operations: argument("<operations>", "how many", wholeNumber({ least: 64, most: 100_000_000 })),
+  operations: argument("<operations>", "number of operations", wholeNumber({ least: 64, most: 100_000_000 })),
   bundled: flag("measure the best case: bundled, with tuned V8 flags and a pre-touched heap"),
 };
 
-/** What they mean. */
 export type BenchOptions = ValuesOf<typeof benchOptions>;

@@ -6,9 +6,9 @@
 import { type Parameter, withDefault } from "../parameter.ts";
 import { wholeNumber } from "../option_parsers.ts";
 
-/** How many nodes there are: at least `least`. */
+/** The `--nodes` option, with `least` as its minimum. */
 export function nodes(least: number): Parameter<number> {
-  return withDefault("<n>", "how many nodes", wholeNumber({ least, most: 9 }), "3");
+  return withDefault("<n>", "number of nodes", wholeNumber({ least, most: 9 }), "3");
 }
 
 export const electionMs: Parameter<number> = withDefault(

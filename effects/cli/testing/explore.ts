@@ -1,5 +1,5 @@
 /**
- * `explore`: looks at every state that a small cluster can come to.
+ * `explore`: model-checks every reachable state of a small cluster.
  *
  * @module
  */
@@ -21,7 +21,7 @@ import type { ExploreOptions } from "./explore_options.ts";
 import { reportJson, reportLines } from "./explore_report.ts";
 import { type Task, taskOf } from "./explore_task.ts";
 
-/** Explores what `options` say, and writes a table or one JSON object. */
+/** Runs the exploration and prints a table or one JSON object. */
 export function explore(options: ExploreOptions, output: Output): TaskEither<Problem, ExitCode> {
   const task = taskOf(options);
   return pipe(
@@ -70,5 +70,5 @@ function whyBad(exploration: Exploration, { preset }: Task, { maxStates }: Explo
   if (why !== null || preset === null || preset.changedBy.length > 0 || preset.states === exploration.states) {
     return why;
   }
-  return `There are ${exploration.states} distinct states, and not ${preset.states} as there should be.`;
+  return `Expected ${preset.states} distinct states, found ${exploration.states}.`;
 }

@@ -1,5 +1,5 @@
 /**
- * What `explore` takes.
+ * The options of `explore`.
  *
  * @module
  */
@@ -12,39 +12,41 @@ const count = wholeNumber();
 export const exploreOptions = {
   preset: optional(
     "<name>",
-    `one of: ${Object.keys(PRESETS).join(", ")}; its number of states must come out, unless other options change it`,
+    `one of: ${
+      Object.keys(PRESETS).join(", ")
+    }; also checks the preset's state count, unless other options change the bounds`,
     oneOf(Object.keys(PRESETS)),
   ),
-  nodes: optional("<n>", "voters at the beginning", count),
-  spares: optional("<n>", "further nodes, which can be added", count),
-  terms: optional("<n>", "nobody campaigns for a later term", count),
-  timeouts: optional("<n>", "how many election timeouts; no limit but the terms if it is not given", count),
-  proposals: optional("<n>", "how many commands of clients", count),
-  duplicates: optional("<n>", "how many messages arrive twice", count),
-  crashes: optional("<n>", "how many crashes, each with a restart", count),
-  beats: optional("<n>", "how many rounds of heartbeats", count),
-  changes: optional("<n>", "how many configuration changes", count),
-  snapshots: optional("<n>", "how many snapshots", count),
-  reads: optional("<n>", "how many linearizable reads", count),
-  transfers: optional("<n>", "how many transfers of the leadership", count),
-  checks: optional("<n>", "how many quorum checks", count),
-  unreachable: optional("<n>", "how many reports that a peer cannot be reached", count),
-  drops: optional("<n>", "how many messages are lost (those that never arrive are lost too)", count),
-  inFlight: optional("<n>", "messages from one node to another at the same time; more are lost", count),
-  ordered: flag("messages from one node to another arrive in order, or are lost; otherwise in any order"),
-  forwarding: flag("clients ask followers as well"),
-  delayedWrites: flag("writes become durable later, in order"),
-  delayedApplies: flag("what is committed is applied later, in order"),
-  preVote: flag("campaigns begin with a pre-vote"),
-  checkQuorum: flag("leaders check their quorum, and are protected"),
-  symmetry: negatedFlag("tell states apart that differ only in the numbers of the nodes"),
-  recovery: flag("try from everywhere that a leader can be elected and a command committed again"),
+  nodes: optional("<n>", "initial voters (default: 3)", count),
+  spares: optional("<n>", "extra nodes that can be added", count),
+  terms: optional("<n>", "highest term (default: 2)", count),
+  timeouts: optional("<n>", "maximum election timeouts (default: limited only by --terms)", count),
+  proposals: optional("<n>", "maximum client proposals (default: 1)", count),
+  duplicates: optional("<n>", "maximum duplicated messages", count),
+  crashes: optional("<n>", "maximum crashes, each followed by a restart", count),
+  beats: optional("<n>", "maximum heartbeat rounds", count),
+  changes: optional("<n>", "maximum configuration changes", count),
+  snapshots: optional("<n>", "maximum snapshots", count),
+  reads: optional("<n>", "maximum linearizable reads", count),
+  transfers: optional("<n>", "maximum leadership transfers", count),
+  checks: optional("<n>", "maximum quorum checks", count),
+  unreachable: optional("<n>", "maximum reports of an unreachable peer", count),
+  drops: optional("<n>", "maximum explicit message drops (any message may also stay undelivered)", count),
+  inFlight: optional("<n>", "maximum messages in flight per link; further ones are dropped", count),
+  ordered: flag("links deliver in FIFO order (default: any order)"),
+  forwarding: flag("clients also send requests to followers"),
+  delayedWrites: flag("writes become durable asynchronously, in order"),
+  delayedApplies: flag("committed entries are applied asynchronously, in order"),
+  preVote: flag("enable PreVote"),
+  checkQuorum: flag("enable CheckQuorum"),
+  symmetry: negatedFlag("treat states that differ only in node IDs as distinct"),
+  recovery: flag("check that every state can still elect a leader and commit a command"),
   maxStates: optional(
     "<n>",
-    "look at no more states than these, which is no failure, but proves nothing of the others",
+    "stop after this many states; this is not a failure, but the remaining states are unchecked",
     positive,
   ),
-  record: optional("<folder>", "write a counterexample as recordings, one folder a node", text),
+  record: optional("<folder>", "write a counterexample as recordings, one directory per node", text),
   json,
 };
 

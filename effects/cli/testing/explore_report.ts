@@ -1,5 +1,5 @@
 /**
- * What an exploration says at its end.
+ * Formats the result of an exploration.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import type { Exploration } from "../../testing/explore/exploration.ts";
 import type { TaskPreset } from "./explore_task.ts";
 import { figure, table } from "./table.ts";
 
-/** A table for people, of a preset or of other bounds; `why` says what is wrong, if anything is. */
+/** The report as a table. `why` is the failure message, or null on success. */
 export function reportLines(
   exploration: Exploration,
   preset: TaskPreset | null,
@@ -15,27 +15,27 @@ export function reportLines(
 ): readonly string[] {
   const { states, transitions, depth, exhausted, computed, hosts, inputs, symmetries, ms } = exploration;
   const rows: readonly (readonly [string, string])[] = [
-    ["states", `${figure(states)}${exhausted ? ": all there are" : ", and there are more"}`],
+    ["states", `${figure(states)} (${exhausted ? "complete" : "incomplete"})`],
     ...(preset === null ? [] : [["recorded", recorded(preset)] as const]),
     ["transitions", `${figure(transitions)}, of which ${figure(computed)} had to be computed`],
     ["machines", `${figure(hosts)} distinct, and ${figure(inputs)} inputs`],
-    ["symmetries", symmetries > 1 ? `${symmetries} numberings of the nodes are one state` : "none"],
+    ["symmetries", symmetries > 1 ? `${symmetries} permutations of node IDs count as one state` : "none"],
     ...(exploration.recoveries === 0
       ? []
-      : [["recoveries", `${figure(exploration.recoveries)} sets of machines tried`] as const]),
+      : [["recoveries", `${figure(exploration.recoveries)} combinations of host states checked`] as const]),
     ["depth", `${depth} actions`],
     [
       "speed",
-      ms > 0 ? `${figure(Math.round(states * 1000 / ms))} states a second, ${(ms / 1000).toFixed(1)} s` : "unknown",
+      ms > 0 ? `${figure(Math.round(states * 1000 / ms))} states/s, ${(ms / 1000).toFixed(1)} s` : "unknown",
     ],
-    ["memory", `${exploration.bytesPerState} bytes a state`],
+    ["memory", `${exploration.bytesPerState} bytes per state`],
     ["collision", `a state was missed with a probability of ${exploration.collisionProbability.toExponential(1)}`],
     [
       "invariants",
-      `${exploration.invariants.length} ${why === null ? `hold${whereOf(exploration)}` : "were looked at"}`,
+      `${exploration.invariants.length} ${why === null ? `hold${whereOf(exploration)}` : "checked"}`,
     ],
     ...(isPart(exploration)
-      ? [["proven", "nothing: it stopped early, and any of the other states may be bad"] as const]
+      ? [["proven", "nothing: the search stopped early, and the remaining states are unchecked"] as const]
       : []),
     ...exploration.goals.map(({ name, trace }, i): readonly [string, string] => [
       i === 0 ? "goals" : "",
@@ -46,7 +46,7 @@ export function reportLines(
   return why === null ? lines : [...lines, "", ...why.split("\n")];
 }
 
-/** One object for programs. */
+/** The report for `--json`. */
 export function reportJson(exploration: Exploration, preset: TaskPreset | null, why: string | null): unknown {
   const { limits: { settings: _, ...bounds }, goals, counterexample, ...numbers } = exploration;
   return {
@@ -67,14 +67,14 @@ export function reportJson(exploration: Exploration, preset: TaskPreset | null, 
 function recorded({ name, states, changedBy }: TaskPreset): string {
   return changedBy.length === 0
     ? `${figure(states)} states for the preset ${name}`
-    : `not compared: ${changedBy.join(", ")} makes another exploration of the preset ${name}`;
+    : `not compared: ${changedBy.join(", ")} changes the preset ${name}`;
 }
 
-// It stopped, and not because something was found.
+// Whether the search stopped at a limit, without a counterexample.
 function isPart({ exhausted, counterexample }: Exploration): boolean {
   return !exhausted && counterexample === null;
 }
 
 function whereOf(exploration: Exploration): string {
-  return isPart(exploration) ? " in the states that were looked at" : "";
+  return isPart(exploration) ? " in the visited states" : "";
 }

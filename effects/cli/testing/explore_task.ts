@@ -1,5 +1,5 @@
 /**
- * What the options of `explore` ask for.
+ * Converts the options of `explore` to bounds.
  *
  * @module
  */
@@ -8,26 +8,23 @@ import { PRESETS } from "../../testing/explore/presets.ts";
 import { dashed } from "../parameter.ts";
 import type { ExploreOptions } from "./explore_options.ts";
 
-/** A preset that is explored. */
 export interface TaskPreset {
   readonly name: string;
-  /** How many states it has. */
+  /** The expected number of states. */
   readonly states: number;
-  /** The options that make another exploration of it, so that the number of states says nothing. */
+  /** The options that override the preset. If there are any, the state count is not compared. */
   readonly changedBy: readonly string[];
 }
 
-/** What is to be explored. */
 export interface Task {
   readonly bounds: Bounds;
   /** The preset, if one was named. */
   readonly preset: TaskPreset | null;
 }
 
-/** These options change nothing about the states. */
+/** Options that do not affect the state space. */
 const WITHOUT_EFFECT: readonly string[] = ["preset", "recovery", "record", "json"];
 
-/** The task that `options` describe. */
 export function taskOf(options: ExploreOptions): Task {
   const { ordered, forwarding, delayedWrites, delayedApplies, preVote, checkQuorum } = options;
   const counts = (["nodes", "spares", "terms", "inFlight", ...BUDGETS] as const).flatMap((name) => {
@@ -50,7 +47,7 @@ export function taskOf(options: ExploreOptions): Task {
   };
 }
 
-// A switch that is as it would be anyway changes nothing.
+// A flag at its default value does not count as an override.
 function changersIn(options: ExploreOptions): readonly string[] {
   return Object.entries(options)
     .filter(([name, value]) => !WITHOUT_EFFECT.includes(name) && value !== undefined && value !== (name === "symmetry"))

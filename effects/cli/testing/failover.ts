@@ -1,5 +1,5 @@
 /**
- * `failover`: kills the leader of a cluster of node processes again and again, and says how long it takes to write again.
+ * `failover`: repeatedly kills the leader and measures the time until the next acknowledged write.
  *
  * @module
  */
@@ -19,13 +19,13 @@ import type { FailoverCommandOptions } from "./failover_options.ts";
 import { table } from "./table.ts";
 import type { MakeCluster } from "./torture.ts";
 
-/** What is promised: so many election timeouts, as the median. */
+/** The highest acceptable median failover time, in election timeouts. */
 const PROMISED = 2;
 const HEARTBEATS = 10;
-/** Election timeouts that each wait may take. */
+/** The timeout of each step, in election timeouts. */
 const LONGEST_WAIT = 30;
 
-/** Measures what `options` say; the exit code is 1 if the median is above two election timeouts. */
+/** Runs the measurement. Exits with 1 if the median exceeds two election timeouts. */
 export function failover(
   { json, ...settings }: FailoverCommandOptions,
   output: Output,
@@ -65,8 +65,8 @@ async function measure(
 
 function describe({ waits, medianMs, median }: Failover, { times, nodes, electionMs }: Settings): readonly string[] {
   return table([
-    ["run", `${times} times the leader of ${nodes} nodes was killed; election timeout ${electionMs} ms`],
+    ["run", `killed the leader of ${nodes} nodes ${times} times; election timeout ${electionMs} ms`],
     ["waits", `${waits.map((wait) => wait.toFixed(0)).join(", ")} ms until a write was acknowledged`],
-    ["median", `${medianMs.toFixed(0)} ms: ${median.toFixed(2)} election timeouts; ${PROMISED} are promised`],
+    ["median", `${medianMs.toFixed(0)} ms: ${median.toFixed(2)} election timeouts (limit: ${PROMISED})`],
   ], 10);
 }

@@ -1,5 +1,5 @@
 /**
- * What `failover` takes.
+ * The options of `failover`.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * Where `simulate` writes the histories of clients for other programs that judge them.
+ * Writes the client histories of `simulate` for external linearizability checkers.
  *
  * @module
  */
@@ -18,18 +18,18 @@ export type Histories =
   | { readonly type: "File"; readonly path: string }
   | { readonly type: "Folder"; readonly path: string };
 
-/** Where `options` want them. */
+/** Determines the destination from `--export` and `--history`. */
 export function historiesOf(
   { seeds, minutes, export: form, history, json }: SimulateCommandOptions,
 ): Either<Problem, Histories> {
   const isOne = countSeeds(seeds) === 1 && minutes === undefined;
   if (form === undefined) {
     if (history === undefined) return E.right({ type: "Nowhere" });
-    return refuse("Cannot use --history by itself: add --export porcupine, which says what is written there.");
+    return refuse("--history requires a format: add --export porcupine.");
   }
   if (history !== undefined) return E.right({ type: isOne ? "File" : "Folder", path: history });
   if (!isOne) {
-    return refuse("Cannot write the histories of several runs as one: name a folder for them with --history.");
+    return refuse("Exporting several runs requires a directory: pass one with --history.");
   }
   if (json) return refuse("Cannot write a history and --json to the same output: name a file with --history.");
   return E.right({ type: "Lines" });
@@ -39,7 +39,6 @@ function refuse(why: string): Either<Problem, never> {
   return E.left(new BadInput(why));
 }
 
-/** Writes the history of a run to where it belongs. */
 export async function writeHistory(histories: Histories, { seed, history }: SeedResult, output: Output): Promise<void> {
   switch (histories.type) {
     case "Nowhere":

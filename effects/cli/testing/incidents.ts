@@ -1,5 +1,5 @@
 /**
- * `incidents`: makes incidents happen to clusters of node processes, and says whether `explain` names them.
+ * `incidents`: injects known faults into node processes and checks that `explain` diagnoses them.
  *
  * @module
  */
@@ -24,16 +24,16 @@ import type { IncidentsOptions } from "./incidents_options.ts";
 import { commandLine } from "./repeat.ts";
 import { table } from "./table.ts";
 
-/** What has happened, and what `explain` says of it. */
+/** The injected faults and the output of `explain`. */
 export interface Explained {
   readonly truth: readonly Truth[];
   readonly explanation: string;
 }
 
-/** Makes an incident happen and has it explained; tests put something quicker in the place of processes. */
+/** Runs an incident and `explain`. Tests substitute a version that needs no processes. */
 export type Witness = (incident: Incident, options: RunOptions) => TaskEither<Problem, Explained>;
 
-/** An incident, the first screen about it, and what is wrong with that. */
+/** An incident, the first screen of its explanation, and the errors in that screen. */
 interface Judged {
   readonly name: string;
   readonly truth: readonly Truth[];
@@ -41,7 +41,7 @@ interface Judged {
   readonly problems: readonly string[];
 }
 
-/** Makes the incidents happen one after the other; the exit code is 1 if the first screen about one does not name it. */
+/** Runs the incidents in sequence. Exits with 1 if the first screen of an explanation misses its incident. */
 export function incidents(
   { json, only, out, seed = Math.floor(systemRandom.next() * MOST_SEED) }: IncidentsOptions,
   output: Output,
@@ -78,7 +78,7 @@ export function incidents(
   );
 }
 
-/** Has processes live through it, and asks `explain` as a user would. */
+/** Runs the incident on real processes, then runs `explain` on their recordings. */
 const witnessProcesses: Witness = (incident, options) =>
   pipe(
     runIncident(incident, options),
@@ -119,7 +119,7 @@ function summaryOf(
   return [
     "",
     `${count} incidents, ${wrong.length} not named on the first screen: ${wrong.join(", ")}`,
-    `Their recordings, logs and truth are in ${folder}.`,
+    `Their recordings, logs and injected faults are in ${folder}.`,
     `To repeat them: ${repeat}`,
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * What `incidents` takes.
+ * The options of `incidents`.
  *
  * @module
  */
@@ -11,13 +11,13 @@ import { json, optional, type ValuesOf } from "../parameter.ts";
 const names = INCIDENTS.map(({ name }) => name);
 
 export const incidentsOptions = {
-  only: optional("<list>", `only these: ${names.join(", ")}`, listOf(oneOf(names))),
+  only: optional("<list>", `incidents to run: ${names.join(", ")}`, listOf(oneOf(names))),
   seed: optional(
     "<n>",
-    "what decides how long things last, and whom they happen to; random if it is not given",
+    "seed for fault durations and target nodes (default: random)",
     wholeNumber({ least: 0, most: MOST_SEED }),
   ),
-  out: optional("<folder>", "keep the recordings, the logs and the truth of each incident there", text),
+  out: optional("<folder>", "keep each incident's recordings, logs and injected faults in this directory", text),
   json,
 };
 

@@ -1,11 +1,11 @@
 /**
- * The command line that does the same again.
+ * Builds the command line that reproduces a run.
  *
  * @module
  */
 import { dashed } from "../parameter.ts";
 
-/** `deno task` with the options in `given`, by their names in camel case. What is undefined or false is left out. */
+/** Formats a `deno task` command from camelCase options, omitting those that are undefined or false. */
 export function commandLine(
   task: string,
   given: Readonly<Record<string, string | number | boolean | undefined>>,
@@ -17,7 +17,7 @@ export function commandLine(
   return ["deno task", task, ...words].join(" ");
 }
 
-/** `value`, unless it is the usual one, which need not be given. */
+/** Returns `value`, or undefined if it equals the default. */
 export function unless<A>(usual: A, value: A): A | undefined {
   return value === usual ? undefined : value;
 }

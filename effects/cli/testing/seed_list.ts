@@ -1,5 +1,5 @@
 /**
- * Seeds on a command line.
+ * Parses the `--seeds` option.
  *
  * @module
  */
@@ -15,14 +15,14 @@ export const seedList: Parser<readonly SeedRange[]> = (text) => {
   for (const part of text.split(",")) {
     const [, first, last = first] = /^\s*(\d+)(?:\.\.(\d+))?\s*$/.exec(part) ?? [];
     if (first === undefined) {
-      return E.left(`"${part}" is no number and no range like 1..1000. Put commas between several`);
+      return E.left(`expected comma-separated numbers or ranges such as 1..1000, got "${part}"`);
     }
     const [from, to] = [Number(first), Number(last)];
     if (from > to) return E.left(`"${part}" ends before it begins. Write ${to}..${from}`);
-    if (to > MOST_SEED) return E.left(`${to} is more than ${MOST_SEED}, the greatest seed`);
+    if (to > MOST_SEED) return E.left(`a seed must be at most ${MOST_SEED}, got ${to}`);
     ranges.push({ from, to });
   }
   return countSeeds(ranges) <= MOST_SEEDS
     ? E.right(ranges)
-    : E.left(`these are more than ${MOST_SEEDS.toLocaleString("en")}. Use --minutes for a long run`);
+    : E.left(`at most ${MOST_SEEDS.toLocaleString("en")} seeds are allowed. Use --minutes for a long run`);
 };

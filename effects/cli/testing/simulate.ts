@@ -1,5 +1,5 @@
 /**
- * `simulate`: runs seed after seed on all cores, and says whether every promise was kept.
+ * `simulate`: runs simulations on all cores and reports violated checks.
  *
  * @module
  */
@@ -31,26 +31,25 @@ import {
   type SimulationReport,
 } from "./simulate_report.ts";
 
-/** What tests put in the place of the real thing. */
+/** Dependencies that tests replace. */
 export interface Seam {
-  /** The module that exports what is simulated; RaftKV if it is not given. */
+  /** The module that exports the application to simulate. Default: RaftKV. */
   readonly subject?: string;
   readonly clock?: Clock;
 }
 
 interface Batch extends SimulateCommandOptions {
-  /** How a seed becomes a plan. */
   readonly plan: PlanOptions;
   readonly histories: Histories;
   readonly workers: number;
-  /** Milliseconds until no further seed begins; undefined if the seeds are the end. */
+  /** No seed starts after this many milliseconds. Undefined to run exactly the listed seeds. */
   readonly forMs: number | undefined;
 }
 
-/** So many runs of the profile chaos show everything that can occur. */
+/** The number of chaos runs from which full message and role coverage is required. */
 const ENOUGH = 100;
 
-/** Runs what `options` say, and writes a table, one JSON object or histories. */
+/** Runs the seeds and prints a table, one JSON object or the histories. */
 export function simulate(
   options: SimulateCommandOptions,
   output: Output,
@@ -64,7 +63,7 @@ export function simulate(
 
 function cannotWrite(error: unknown): Problem {
   if (!(error instanceof Deno.errors.PermissionDenied || error instanceof Deno.errors.NotADirectory)) throw error;
-  return new BadInput(`Cannot write: ${error.message}. Name another folder or file.`);
+  return new BadInput(`Cannot write: ${error.message}. Choose another path.`);
 }
 
 function batchOf(options: SimulateCommandOptions, histories: Histories): Batch {
@@ -108,7 +107,7 @@ async function run(batch: Batch, output: Output, seam: Seam): Promise<ExitCode> 
   return isGood(report) ? 0 : 1;
 }
 
-/** Whether the runs are of the usual size. */
+/** Whether the runs have the default size. */
 function isUsual({ nodes, clients, seconds }: PlanOptions): boolean {
   return nodes === undefined && clients === undefined && seconds === undefined;
 }
@@ -123,7 +122,7 @@ async function runAll(
   const began = clock.now();
   let stopped = false;
   const stop = (): void => void (stopped = true);
-  Deno.addSignalListener("SIGINT", stop); // the table says what was found until then
+  Deno.addSignalListener("SIGINT", stop); // Ctrl-C still prints the results so far
   try {
     await runSeeds({
       workers: forMs === undefined ? Math.min(workers, countSeeds(seeds)) : workers,
@@ -144,7 +143,7 @@ async function runAll(
   return sums;
 }
 
-/** The seeds, and all that follow the greatest of them. */
+/** Yields the listed seeds, then counts up from the highest. */
 function* seedsFrom(ranges: readonly SeedRange[]): Generator<number> {
   yield* seedsIn(ranges);
   yield* seedsIn([{ from: Math.max(...ranges.map(({ to }) => to)) + 1, to: MOST_SEED }]);

@@ -1,5 +1,5 @@
 /**
- * Looks closer at the runs of `simulate` that failed.
+ * Records and shrinks the failed runs of `simulate`.
  *
  * @module
  */
@@ -12,12 +12,12 @@ import { Progress } from "../terminal/progress.ts";
 import { commandLine } from "./repeat.ts";
 import type { SimulateCommandOptions } from "./simulate_options.ts";
 
-/** So many failures are recorded, made smaller and told in full; of all others, what was wrong. */
+/** The number of failures that are recorded, shrunk and reported in full. The rest get a summary. */
 const DETAILED = 3;
-/** The most runs that a search for a smaller schedule takes. */
+/** The maximum number of runs spent shrinking one failure. */
 const SHRINK_RUNS = 400;
 
-/** Looks closer at the runs that failed; the recordings of the first ones are in `folder` afterwards. */
+/** Examines the failed runs and writes the recordings of the first few to `folder`. */
 export async function examineAll(
   failed: readonly FailedOutcome[],
   { subject, options, folder, output }: {

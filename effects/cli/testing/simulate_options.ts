@@ -1,5 +1,5 @@
 /**
- * What `simulate` takes.
+ * The options of `simulate`.
  *
  * @module
  */
@@ -11,39 +11,39 @@ import { decimalNumber, oneOf, type Parser, text, wholeNumber } from "../option_
 import { seedList } from "./seed_list.ts";
 
 const porcupine: Parser<"porcupine"> = (form) =>
-  form === "porcupine" ? E.right(form) : E.left(`"${form}" is not porcupine`);
+  form === "porcupine" ? E.right(form) : E.left(`expected porcupine, got "${form}"`);
 
 export const simulateOptions = {
-  seeds: withDefault("<list>", "numbers and ranges with commas between them", seedList, "1..100"),
+  seeds: withDefault("<list>", "comma-separated seeds and ranges", seedList, "1..100"),
   minutes: optional(
     "<n>",
-    "go on for so long, with the seeds that follow",
+    "run for this long, continuing past the listed seeds",
     decimalNumber({ least: 0.001, most: 100_000 }),
   ),
-  profile: withDefault("<name>", `what goes wrong: ${PROFILE_NAMES.join(", ")}`, oneOf(PROFILE_NAMES), "chaos"),
-  nodes: optional("<n>", "how many nodes; if it is not given, the seed decides", wholeNumber(PLAN_LIMITS.nodes)),
-  clients: optional("<n>", "how many clients; if it is not given, the seed decides", wholeNumber(PLAN_LIMITS.clients)),
+  profile: withDefault("<name>", `fault profile: ${PROFILE_NAMES.join(", ")}`, oneOf(PROFILE_NAMES), "chaos"),
+  nodes: optional("<n>", "number of nodes (default: chosen by the seed)", wholeNumber(PLAN_LIMITS.nodes)),
+  clients: optional("<n>", "number of clients (default: chosen by the seed)", wholeNumber(PLAN_LIMITS.clients)),
   seconds: optional(
     "<n>",
-    "simulated seconds of each run; 60 if it is not given",
+    "simulated seconds per run (default: 60)",
     decimalNumber(PLAN_LIMITS.seconds),
   ),
-  leaseReads: flag("leaders answer reads by their lease; if it is not given, the seed decides"),
+  leaseReads: flag("enable lease reads (default: chosen by the seed)"),
   workers: optional(
     "<n>",
-    "how many runs at the same time; one for each core if it is not given",
+    "number of parallel runs (default: one per core)",
     wholeNumber({ least: 1, most: 256 }),
   ),
-  shrink: flag("look for the smallest schedule that fails"),
+  shrink: flag("minimize the fault schedule of a failed run"),
   record: optional(
     "<folder>",
-    "where the recordings of runs that fail go; a new folder if it is not given",
+    "directory for the recordings of failed runs (default: a temporary directory)",
     text,
   ),
-  export: optional("<form>", "write what clients were told for other checkers: porcupine", porcupine),
+  export: optional("<form>", "export client histories for an external checker: porcupine", porcupine),
   history: optional(
     "<path>",
-    "the file for it, or for several seeds the folder; standard output if it is not given",
+    "output file for --export, or a directory for several seeds (default: stdout)",
     text,
   ),
   json,

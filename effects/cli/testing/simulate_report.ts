@@ -11,33 +11,30 @@ import { faultRows, figure, table } from "./table.ts";
 
 /** The results of many runs. */
 export interface SimulationReport {
-  /** Which seeds, as they are written on a command line. */
+  /** The seeds, in command-line syntax. */
   readonly seeds: string;
-  /** The profile of faults. */
   readonly profile: string;
-  /** How many workers have run them. */
   readonly workers: number;
-  /** How long it took. */
   readonly elapsedMs: number;
   readonly tally: Tally;
   /** The runs that failed, in the order of their seeds. */
   readonly failures: readonly FailedRun[];
-  /** Pairs of message and role that have to occur and did not. */
+  /** Required (message, role) pairs that did not occur. */
   readonly missing: readonly Pair[];
   /** Rare pairs that did not occur. */
   readonly rare: readonly Pair[];
-  /** Pairs that have occurred although they count as impossible. */
+  /** Pairs that occurred although they are listed as unreachable. */
   readonly unexpected: readonly Pair[];
-  /** Whether the runs were so many that nothing may be missing. */
+  /** Whether there were enough runs for a missing pair to count as a failure. */
   readonly complete: boolean;
 }
 
-/** Whether no run has failed, every pair has occurred that has to, and none that is impossible. */
+/** Whether all runs passed and the coverage requirements were met. */
 export function isGood({ failures, missing, unexpected, complete }: SimulationReport): boolean {
   return failures.length === 0 && unexpected.length === 0 && (missing.length === 0 || !complete);
 }
 
-/** The report as a table, and the failures behind it. */
+/** The report as a table, followed by the failures. */
 export function describeReport(report: SimulationReport): readonly string[] {
   return [
     ...summary(report),
@@ -50,12 +47,12 @@ export function describeReport(report: SimulationReport): readonly string[] {
   ];
 }
 
-/** The report as one object for programs. */
+/** The report for `--json`. */
 export function reportToJson(report: SimulationReport): unknown {
   return { good: isGood(report), ...report, hoursAnHour: hoursAnHour(report) };
 }
 
-/** A failed run in lines. */
+/** Formats a failed run. */
 export function describeFailed(run: FailedRun): readonly string[] {
   const [title, ...lines] = tellFailure(run);
   return ["", title, ...lines.map((line) => `  ${line}`)];
@@ -69,20 +66,20 @@ function summary(report: SimulationReport): readonly string[] {
     [
       "simulated",
       `${(tally.simulatedMs / 3_600_000).toFixed(2)} hours in ${(elapsedMs / 1000).toFixed(1)} s: ` +
-      `${figure(hoursAnHour(report))} hours an hour`,
+      `${figure(hoursAnHour(report))} times real time`,
     ],
     ["steps", `${figure(tally.steps)} of the reducer`],
     ...faultRows(tally.faults),
     ["elections", figure(tally.elections)],
     ["commits", `${figure(tally.commits)} entries`],
-    ["snapshots", `${figure(tally.snapshotsRestored)} taken over`],
+    ["snapshots", `${figure(tally.snapshotsRestored)} installed`],
     ["requests", `${figure(answered)} answered, ${figure(rejected)} rejected, ${figure(unknown)} unknown`],
     ["failures", failures.length === 0 ? "none" : `${figure(failures.length)} of ${figure(tally.runs)} runs`],
   ];
   return table(rows, 11);
 }
 
-/** How often a node of which role took which message; "-" where that cannot happen. */
+/** The number of messages handled, by type and role. "-" marks unreachable pairs. */
 function matrix({ coverage }: Tally): readonly string[] {
   const rows = MESSAGE_TYPES.map((type) =>
     ROLES.map((role) => {
@@ -99,21 +96,21 @@ function matrix({ coverage }: Tally): readonly string[] {
 
 function describeMissing({ missing, rare, complete }: SimulationReport): readonly string[] {
   const seen = rare.length === 0 ? [] : [`Not seen, and rare: ${describePairs(rare)}.`];
-  if (missing.length === 0) return ["Every message that has to reach a node of a role has reached one.", ...seen];
+  if (missing.length === 0) return ["All required (message, role) pairs were covered.", ...seen];
   return [
     `Not seen: ${describePairs(missing)}.`,
     complete
-      ? "So many runs have to show all of this: something keeps it from happening."
-      : "That is no failure: fewer than 100 runs of the profile chaos and of the usual size need not show all of it.",
+      ? "This many runs must cover these pairs: something prevents them from occurring."
+      : "This is not a failure: full coverage is required only from 100 default-size chaos runs.",
     ...seen,
   ];
 }
 
-/** The pairs that have occurred although they count as impossible, in one line; no line if there are none. */
+/** A line that lists the supposedly unreachable pairs that occurred, if any. */
 export function describeUnexpected({ unexpected }: SimulationReport): readonly string[] {
   if (unexpected.length === 0) return [];
   return [
-    `Seen, although it cannot be: ${describePairs(unexpected)}. Either something is wrong, or what is said of it ` +
+    `Seen, but listed as unreachable: ${describePairs(unexpected)}. This is a bug either in the node or ` +
     "in effects/testing/sim/observe/coverage.ts.",
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * The commands that put clusters to the test: simulated ones, all states of a small one, and clusters of processes.
+ * The commands for simulation, model checking, fault injection and benchmarks.
  *
  * @module
  */
@@ -15,10 +15,9 @@ import { tortureOptions } from "./torture_options.ts";
 
 export const tortureCommand = command({
   name: "torture",
-  summary: "inject faults into a cluster of processes, and check that it keeps its promises",
-  description:
-    "Runs a cluster of node processes under clients that write and read, kills, pauses and cuts off nodes at random, and " +
-    "checks afterwards that every history is linearizable and that no acknowledged write is missing.",
+  summary: "inject faults into node processes and check linearizability",
+  description: "Runs node processes under client load while killing, pausing and partitioning them at random, then " +
+    "checks that the history is linearizable and that no acknowledged write is missing.",
   examples: ["deno task torture", "deno task torture --minutes 10 --seed 7 --nodes 5"],
   takes: tortureOptions,
   load: async () => (await import("./torture.ts")).torture,
@@ -27,8 +26,7 @@ export const tortureCommand = command({
 export const failoverCommand = command({
   name: "failover",
   summary: "measure how long a cluster is without a leader",
-  description:
-    "Kills the leader of a cluster of node processes again and again, and measures the time to the first write that " +
+  description: "Repeatedly kills the leader of a local cluster and measures the time to the first write that " +
     "succeeds. Exit code 1 if the median is above two election timeouts.",
   examples: ["deno task failover", "deno task failover --times 30 --election-ms 500"],
   takes: failoverOptions,
@@ -37,11 +35,10 @@ export const failoverCommand = command({
 
 export const incidentsCommand = command({
   name: "incidents",
-  summary: "make incidents happen to processes, and see whether explain names them",
-  description:
-    "Starts a cluster of node processes that record everything, does one thing to it that happens in production (a process " +
-    "stands still, a disk is slow, the network is cut, …), and has explain tell what happened. Exit code 1 if its first screen " +
-    "does not name nodes, cause and time within half a second, or names something else. Each incident takes about 20 s.",
+  summary: "inject known faults and check that explain diagnoses them",
+  description: "Starts node processes with recording on, injects one production fault (such as a paused process, " +
+    "a slow disk or a partition) and runs explain. Exit code 1 if the first screen of output " +
+    "misses the nodes, the cause or the time (within 0.5 s), or reports another fault. Each incident takes about 20 s.",
   examples: [
     "deno task incidents",
     "deno task incidents --only pause-leader,calm",
@@ -55,7 +52,7 @@ export const benchClusterCommand = command({
   name: "bench-cluster",
   summary: "measure a cluster on this machine",
   description:
-    "Starts node processes with durable writes, has clients ask the leader, and writes rate, latencies and the CPU time of " +
+    "Starts node processes with durable writes, sends requests to the leader, and prints throughput, latency and the CPU time of " +
     "the servers. 64-byte values, 10,000 keys; the clients run in this process.",
   examples: [
     "deno task bench:cluster",
@@ -69,7 +66,7 @@ export const benchClusterCommand = command({
 
 export const benchCommand = command({
   name: "bench",
-  summary: "run one workload of the speed protocol",
+  summary: "measure the reducer on one workload",
   description:
     "Runs a workload with N operations on a cluster in memory, after an untimed warm-up, and writes one JSON object: " +
     "operations, CPU seconds, steps and a checksum of what was replicated.",
@@ -80,11 +77,11 @@ export const benchCommand = command({
 
 export const simulateCommand = command({
   name: "simulate",
-  summary: "run clusters on simulated time with all kinds of faults",
+  summary: "run deterministic simulations with fault injection",
   description:
     "Runs RaftKV nodes on simulated clocks, disks and networks, one run for each seed, on all cores. While clients work, " +
-    "messages are lost, nodes crash and disks fail; every promise of the protocol is checked at every step. The same seed " +
-    "is the same run. Exit code 1 if something was violated, or if 100 runs of the profile chaos do not show everything.",
+    "messages are lost, nodes crash and disks fail; Raft's invariants are checked at every step. A seed always " +
+    "reproduces its run. Exit code 1 on a violation, or if 100 chaos runs miss a required (message, role) pair.",
   examples: [
     "deno task simulate",
     "deno task simulate --seeds 1..1000",
@@ -98,12 +95,12 @@ export const simulateCommand = command({
 
 export const exploreCommand = command({
   name: "explore",
-  summary: "look at every state that a small cluster can come to",
+  summary: "model-check every reachable state of a small cluster",
   description:
-    "Explores the reducer itself, breadth first: messages arrive in any order or never, timeouts pass at any time. Each kind " +
-    "of event happens at most as often as you say. Ends with a table, or with the shortest story of what went wrong. The " +
-    "bounds decide how long it takes: each that is raised multiplies the states. Where output is no terminal, nothing is " +
-    "written until the end; --changes 1 alone takes about two minutes.",
+    "Explores the reducer breadth first: messages arrive in any order or never, and timeouts fire at any time. The options " +
+    "bound each kind of event. Prints a summary or the shortest counterexample. Raising any " +
+    "bound multiplies the number of states. Progress is shown only on a " +
+    "terminal; --changes 1 alone takes about two minutes.",
   examples: [
     "deno task explore",
     "deno task explore --nodes 3 --terms 2 --proposals 1 --crashes 1",
@@ -114,7 +111,7 @@ export const exploreCommand = command({
   load: async () => (await import("./explore.ts")).explore,
 });
 
-/** All of them, in the order of the help. */
+/** The testing commands, in help order. */
 export const testingCommands: readonly AnyCommand[] = [
   tortureCommand,
   failoverCommand,

@@ -1,5 +1,5 @@
 /**
- * `torture`: runs a cluster of node processes, injects faults, and says whether the cluster has kept its promises.
+ * `torture`: injects faults into node processes and checks linearizability, durability and recovery.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { encodeHistory } from "../../testing/history/history.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../testing/processes/cluster.ts";
 import { MOST_SEED } from "../../testing/sim/plan/seeds.ts";
 import type { Cluster } from "../../testing/trials/cluster.ts";
-import { CLUSTER_FAULTS, NODE_FAULTS } from "../../testing/trials/faults.ts";
+import { CLUSTER_FAULTS } from "../../testing/trials/faults.ts";
 import { isGood, type TrialReport } from "../../testing/trials/report.ts";
 import { runTrial, type TrialOptions } from "../../testing/trials/trial.ts";
 import type { ExitCode } from "../exit_code.ts";
@@ -25,16 +25,16 @@ import { OLD_NAMES, type TortureOptions } from "./torture_options.ts";
 
 /** A cluster that is closed when the trial is over. */
 export interface OwnedCluster extends Cluster {
-  /** Ends everything that belongs to it. */
+  /** Stops the nodes and releases their resources. */
   close(): Promise<void>;
 }
 
-/** Makes the cluster for a trial; tests put another one in the place of node processes. */
+/** Creates the cluster. Tests substitute one that needs no processes. */
 export type MakeCluster = (options: ProcessClusterOptions) => OwnedCluster;
 
 const ROUND_MS = 30_000;
 
-/** Tries a cluster as `options` say, and writes a table or one JSON object. */
+/** Runs the trial and prints a table or one JSON object. */
 export function torture(
   options: TortureOptions,
   output: Output,
@@ -65,7 +65,7 @@ export function torture(
   );
 }
 
-/** No node may stay behind, also if somebody ends the trial. */
+/** Runs the trial and stops all nodes afterwards, even after Ctrl-C. */
 async function tryCluster(
   options: TrialOptions,
   cluster: OwnedCluster,
@@ -84,9 +84,9 @@ async function tryCluster(
 
 type TriedOptions = Omit<TortureOptions, "data" | "history" | "json">;
 
-/** What happens in the trial. */
+/** Converts command-line options to trial options. */
 export function trialSettings(
-  { minutes, seed, clients, faults, electionMs, recoveryMs, leaseReads }: TriedOptions,
+  { minutes, seed, clients, faults, electionMs, recoveryMs }: TriedOptions,
   random: Random,
 ): Omit<TrialOptions, "cluster"> {
   return {
@@ -95,15 +95,13 @@ export function trialSettings(
     totalMs: minutes * 60_000,
     roundMs: ROUND_MS,
     seed: seed ?? Math.floor(random.next() * MOST_SEED),
-    // A lease protects reads while clocks run, also where a process is held. It does not where the network cuts a leader off:
-    // that is what is given up for speed, and so it is not tried unless it is asked for.
-    faults: faults ?? (leaseReads ? NODE_FAULTS : CLUSTER_FAULTS),
+    faults: faults ?? CLUSTER_FAULTS,
     thinkMs: 10,
     recoveryMs: recoveryMs ?? Math.max(20_000, 20 * electionMs),
   };
 }
 
-/** Requests end at the server before clients give them up, and the log is cut often, so that snapshots are sent. */
+/** Servers time requests out before clients do, and compact often so that snapshots are sent. */
 export function clusterOptions(
   { nodes, electionMs, leaseReads, store }: TriedOptions,
 ): Omit<ProcessClusterOptions, "folder"> {
@@ -115,7 +113,7 @@ export function clusterOptions(
   return { nodes, electionMs, heartbeatMs: Math.floor(electionMs / 10), proxied: true, flags };
 }
 
-/** The command line that tries the same again, with the seed that was drawn. */
+/** The command line that repeats this trial with the same seed. */
 export function repeatLine(
   { minutes, nodes, clients, faults, electionMs, recoveryMs, store, leaseReads }: TriedOptions,
   seed: number,
@@ -133,7 +131,7 @@ export function repeatLine(
   });
 }
 
-/** Programs that read the numbers of faults may know them by their old names. */
+/** Also reports fault counts under their legacy names, which scripts may read. */
 function withOldNames(report: TrialReport): TrialReport {
   const old = Object.entries(OLD_NAMES).map(([old, name]) => [old, report.faults[name]]);
   return { ...report, faults: { ...report.faults, ...Object.fromEntries(old) } };

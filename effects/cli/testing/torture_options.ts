@@ -1,5 +1,5 @@
 /**
- * What `torture` takes.
+ * The options of `torture`.
  *
  * @module
  */
@@ -16,7 +16,7 @@ export const tortureOptions = {
   minutes: withDefault("<n>", "how long faults happen", decimalNumber({ least: 0.01, most: 100_000 }), "1"),
   seed: optional(
     "<n>",
-    "what determines everything that is drawn; random if it is not given",
+    "seed for faults and requests (default: random)",
     wholeNumber({ least: 0, most: MOST_SEED }),
   ),
   clients: withDefault("<n>", "how many clients", wholeNumber({ least: 1, most: 1_000 }), "8"),
@@ -24,19 +24,19 @@ export const tortureOptions = {
   electionMs,
   recoveryMs: optional(
     "<ms>",
-    "how long each step of a recovery may take",
+    "timeout of each recovery step after the faults end",
     wholeNumber({ least: 100, most: 600_000 }),
   ),
-  leaseReads: flag("leaders answer reads by their lease; no links fail then unless --faults says so"),
-  store: optional("<kind>", `where the nodes keep their pairs: ${STORES.join(", ")}`, oneOf(STORES)),
-  data: optional("<folder>", "the folder of data and logs, which stays", text),
-  history: optional("<file>", "write the history, one JSON object a line", text),
+  leaseReads: flag("enable lease reads"),
+  store: optional("<kind>", `storage engine: ${STORES.join(", ")}`, oneOf(STORES)),
+  data: optional("<folder>", "keep the nodes' data and logs in this directory", text),
+  history: optional("<file>", "write the client history as JSON Lines", text),
   json,
 };
 
 export type TortureOptions = ValuesOf<typeof tortureOptions>;
 
-/** What faults were called in version 0.1. */
+/** Legacy fault names, which `--faults` still accepts. */
 export const OLD_NAMES: Readonly<Record<string, ClusterFault>> = {
   kill: "crashes",
   "kill-all": "blackouts",
@@ -52,7 +52,7 @@ function faultList(given: string): ReturnType<Parser<readonly ClusterFault[]>> {
   return E.traverseArray((name: string) => {
     const known = Object.hasOwn(OLD_NAMES, name) ? OLD_NAMES[name] : CLUSTER_FAULTS.find((fault) => fault === name);
     return known === undefined
-      ? E.left(`"${name}" is none of ${CLUSTER_FAULTS.join(", ")}, all, none`)
+      ? E.left(`expected one of ${CLUSTER_FAULTS.join(", ")}, all, none; got "${name}"`)
       : E.right(known);
   })(given.split(","));
 }

@@ -1,5 +1,5 @@
 /**
- * What came of a trial, as a table.
+ * Formats the result of `torture` as a table.
  *
  * @module
  */
@@ -8,7 +8,6 @@ import { OPERATION_NAMES } from "../../testing/history/operation.ts";
 import type { OutcomeCounts, TrialReport } from "../../testing/trials/report.ts";
 import { faultRows, figure, table } from "./table.ts";
 
-/** The report as a table. */
 export function describeReport(report: TrialReport): readonly string[] {
   const { seed, nodes, clients, rounds, elapsedMs, verdict, failures } = report;
   const seconds = elapsedMs / 1000;
@@ -17,11 +16,11 @@ export function describeReport(report: TrialReport): readonly string[] {
     ["run", `seed ${seed}, ${nodes} nodes, ${clients} clients, ${rounds} rounds in ${seconds.toFixed(0)} s`],
     ...faultRows(report.faults),
     ...OPERATION_NAMES.map((name) => [name, describeOutcomes(report.operations[name])] as const),
-    ["rate", `${figure(total / Math.max(seconds, 0.001))} operations a second were carried out`],
-    ["leader", `at most ${figure(report.leaderAfterMs)} ms after the faults of a round`],
-    ["linearizable", `${ANSWERS[verdict]}: ${figure(report.keys)} histories of one key each`],
-    ["acknowledged", `${figure(report.acknowledged)} writes were looked for by name`],
-    ["promises", failures.length === 0 && verdict === "Linearizable" ? "all kept" : "broken"],
+    ["rate", `${figure(total / Math.max(seconds, 0.001))} successful operations/s`],
+    ["leader", `elected within ${figure(report.leaderAfterMs)} ms of healing`],
+    ["linearizable", `${ANSWERS[verdict]}: ${figure(report.keys)} single-key histories`],
+    ["acknowledged", `${figure(report.acknowledged)} writes checked for durability`],
+    ["result", failures.length === 0 && verdict === "Linearizable" ? "passed" : "failed"],
   ];
   return table(rows, 14);
 }
@@ -29,7 +28,7 @@ export function describeReport(report: TrialReport): readonly string[] {
 const ANSWERS: Readonly<Record<Verdict["type"], string>> = {
   Linearizable: "yes",
   NotLinearizable: "no",
-  GaveUp: "not clear",
+  GaveUp: "unknown",
 };
 
 function describeOutcomes({ ok, failed, unknown }: OutcomeCounts): string {

@@ -1,11 +1,10 @@
 /**
- * A cluster in memory whose host costs as little as possible, so that a benchmark measures the reducer. With the common one
- * of `effects/runtime/host/`, which makes a new value of every step, the workload W1 takes a third longer.
+ * An in-memory cluster with a minimal mutable host, so that benchmarks measure the reducer. With the immutable host in
+ * `effects/runtime/host/`, workload W1 takes a third longer.
  *
- * Messages are delivered first in, first out, round by round. A write is durable at once, and its messages to peers leave
- * with it. Those to the node itself are delivered at the end of the round: of several `Persisted`, and of several
- * acknowledgements, only the last, which stands for the earlier ones (a group commit). A node is given `Applied` every 32
- * entries.
+ * Messages are delivered in FIFO order, round by round, and writes are durable immediately. At the end of a round, each
+ * node receives only its last `Persisted` and its last self-acknowledgement, as in a group commit. It receives
+ * `Applied` every 32 entries.
  *
  * @module
  */
@@ -35,9 +34,8 @@ const RENEWED_EVERY = 64;
 const COMPACT_EVERY = 10_000;
 const COMPACT_KEEP = 1_000;
 
-/** Which nodes there are. */
 export interface ClusterSettings {
-  /** They vote from the start; their ids count from 1. */
+  /** The number of voters. IDs start at 1. */
   readonly voters: number;
   /** The only node that exists, or 0 for all. */
   readonly only: NodeId;
@@ -47,13 +45,13 @@ export interface ClusterSettings {
   readonly ticks: boolean;
 }
 
-/** The nodes, and the messages on their way between them. */
+/** The nodes and the messages in flight between them. */
 export class Cluster {
-  /** Inputs handed to nodes, without the reports of their own disk and state machine. */
+  /** The number of reducer inputs, excluding notifications from a node's own disk and state machine. */
   steps = 0;
   /** Heartbeat responses delivered, or sent to a node that does not exist. */
   heartbeatResponses = 0;
-  /** The nodes that exist, at the positions of their ids. */
+  /** The nodes, indexed by ID. */
   readonly members: (Member | undefined)[];
   #mail = new Mail();
   #drains = 0;
@@ -72,14 +70,12 @@ export class Cluster {
     );
   }
 
-  /** The member with `id`. */
   member(id: NodeId): Member {
     const member = this.members[id];
     if (member === undefined) throw new Error(`Cannot use node ${id}: it does not exist.`);
     return member;
   }
 
-  /** Hands `message` to node `id`. */
   hand(id: NodeId, message: Message): void {
     this.steps++;
     this.member(id).step(message, this.#mail);
@@ -106,15 +102,15 @@ export class Cluster {
     if (++this.#drains % RENEWED_EVERY === 0) this.#renew();
   }
 
-  // The end of a round: what the disk and the state machine of each node have done.
+  // Ends a round by notifying each node of its completed writes and applies.
   #report(): void {
     const { writers } = this.#mail;
     for (let i = 0; i < writers.count; i++) writers.items[i].report(this.#mail);
     writers.count = 0;
   }
 
-  // V8 notes down each new value that an old object gets, which takes longer than the rest of this host: so it has new objects
-  // before they are old.
+  // V8's write barrier on old-generation objects costs more than the rest of this host, so objects are replaced before
+  // they are promoted.
   #renew(): void {
     const { members } = this;
     for (let id = 0; id < members.length; id++) members[id] = members[id]?.renewed();
@@ -122,7 +118,7 @@ export class Cluster {
   }
 }
 
-/** What is to be done in one drain. */
+/** The pending work of one `drain` call. */
 class Mail {
   /** Messages between the nodes. */
   readonly messages = new Queue<PeerMessage>();
@@ -130,14 +126,12 @@ class Mail {
   readonly writers = new Queue<Member>();
 }
 
-/** A list that is used again. */
+/** A queue that reuses its array. */
 class Queue<Item> {
-  /** How many items there are now. */
   count = 0;
-  /** They, and behind them some of earlier uses. */
+  /** Items at `count` and beyond are stale. */
   readonly items: Item[] = [];
 
-  /** Adds an item. */
   put(item: Item): void {
     this.items[this.count++] = item;
   }
@@ -145,15 +139,12 @@ class Queue<Item> {
 
 /** One node with its disk and its state machine. */
 export class Member {
-  /** Where it is now. */
   node: Node;
-  /** What it has applied. */
   readonly machine: RollingHash;
   readonly #compacts: boolean;
   #acknowledgement: PeerMessage | null = null;
   #persisted: Persisted | null = null;
 
-  /** A member that is at `node` and has applied what `machine` says. */
   constructor(node: Node, machine: RollingHash, compacts: boolean) {
     this.node = node;
     this.machine = machine;
@@ -164,12 +155,12 @@ export class Member {
     return this.node.id;
   }
 
-  /** The same in a new object. Everything must have been reported. */
+  /** Returns a fresh copy. Call `report` first. */
   renewed(): Member {
     return new Member(this.node, this.machine, this.#compacts);
   }
 
-  /** Takes one step of the reducer and does what it wants done; what it sends is added to `mail`. */
+  /** Steps the reducer and runs its effects. Outgoing messages are added to `mail`. */
   step(message: Message, mail: Mail): void {
     const next = step(this.node, message);
     this.node = next[0];
@@ -193,7 +184,7 @@ export class Member {
     }
   }
 
-  /** Tells the node what its disk and its state machine have done since. */
+  /** Notifies the node of the writes and applies completed since the last call. */
   report(mail: Mail): void {
     const acknowledgement = this.#acknowledgement;
     const persisted = this.#persisted;
@@ -209,7 +200,7 @@ export class Member {
     if (this.#compacts && applied < mark) this.#compact(mark - COMPACT_KEEP, mail);
   }
 
-  // Memory is durable at once.
+  // Writes complete immediately.
   #write(then: Persist["then"], mail: Mail): void {
     for (let i = 0; i < then.length; i++) {
       const message = then[i];

@@ -1,6 +1,5 @@
 /**
- * Load on a running cluster: each client has a connection of its own, and sends the leader its next request as soon as the last
- * one was answered.
+ * A closed-loop load generator: each client has its own connection to the leader and one request in flight.
  *
  * @module
  */
@@ -10,10 +9,10 @@ import { wait } from "../../runtime/clock/wait.ts";
 export interface LoadOptions {
   /** Where the leader listens for Redis clients. */
   readonly leader: string;
-  /** The clients that ask at the same time. */
+  /** The number of concurrent clients. */
   readonly clients: number;
   readonly operation: "put" | "get";
-  /** For how long, after a warm-up of a quarter of it. */
+  /** The measured duration. A warm-up of a quarter of this time precedes it. */
   readonly seconds: number;
   /** The length of a value in bytes. */
   readonly valueBytes: number;
@@ -28,13 +27,13 @@ export interface Load {
   /** Percentiles of the latency in milliseconds. */
   readonly p50: number;
   readonly p99: number;
-  /** CPU milliseconds of all servers for 1,000 answers; null where the system does not tell. */
+  /** CPU milliseconds of all servers per 1,000 requests. Null if the OS does not report CPU time. */
   readonly cpu: number | null;
-  /** Answers that were errors. */
+  /** The number of error replies. */
   readonly failures: number;
 }
 
-/** Runs the clients, and measures. */
+/** Runs the clients and returns throughput, latency and CPU time. */
 export async function load(options: LoadOptions): Promise<Load> {
   const run = new Run(options);
   const clients = await Promise.all(Array.from({ length: options.clients }, () => Client.connect(options)));
@@ -53,7 +52,7 @@ export async function load(options: LoadOptions): Promise<Load> {
   return { rate, p50: at(0.5), p99: at(0.99), cpu, failures };
 }
 
-/** What the clients share. */
+/** The measurements that all clients add to. */
 class Run {
   measuring = false;
   over = false;
@@ -122,7 +121,7 @@ class Client {
     );
   }
 
-  /** Whether the answer is an error. */
+  /** Sends a request and returns whether the reply is an error. */
   async #ask(request: Uint8Array): Promise<boolean> {
     await this.#connection.write(request);
     let length = 0;
@@ -135,7 +134,7 @@ class Client {
   }
 }
 
-/** Whether the first `length` bytes are a whole answer: one line, or a value behind a line with its length. */
+/** Whether the first `length` bytes hold a complete RESP reply: a single line or a bulk string. */
 function isWhole(bytes: Uint8Array, length: number): boolean {
   const end = bytes.indexOf(0x0a);
   if (end < 0 || end >= length) return false;

@@ -1,5 +1,5 @@
 /**
- * Measures how a follower catches up that was down: by the log, or by a snapshot.
+ * Measures how fast a restarted follower catches up, from the log or from a snapshot.
  *
  * @module
  */
@@ -10,21 +10,20 @@ import { systemClock } from "../../runtime/clock/clock.ts";
 import type { ProcessCluster } from "../processes/cluster.ts";
 import { RespClient } from "../processes/resp_client.ts";
 
-/** What is written while a follower is down. */
+/** The writes that a follower misses while it is down. */
 export interface Backlog {
-  /** How many writes, each an entry of its own. */
+  /** The number of writes, one log entry each. */
   readonly writes: number;
   /** The length of each value in bytes. */
   readonly valueBytes: number;
 }
 
-/** How a follower came back. */
 export interface CatchUp {
-  /** Seconds from its start until everything was applied. */
+  /** Seconds from the follower's restart until it has applied the backlog. */
   readonly seconds: number;
   /** How many elections there were meanwhile. */
   readonly elections: number;
-  /** By how much the memory of leader and follower grew, at the most, in MiB; null where the system does not tell. */
+  /** Peak memory growth in MiB. Null if the OS does not report memory use. */
   readonly leaderMiB: number | null;
   readonly followerMiB: number | null;
 }
@@ -66,7 +65,7 @@ async function write(address: string, { writes, valueBytes }: Backlog): Promise<
   await Promise.all(clients.map(async (client) => {
     if (E.isLeft(client)) throw new Error(client.left);
     while (next < writes) {
-      // INCR beside SET: only SETs of one pipeline would become one entry.
+      // APPEND, because pipelined SETs would be merged into one entry.
       const burst = Array.from({ length: Math.min(64, writes - next) }, () => ["APPEND", `key${next++}`, value]);
       await Promise.all(burst.map((words) => client.right.ask(words, 30_000)));
     }

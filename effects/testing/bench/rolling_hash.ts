@@ -19,7 +19,7 @@ export class RollingHash {
     return this.#hash >>> 0;
   }
 
-  /** Applies the next entries; a gap is an error of the core. */
+  /** Applies the next entries. A gap indicates a bug in the reducer. */
   apply(entries: readonly Entry[]): void {
     for (let i = 0; i < entries.length; i++) {
       const { index, term, data } = entries[i];

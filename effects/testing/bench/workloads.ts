@@ -1,6 +1,5 @@
 /**
- * Eight workloads by which the speed of Raft cores is compared: what is replicated, how much of it is timed, and a
- * checksum that every core must arrive at.
+ * Eight workloads for comparing Raft implementations. Each ends with a checksum that all implementations must agree on.
  *
  * @module
  */
@@ -12,7 +11,7 @@ const PAYLOAD_BYTES = 64;
 const BATCH = 64;
 const WARM_UP = 50_000;
 
-/** What a run has found. */
+/** The measurements of one run. */
 export interface Figures {
   readonly workload: string;
   /** Operations in the timed part. */
@@ -57,7 +56,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   W8: { voters: 3, long: true, run: replicate },
 };
 
-/** Runs `workload` with `count` operations, after `before` operations on a cluster that is thrown away. */
+/** Measures `count` operations of a workload, after `before` warm-up operations on a separate cluster. */
 export function measure(
   name: string,
   count: number,
@@ -114,8 +113,8 @@ function propose(entries: readonly Proposal[]): Message {
   return { type: "Propose", ticket: 0, entries };
 }
 
-// Optimizing compilers learn from what they have seen, and the first election passes before they begin to look. So that
-// the election of the measured cluster does not undo what they have made, the leader is elected once more on the way.
+// The first election happens before the JIT collects type feedback. Re-electing during the warm-up prevents the
+// measured cluster's election from deoptimizing the reducer.
 function warmUp(workload: Workload, cluster: Cluster, count: number): void {
   if (workload.only !== undefined || workload.run === elections) return workload.run(cluster, 0, count);
   const part = BATCH * 16;
@@ -157,7 +156,7 @@ function elections(cluster: Cluster, from: number, to: number): void {
   }
 }
 
-// W6 and W7 have the same election timeouts in every run: what is drawn does not matter to them.
+// W6 and W7 do not depend on randomized election timeouts.
 const tick: Message = { type: "Tick", random: 0.5 };
 
 function heartbeats(cluster: Cluster, from: number, to: number): void {

@@ -1,35 +1,37 @@
 /**
- * What happened between two states, in 32 bits.
+ * Packs the action between two states into 32 bits.
  *
  * @module
  */
 
-/** How an input happened. */
+/** The fault, if any, that accompanies an input. */
 export type Mode = "plain" | "duplicate" | "interrupted" | "drop";
 
 const MODES: readonly Mode[] = ["plain", "duplicate", "interrupted", "drop"];
 
-/** An action: an input of a node, by their numbers. */
+/** An input applied to a node. */
 export interface ActionCode {
-  /** The number of the input. */
+  /** The interned input. */
   readonly input: number;
-  /** The position of the machine. */
+  /** The host's index. */
   readonly node: number;
-  /** How it happened: `duplicate` leaves the message in flight, after `interrupted` the power was off, `drop` loses it. */
+  /**
+   * `duplicate` leaves the message in flight, `interrupted` crashes the node before it persists, `drop` discards the
+   * message.
+   */
   readonly mode: Mode;
 }
 
-/** As one number: 26 bits for the input, 4 for the node, 2 for the mode. */
+/** Uses 26 bits for the input, 4 for the node and 2 for the mode. */
 export function encodeAction(input: number, node: number, mode: 0 | 1 | 2 | 3): number {
   return (input | (node << 26) | (mode << 30)) | 0;
 }
 
-/** From one number. */
 export function decodeAction(code: number): ActionCode {
   return { input: code & 0x3ffffff, node: (code >>> 26) & 15, mode: MODES[code >>> 30] };
 }
 
-/** The number of an action whose input has another number. */
+/** Encodes an action with a different input. */
 export function renamedAction({ node, mode }: Omit<ActionCode, "input">, input: number): number {
   switch (mode) {
     case "plain":

@@ -1,11 +1,9 @@
 /**
- * How state machines were given the log in an exploration, in batches, with snapshots and restarts between them, and whether
- * a state machine comes to the same in each of these ways.
+ * Checks that a state machine's replies do not depend on batch boundaries, snapshots or restarts.
  *
- * Where a log ends says what is in it (the Log Matching Property, §5.3). So an exploration gives a graph: from one end of a
- * log to another by a batch, and at some ends by way of a snapshot to a new machine. A machine is deterministic. If it gives
- * the same replies along every way through this graph, then it did so in every state of the exploration, since every machine
- * there has gone one of these ways.
+ * A log's last entry determines its contents (Log Matching, §5.3). An exploration therefore yields a graph whose
+ * vertices are log positions and whose edges are applied batches and snapshot restores. Every explored state machine
+ * followed one path through this graph, so it is enough to compare the replies along all paths.
  *
  * @module
  */
@@ -18,30 +16,29 @@ import { position } from "../invariants/entries.ts";
 import type { App, MachineContext } from "../sim/app.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 
-/** A way that a state machine goes on. */
+/** An edge of the graph. */
 type Step =
-  /** It is given the entries. */
+  /** Apply a batch of entries. */
   | { readonly type: "batch"; readonly entries: readonly Entry[] }
-  /** Another one is restored from its snapshot. */
+  /** Take a snapshot and restore a new state machine from it. */
   | { readonly type: "restored" };
 
-/** Where two ways differ. */
+/** Two paths that give different replies. */
 export interface Divergence {
-  /** What is different, in a sentence. */
+  /** A description of the difference. */
   readonly sentence: string;
-  /** The two ways, a line each. */
+  /** The two paths, one line each. */
   readonly ways: readonly string[];
 }
 
-/** At most so many ways are tried. */
 const MOST_WAYS = 20_000;
 
-/** Everything that state machines were given in an exploration. */
+/** The batches and snapshot restores seen in an exploration. */
 export class Applications {
   readonly #batches = new Map<string, Map<string, readonly Entry[]>>();
   readonly #snapshots = new Set<string>();
 
-  /** Takes note of what a machine was given. */
+  /** Adds the batches and restores of one transition. */
   note({ applied }: HostOutcome): void {
     for (const work of applied) {
       if (work.type === "restore") this.#snapshots.add(position(work.at));
@@ -56,7 +53,7 @@ export class Applications {
     if (last !== undefined) batches.set(position(last), entries);
   }
 
-  /** All ways from the beginning, the short ones first; a way that is the beginning of another is left out. */
+  /** All maximal paths from the empty log, shortest first. */
   ways(): readonly (readonly Step[])[] {
     const ways: (readonly Step[])[] = [];
     let open: { readonly at: string; readonly steps: readonly Step[] }[] = [{ at: "0/0", steps: [] }];
@@ -74,7 +71,7 @@ export class Applications {
     return ways;
   }
 
-  /** Where the machines of `app` give different replies on two ways; null if they never do. */
+  /** Finds two paths on which `app` replies differently. Returns null if there are none. */
   async divergence<Command, Reply, Query, Answer>(
     app: App<Command, Reply, Query, Answer>,
   ): Promise<Divergence | null> {
@@ -105,7 +102,7 @@ interface Given {
   /** The index and the term of the command. */
   readonly place: string;
   readonly reply: string;
-  /** How many steps of the way had been taken. */
+  /** The number of steps taken along the path. */
   readonly steps: number;
 }
 
@@ -138,7 +135,7 @@ async function applied<Command, Reply, Query, Answer>(
   const given = entries.filter(({ type, data }) => type === "normal" && data.length > 0);
   const commands = given.map(({ data }): Command => {
     const command = machine.codec.command.decode(data);
-    if (E.isLeft(command)) throw new Error(`Cannot decode what was encoded as a command: ${command.left}`);
+    if (E.isLeft(command)) throw new Error(`The command codec cannot decode its own output: ${command.left}`);
     return command.right;
   });
   const { index } = entries[entries.length - 1];

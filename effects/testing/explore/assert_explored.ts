@@ -5,25 +5,25 @@
  */
 import type { Exploration } from "./exploration.ts";
 
-/** An exploration did not come out as it should; the message is the story. */
+/** Thrown when an exploration fails. The message includes any counterexample. */
 export class ExplorationFailure extends Error {
   /** The name of the error. */
   override readonly name = "ExplorationFailure";
-  /** What came of it. */
+  /** The result of the exploration. */
   readonly exploration: Exploration;
 
-  /** Something is wrong with `exploration`; `message` says what. */
+  /** Creates the error for a failed `exploration`. */
   constructor(message: string, exploration: Exploration) {
     super(message);
     this.exploration = exploration;
   }
 }
 
-/** What is demanded. */
+/** Expectations for {@linkcode assertExplored}. */
 export interface Demands {
-  /** The number of distinct states, if it is known. */
+  /** The expected number of distinct states. Default: not checked. */
   readonly states?: number;
-  /** Whether it may end before all states were seen. */
+  /** Whether to accept a search that stopped at a limit. Default: false. */
   readonly partial?: boolean;
 }
 
@@ -35,17 +35,17 @@ export function assertExplored(exploration: Exploration, { states, partial = fal
   const why = failureOf(exploration, partial);
   if (why !== null) throw new ExplorationFailure(why, exploration);
   if (states !== undefined && exploration.states !== states) {
-    throw new ExplorationFailure(`There are ${exploration.states} distinct states, and not ${states}.`, exploration);
+    throw new ExplorationFailure(`Expected ${states} distinct states, found ${exploration.states}.`, exploration);
   }
 }
 
-/** What is wrong with an exploration, in as many lines as that takes; null if nothing is. */
+/** The failure message for an exploration, or null if it passed. */
 export function failureOf({ counterexample, exhausted, states, goals }: Exploration, partial: boolean): string | null {
   if (counterexample !== null) {
     const { check, sentence, story } = counterexample;
     return [`${check}: ${sentence}.`, ...story].join("\n");
   }
-  if (!exhausted) return partial ? null : `Only ${states} states were looked at: there are more within these bounds.`;
+  if (!exhausted) return partial ? null : `The search stopped after ${states} states, but these bounds allow more.`;
   const missed = goals.filter(({ trace }) => trace === null).map(({ name }) => name);
-  return missed.length === 0 ? null : `In no state it is true that ${missed.join(", or that ")}.`;
+  return missed.length === 0 ? null : `Goals not reached: ${missed.join("; ")}.`;
 }

@@ -1,5 +1,5 @@
 /**
- * How much may happen in an exploration. Every bound that is raised multiplies the number of states.
+ * The bounds of an exploration. Raising any bound multiplies the number of states.
  *
  * @module
  */
@@ -9,17 +9,17 @@ import type { ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { type Options, options as completeOptions } from "../../../core/options.ts";
 
-/** What there is at most of each kind. What is not given is 0, but for the first three. */
+/** The maximum number of each kind of event. Counts default to 0 and flags to false unless stated otherwise. */
 export interface Bounds {
-  /** The first voters; their numbers are 1 to `nodes`. 3 if it is not given. */
+  /** The number of initial voters, with IDs 1 to `nodes`. Default: 3. */
   readonly nodes?: number;
-  /** So many further nodes run, and wait to be added. */
+  /** Extra running nodes that a configuration change can add. */
   readonly spares?: number;
-  /** No election timeout passes, and nobody campaigns, if that would be for a later term. 2 if it is not given. */
+  /** The highest term that a node may campaign in. Default: 2. */
   readonly terms?: number;
-  /** Election timeouts that pass. No limit if it is not given; with pre-votes, which raise no term, twice as many as terms. */
+  /** Election timeouts. Default: unlimited, or twice `terms` with PreVote, which does not raise the term. */
   readonly timeouts?: number;
-  /** Commands that clients propose, to a leader. 1 if it is not given. */
+  /** Client proposals. Default: 1. */
   readonly proposals?: number;
   /** Messages that arrive a second time. */
   readonly duplicates?: number;
@@ -29,43 +29,39 @@ export interface Bounds {
   readonly beats?: number;
   /** Proposals of configuration changes, each of them one of `alphabet`. */
   readonly changes?: number;
-  /** Snapshots, after each of which a node forgets its log. */
+  /** Snapshots, each followed by log compaction. */
   readonly snapshots?: number;
   /** Linearizable reads. */
   readonly reads?: number;
-  /** Requests to hand the leadership over. */
+  /** Leadership transfer requests. */
   readonly transfers?: number;
   /** Quorum checks of a leader. */
   readonly checks?: number;
   /** Reports of the transport that a peer cannot be reached. */
   readonly unreachable?: number;
-  /** Messages that are lost for good. One that never arrives is lost too, so that this changes no safety property. */
+  /** Explicit message drops. Any message may also stay undelivered, so this does not affect safety properties. */
   readonly drops?: number;
-  /**
-   * Messages in flight from one node to another. Where there are so many, the next one is lost. No limit if it is not
-   * given.
-   */
+  /** Messages in flight per link; further messages are dropped. Default: unlimited. */
   readonly inFlight?: number;
   /**
-   * Messages from one node to another arrive in the order in which they were sent, as on one connection: when one arrives,
-   * those before it are lost. Otherwise in any order.
+   * Links are FIFO: delivering a message drops the earlier ones on its link. By default, messages arrive in any order.
    */
   readonly ordered?: boolean;
-  /** Clients ask followers as well, who pass it on. */
+  /** Clients also send requests to followers, which forward them. */
   readonly forwarding?: boolean;
-  /** Writes become durable at some later time, in order. Otherwise at once, or, if the machine crashes, not. */
+  /** Writes become durable asynchronously, in order. By default a write is durable at once unless the node crashes. */
   readonly delayedWrites?: boolean;
-  /** What is committed is applied at some later time, in order. Otherwise at once. */
+  /** Committed entries are applied asynchronously, in order. By default they are applied at once. */
   readonly delayedApplies?: boolean;
-  /** The configuration changes; to add or remove any one node if it is not given. */
+  /** The configuration changes that may be proposed. Default: adding or removing any single node. */
   readonly alphabet?: readonly ConfChange[];
-  /** The settings of all nodes. The election timeout is 2 ticks if it is not given. */
+  /** Reducer options for all nodes. `electionTick` defaults to 2. */
   readonly options?: Partial<Options>;
-  /** What is different with some nodes. */
+  /** Per-node overrides of `options`. */
   readonly optionsOf?: Readonly<Record<NodeId, Partial<Options>>>;
 }
 
-/** What is spent. */
+/** The bounds that count down as events occur. */
 export const BUDGETS = [
   "timeouts",
   "proposals",
@@ -81,16 +77,16 @@ export const BUDGETS = [
   "drops",
 ] as const;
 
-/** The name of something that is spent. */
+/** The name of a bound that counts down. */
 export type Budget = typeof BUDGETS[number];
 
-/** Bounds with nothing left open. */
+/** Bounds with all defaults filled in. */
 export interface Limits extends Required<Omit<Bounds, "options" | "optionsOf">> {
   /** The settings of each node. */
   readonly settings: readonly Options[];
 }
 
-/** Completes `bounds`; on the left what is wrong with them. */
+/** Validates `bounds` and fills in the defaults, or returns an error message. */
 export function limitsOf(bounds: Bounds): Either<string, Limits> {
   const { options, optionsOf = {}, ...given } = bounds;
   const nodes = given.nodes ?? 3;
@@ -135,7 +131,7 @@ export function limitsOf(bounds: Bounds): Either<string, Limits> {
   }
   for (const name of BUDGETS) {
     if (!isCount(limits[name], 0)) {
-      return E.left(`Cannot use ${name} ${limits[name]}: choose a whole number from 0 on.`);
+      return E.left(`${name} must be an integer from 0 to 99, got ${limits[name]}.`);
     }
   }
   return E.right(limits);
@@ -144,7 +140,7 @@ export function limitsOf(bounds: Bounds): Either<string, Limits> {
 /** A budget that is never spent. */
 export const UNLIMITED = 99;
 
-/** One action is kept in 32 bits, of which four say whose it is. */
+/** An encoded action has four bits for the node. */
 const MOST_NODES = 9;
 
 function isCount(n: number, least: number): boolean {
@@ -158,7 +154,7 @@ function addingAndRemoving(nodes: number): readonly ConfChange[] {
   );
 }
 
-// An optional member may be there and undefined; it must not hide a default.
+// A field that is explicitly undefined must not override its default.
 function defined<T extends object>(given: T): Partial<T> {
   return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) as Partial<T>;
 }

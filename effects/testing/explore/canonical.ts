@@ -1,5 +1,5 @@
 /**
- * One text for each value: what hosts and messages are known again by.
+ * Canonical strings, used as keys to intern hosts and messages.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { Log } from "../../../core/log.ts";
 
 const cached = new WeakMap<object, string>();
 
-/** The value in a text that is the same for equal values only, whatever the order of their members. */
+/** Serializes `value` so that two strings are equal exactly if the values are, regardless of field order. */
 export function canonical(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value !== "object" || value === null) return Object.is(value, -0) ? "-0" : String(value);
@@ -15,7 +15,7 @@ export function canonical(value: unknown): string {
   return canonicalObject(value);
 }
 
-/** The same, kept for as long as the value lives: for what is a part of many other values and never changes. */
+/** A memoized {@linkcode canonical}, for immutable objects that many values share. */
 export function canonicalOnce(value: object): string {
   let text = cached.get(value);
   if (text === undefined) {
@@ -37,7 +37,7 @@ function canonicalObject(value: object): string {
   return text + "}";
 }
 
-// By what a log says of itself, not by how it is stored.
+// Uses the log's contents, because equal logs can differ in internal structure.
 function canonicalLog(log: Log): string {
   let entries = "";
   for (let index = log.first; index <= log.last.index; index++) entries += canonicalOnce(log.at(index));

@@ -1,5 +1,5 @@
 /**
- * What came of an exploration.
+ * The result types of an exploration.
  *
  * @module
  */
@@ -8,74 +8,74 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Limits } from "./bounds.ts";
 
-/** A start of a node in a counterexample, and everything that it was told until its next one. */
+/** One node's steps in a trace, from a start until the next restart. */
 export interface RecordedRun {
   /** The node as it started. */
   readonly node: Node;
   /** The outbox of the start. */
   readonly outbox: Outbox;
-  /** What it was told, and what became of it. */
+  /** Each input message with the resulting state and outbox. */
   readonly steps: readonly { readonly message: Message; readonly after: Node; readonly outbox: Outbox }[];
 }
 
-/** A way from the beginning to a state. No other way has fewer actions. */
+/** A shortest path from the initial state to some state. */
 export interface Trace {
-  /** What happens, a sentence for each action. */
+  /** One sentence per action. */
   readonly story: readonly string[];
-  /** For each node, in the order of their numbers, its starts. */
+  /** The runs of each node, in ID order. */
   readonly runs: readonly (readonly RecordedRun[])[];
 }
 
-/** The shortest way to something that must not happen. */
+/** A shortest path to an invariant violation. */
 export interface Counterexample extends Trace {
   /** The property that does not hold. */
   readonly check: string;
-  /** What was seen, in a sentence. */
+  /** A description of the violation. */
   readonly sentence: string;
 }
 
-/** A goal, and the shortest way to it. */
+/** A goal and a shortest path to it. */
 export interface ReachedGoal {
-  /** Its name. */
+  /** The goal's name. */
   readonly name: string;
-  /** The way; null if no state was found that is one. */
+  /** The path, or null if the goal was not reached. */
   readonly trace: Trace | null;
 }
 
-/** What came of an exploration. */
+/** The result of an exploration. */
 export interface Exploration {
   /** The bounds. */
   readonly limits: Limits;
-  /** Distinct states; with `symmetry`, states that only differ in the numbers of the nodes are one. */
+  /** The number of distinct states. With `symmetry`, states that differ only in node IDs count once. */
   readonly states: number;
-  /** Ways from one state to another. */
+  /** The number of transitions between states. */
   readonly transitions: number;
-  /** Actions on the longest of the shortest ways. */
+  /** The depth of the breadth-first search, in actions. */
   readonly depth: number;
   /** Whether all states within the bounds were seen. */
   readonly exhausted: boolean;
-  /** Calls of the reducer's hosts; every other transition was known. */
+  /** The number of transitions that ran the reducer. All others were memoized. */
   readonly computed: number;
-  /** Distinct machines that were met. */
+  /** The number of distinct host states. */
   readonly hosts: number;
   /** Distinct messages and other inputs. */
   readonly inputs: number;
-  /** Sets of machines from which it was tried that the cluster goes on; 0 without `recovery`. */
+  /** The number of host combinations checked for recovery; 0 without `recovery`. */
   readonly recoveries: number;
-  /** Whether messages that their receivers have no use for were kept, because it was asked for or had to be. */
+  /** Whether stale messages were kept in flight, on request or because discarding them was unsound. */
   readonly keptUseless: boolean;
-  /** The symmetries that were used: 1 for none. */
+  /** The number of node ID permutations used for symmetry reduction; 1 means no reduction. */
   readonly symmetries: number;
-  /** Bytes of typed arrays for each state, at the end. */
+  /** Memory use per state at the end of the search, in bytes. */
   readonly bytesPerState: number;
-  /** How probable it is that a state was missed because its 64-bit fingerprint was another's. */
+  /** The probability that a 64-bit fingerprint collision hid a state. */
   readonly collisionProbability: number;
-  /** How long it took. */
+  /** The elapsed time in milliseconds. */
   readonly ms: number;
-  /** The properties that were looked at. */
+  /** The names of the checked invariants. */
   readonly invariants: readonly string[];
-  /** The goals. */
+  /** Each goal and whether it was reached. */
   readonly goals: readonly ReachedGoal[];
-  /** What must not happen, and does; null if nothing of that kind was found. */
+  /** The first violation found, or null. */
   readonly counterexample: Counterexample | null;
 }

@@ -1,5 +1,5 @@
 /**
- * Explores all states that a small cluster can come to, breadth first: the reducer itself, not a model of it.
+ * A breadth-first model checker that runs the production reducer.
  *
  * @module
  */
@@ -13,10 +13,10 @@ import type { Exploration } from "./exploration.ts";
 import type { ExploreOptions } from "./options.ts";
 import { Search } from "./search.ts";
 
-/** What is demanded of an application. */
+/** The invariant that the `app` option adds. */
 const SAME_REPLIES = "Every node gives the same replies";
 
-/** Explores within `bounds`; throws a `RangeError` if these or the `options` are impossible. */
+/** Explores all states within `bounds`. Throws a `RangeError` for invalid bounds or options. */
 export async function explore<Command, Reply, Query, Answer>(
   bounds: Bounds,
   options: ExploreOptions<Command, Reply, Query, Answer> = {},
@@ -34,7 +34,7 @@ export async function explore<Command, Reply, Query, Answer>(
   });
   const exploration = await search.run();
   if (exploration.counterexample !== null) return exploration;
-  // A reducer with a fault may break what the reductions rely on: then it is explored without them.
+  // A buggy reducer may violate the assumptions of a state-space reduction. If so, explore again without it.
   const unsound = search.unsound();
   if (unsound !== null) return await explore(bounds, { ...options, ...unsound });
   const divergence = app === undefined ? null : await search.applications.divergence(app);

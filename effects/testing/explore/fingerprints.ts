@@ -1,5 +1,5 @@
 /**
- * The states that were seen, by 64 bits of each.
+ * The set of visited states, stored as 64-bit fingerprints.
  *
  * @module
  */
@@ -11,22 +11,20 @@ export class Fingerprints {
   #slots = new Int32Array(2 << 16);
   #count = 0;
 
-  /** How many there are. */
   get size(): number {
     return this.#count;
   }
 
-  /** The bytes that are taken up. */
   get bytes(): number {
     return this.#slots.byteLength;
   }
 
-  /** How probable it is that two of the states had the same fingerprint, so that one was taken for the other. */
+  /** The probability that two distinct states share a fingerprint. */
   get collisionProbability(): number {
     return this.#count ** 2 / 2 ** 65;
   }
 
-  /** Adds the first `count` of `words`; false if they are there. */
+  /** Adds the fingerprint of the first `count` words. Returns false if it was already present. */
   add(words: Int32Array, count: number): boolean {
     let a = 0x2545f491 ^ count;
     let b = 0x9e3779b9;
@@ -39,7 +37,7 @@ export class Fingerprints {
     }
     a = mixed(a ^ Math.imul(b, 0x27d4eb2f));
     b = mixed(b ^ a);
-    if (a === 0 && b === 0) b = 1; // an empty slot
+    if (a === 0 && b === 0) b = 1; // zero marks an empty slot
     if (!this.#put(a, b)) return false;
     if (4 * ++this.#count > 3 * this.#mask) this.#grow();
     return true;

@@ -1,6 +1,6 @@
 /**
- * The past of a cluster, as far as invariants depend on it: who was elected, what was committed, what reads have to see. It
- * is a part of every state, and {@linkcode remember} is the fold that carries it on and checks it.
+ * History variables that invariants need: elected leaders, committed entries and pending reads. They are part of every
+ * state; {@linkcode remember} updates and checks them.
  *
  * @module
  */
@@ -19,32 +19,32 @@ import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 
 /** A position that was committed. */
 export interface CommittedEntry {
-  /** What is there; only the position if a snapshot stood for it. */
+  /** The entry, or only its index and term if it arrived in a snapshot. */
   readonly entry: Entry | EntryId;
   /** The term of the node that committed it first. */
   readonly term: number;
 }
 
-/** What has happened to a cluster so far ("ghost variables": no node knows them). */
+/** The cluster's history ("ghost variables"), which no node can see. */
 export interface Ghost {
-  /** Who was elected in which term; 0 for nobody. */
+  /** The leader of each term, or 0 if the term had none. */
   readonly elected: readonly NodeId[];
-  /** What was committed, from index 1 on. */
+  /** The committed entries, starting at index 1. */
   readonly committed: readonly CommittedEntry[];
-  /** For each read that was asked: what was committed then. -1 once it is answered. */
+  /** For each read, the commit index when it was requested; -1 once it is answered. */
   readonly reads: readonly number[];
 }
 
-/** Nothing has happened. */
+/** The empty history. */
 export const NO_PAST: Ghost = { elected: [], committed: [], reads: [] };
 
-/** A text that differs for different pasts. */
+/** The key under which a history is interned. */
 export function ghostText({ elected, committed, reads }: Ghost): string {
   const entries = committed.map(({ entry, term }) => `${canonicalOnce(entry)}@${term}`).join(";");
   return `${elected} ${entries} ${reads}`;
 }
 
-/** The past after a machine has become what `outcome` says; `hosts` are all machines after it. Throws a `Violation`. */
+/** Adds a transition to the history. `hosts` is the state after the transition. Throws a `Violation`. */
 export function remember(
   ghost: Ghost,
   { host, elected, committed, reads }: HostOutcome,
@@ -57,7 +57,7 @@ export function remember(
   return after;
 }
 
-/** The past in which the read `number` was asked now. */
+/** Records that read `number` was requested. */
 export function withRead(ghost: Ghost, number: number): Ghost {
   const reads = [...ghost.reads];
   while (reads.length < number) reads.push(-1);
@@ -83,7 +83,10 @@ function withCommitted(ghost: Ghost, some: Committed, id: NodeId, hosts: readonl
       continue;
     }
     if (entry.index > committed.length + 1) {
-      violated(COMMITTED_STAYS, `${id} commits ${entry.index}, and nobody the entry before it`);
+      violated(
+        COMMITTED_STAYS,
+        `node ${id} commits entry ${entry.index}, but no node has committed the previous entry`,
+      );
     }
     demandDurableCommit(id, some.configuration, entry, diskOf);
     committed.push({ entry, term: some.term });

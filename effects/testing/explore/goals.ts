@@ -11,9 +11,9 @@ import type { WorldView } from "./view.ts";
 
 /** A kind of state that should be reachable. */
 export interface Goal {
-  /** Its name. */
+  /** The name shown in reports. */
   readonly name: string;
-  /** Whether a state fulfils it. */
+  /** Whether a state satisfies the goal. */
   readonly holds: (world: WorldView) => boolean;
 }
 
@@ -45,9 +45,9 @@ export function builtInGoals({ nodes, terms, proposals, snapshots, changes, read
       holds: ({ past, left }) => left.reads < reads && past.reads.includes(-1),
     });
   }
-  if (snapshots > 0 && nodes > 2) { // with two nodes, nobody can be behind what is committed
+  if (snapshots > 0 && nodes > 2) { // with two nodes, both have every committed entry
     goals.push({
-      name: "a node has taken over the snapshot of another",
+      name: "a node installs another node's snapshot",
       holds: ({ hosts }) =>
         hosts.some(({ node, disk }) => disk.snapshot !== null && node.log.snapshot.index === disk.snapshot.index) &&
         hosts.filter(({ disk }) => disk.snapshot !== null).length > snapshots,

@@ -1,5 +1,5 @@
 /**
- * What becomes of a machine when something happens to it: the terms in which that is told.
+ * The types that describe one transition of a host.
  *
  * @module
  */
@@ -14,15 +14,15 @@ import { type Step, step as production } from "../../../core/step.ts";
 import type { Violation } from "../../replay/check.ts";
 import type { Host } from "../../runtime/host/host.ts";
 
-/** The reducer and what begins it, or others in their place. */
+/** The functions under test. */
 export interface Reducer {
   /** The reducer. */
   readonly step: (before: Node, message: Message) => Step;
-  /** The start of a node from what is durable. */
+  /** Starts a node from its durable state. */
   readonly start: typeof startNode;
 }
 
-/** The reducer of this module. */
+/** The production reducer. */
 export const PRODUCTION: Reducer = { step: production, start: startNode };
 
 /** How hosts behave. */
@@ -33,25 +33,25 @@ export interface HostRules extends Reducer {
   readonly settings: readonly Options[];
   /** Writes wait for a `flush`. */
   readonly delayedWrites: boolean;
-  /** What is committed waits for an `apply`. */
+  /** Committed entries wait for an `apply` input. */
   readonly delayedApplies: boolean;
-  /** Whether nodes keep what time alone has counted; then they are not compared. */
+  /** Keeps tick counters instead of normalizing them. Used for traces, where states are not compared. */
   readonly untouched?: boolean;
 }
 
 /** A read that was answered. */
 export interface ReadAnswer {
-  /** Its number. */
+  /** The read's sequence number. */
   readonly number: number;
-  /** What must be applied before it is served. */
+  /** The read index. */
   readonly index: number;
 }
 
-/** Something was committed on a node. */
+/** Entries that a node committed in one step. */
 export interface Committed {
   /** The term of the node. */
   readonly term: number;
-  /** The positions; without the entries where a snapshot stands for them. */
+  /** The entries, or only index and term for those that a snapshot covers. */
   readonly entries: readonly (Entry | EntryId)[];
   /** The applied configuration of the node. */
   readonly configuration: ConfigurationIds;
@@ -59,28 +59,23 @@ export interface Committed {
   readonly leads: boolean;
 }
 
-/** What a state machine was given: entries behind those it had applied, or the state of a snapshot. */
+/** A state machine operation: applying entries or restoring a snapshot. */
 export type Applied =
   | { readonly type: "restore"; readonly at: EntryId }
   | { readonly type: "apply"; readonly after: EntryId; readonly entries: readonly Entry[] };
 
-/** What became of it. */
+/** The result of applying one input to a host. */
 export interface HostOutcome {
-  /** The machine afterwards. */
   readonly host: Host;
-  /** The messages that left. */
   readonly sent: readonly PeerMessage[];
   /** The term in which the node was elected meanwhile; 0 if it was not. */
   readonly elected: number;
-  /** What was committed, in order. */
   readonly committed: readonly Committed[];
-  /** The reads that were answered. */
   readonly reads: readonly ReadAnswer[];
-  /** What the state machine was given. */
   readonly applied: readonly Applied[];
-  /** What must not happen to any node, in a sentence; null if nothing of that kind did. */
+  /** The invariant violation, if any. */
   readonly objection: Violation | null;
 }
 
-/** Hears of every message that a node takes. */
+/** Called after every reducer step. */
 export type Listener = (message: Message, after: Node, outbox: Outbox) => void;

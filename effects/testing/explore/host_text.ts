@@ -1,5 +1,5 @@
 /**
- * What tells one host from another: its behavior from here on, and not what time alone has counted.
+ * Canonical keys for hosts. They omit state that cannot affect future behavior, such as tick counters.
  *
  * @module
  */
@@ -19,13 +19,13 @@ export function firstConfiguration(nodes: number): ConfigurationIds {
   return { ...NO_MEMBERS, voters: Array.from({ length: nodes }, (_, i) => i + 1) };
 }
 
-/** A text that is the same for hosts that behave alike from here on. */
+/** A key that is equal for hosts with the same future behavior. */
 export function hostText({ id, node, disk, queue, machine, pending }: Host): string {
   const writes = queue.map((persist) => persistText(id, persist));
   return `${id} ${nodeText(node)} ${canonical(disk)} ${writes} ${canonical(machine)} ${canonical(pending)}`;
 }
 
-// What waits for a write and is for others leaves all at once, in no order.
+// Messages to peers are released together after the write, so their order is irrelevant.
 function persistText(id: NodeId, { then, ...rest }: Persist): string {
   const own = then.filter((message) => message.type === "Persisted" || message.to === id);
   const others = then.filter((message) => !own.includes(message)).map(canonical).sort();
@@ -33,13 +33,13 @@ function persistText(id: NodeId, { then, ...rest }: Persist): string {
 }
 
 function nodeText(node: Node): string {
-  const { options: _, configuration, ...rest } = node; // a node keeps its options
+  const { options: _, configuration, ...rest } = node; // options never change
   return canonicalOnce(configuration) + canonical(rest);
 }
 
 /**
- * The node without what time alone has counted, and without counters that no limit is compared with. What is left out here
- * cannot make a difference: a timeout is an action of its own, and whatever has no limit is never too much.
+ * Resets tick counters and counters without a limit. This is sound because timeouts are explicit actions and an
+ * unlimited counter never affects a decision.
  */
 export function timeless(node: Node): Node {
   const { options } = node;
@@ -61,7 +61,7 @@ function timelessLeadership(own: Leadership, options: Options): Leadership {
   };
 }
 
-// The default window is larger than any exploration.
+// No exploration can fill the default in-flight window.
 function unlimited({ maxInflightMsgs, maxInflightBytes }: Options): boolean {
   return maxInflightMsgs >= 256 && maxInflightBytes === Infinity;
 }

@@ -1,5 +1,5 @@
 /**
- * What can happen to one machine of a cluster.
+ * The inputs that the model checker applies to a host.
  *
  * @module
  */
@@ -8,38 +8,37 @@ import type { NodeId, Proposal } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { canonical } from "./canonical.ts";
 
-/** One thing that happens to a machine. */
 export type Input =
   /** A message arrives. */
   | { readonly type: "deliver"; readonly message: PeerMessage }
-  /** Its election timeout passes. */
+  /** The node's election timeout fires. */
   | { readonly type: "timeout" }
-  /** An election timeout passes, but its own is longer: it protects no leader any more. */
+  /** The minimum election timeout elapses without a campaign, so CheckQuorum no longer blocks votes. */
   | { readonly type: "idle" }
-  /** It crashes, and starts again from what is durable. */
+  /** The node crashes and restarts from its durable state. */
   | { readonly type: "crash" }
-  /** Its oldest write becomes durable. */
+  /** The oldest pending write becomes durable. */
   | { readonly type: "flush" }
-  /** It applies the oldest entry that it was handed. */
+  /** The state machine applies the oldest pending entry. */
   | { readonly type: "apply" }
-  /** It sends heartbeats. */
+  /** The leader sends heartbeats. */
   | { readonly type: "beat" }
-  /** It checks its quorum. */
+  /** The leader checks its quorum. */
   | { readonly type: "checkQuorum" }
   /** A client proposes a command; the first has the number 1. */
   | { readonly type: "propose"; readonly number: number; readonly proposal: Proposal }
   /** A configuration change is proposed. */
   | { readonly type: "change"; readonly number: number; readonly change: ConfChange }
-  /** It makes a snapshot and forgets its log. */
+  /** The node takes a snapshot and compacts its log. */
   | { readonly type: "snapshot" }
   /** A client asks for a read. */
   | { readonly type: "read"; readonly number: number }
-  /** It is asked to hand over. */
+  /** A leadership transfer is requested. */
   | { readonly type: "transfer"; readonly to: NodeId }
-  /** Its transport cannot reach a peer. */
+  /** The transport reports an unreachable peer. */
   | { readonly type: "unreachable"; readonly peer: NodeId };
 
-/** The text of an input. */
+/** The key under which an input is interned. */
 export function inputText(input: Input): string {
   return canonical(input);
 }

@@ -1,26 +1,24 @@
 /**
- * Small numbers for values: equal values have the same number.
+ * Interning: maps equal values to the same small integer.
  *
  * @module
  */
 
-/** Values by number, and numbers by value. */
 export class Interner<T> {
   readonly #numbers = new Map<string, number>();
   readonly #values: T[] = [];
   readonly #textOf: (value: T) => string;
 
-  /** `textOf` must tell values apart; two with the same text are taken for one. */
+  /** Values with the same `textOf` result are treated as equal. */
   constructor(textOf: (value: T) => string) {
     this.#textOf = textOf;
   }
 
-  /** How many there are. */
   get size(): number {
     return this.#values.length;
   }
 
-  /** The number of `value`; the next one from 0 on if it is new. */
+  /** Returns the ID of `value`, assigning the next free one if the value is new. */
   numberOf(value: T): number {
     const text = this.#textOf(value);
     let number = this.#numbers.get(text);
@@ -32,7 +30,7 @@ export class Interner<T> {
     return number;
   }
 
-  /** The first value that had this number. */
+  /** Returns the value interned under this ID. */
   at(number: number): T {
     return this.#values[number];
   }

@@ -1,5 +1,5 @@
 /**
- * What is checked in every state and at every step.
+ * The invariants that the model checker verifies.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * A model checker of the reducer itself: every state that a small cluster can come to, breadth first.
+ * A model checker that visits every reachable state of a small cluster, using the production reducer.
  *
  * @module
  */

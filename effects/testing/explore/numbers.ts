@@ -1,5 +1,5 @@
 /**
- * Typed arrays that grow: numbers without an object for each of them.
+ * A growable `Int32Array`.
  *
  * @module
  */
@@ -7,20 +7,17 @@
 /** A list of 32-bit numbers. */
 export class Numbers {
   #length = 0;
-  /** The numbers; what is behind `length` is of no meaning. Another array after each `push`. */
+  /** The backing array, valid up to `length`. `push` and `append` may replace it. */
   items: Int32Array;
 
-  /** With room for `capacity` numbers. */
   constructor(capacity = 1024) {
     this.items = new Int32Array(capacity);
   }
 
-  /** How many there are. */
   get length(): number {
     return this.#length;
   }
 
-  /** The bytes that are taken up. */
   get bytes(): number {
     return this.items.byteLength;
   }
@@ -39,7 +36,7 @@ export class Numbers {
     this.#length = length;
   }
 
-  /** Forgets all of them, but not their room. */
+  /** Empties the list but keeps its capacity. */
   clear(): void {
     this.#length = 0;
   }

@@ -1,5 +1,5 @@
 /**
- * What may still happen, by what has not been spent.
+ * Tracks the remaining budgets and the inputs that they still allow.
  *
  * @module
  */
@@ -8,19 +8,19 @@ import { type Budget, BUDGETS, type Limits, UNLIMITED } from "./bounds.ts";
 import type { Input } from "./input.ts";
 import { Interner } from "./interner.ts";
 
-/** An input that may happen, and what is left afterwards. */
+/** An enabled input. */
 export interface Offer {
-  /** The number of the input. */
+  /** The interned input. */
   readonly input: number;
-  /** What is left afterwards. */
+  /** The interned budgets that remain after the input. */
   readonly left: number;
-  /** Whether only leaders are asked. */
+  /** Whether the input applies only to leaders. */
   readonly leadersOnly: boolean;
   /** The number of the read that begins; 0 if none does. */
   readonly read: number;
 }
 
-/** What is left to be spent, numbered. */
+/** Interns vectors of remaining budgets. A `left` parameter is the ID of such a vector. */
 export class Offers {
   readonly #left = new Interner<readonly number[]>((left) => left.join());
   readonly #offers: (readonly Offer[] | undefined)[] = [];
@@ -29,7 +29,7 @@ export class Offers {
   readonly #proposals: readonly Proposal[];
   readonly #numberOf: (input: Input) => number;
 
-  /** `numberOf` numbers inputs; `proposals` are what clients propose, in order. */
+  /** `numberOf` interns inputs. Clients propose `proposals` in order. */
   constructor(
     limits: Limits,
     proposals: readonly Proposal[],
@@ -40,17 +40,15 @@ export class Offers {
     this.#numberOf = numberOf;
   }
 
-  /** Everything is left. */
+  /** The initial budgets. */
   first(): number {
     return this.#left.numberOf(BUDGETS.map((name) => this.#limits[name]));
   }
 
-  /** What is left of `budget`. */
   leftOf(left: number, budget: Budget): number {
     return this.#left.at(left)[BUDGETS.indexOf(budget)];
   }
 
-  /** What is left of everything. */
   all(left: number): Readonly<Record<Budget, number>> {
     const of = (name: Budget): number => this.leftOf(left, name);
     return {
@@ -69,7 +67,7 @@ export class Offers {
     };
   }
 
-  /** What is left after one of `budget` was spent; -1 if there was none. */
+  /** The budgets after spending one unit of `budget`, or -1 if it is exhausted. */
   spend(left: number, budget: Budget): number {
     const known = (this.#spent[left] ??= [])[BUDGETS.indexOf(budget)];
     if (known !== undefined) return known;
@@ -81,7 +79,7 @@ export class Offers {
     return after;
   }
 
-  /** What any node may be given. */
+  /** The inputs that these budgets allow. */
   of(left: number): readonly Offer[] {
     return this.#offers[left] ??= this.#make(left);
   }

@@ -9,51 +9,51 @@ import type { Goal } from "./goals.ts";
 import type { Reducer } from "./host_outcome.ts";
 import type { WorldView } from "./view.ts";
 
-/** How far an exploration is. */
+/** The progress of a running exploration. */
 export interface ExploreProgress {
   /** Distinct states so far. */
   readonly states: number;
   /** States that were found and not yet expanded. */
   readonly frontier: number;
-  /** Actions from the first state on. */
+  /** The current search depth, in actions. */
   readonly depth: number;
 }
 
 /** The options of an exploration. With an application, clients propose its commands. */
 export interface ExploreOptions<Command = never, Reply = never, Query = never, Answer = never> {
   /**
-   * A state machine. Afterwards it is fed in all the ways in which logs were applied, and has to give the same replies in
-   * each of them.
+   * An application to check. After the search, its state machine must give the same replies for every explored sequence
+   * of batches and snapshots.
    */
   readonly app?: App<Command, Reply, Query, Answer>;
-  /** The reducer, if it is not that of this module. */
+  /** The reducer to check. Default: the production `step`. */
   readonly step?: Reducer["step"];
-  /** The start of a node, if it is not that of this module. */
+  /** The function that starts a node. Default: the production `start`. */
   readonly start?: Reducer["start"];
-  /** What must hold in every state: null, or a sentence that says what is wrong. */
+  /** An extra invariant. Returns null if it holds in a state, otherwise a description of the violation. */
   readonly invariant?: (world: WorldView) => string | null;
-  /** States that should be reachable, besides the usual ones. */
+  /** States that must be reachable, in addition to the built-in goals. */
   readonly goals?: readonly Goal[];
-  /** What clients propose; commands of `app`, or of one byte, 1, 2 and so on, if it is not given. */
+  /** The proposals of clients. Default: commands of `app`, or the single bytes 1, 2 and so on. */
   readonly proposals?: readonly Proposal[];
   /**
-   * Whether it is tried from all states that the cluster comes out of them: a leader is elected, and a command committed
-   * and applied by everybody. That takes longer.
+   * Also checks that from every state a leader can be elected and a command applied on all nodes. Slower. Default:
+   * false.
    */
   readonly recovery?: boolean;
-  /** No more states than this are looked at; 50 million if it is not given. Nothing is known of the others then. */
+  /** Stops after this many states, leaving the rest unchecked. Default: 50 million. */
   readonly maxStates?: number;
   /**
-   * It ends when the states take so many bytes; 4 GiB if it is not given. They are counted now and then, and tables grow by
-   * doubling, so that it may come to more.
+   * Stops when the states occupy this many bytes. The limit is checked periodically and tables grow by doubling, so it
+   * can be exceeded. Default: 4 GiB.
    */
   readonly maxBytes?: number;
-  /** Keeps messages that their receivers have no use for any more. */
+  /** Keeps stale messages in flight although their receivers would ignore them. Default: false. */
   readonly keepUseless?: boolean;
-  /** Whether states that only differ in the numbers of the nodes are one; true if it is not given. */
+  /** Treats states that differ only in node IDs as one. Default: true. */
   readonly symmetry?: boolean;
-  /** Is called now and then with the progress so far; the exploration waits for it. */
+  /** Called periodically. The search waits for the returned promise. */
   readonly progress?: (progress: ExploreProgress) => void | Promise<void>;
-  /** A clock, in milliseconds, for `ms`; without it, that is 0. */
+  /** A millisecond clock for the result's `ms`, which is 0 without one. */
   readonly now?: () => number;
 }

@@ -1,5 +1,5 @@
 /**
- * A table of numbers by pairs of numbers.
+ * A hash table keyed by pairs of integers.
  *
  * @module
  */
@@ -9,29 +9,26 @@ export const UNKNOWN = -1;
 
 const EMPTY = -1;
 
-/** Maps pairs of numbers from 0 on to numbers. Open addressing, three numbers a slot. */
+/** Maps pairs of non-negative integers to integers, using open addressing with three words per slot. */
 export class PairTable {
   #mask: number;
   #slots: Int32Array;
   #count = 0;
 
-  /** With room for a few pairs. */
   constructor() {
     this.#mask = 1023;
     this.#slots = new Int32Array(3 * 1024).fill(EMPTY);
   }
 
-  /** How many pairs there are. */
   get size(): number {
     return this.#count;
   }
 
-  /** The bytes that are taken up. */
   get bytes(): number {
     return this.#slots.byteLength;
   }
 
-  /** What the pair was set to, or {@linkcode UNKNOWN}. */
+  /** The pair's value, or {@linkcode UNKNOWN}. */
   get(a: number, b: number): number {
     const slots = this.#slots;
     let slot = mix(a, b) & this.#mask;
@@ -43,7 +40,7 @@ export class PairTable {
     }
   }
 
-  /** Sets what a pair, that was not set before, is mapped to. */
+  /** Inserts a pair, which must not be present yet. */
   set(a: number, b: number, value: number): void {
     if (2 * ++this.#count > this.#mask) this.#grow();
     this.#put(a, b, value);

@@ -22,10 +22,9 @@ import type { DurableState } from "../../runtime/host/durable_state.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 
-/** New names: at `id` - 1, the new number of node `id`. */
+/** A permutation of node IDs: element `id - 1` is the new ID of node `id`. */
 export type Renaming = readonly NodeId[];
 
-/** The host under other names. */
 export function renamedHost(names: Renaming, host: Host): Host {
   const { node, disk, queue, machine, pending } = host;
   return {
@@ -40,13 +39,12 @@ export function renamedHost(names: Renaming, host: Host): Host {
   };
 }
 
-/** The message under other names. */
 export function renamedMessage(names: Renaming, message: PeerMessage): PeerMessage {
   const renamed = { ...message, from: nameOf(names, message.from), to: nameOf(names, message.to) };
   return withMembers(renamed, (kind, _, value) => RENAMED[kind](names, value));
 }
 
-/** What becomes of the members of messages. */
+/** How to permute each kind of message field. */
 const RENAMED: { readonly [K in Kind]: (names: Renaming, value: Values[K]) => Values[K] } = {
   node: nameOf,
   entries: (names, entries) => entries.map((entry) => renamedEntry(names, entry)),
@@ -67,7 +65,6 @@ function unchanged<A>(_: Renaming, value: A): A {
   return value;
 }
 
-/** The input under other names. */
 export function renamedInput(names: Renaming, input: Input): Input {
   switch (input.type) {
     case "deliver":
@@ -92,12 +89,10 @@ export function renamedInput(names: Renaming, input: Input): Input {
   }
 }
 
-/** The configuration change under other names. */
 export function renamedChange(names: Renaming, change: ConfChange): ConfChange {
   return { ...change, changes: change.changes.map(({ type, id }) => ({ type, id: nameOf(names, id) })) };
 }
 
-/** The past under other names. */
 export function renamedGhost(names: Renaming, { elected, committed, reads }: Ghost): Ghost {
   return {
     elected: elected.map((id) => id === 0 ? 0 : nameOf(names, id)),

@@ -1,5 +1,5 @@
 /**
- * Explorations by name, with the number of states that each of them has.
+ * Named explorations with known state counts.
  *
  * @module
  */
@@ -7,9 +7,9 @@ import type { ConfChange } from "../../../core/conf_change.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Bounds } from "./bounds.ts";
 
-/** An exploration and what comes of it. */
+/** A named set of bounds and its expected state count. */
 export interface Preset {
-  /** What it is for, in a sentence. */
+  /** A description of what the preset covers. */
   readonly purpose: string;
   /** The bounds. */
   readonly bounds: Bounds;
@@ -20,23 +20,22 @@ export interface Preset {
 /** All presets. */
 export const PRESETS: Readonly<Record<string, Preset>> = {
   small: {
-    purpose: "Elections, with as many messages in flight as there come to be.",
+    purpose: "Elections, with no limit on messages in flight.",
     bounds: { terms: 2, proposals: 0 },
     states: 5_089,
   },
   ci: {
-    purpose:
-      "Everything that happens to a cluster of three on connections that keep their order, but for changes of its members.",
+    purpose: "Three nodes on FIFO links, with two commands, a duplicate and a crash.",
     bounds: { terms: 2, proposals: 2, duplicates: 1, crashes: 1, ordered: true },
     states: 14_742_071,
   },
   reordering: {
-    purpose: "The same with one command, and messages that arrive in any order.",
+    purpose: "Three nodes with one command, a duplicate, a crash and arbitrary reordering.",
     bounds: { terms: 2, proposals: 1, duplicates: 1, crashes: 1 },
     states: 9_621_680,
   },
   narrow: {
-    purpose: "The same with two commands, and one message at a time on each way.",
+    purpose: "Three nodes with two commands, a duplicate, a crash and one message in flight per link.",
     bounds: { terms: 2, proposals: 2, duplicates: 1, crashes: 1, inFlight: 1 },
     states: 8_979_587,
   },

@@ -1,5 +1,5 @@
 /**
- * Writes a trace as recordings of its nodes, as running nodes write them.
+ * Writes a trace in the recording format of running nodes.
  *
  * @module
  */
@@ -8,12 +8,12 @@ import type { Disk } from "../../runtime/disk/disk.ts";
 import { fileRecorder } from "../../replay/recording/file_recorder.ts";
 import type { Trace } from "./exploration.ts";
 
-/** Writes a recording of each node to which something happened to `disk`, in folders by their numbers. */
+/** Writes one recording per active node to `disk`, in directories named after the node IDs. */
 export async function recordTrace({ runs }: Trace, disk: Disk): Promise<void> {
   for (let i = 0; i < runs.length; i++) {
     const folder = `${i + 1}`;
     for (const { node, outbox, steps } of runs[i]) {
-      if (steps.length === 0) continue; // nothing happened to it
+      if (steps.length === 0) continue;
       const clock = new SimulatedClock();
       const recorder = fileRecorder({ disk, folder, clock, cluster: "an exploration", payloads: "full" });
       recorder.begin(node, outbox);

@@ -1,10 +1,10 @@
 /**
- * Whether a cluster can always go on: from the machines of a state, with everything in flight lost and no harm done any
- * more, a leader is elected, and a command is committed and applied by everybody.
+ * A liveness check: from any state, after dropping all messages and without further faults, the cluster must be able to
+ * elect a leader and apply a command on every node.
  *
- * Within the bounds that cannot be asked, since terms run out. So it is tried: one node after the other campaigns, the one
- * with the longest log first, and all messages arrive in order. That shows what is possible; it does not show that timeouts
- * come in such an order.
+ * The bounded search runs out of terms, so this check runs one fixed schedule instead: nodes campaign in turn, most
+ * up-to-date log first, and messages arrive in order. It shows that recovery is possible, not that real timeouts
+ * produce this schedule.
  *
  * @module
  */
@@ -14,27 +14,25 @@ import type { Input } from "./input.ts";
 import type { HostRules } from "./host_outcome.ts";
 import { Transitions } from "./transitions.ts";
 
-/** More messages than this are not delivered between two campaigns. */
+/** The maximum number of messages delivered between two campaigns. */
 const MOST_MESSAGES = 1_000;
 
-/** Tries to lead clusters out of the states that they are in. */
 export class Recovery {
   readonly #transitions: Transitions;
   #hosts: number[] = [];
   #inFlight: number[] = [];
 
-  /** For machines with these rules. */
   constructor(rules: HostRules) {
     this.#transitions = new Transitions(rules, true);
   }
 
-  /** Whether machines like `hosts` recover; a sentence if they do not, otherwise null. */
+  /** Returns null if the hosts recover, otherwise the reason why they do not. */
   failureOf(hosts: readonly Host[]): string | null {
     this.#hosts = hosts.map((host) => this.#transitions.hostNumber(host));
     this.#inFlight = [];
     try {
       hosts.forEach((_, node) => this.#settle(node));
-      return this.#serves() || this.#campaigns() ? null : "nobody can be elected any more who commits a command";
+      return this.#serves() || this.#campaigns() ? null : "no node can be elected and commit a command";
     } catch (error) {
       if (error instanceof Error) return error.message;
       throw error;
@@ -54,7 +52,7 @@ export class Recovery {
     return false;
   }
 
-  // Leases end, and leaders find out that they hear from nobody.
+  // Expires leases and makes leaders fail their quorum check.
   #silence(): void {
     this.#hosts.forEach((_, node) => {
       const { options } = this.#host(node).node;
@@ -116,7 +114,7 @@ export class Recovery {
     this.#settle(node);
   }
 
-  // The disk finishes, and the state machine.
+  // Completes all pending writes and applies.
   #settle(node: number): void {
     const { delayedWrites, delayedApplies } = this.#transitions.rules;
     if (!delayedWrites && !delayedApplies) return;

@@ -1,5 +1,5 @@
 /**
- * What becomes of a machine when something happens to it: a host of `runtime/host/`, looked at in between.
+ * Applies one input to a host from `runtime/host/`, checking invariants after each reducer step.
  *
  * @module
  */
@@ -20,8 +20,8 @@ import type { Applied, Committed, HostOutcome, HostRules, Listener, ReadAnswer }
 import { started } from "./start_host.ts";
 
 /**
- * What becomes of `host` by `input`. With `interrupted`, its power goes off as soon as its node has taken the input: what
- * may leave at once has left, and what was to be written is lost.
+ * Applies `input` to `host`. With `interrupted`, the host crashes right after the step: immediate messages are sent,
+ * but pending writes are lost.
  */
 export function runInput(host: Host, input: Input, rules: HostRules, more: {
   readonly interrupted?: boolean;
@@ -43,7 +43,7 @@ export function runInput(host: Host, input: Input, rules: HostRules, more: {
 /** The checks of single steps do not look at other nodes. */
 const ALONE: ClusterView = { hosts: [] };
 
-/** A host at work. */
+/** Accumulates the effects of one input. */
 class Run {
   #host: Host;
   readonly #sent: PeerMessage[] = [];
@@ -95,7 +95,7 @@ class Run {
     }
   }
 
-  /** Lets the disk finish and the state machine apply, unless they take their time. */
+  /** Completes pending writes and applies, unless the rules delay them. */
   settle(): void {
     const { delayedWrites, delayedApplies } = this.rules;
     do {
@@ -104,7 +104,7 @@ class Run {
     } while (!delayedWrites && this.#host.queue.length > 0);
   }
 
-  /** The power goes off. */
+  /** Crashes and restarts the host. */
   interrupt(): void {
     this.#restart();
   }
@@ -136,7 +136,7 @@ class Run {
     this.#go(runEffects(this.#host, outbox));
   }
 
-  /** The host goes on from here: its messages leave, or reach its own node. */
+  /** Adopts the new host state and routes its messages to peers or back to its own node. */
   #go([host, messages, notices]: HostStep): void {
     this.#host = host;
     for (const message of messages) {
@@ -161,11 +161,11 @@ class Run {
 
   #timeout(): void {
     const { options: { electionTick }, term, role } = this.#host.node;
-    if (role === "leader") return; // what its ticks do, `beat` and `checkQuorum` do
+    if (role === "leader") return; // the `beat` and `checkQuorum` inputs cover a leader's ticks
     for (let tick = 0; tick < 2 * electionTick; tick++) {
       this.#tell({ type: "Tick", random: 0 });
       const node: Node = this.#host.node;
-      // It campaigns: that, and no further tick, is what an election timeout is.
+      // Stop ticking as soon as the node campaigns.
       if (node.term !== term || node.role !== role || node.electionElapsed === 0) return;
     }
   }

@@ -32,7 +32,7 @@ const OWN_INVARIANT = "The given invariant";
 /** The invariant that the option `recovery` adds. */
 const RECOVERY = "The cluster can always go on";
 
-/** After so many states, `progress` is called and the used memory is compared with `maxBytes`. */
+/** The number of states between progress reports and memory checks. */
 const BREATH = 1 << 15;
 
 export class Search {
@@ -148,7 +148,7 @@ export class Search {
       const renaming = this.#symmetry.choose(space.next, space.length);
       if (!this.#seen.add(space.next, space.length)) return;
       if (this.#count === this.#mostStates) {
-        this.#full = true; // there is at least one state more than may be kept
+        this.#full = true; // the state space exceeds the limit
         return;
       }
       this.#parents.push(parent);
@@ -174,7 +174,7 @@ export class Search {
     if (sentence !== null) this.#space.objection ??= new Violation(OWN_INVARIANT, sentence);
   }
 
-  // Messages and the past do not matter to it, so one attempt serves many states.
+  // Recovery depends only on the hosts, so one check covers many states.
   #recover(): void {
     const { next, nodes, transitions } = this.#space;
     if (this.#recovery === null || !this.#recovered.add(next, nodes)) return;
@@ -223,7 +223,7 @@ export class Search {
     if (this.#found === null) return null;
     const { state, action, objection } = this.#found;
     const trace = this.#trace(state, action);
-    // In the story the nodes have other numbers than in the state where it was found.
+    // Symmetry reduction permuted the node IDs, so describe the violation again with the trace's IDs.
     const { check, sentence } = this.#objectionNow() ?? objection;
     return { check, sentence, story: [...trace.story, `Then ${check}: ${sentence}.`], runs: trace.runs };
   }
@@ -248,7 +248,7 @@ export class Search {
     space.begin(this.#first);
     let chosen = space.next.slice(0, space.length);
     let told = chosen;
-    let names = symmetry.renamings[0]; // what the nodes of the chosen state are called in the story
+    let names = symmetry.renamings[0]; // maps IDs in the canonical state to IDs in the trace
     const traced = actions.reverse().map((action): TracedAction => {
       const { node, input, mode } = decodeAction(action);
       const happening = {
@@ -278,7 +278,9 @@ export class Search {
       }
       space.objection = null;
     });
-    if (after === null) throw new Error("Cannot go the way that was found: the reducer is no function.");
+    if (after === null) {
+      throw new Error("Cannot replay the path that the search found: the reducer is not deterministic.");
+    }
     const { words: state, objection, changed }: { words: Int32Array; objection: Violation | null; changed: number } =
       after;
     space.next.set(state);
@@ -288,7 +290,7 @@ export class Search {
   }
 }
 
-// Whoever `renaming` calls i is called in the story what it was called before.
+// Updates the mapping to trace IDs after `renaming` has permuted the state.
 function composed(names: Renaming, renaming: Renaming): Renaming {
   const after = new Array<number>(names.length);
   for (let i = 0; i < names.length; i++) after[renaming[i] - 1] = names[i];

@@ -1,7 +1,6 @@
 /**
- * Checks after an exploration whether its reductions were sound for the reducer at hand. Two things were left out:
- * messages that their receivers have no use for any more, and states that differ from others only in the numbers of the
- * nodes. Both are checked against the reducer itself, for every machine and every message that was met.
+ * Verifies after a search that its two reductions, discarding stale messages and merging symmetric states, were sound
+ * for the reducer under test. Both are checked on every host and message that the search encountered.
  *
  * @module
  */
@@ -12,19 +11,19 @@ import { renamedHost, renamedInput, renamedMessage, type Renaming } from "./perm
 import { runInput } from "./run_input.ts";
 import type { Transitions } from "./transitions.ts";
 
-/** Why useless messages must not be left out, in a sentence; null if they may be. */
+/** Returns why discarding stale messages is unsound, or null if it is sound. */
 export function whyNotUseless(transitions: Transitions): string | null {
   const { term, campaigns, from, next } = transitions;
   for (let i = 0; i < transitions.size; i++) {
     const [before, after] = [from.items[i], next.items[i]];
     const back = term.items[after] < term.items[before];
     const again = term.items[after] === term.items[before] && campaigns.items[after] > campaigns.items[before];
-    if (back || again) return "a node comes back to a term, or to a campaign, that was over";
+    if (back || again) return "a node returns to an earlier term or a finished campaign";
   }
   return usedAfterAll(transitions);
 }
 
-// A message that was left out must not change the machine that it was for.
+// A discarded message must have no effect on its receiver.
 function usedAfterAll(transitions: Transitions): string | null {
   const { hosts, inputs, rules, to } = transitions;
   const byNode: number[][] = [];
@@ -42,14 +41,14 @@ function usedAfterAll(transitions: Transitions): string | null {
       if (after === host.node && outbox.length === 0) continue;
       const { host: outcome, sent } = runInput(host, input, rules);
       if (sent.length > 0 || hostText(outcome) !== hostText(host)) {
-        return `node ${host.id} has use for a ${input.message.type} of term ${input.message.term} in term ${host.node.term}`;
+        return `node ${host.id} reacts to a ${input.message.type} of term ${input.message.term} in term ${host.node.term}`;
       }
     }
   }
   return null;
 }
 
-/** Why nodes are not interchangeable, in a sentence; null if they are. */
+/** Returns why nodes are not interchangeable, or null if they are. */
 export function whyNotSymmetric(transitions: Transitions, renamings: readonly Renaming[]): string | null {
   const { hosts, inputs, from, by, next, rules } = transitions;
   const { size } = transitions;
@@ -63,7 +62,7 @@ export function whyNotSymmetric(transitions: Transitions, renamings: readonly Re
     const sent = sentBy(transitions, i).map((message) => canonical(renamedMessage(names, message))).sort();
     const same = hostText(outcome.host) === hostText(renamedHost(names, hosts.at(next.items[i]))) &&
       `${outcome.sent.map(canonical).sort()}` === `${sent}`;
-    if (!same) return `what becomes of node ${outcome.host.id} by ${input.type} depends on the numbers of the nodes`;
+    if (!same) return `the effect of ${input.type} on node ${outcome.host.id} depends on node IDs`;
   }
   return null;
 }

@@ -1,8 +1,8 @@
 /**
- * The states of a cluster as short lists of numbers, and their successors.
+ * Encodes cluster states as short integer arrays and generates their successors.
  *
- * A state is the numbers of the machines, of the past and of what is left to be spent, and of the messages in flight, in
- * ascending order; where messages must not overtake each other, way by way, and on each way as they were sent.
+ * A state consists of the interned hosts, history and remaining budgets, followed by the messages in flight in
+ * ascending order. With FIFO links, messages are sorted by link and then by send order.
  *
  * @module
  */
@@ -25,15 +25,15 @@ export type Visit = (action: number) => void;
 
 /** States and their successors. */
 export class Space {
-  /** The number of machines. */
+  /** The number of hosts. */
   readonly nodes: number;
   readonly ghosts = new Interner<Ghost>(ghostText);
   readonly offers: Offers;
   /** The successor that is being visited. */
   readonly next = new Int32Array(4096);
-  /** How many of its words are used. */
+  /** The used length of `next`. */
   length = 0;
-  /** The position of the machine that has changed. */
+  /** The index of the host that changed. */
   changed = 0;
   /** The violation on the way to the successor, or null. */
   objection: Violation | null = null;
@@ -54,7 +54,7 @@ export class Space {
     this.#free = free.map((input) => transitions.inputNumber(input));
   }
 
-  /** The first state, of these machines: in `next`. */
+  /** Writes the initial state to `next`. */
   begin(hosts: readonly Host[]): void {
     hosts.forEach((host, i) => this.next[i] = this.transitions.hostNumber(host));
     this.next[this.nodes] = this.ghosts.numberOf(NO_PAST);
@@ -62,7 +62,7 @@ export class Space {
     this.length = this.nodes + 2;
   }
 
-  /** Visits the successors of the state in the first `length` of `words`, until there is an objection. */
+  /** Visits the successors of the state in the first `length` words, stopping at a violation. */
   expand(words: Int32Array, length: number, visit: Visit): void {
     const { nodes } = this;
     const left = words[nodes + 1];
@@ -189,7 +189,7 @@ export class Space {
     let out = nodes + 2;
     for (let at = nodes + 2; at < length; at++) {
       const message = words[at];
-      if (at === without || (at < without && transitions.link.items[message] === way)) continue; // taken, or overtaken
+      if (at === without || (at < without && transitions.link.items[message] === way)) continue; // delivered or overtaken
       if (moved && to[message] === node && transitions.isUseless(message, after)) continue;
       next[out++] = message;
     }
@@ -246,8 +246,10 @@ export class Space {
     }
   }
 
-  /** Compares the log of the changed machine with all others and sets `objection` if they do not match. `names` are the
-   * numbers that the nodes were given since. */
+  /**
+   * Checks Log Matching between the changed host and all others, and records any violation. `names` is the permutation
+   * applied since the change.
+   */
   checkLogs(names: Renaming): void {
     const { next, nodes, transitions } = this;
     if (this.changed < 0) return;

@@ -1,5 +1,5 @@
 /**
- * How a machine starts.
+ * Starts hosts for the model checker.
  *
  * @module
  */
@@ -15,13 +15,13 @@ import { firstConfiguration } from "./host_text.ts";
 import { DISK_INVARIANTS } from "../invariants/disks.ts";
 import type { HostRules } from "./host_outcome.ts";
 
-/** The machine `id` at the beginning. */
+/** The initial state of host `id`. */
 export function firstHost(id: NodeId, rules: HostRules): Host {
   const machine: Machine = { index: 0, term: 0, configuration: firstConfiguration(rules.nodes) };
   return started(id, EMPTY_DISK, machine, rules)[0];
 }
 
-/** The machine `id` as it starts from what is durable, with the outbox of that. */
+/** Starts host `id` from its durable state and returns it with the initial outbox. */
 export function started(id: NodeId, disk: DurableState, machine: Machine, rules: HostRules): readonly [Host, Outbox] {
   const begun = startHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
   if (E.isLeft(begun)) violated(DISK_INVARIANTS.start, `node ${id}: ${JSON.stringify(begun.left)}`);

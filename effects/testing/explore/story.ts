@@ -1,5 +1,5 @@
 /**
- * An exploration's actions in sentences.
+ * Describes the actions of a trace in English.
  *
  * @module
  */
@@ -15,13 +15,13 @@ import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 
-/** What happened to `host`, in a sentence. */
+/** Describes one action and its consequences. */
 export function sentenceOf(host: Host, input: Input, mode: Mode, outcome: HostOutcome): string {
   if (mode === "drop" && input.type === "deliver") return `${messageInWords(input.message)} is lost.`;
   const copy = mode === "duplicate" ? " (a copy of it stays in flight)" : "";
   const { term } = outcome.host.node;
   const consequences = mode === "interrupted"
-    ? [`its power goes off before anything of that is written, and it starts again in term ${term}`]
+    ? [`it crashes before persisting and restarts in term ${term}`]
     : [...answers(input, outcome), ...changes(host.node, outcome.host.node, outcome)];
   const cause = causeOf(host.id, input) + copy;
   return consequences.length === 0 ? `${cause}.` : `${cause}: ${listed(consequences)}.`;
@@ -32,15 +32,15 @@ function causeOf(id: number, input: Input): string {
     case "deliver":
       return `${messageInWords(input.message)} reaches node ${id}`;
     case "timeout":
-      return `the election timeout of node ${id} passes`;
+      return `the election timeout of node ${id} fires`;
     case "idle":
       return `node ${id} hears nothing for an election timeout`;
     case "crash":
-      return `node ${id} crashes and starts again`;
+      return `node ${id} crashes and restarts`;
     case "flush":
       return `the disk of node ${id} finishes a write`;
     case "apply":
-      return `the state machine of node ${id} goes on`;
+      return `node ${id} applies an entry`;
     case "beat":
       return `node ${id} sends heartbeats`;
     case "checkQuorum":
@@ -50,11 +50,11 @@ function causeOf(id: number, input: Input): string {
     case "change":
       return `a change is proposed to node ${id} (${changeInWords(input.change)})`;
     case "snapshot":
-      return `node ${id} makes a snapshot and forgets its log`;
+      return `node ${id} takes a snapshot and compacts its log`;
     case "read":
       return `a client asks node ${id} for read ${input.number}`;
     case "transfer":
-      return `node ${id} is asked to hand over to ${input.to}`;
+      return `node ${id} is asked to transfer leadership to ${input.to}`;
     case "unreachable":
       return `node ${id} cannot reach ${input.peer}`;
   }
@@ -67,7 +67,7 @@ export function messageInWords(message: PeerMessage): string {
     case "Append":
       return `the Append of node ${from} in term ${term} (${
         entriesInWords(message.entries)
-      } behind ${message.prev.index}, ` +
+      } after ${message.prev.index}, ` +
         `commit ${message.commit})`;
     case "AppendResponse":
       return O.isSome(message.hint)
@@ -88,13 +88,13 @@ export function messageInWords(message: PeerMessage): string {
     case "InstallSnapshot":
       return `the snapshot of node ${from} in term ${term} (up to ${message.snapshot.index})`;
     case "ForwardedPropose":
-      return `the proposal that node ${from} passes on`;
+      return `the proposal forwarded by node ${from}`;
     case "ForwardedReadIndex":
-      return `the read that node ${from} passes on`;
+      return `the read forwarded by node ${from}`;
     case "ReadIndexResponse":
       return `the answer of node ${from} to a read (index ${message.index})`;
     case "ForwardedTransferLeader":
-      return `the transfer to ${message.transferee} that node ${from} passes on`;
+      return `the transfer to ${message.transferee} forwarded by node ${from}`;
   }
   return `the ${message.type} of node ${from} in term ${term}`;
 }
@@ -153,7 +153,7 @@ function changes(before: Node, after: Node, { elected, committed }: HostOutcome)
 
 const ROLES: Readonly<Record<Node["role"], string>> = {
   follower: "it is a follower",
-  preCandidate: "it asks whether it could win",
+  preCandidate: "it starts a pre-vote",
   candidate: "it campaigns",
   leader: "it leads",
 };

@@ -1,5 +1,5 @@
 /**
- * One state for all states that differ only in the numbers of the nodes.
+ * Symmetry reduction: states that differ only in node IDs share one canonical state.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import type { Transitions } from "./transitions.ts";
 
 const UNKNOWN = -1;
 
-/** Numbers of renamed values: for each number, the number of what it becomes under each renaming. */
+/** Memoizes the interned ID of each value under each permutation. */
 class Images {
   #images = new Int32Array(1024).fill(UNKNOWN);
   readonly #count: number;
@@ -42,9 +42,8 @@ class Images {
   }
 }
 
-/** Chooses one state among all that are the same under other names. */
 export class Symmetry {
-  /** The renamings under which the beginning is the same; the first one changes nothing. */
+  /** The permutations that preserve the initial state, starting with the identity. */
   readonly renamings: readonly Renaming[];
   readonly #hosts: Images;
   readonly #messages: Images;
@@ -79,7 +78,7 @@ export class Symmetry {
     );
   }
 
-  /** Puts the chosen state in the place of the one in the first `length` of `words`; returns the number of the renaming. */
+  /** Canonicalizes the state in place and returns the index of the permutation used. */
   choose(words: Int32Array, length: number): number {
     const { renamings } = this;
     const nodes = renamings[0].length;
@@ -93,7 +92,7 @@ export class Symmetry {
       for (let i = 0; i < nodes; i++) other[names[i] - 1] = this.#hosts.of(renaming, words[i]);
       let order = compared(other, best, 0, nodes);
       if (order > 0) continue;
-      if (order === 0) { // the hosts are the same: the rest decides
+      if (order === 0) { // equal hosts, so compare the rest of the state
         if (!whole) this.#rest(chosen, words, length, best);
         whole = true;
         this.#rest(renaming, words, length, other);
@@ -112,7 +111,7 @@ export class Symmetry {
     return chosen;
   }
 
-  // The past, what is left and the messages under a renaming.
+  // Writes the permuted history, budgets and messages to `into`.
   #rest(renaming: number, words: Int32Array, length: number, into: Int32Array): void {
     const nodes = this.renamings[0].length;
     into[nodes] = this.#ghosts.of(renaming, words[nodes]);
@@ -144,7 +143,7 @@ function symmetriesOf(first: readonly Host[], alphabet: readonly ConfChange[]): 
   );
 }
 
-// `hostText` leaves out what a node never changes.
+// Options must be compared separately because `hostText` omits them.
 function settingsOf({ node: { options } }: Host): string {
   return JSON.stringify(options);
 }

@@ -1,5 +1,5 @@
 /**
- * A path through the states, repeated with production nodes: what happens on it, and what each node records.
+ * Replays a path through the state space to produce its description and per-node recordings.
  *
  * @module
  */
@@ -15,11 +15,9 @@ import { runInput } from "./run_input.ts";
 import { sentenceOf } from "./story.ts";
 
 export interface TracedAction {
-  /** The position of the machine. */
+  /** The host's index. */
   readonly node: number;
-  /** What happens to it. */
   readonly input: Input;
-  /** How it happens. */
   readonly mode: Mode;
 }
 
@@ -29,7 +27,7 @@ interface Run {
   readonly steps: { message: Message; after: Node; outbox: Outbox }[];
 }
 
-/** What `actions` tell, from `hosts` on. */
+/** Replays `actions`, starting from the hosts in `first`. */
 export function traceOf(first: readonly Host[], actions: readonly TracedAction[], rules: HostRules): Trace {
   const real: HostRules = { ...rules, untouched: true };
   const hosts = [...first];

@@ -1,6 +1,5 @@
 /**
- * The reducer as a table. Hosts and inputs are numbered, and what becomes of a host by an input is computed once: the
- * reducer is pure, so that it would be the same every time.
+ * A memoized transition table. The reducer is pure, so each pair of interned host and input is computed only once.
  *
  * @module
  */
@@ -15,7 +14,7 @@ import { PairTable, UNKNOWN } from "./pair_table.ts";
 import type { HostOutcome, HostRules } from "./host_outcome.ts";
 import { runInput } from "./run_input.ts";
 
-/** All hosts, inputs and transitions that were met. A transition has a number as well. */
+/** All hosts, inputs and transitions encountered so far, each identified by an integer. */
 export class Transitions {
   readonly hosts = new Interner<Host>(hostText);
   readonly inputs = new Interner<Input>(inputText);
@@ -23,11 +22,11 @@ export class Transitions {
   readonly next = new Numbers();
   /** For each transition, where its messages begin in `sent`; they end where those of the next one begin. */
   readonly sentFrom = new Numbers();
-  /** The numbers of the messages, in the order in which they left. */
+  /** The interned outgoing messages, in send order. */
   readonly sent = new Numbers();
-  /** What happened besides that concerns the whole cluster, by transition. */
+  /** For each transition, its outcome if it includes an election, commit, read or violation. */
   readonly special: (HostOutcome | null)[] = [];
-  /** For each transition, the host before and the input; of interrupted ones the input is -1 - its number. */
+  /** For each transition, the previous host and the input. An interrupted input `n` is stored as `-1 - n`. */
   readonly from = new Numbers();
   readonly by = new Numbers();
   /** For each host, the term on its disk. */
@@ -38,15 +37,15 @@ export class Transitions {
   readonly campaigns = new Numbers();
   /** For each host, whether it leads (1), or not (0). */
   readonly leads = new Numbers();
-  /** For each host, the number of its log. */
+  /** For each host, its interned log. */
   readonly log = new Numbers();
   /** For each input, the position of the receiver of a message; -1 for other inputs. */
   readonly to = new Numbers();
-  /** For each message, whose it is and for whom, as one number. */
+  /** For each message, its sender and receiver packed into one integer. */
   readonly link = new Numbers();
   /** For each message, its term if a node of a higher term ignores it; otherwise a term that no node exceeds. */
   readonly useUntil = new Numbers();
-  /** For each message, whether only candidates have use for it (1), or not (0). */
+  /** For each message, 1 if only candidates react to it, otherwise 0. */
   readonly forCandidates = new Numbers();
   readonly #logs = new Interner<string>((text) => text);
   readonly #whole = new PairTable();
@@ -55,7 +54,7 @@ export class Transitions {
   readonly #told: (outcome: HostOutcome) => void;
   readonly #ordered: boolean;
 
-  /** Without `absorbs`, no message is ever taken for useless. `told` hears of every outcome, once. */
+  /** `absorbs` enables discarding stale messages. `told` is called once for each new transition. */
   constructor(
     readonly rules: HostRules,
     absorbs: boolean,
@@ -73,7 +72,6 @@ export class Transitions {
     return this.next.length;
   }
 
-  /** The number of `host`. */
   hostNumber(host: Host): number {
     const number = this.hosts.numberOf(host);
     if (number === this.term.length) {
@@ -88,7 +86,6 @@ export class Transitions {
     return number;
   }
 
-  /** The number of `input`. */
   inputNumber(input: Input): number {
     const number = this.inputs.numberOf(input);
     if (number === this.to.length) {
@@ -101,7 +98,7 @@ export class Transitions {
     return number;
   }
 
-  /** What becomes of a host by an input: the number of the transition. */
+  /** The ID of the transition for this host and input, computed on first use. */
   of(host: number, input: number, interrupted: boolean): number {
     const table = interrupted ? this.#interrupted : this.#whole;
     const known = table.get(host, input);
@@ -119,7 +116,7 @@ export class Transitions {
     return number;
   }
 
-  /** Whether a message in flight stands behind another one: by its number, or where order matters, by its way alone. */
+  /** Whether `message` sorts after `other`: by interned ID, or with FIFO links by link only. */
   isBehind(message: number, other: number): boolean {
     const { items } = this.link;
     return this.#ordered ? items[message] > items[other] : message > other;
@@ -131,15 +128,15 @@ export class Transitions {
       this.sentFrom.items[transition] === this.sentFrom.items[transition + 1];
   }
 
-  /** Whether anything leaves the machine, or happens that concerns the whole cluster. */
+  /** Whether a transition sends a message or changes the history variables. */
   saysAnything(transition: number): boolean {
     return this.special[transition] !== null ||
       this.sentFrom.items[transition] < this.sentFrom.items[transition + 1];
   }
 
   /**
-   * Whether a host, and whatever may become of it, has no use for a message: it is from an earlier term than the one on
-   * its disk, or an answer to a campaign that is over. After an exploration this is checked for the reducer at hand.
+   * Whether the host and all its successors ignore a message: it predates the durable term or answers a finished
+   * campaign. `soundness.ts` verifies this after the search.
    */
   isUseless(message: number, host: number): boolean {
     const term = this.term.items[host];
@@ -151,7 +148,7 @@ export class Transitions {
   #useUntil(message: PeerMessage): number {
     const { checkQuorum, preVote } = this.rules.settings[message.to - 1] ?? this.rules.settings[0];
     if (!this.#absorbs || message.term === 0 || message.type === "RequestPreVote") return NEVER;
-    // An old leader is told of the new term.
+    // The receiver answers a stale leader with the new term.
     if ((message.type === "Append" || message.type === "Heartbeat") && (checkQuorum || preVote)) return NEVER;
     return message.term;
   }

@@ -12,24 +12,24 @@ import type { Space } from "./space.ts";
 
 /** A state of the cluster. All of it is immutable. */
 export interface WorldView {
-  /** The nodes, in the order of their numbers. */
+  /** The nodes, in ID order. */
   readonly nodes: readonly Node[];
-  /** The machines: nodes, disks and state machines. */
+  /** Each node with its disk and state machine. */
   readonly hosts: readonly Host[];
   /** The messages in flight. */
   readonly messages: readonly PeerMessage[];
-  /** Who was elected, and what was committed. */
+  /** The leaders elected and the entries committed so far. */
   readonly past: Ghost;
-  /** How much of everything may still happen. */
+  /** The remaining budget for each kind of event. */
   readonly left: Readonly<Record<Budget, number>>;
 }
 
-/** The state in the first `length` of `words`. */
+/** Decodes the state in the first `length` words. */
 export function viewOf(space: Space, words: Int32Array, length: number): WorldView {
   return new StateView(space, words.slice(0, length));
 }
 
-// What nobody looks at is not made.
+// Fields are decoded lazily.
 class StateView implements WorldView {
   readonly #space: Space;
   readonly #words: Int32Array;

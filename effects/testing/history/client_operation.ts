@@ -1,27 +1,25 @@
 /**
- * What clients of a simulation have asked for and were told.
+ * The requests and responses of simulated clients.
  *
  * @module
  */
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { QueriedAt } from "../../runtime/node/state_machine.ts";
 
-/**
- * How a client's writes are made safe to repeat: not at all, so each is proposed once; by a key; or by a session.
- */
+/** How a client deduplicates retries: not at all (it never retries), with an idempotency key, or with a session. */
 export type WriteMode = "plain" | "keyed" | "session";
 
-/** What all operations have in common. Times are nanoseconds of simulated time, and no two are equal. */
+/** Fields common to all operations. Timestamps are unique, in simulated nanoseconds. */
 export interface OperationInfo {
-  /** Its number, from 1; no other operation of the run has it. */
+  /** The operation's sequence number within the run, starting at 1. */
   readonly number: number;
-  /** Who has asked. */
+  /** The client's ID. */
   readonly client: number;
-  /** When it was called. */
+  /** The invocation time. */
   readonly call: number;
-  /** When it was over; null as long as nobody knows how it ended. */
+  /** The completion time, or null while the outcome is unknown. */
   readonly return: number | null;
-  /** Whether it was carried out. False: it certainly had no effect. Null: nobody knows. */
+  /** True if the operation was executed, false if it certainly had no effect, null if unknown. */
   readonly ok: boolean | null;
 }
 
@@ -29,17 +27,17 @@ export interface OperationInfo {
 export interface Write<Command, Reply> extends OperationInfo {
   /** The kind of operation. */
   readonly type: "Write";
-  /** How it was proposed. */
+  /** How retries of this write are deduplicated. */
   readonly manner: WriteMode;
-  /** Its session, and its place in it from 1; null outside of a session. */
+  /** The session and the write's position in it, starting at 1. Null outside a session. */
   readonly session: { readonly name: string; readonly sequence: number } | null;
   /** The command. */
   readonly command: Command;
-  /** What each answer to it said, also those that came after the first one. */
+  /** All replies received, including replies to retries. */
   readonly replies: readonly ReceivedReply<Reply>[];
 }
 
-/** A reply as a client has it. */
+/** A reply that a client received. */
 export interface ReceivedReply<Reply> {
   /** The node that has answered. */
   readonly node: NodeId;
@@ -57,21 +55,21 @@ export interface Read<Query, Answer> extends OperationInfo {
   readonly node: NodeId;
   /** The query. */
   readonly query: Query;
-  /** What its state machine has seen; null if it was not answered. */
+  /** The state machine's answer, or null if the read failed. */
   readonly seen: ObservedAnswer<Answer> | null;
 }
 
-/** An answer, and how many commands the state machine had applied when it gave it: at the least and at the most. */
+/** A query's answer and the number of commands applied when it was computed. */
 export interface ObservedAnswer<Answer> {
   /** The answer. */
   readonly answer: Answer;
-  /** At the least. */
+  /** The number of commands fully applied when the query started. */
   readonly from: number;
-  /** At the most; more only where it answered while it was at work. */
+  /** The number of commands started when the query finished. Exceeds `from` only if it overlapped an `apply`. */
   readonly to: number;
-  /** What the query was told of the time. */
+  /** The log time passed to the query. */
   readonly at?: QueriedAt;
 }
 
-/** An operation. */
+/** A write or a read. */
 export type ClientOperation<Command, Reply, Query, Answer> = Write<Command, Reply> | Read<Query, Answer>;

@@ -1,5 +1,5 @@
 /**
- * The few operations of a history that by themselves cannot be ordered.
+ * Minimizes a non-linearizable history to a few conflicting operations.
  *
  * @module
  */
@@ -12,22 +12,22 @@ import { explainConflict } from "./explain_conflict.ts";
 export interface Counterexample {
   /** The key. */
   readonly key: string;
-  /** The operations that cannot be ordered, and those that wrote what they tell of, in the order of their calls. */
+  /** The conflicting operations and the writes that they observed, in invocation order. */
   readonly operations: readonly Operation[];
-  /** The one of them by whose return there is no order any more. */
+  /** The first operation whose response rules out every order. */
   readonly last: Operation;
-  /** The values that the key can have had then; none if there are too many ways to tell. */
+  /** The possible values of the key at that point. Empty if the search limit was reached. */
   readonly values: readonly Value[];
-  /** How many other operations on the key there are: whatever came of them, it would not help. */
+  /** The number of other operations on the key, none of which can resolve the conflict. */
   readonly others: number;
-  /** All of it in sentences, a line each. */
+  /** A human-readable explanation, line by line. */
   readonly story: readonly string[];
 }
 
-/** How many combinations to look at for each attempt to do without an operation: it is one of many. */
+/** The step limit of each of the many searches during minimization. */
 const PATIENCE = 2_000;
 
-/** Finds a counterexample in `history`, of which a search of `limit` steps has found that it has no order. */
+/** Minimizes `history`, which a search of at most `limit` steps has shown to be non-linearizable. */
 export function findCounterexample(history: readonly Operation[], limit: number): Counterexample {
   const last = firstImpossible(history, limit);
   const shrinking = new Shrinking(until(history, last), last, Math.min(limit, PATIENCE));
@@ -40,7 +40,9 @@ export function findCounterexample(history: readonly Operation[], limit: number)
   return { ...found, others, story: explainConflict({ ...found, others }) };
 }
 
-/** The operation by whose return there is no order any more: if what comes before one has none, so has all of it. */
+/**
+ * Finds the end of the shortest non-linearizable prefix. Binary search works because every longer prefix also fails.
+ */
 function firstImpossible(history: readonly Operation[], limit: number): Operation {
   const answered = history.filter(isDone).sort((a, b) => endOf(a) - endOf(b));
   let [low, high] = [0, answered.length - 1];
@@ -52,14 +54,14 @@ function firstImpossible(history: readonly Operation[], limit: number): Operatio
   return answered[low];
 }
 
-/** What had been called when `last` returned; of what had not returned by then, the effect alone. */
+/** The history as of the return of `last`. Operations still in flight get an unknown outcome. */
 function until(history: readonly Operation[], last: Operation): readonly Operation[] {
   const end = endOf(last);
   return history.filter((operation) => operation.call <= end && (isDone(operation) || isOpen(operation)))
     .flatMap((operation) => endOf(operation) <= end ? [operation] : relax(operation));
 }
 
-/** An operation whose answer does not count: a read is left out, a write may take effect at any time after its call, or never. */
+/** Discards an operation's response: a read is removed, and a write may take effect at any later time or never. */
 function relax(operation: Operation): readonly Operation[] {
   return isReadOnly(operation) ? [] : [withoutAnswer(operation)];
 }
@@ -68,7 +70,7 @@ function endOf(operation: Operation): number {
   return operation.return ?? Infinity;
 }
 
-/** Drops one answer after the other, as long as there still is no order. */
+/** Discards responses for as long as the history stays non-linearizable. */
 class Shrinking {
   readonly #operations: readonly Operation[];
   readonly #last: Operation;
@@ -82,7 +84,7 @@ class Shrinking {
     for (const operation of operations) if (isOpen(operation)) this.#relaxed.add(operation);
   }
 
-  /** Twice: without the answers that were dropped later, an earlier one may not be needed any more. */
+  /** Makes two passes, because discarding later responses can make an earlier one unnecessary. */
   run(): void {
     for (let round = 0; round < 2; round++) this.#relax(this.core().filter((operation) => operation !== this.#last));
   }
@@ -92,7 +94,7 @@ class Shrinking {
     return this.#operations.filter((operation) => !this.#relaxed.has(operation));
   }
 
-  /** What is left of all operations. */
+  /** The history without the responses of the `relaxed` operations. */
   demands(relaxed: ReadonlySet<Operation> = this.#relaxed): readonly Operation[] {
     return this.#operations.flatMap((operation) => relaxed.has(operation) ? relax(operation) : [operation]);
   }
@@ -110,13 +112,13 @@ class Shrinking {
   }
 }
 
-/** The values that the key can have had before `last`; undefined if the search does not come to that. */
+/** The possible values of the key before `last`, or undefined if the search does not get that far. */
 function valuesBefore(operations: readonly Operation[], last: Operation): readonly Value[] | undefined {
   const result = search(operations, { limit: PATIENCE, lookAhead: false });
   return result.type === "Stuck" && result.operation === last ? result.values : undefined;
 }
 
-/** Who wrote the values that the operations of `core` tell of, where it is none of them. */
+/** The writes outside `core` that produced the values which `core` observed. */
 function witnesses(history: readonly Operation[], core: readonly Operation[]): readonly Operation[] {
   const told = core.flatMap((operation) => demanded(operation) ?? []);
   const shown = new Set(core);

@@ -13,15 +13,15 @@ export interface Conflict {
   readonly operations: readonly Operation[];
   /** The operation whose answer no order explains. */
   readonly last: Operation;
-  /** The values that the key can have had then. */
+  /** The possible values of the key at that point. */
   readonly values: readonly Value[];
   /** How many operations are left out. */
   readonly others: number;
 }
 
-/** More values than these are not listed. */
+/** The maximum number of values listed. */
 const MANY = 6;
-/** Longer values are cut. */
+/** Values are truncated to this many characters. */
 const LONG = 120;
 
 /** The explanation, line by line. */
@@ -42,18 +42,18 @@ export function explainConflict({ key, operations, last, values, others }: Confl
     `Key ${quote(key)} is not linearizable. ${count} be put into any order:`,
     ...rows.map(([times, client, what]) => `  ${times.padStart(widths[0])}  ${client.padEnd(widths[1])}  ${what}`),
     describe(last, values),
-    ...(others > 0 ? [`The ${others} other operations on the key do not help, whatever came of them.`] : []),
+    ...(others > 0 ? [`None of the ${others} other operations on the key resolves the conflict.`] : []),
   ];
 }
 
 function describe(last: Operation, values: readonly Value[]): string {
-  const who = `client ${last.client} was told ${answer(last)}`;
+  const who = `client ${last.client} received ${answer(last)}`;
   if (values.length === 0 || values.length > MANY) return `No order explains that ${who}.`;
   return `When ${who}, the key can only have been ${values.map(describeValue).join(" or ")}.`;
 }
 
 function describeValue(value: Value): string {
-  return value === null ? "not there" : quote(value);
+  return value === null ? "nil" : quote(value);
 }
 
 function ask({ op, value, expect }: Operation): string {
@@ -68,13 +68,13 @@ function answer(operation: Operation): string {
   if (!isDone(operation)) return "no answer";
   switch (op) {
     case "get":
-      return output === null ? "not there" : quote(output);
+      return output === null ? "nil" : quote(output);
     case "put":
       return "done";
     case "cas":
-      return output === "0" ? "something else was there" : "done";
+      return output === "0" ? "mismatch" : "done";
     case "delete":
-      return output === "0" ? "was not there" : "done";
+      return output === "0" ? "not found" : "done";
     case "append":
       return output === null ? "done" : `${output} bytes`;
     case "incr":
@@ -87,7 +87,7 @@ function quote(text: string): string {
   return whole.length > LONG ? `${whole.slice(0, LONG / 2)}…${whole.slice(-LONG / 2)}` : whole;
 }
 
-/** Times from the first one on: in milliseconds where they look like nanoseconds, otherwise as they are. */
+/** Formats times relative to the earliest one, converting to milliseconds if they look like nanoseconds. */
 function timesFrom(operations: readonly Operation[]): (time: number) => string {
   const times = operations.flatMap(({ call, return: end }) => end === null ? [call] : [call, end]);
   const first = Math.min(...times);

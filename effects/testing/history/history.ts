@@ -1,5 +1,5 @@
 /**
- * The history of several clients: recorded while they work, and kept as JSON Lines.
+ * Records client histories and converts them to and from JSON Lines.
  *
  * @module
  */
@@ -12,26 +12,26 @@ import type { OperationInfo } from "./client_operation.ts";
 import { nanoseconds, OperationLog } from "./operation_log.ts";
 import type { Operation, OperationName, OperationOutcome, OperationRequest } from "./operation.ts";
 
-/** Why a text is no history. */
+/** An error in a history file. */
 export interface HistoryError {
   /** The name of the error. */
   readonly type: "HistoryError";
-  /** The line, from 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
-  /** Why, in a sentence. */
+  /** A description of the error. */
   readonly message: string;
 }
 
-/** Records what clients ask for and are told, with the times of `clock`. */
+/** Records client requests and responses with timestamps from `clock`. */
 export class HistoryRecorder {
   readonly #log: OperationLog<OperationRequest, string | null, never, never>;
 
-  /** A recorder without operations. */
+  /** Creates an empty history. */
   constructor(clock: Clock) {
     this.#log = new OperationLog(() => nanoseconds(clock));
   }
 
-  /** `client` makes a request now. The function that is returned takes the outcome; until then it is not known. */
+  /** Records an invocation. The outcome stays unknown until the returned function is called. */
   call(client: number, { op, key, value, expect }: OperationRequest): (outcome: OperationOutcome) => void {
     const call = this.#log.write({ client, manner: "plain", session: null }, { op, key, value, expect });
     return ({ ok, output }) => ok === true ? call.answered({ node: 0, reply: output, bytes: NONE }) : call.over(ok);
@@ -42,7 +42,7 @@ export class HistoryRecorder {
     return this.#log.operations.length;
   }
 
-  /** Everything so far, in the order of the calls. */
+  /** All operations so far, in invocation order. */
   operations(): readonly Operation[] {
     return this.#log.operations.flatMap((operation) =>
       operation.type === "Write" ? [toOperation(operation, operation.command, operation.replies.at(0)?.reply)] : []
@@ -52,7 +52,7 @@ export class HistoryRecorder {
 
 const NONE = new Uint8Array();
 
-/** What a client of RaftKV has asked for and was told, as it is in a history. */
+/** Builds a history entry from its timing, request and output. */
 export function toOperation(
   { client, call, ok, return: end }: OperationInfo,
   { op, key, value, expect }: OperationRequest,
@@ -66,7 +66,7 @@ export function encodeHistory(operations: readonly Operation[]): string {
   return operations.map((operation) => `${JSON.stringify(toLine(operation))}\n`).join("");
 }
 
-/** Reads JSON Lines. Outputs may be numbers and booleans too; members that are null may be missing. */
+/** Parses JSON Lines. Outputs may also be numbers or booleans, and null fields may be omitted. */
 export function decodeHistory(text: string): Either<HistoryError, readonly Operation[]> {
   const operations: Operation[] = [];
   for (const [index, line] of text.split("\n").entries()) {
@@ -78,7 +78,7 @@ export function decodeHistory(text: string): Either<HistoryError, readonly Opera
   return E.right(operations);
 }
 
-/** The order of the members is the documented one, wherever the operation comes from. */
+/** Puts the fields in their documented order. */
 function toLine({ client, op, key, value, expect, call, return: returned, ok, output }: Operation): Operation {
   return { client, op, key, value, expect, call, return: returned, ok, output };
 }
@@ -118,13 +118,13 @@ function decodeLine(line: string): Either<string, Operation> {
   const end = returned ?? null;
   if (end !== null && end < call) return E.left("Cannot read an operation: it returns before it is called.");
   if (end === null && typeof ok === "boolean") {
-    return E.left("Cannot read an operation: the outcome is known, but not when it was.");
+    return E.left("Cannot read an operation: a known outcome requires a return time.");
   }
   if (value == null && (op === "put" || op === "append" || op === "cas")) {
     return E.left(`Cannot read an operation: ${op} needs a value.`);
   }
   if (op === "incr" && [value, output].some((text) => !isWhole(text))) {
-    return E.left("Cannot read an operation: incr has a value or an output that is no whole number.");
+    return E.left("Cannot read an operation: the value and output of incr must be integers.");
   }
   return E.right({
     client,

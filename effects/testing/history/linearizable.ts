@@ -1,6 +1,6 @@
 /**
- * Whether a history is linearizable (Herlihy and Wing): whether every operation can be given one instant between its
- * call and its return, so that all answers are those of a store that does one thing after the other.
+ * Checks linearizability (Herlihy and Wing): every operation must appear to take effect at one instant between its call
+ * and its return.
  *
  * @module
  */
@@ -12,47 +12,47 @@ import { search } from "./search.ts";
 /** The result of a check. Only `Linearizable` is a success. */
 export type Verdict = Linearizable | NotLinearizable | GaveUp;
 
-/** There is an order. */
+/** The history is linearizable. */
 export interface Linearizable {
   /** The name of the verdict. */
   readonly type: "Linearizable";
   /** How many operations were checked. */
   readonly operations: number;
-  /** How many keys they are about. */
+  /** The number of distinct keys. */
   readonly keys: number;
-  /** How many combinations were looked at. */
+  /** The number of search steps. */
   readonly steps: number;
 }
 
-/** There is no order. */
+/** The history is not linearizable. */
 export interface NotLinearizable {
   /** The name of the verdict. */
   readonly type: "NotLinearizable";
-  /** What cannot be ordered. */
+  /** The conflicting operations. */
   readonly counterexample: Counterexample;
-  /** How many combinations were looked at. */
+  /** The number of search steps. */
   readonly steps: number;
 }
 
-/** The limit was reached before it was clear whether there is an order. */
+/** The search reached its step limit without a result. */
 export interface GaveUp {
   /** The name of the verdict. */
   readonly type: "GaveUp";
-  /** The keys of which it is not clear. */
+  /** The keys that remain undecided. */
   readonly keys: readonly string[];
-  /** How many combinations were looked at. */
+  /** The number of search steps. */
   readonly steps: number;
 }
 
 /** Limits of a check. */
 export interface CheckOptions {
-  /** How many combinations to look at for one key at most; a million if it is not given. */
+  /** The maximum number of search steps per key. Default: 1,000,000. */
   readonly stepLimit?: number;
 }
 
 const STEP_LIMIT = 1_000_000;
 
-/** Checks `operations`, each key by itself: a history is linearizable if it is so for every key. */
+/** Checks each key separately, which suffices because linearizability is a local property. */
 export function checkLinearizable(operations: readonly Operation[], options: CheckOptions = {}): Verdict {
   const limit = options.stepLimit ?? STEP_LIMIT;
   const histories = groupBy(operations, ({ key }) => key);

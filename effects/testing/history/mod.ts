@@ -1,5 +1,5 @@
 /**
- * Histories of clients, and whether they are linearizable.
+ * Client histories and a linearizability checker.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -12,7 +12,7 @@
  * ];
  * const verdict = checkLinearizable(history);
  * assertEquals(verdict.type === "NotLinearizable" && verdict.counterexample.story.at(-1),
- *   'When client 1 was told not there, the key can only have been "a".');
+ *   'When client 1 received nil, the key can only have been "a".');
  * ```
  *
  * @module

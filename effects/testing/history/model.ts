@@ -1,5 +1,5 @@
 /**
- * What one key does: the sequential store that a linearizable one must look like.
+ * The sequential specification of a single key.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Operation } from "./operation.ts";
 /** The value of a key; null if the key does not exist. */
 export type Value = string | null;
 
-/** The value after `operation`, or undefined if from `value` it cannot be answered as it was. */
+/** The value after `operation`, or undefined if its response is impossible from `value`. */
 export function after(operation: Operation, value: Value): Value | undefined {
   switch (operation.op) {
     case "get":
@@ -28,22 +28,22 @@ export function after(operation: Operation, value: Value): Value | undefined {
   }
 }
 
-/** The operation with nothing known of its answer: its effect alone. A `cas` of this kind stores its value. */
+/** The operation with its outcome unknown. If such a `cas` takes effect, it succeeds. */
 export function withoutAnswer(operation: Operation): Operation {
   return { ...operation, return: null, ok: null, output: null };
 }
 
-/** Whether the operation leaves every value as it is, as far as its answer tells. */
+/** Whether the response shows that the operation changed nothing. */
 export function isReadOnly({ op, output }: Operation): boolean {
   return op === "get" || ((op === "cas" || op === "delete") && output === "0");
 }
 
-/** Whether the operation is possible with every value and always leaves the same one. */
+/** Whether the operation overwrites the value without observing it. */
 export function isBlind({ op, output }: Operation): boolean {
   return op === "put" || (op === "delete" && output === null);
 }
 
-/** The one value that the operation's answer demands to be there before; undefined if several would do. */
+/** The previous value that the response implies, or undefined if several are possible. */
 export function demanded(operation: Operation): Value | undefined {
   const { op, output, expect } = operation;
   if (op === "get") return output;
@@ -55,7 +55,7 @@ export function demanded(operation: Operation): Value | undefined {
   return before === 0n ? undefined : String(before); // 0 may also be a key that does not exist
 }
 
-/** Whether `value` can be added to. */
+/** Whether `incr` accepts `value`. */
 export function isCounter(value: Value): boolean {
   return value === null || /^-?\d+$/.test(value);
 }
@@ -66,7 +66,7 @@ export function byteLength(text: string): number {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
     if (code < 0x80) continue;
-    // A surrogate pair is two units here and four bytes there.
+    // A surrogate pair is two UTF-16 code units and four UTF-8 bytes.
     length += code < 0x800 || (code >= 0xd800 && code <= 0xdfff) ? 1 : 2;
   }
   return length;

@@ -1,13 +1,13 @@
 /**
- * The values that later answers need, and the operations that can still write them. The search turns back where a value is lost
- * that is needed again and that nothing can write any more.
+ * Look-ahead pruning: the search backtracks when it overwrites a value that a later operation observes and that no
+ * remaining operation can write.
  *
  * @module
  */
 import { byteLength, demanded, isCounter, isReadOnly, type Value } from "./model.ts";
 import type { Operation } from "./operation.ts";
 
-/** Counts needs and sources of values, while operations are ordered and taken back. */
+/** Counts, per value, the remaining operations that observe it and those that can write it. */
 export class Needs {
   readonly #numbers = new Map<Value, number>();
   readonly #values: Value[] = [];
@@ -16,7 +16,7 @@ export class Needs {
   readonly #byLength = new Map<number, number[]>();
   readonly #longest: readonly number[];
 
-  /** What `operations`, which were answered, tell of. */
+  /** Indexes the values that the completed `operations` observe. */
   constructor(operations: readonly Operation[]) {
     for (const operation of operations) {
       const value = demanded(operation);
@@ -31,17 +31,17 @@ export class Needs {
     this.#longest = [...this.#values.keys()].sort((a, b) => this.#lengthOf(a) - this.#lengthOf(b));
   }
 
-  /** The number of the value that the operation tells of; −1 if there is none. */
+  /** The ID of the value that the operation observes, or −1. */
   needOf(operation: Operation): number {
     return this.numberOf(demanded(operation));
   }
 
-  /** The number of a value; −1 if nothing tells of it. */
+  /** The ID of a value, or −1 if no operation observes it. */
   numberOf(value: Value | undefined): number {
     return value === undefined ? -1 : this.#numbers.get(value) ?? -1;
   }
 
-  /** The numbers of the values that the operation can lead to, and that something tells of. */
+  /** The IDs of the observed values that the operation can produce. */
   sourceOf(operation: Operation): readonly number[] {
     const { op, value, output } = operation;
     if (isReadOnly(operation)) return [];
@@ -51,17 +51,17 @@ export class Needs {
     return number < 0 ? [] : [number];
   }
 
-  /** An operation that tells of a value is ordered (−1) or taken back (+1). */
+  /** Updates a value's observer count: −1 when an observer is linearized, +1 on backtracking. */
   need(number: number, change: 1 | -1): void {
     if (number >= 0) this.#needed[number] += change;
   }
 
-  /** An operation that could lead to these values is there (+1) or not any more (−1). */
+  /** Updates the writer count of these values. */
   source(numbers: readonly number[], change: 1 | -1): void {
     for (const number of numbers) this.#sources[number] += change;
   }
 
-  /** Whether the longest value that something still tells of does not begin with `value`: what only grows cannot get there. */
+  /** For append-only keys: whether `value` is not a prefix of the longest value still to be observed. */
   isAstray(value: Value): boolean {
     for (let at = this.#longest.length - 1; at >= 0; at--) {
       const number = this.#longest[at];
@@ -70,7 +70,7 @@ export class Needs {
     return false;
   }
 
-  /** Whether a value that is not there now is needed and cannot come again. */
+  /** Whether a value is still to be observed but has no writer left. */
   isLost(number: number): boolean {
     return number >= 0 && this.#needed[number] > 0 && this.#sources[number] === 0;
   }
@@ -90,7 +90,7 @@ export class Needs {
     return number;
   }
 
-  /** The length that was answered leaves few values to compare with. */
+  /** The values that an append can produce. Its returned length narrows the candidates. */
   #endingIn(suffix: string, length: string | null): readonly number[] {
     if (length === null) return this.#all((value) => value !== null && value.endsWith(suffix));
     const alike = this.#byLength.get(Number(length)) ?? [];

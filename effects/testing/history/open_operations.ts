@@ -6,7 +6,7 @@
 import { after, byteLength, isBlind, isCounter, type Value, withoutAnswer } from "./model.ts";
 import type { Operation } from "./operation.ts";
 
-/** What the operations that were answered need the value to be, so that one of them can come next. */
+/** The values that would allow a completed operation to be linearized next. */
 export interface Goals {
   /** Any other value. */
   any: boolean;
@@ -19,18 +19,18 @@ export interface Goals {
 /** An open operation that can come next. */
 export interface OpenMove {
   readonly which: number;
-  /** The value after it. */
+  /** The key's value after the operation. */
   readonly value: Value;
 }
 
-/** Operations with the same effect. The one that was called first stands for all of them. */
+/** A class of operations with the same effect. They are used in invocation order. */
 interface Alike {
   readonly operation: Operation;
   readonly calls: number[];
   used: number;
 }
 
-/** Open operations, by what they do, and how many of them are used. */
+/** Groups open operations by effect and tracks how many of each class the search has used. */
 export class OpenOperations {
   readonly #classes: Alike[] = [];
   readonly #spent: number[] = [];
@@ -41,7 +41,6 @@ export class OpenOperations {
   readonly #appends: boolean;
   readonly #adds: boolean;
 
-  /** None of `operations` is used yet. */
   constructor(operations: readonly Operation[]) {
     const classes = new Map<string, Alike>();
     for (const operation of operations) {
@@ -56,31 +55,31 @@ export class OpenOperations {
     this.#adds = this.#classes.some(({ operation }) => operation.op === "incr");
   }
 
-  /** What the operations of each class do, and how many there are. */
+  /** A representative and the size of each class. */
   classes(): readonly { readonly operation: Operation; readonly count: number }[] {
     return this.#classes.map(({ operation, calls }) => ({ operation, count: calls.length }));
   }
 
-  /** The classes of what is used, sorted. */
+  /** The class of each used operation, sorted. */
   used(): readonly number[] {
     return this.#spent.length === 0 ? NONE : this.#spent.toSorted((a, b) => a - b);
   }
 
-  /** Uses the next one of a class. */
+  /** Uses the next operation of a class. */
   use(which: number): void {
     this.#classes[which].used++;
     this.#spent.push(which);
   }
 
-  /** Takes back the last `use`. */
+  /** Undoes the last `use`. */
   release(): void {
     const which = this.#spent.pop();
     if (which !== undefined) this.#classes[which].used--;
   }
 
   /**
-   * What can come next and serves one of `goals`, by itself or with others behind it. What was called after `deadline`
-   * comes too late. Behind another open operation nothing comes that would undo it: then that one was not needed.
+   * The open operations invoked by `deadline` that lead toward one of `goals`. Blind writes are skipped directly after
+   * another open operation, because they would make it redundant.
    */
   moves(value: Value, deadline: number, goals: Goals, behindOpen: boolean): readonly OpenMove[] {
     if (this.#classes.length === 0) return [];
@@ -108,7 +107,7 @@ export class OpenOperations {
     if (operation.op === "cas") this.#swapped.add(operation.expect);
   }
 
-  /** There can be thousands: where a certain value is wanted, only those that write it. */
+  /** There can be thousands of blind writes, so select by value when the goals allow it. */
   #blindOnes({ any, values, lengths }: Goals): readonly number[] {
     if (any || lengths.size > 0 || this.#appends || this.#adds) return this.#blind;
     return [...values, ...this.#swapped].flatMap((value) => this.#putsOf.get(value) ?? []);

@@ -1,55 +1,55 @@
 /**
- * What a client of the key-value store asked for and was told, as one line of JSON in a history.
+ * A key-value request and its response: one line of a history.
  *
  * @module
  */
 
-/** What an operation does: `incr` adds, `cas` stores a value if another one is there. */
+/** The kind of operation. `incr` increments a counter and `cas` is compare-and-set. */
 export type OperationName = "get" | "put" | "append" | "cas" | "delete" | "incr";
 
-/** All of them. */
+/** All kinds of operation. */
 export const OPERATION_NAMES: readonly OperationName[] = ["get", "put", "append", "cas", "delete", "incr"];
 
-/** What is asked for. */
+/** A client's request. */
 export interface OperationRequest {
-  /** What to do. */
+  /** The kind of operation. */
   readonly op: OperationName;
   /** The key. */
   readonly key: string;
-  /** What `put` and `cas` store and `append` appends; what `incr` adds, 1 if null. Null for the others. */
+  /** The operand of `put`, `cas`, `append` or `incr` (where null means 1). Null for other operations. */
   readonly value: string | null;
-  /** What `cas` wants to find; null if the key must not exist. Null for the others. */
+  /** The value that `cas` expects, or null if the key must not exist. Null for other operations. */
   readonly expect: string | null;
 }
 
-/** What came of a request. */
+/** The outcome of a request. */
 export interface OperationOutcome {
-  /** Whether it was carried out. False if it certainly had no effect; null if nobody knows, and perhaps it still will. */
+  /** True if the request was executed, false if it certainly had no effect, null if it may have or may yet. */
   readonly ok: boolean | null;
   /**
-   * What an operation that was carried out told: `get` the value, null if there is none; `append` the new length in
-   * bytes; `incr` the new number; `cas` and `delete` "1", or "0" if they changed nothing. Other than for `get`, null
-   * says that it is not known (and of `cas`, that the value was stored). Of no meaning where `ok` is not true.
+   * The result, if `ok` is true. `get`: the value, or null for a missing key. `append`: the new length in bytes.
+   * `incr`: the new number. `cas` and `delete`: "1", or "0" if nothing changed. For writes, null means that the result
+   * is unknown; a `cas` is then taken to have succeeded.
    */
   readonly output: string | null;
 }
 
-/** A request and what came of it. Times are in any unit that grows steadily; this program writes nanoseconds. */
+/** A request and its outcome. Times may use any monotonic unit; raftfold writes nanoseconds. */
 export interface Operation extends OperationRequest, OperationOutcome {
-  /** Who asked. */
+  /** The client's ID. */
   readonly client: number;
   /** When the request was made. */
   readonly call: number;
-  /** When the answer was there; null where `ok` is null. */
+  /** When the response arrived, or null if `ok` is null. */
   readonly return: number | null;
 }
 
-/** Whether the operation was carried out for certain. */
+/** Whether the operation was certainly executed. */
 export function isDone(operation: Operation): boolean {
   return operation.ok === true && operation.return !== null;
 }
 
-/** Whether the operation may have been carried out, or may still be. */
+/** Whether the operation's outcome is unknown. */
 export function isOpen(operation: Operation): boolean {
   return operation.ok === null || (operation.ok && operation.return === null);
 }

@@ -1,5 +1,5 @@
 /**
- * The log of what clients ask for and are told.
+ * Records client operations as they are invoked and completed.
  *
  * @module
  */
@@ -7,28 +7,28 @@ import type { Clock } from "../../runtime/clock/clock.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { ClientOperation, ObservedAnswer, Read, ReceivedReply, Write, WriteMode } from "./client_operation.ts";
 
-/** A write that is under way. It may be answered several times; the first answer ends it. */
+/** A write in flight. Retries can produce several replies; the first completes the write. */
 export interface WriteCall<Reply> {
   readonly number: number;
-  /** An answer has come. */
+  /** Records a reply. */
   answered(told: ReceivedReply<Reply>): void;
-  /** There will be no answer: false if the command certainly had no effect, null if that is unknown. */
+  /** Gives up: false if the command certainly had no effect, null if the outcome is unknown. */
   over(ok: false | null): void;
 }
 
-/** A read that is under way. */
+/** A read in flight. */
 export interface ReadCall<Answer> {
-  /** The answer has come, or there will be none. */
+  /** Completes the read, with null if it failed. */
   over(seen: ObservedAnswer<Answer> | null): void;
 }
 
 /** How a command is proposed. */
 export type WriteOptions = Pick<Write<unknown, unknown>, "client" | "manner" | "session">;
 
-/** Hears of every operation when it is called, and whenever there is an answer. */
+/** Notified of every invocation and every response. */
 export interface Listener<Command, Reply, Query, Answer> {
   called(operation: ClientOperation<Command, Reply, Query, Answer>): void;
-  /** There is an answer; `first` unless it was answered before. */
+  /** `first` is false for further replies to a retried write. */
   answered(operation: ClientOperation<Command, Reply, Query, Answer>, first: boolean): void;
 }
 
@@ -44,12 +44,12 @@ export class OperationLog<Command, Reply, Query, Answer> {
     this.#listener = listener;
   }
 
-  /** All operations; of each one the newest that is known. */
+  /** The current state of every operation. */
   get operations(): readonly ClientOperation<Command, Reply, Query, Answer>[] {
     return this.#operations;
   }
 
-  /** Requests by what came of them. */
+  /** The number of requests by outcome. */
   counts(): { readonly answered: number; readonly rejected: number; readonly unknown: number } {
     const counts = { answered: 0, rejected: 0, unknown: 0 };
     for (const { ok } of this.#operations) counts[ok === null ? "unknown" : ok ? "answered" : "rejected"]++;
@@ -97,7 +97,7 @@ export function nanoseconds(clock: Clock): number {
   return Math.round(clock.now() * 1e6);
 }
 
-/** The same, and later whenever it is asked for: what happens later is known to be later. */
+/** A strictly increasing nanosecond clock, which keeps events at the same instant in order. */
 export function growingTime(clock: Clock): () => number {
   let last = 0;
   return () => last = Math.max(last + 1, nanoseconds(clock));

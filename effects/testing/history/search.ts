@@ -1,11 +1,10 @@
 /**
- * Looks for an order of the operations on one key that explains all answers: a depth-first search (Wing and Gong) that remembers
- * which operations were ordered with which value at the end (Lowe), so that no such combination is looked at twice.
+ * Searches for a linearization of the operations on one key: depth first (Wing and Gong), memoizing each pair of
+ * linearized set and value (Lowe).
  *
- * Three things keep it short. A read that is right now may always come next: it changes nothing, so nothing is lost by
- * not waiting with it. A value that somebody will have read, and that nothing can write again, is not left before. And an
- * operation whose outcome is unknown is used only where one that was answered needs it: a combination that has used
- * fewer of them stands for every one that has used more.
+ * Three rules prune the search. A read that matches the current value is linearized at once. A value that is still to
+ * be observed is not overwritten unless it can be written again. An operation with an unknown outcome is used only if a
+ * completed one needs it, and a state that used fewer of them subsumes one that used more.
  *
  * @module
  */
@@ -22,16 +21,16 @@ export type SearchResult =
   | {
     readonly type: "Stuck";
     readonly steps: number;
-    /** Among those that cannot be ordered, the one that returned first, as far as any order has come. */
+    /** The earliest-returning operation that the deepest attempt could not linearize. */
     readonly operation: Operation;
-    /** The values that the key can have had while it went on. */
+    /** The possible values of the key during that operation. */
     readonly values: readonly Value[];
   };
 
 export interface SearchOptions {
-  /** How many combinations to look at, at most. */
+  /** The maximum number of search steps. */
   readonly limit: number;
-  /** Whether to turn back as soon as a later answer can no longer be explained; true if it is not given. */
+  /** Whether to backtrack as soon as a later response becomes impossible. Default: true. */
   readonly lookAhead?: boolean;
 }
 
@@ -40,14 +39,14 @@ export function search(operations: readonly Operation[], options: SearchOptions)
   return new Search(operations, options).run();
 }
 
-/** A way to go on: with an operation that was answered, by its number, or with the next open one of a class. */
+/** The next operation to try: a completed one (`known`) by index, or an open one by class. */
 interface Move {
   readonly known: boolean;
   readonly which: number;
   readonly value: Value;
 }
 
-/** A combination on the way, with what was ordered to get here from the one before. */
+/** A search state and the operations linearized since its parent. */
 interface Frame {
   readonly value: Value;
   readonly ordered: number[];
@@ -70,7 +69,7 @@ class Search {
   readonly #sourceOf: readonly (readonly number[])[];
   readonly #openSourceOf: readonly (readonly number[])[];
   readonly #numbers = new Map<Value, number>();
-  // The operations that are not ordered yet, linked in the order of their calls, behind a head with the last number.
+  // A circular linked list of the operations not yet linearized, in invocation order. The last index is the sentinel.
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
@@ -124,7 +123,7 @@ class Search {
     return { type: "Stuck", steps: this.#steps, operation, values: [...this.#stuckValues] };
   }
 
-  /** Makes a move and every read that fits then; undefined, and all taken back, if nothing new can come of it. */
+  /** Applies a move and all reads that then match. Undoes them and returns undefined at a dead end or visited state. */
   #enter(value: Value, step?: { readonly move: Move; readonly from: Value }): Frame | undefined {
     this.#steps++;
     const usedOpen = step === undefined || step.move.known ? -1 : step.move.which;
@@ -168,7 +167,7 @@ class Search {
     ordered.push(which);
   }
 
-  /** Whether a value is lost by the move: the one before, or another one that the move could have led to. */
+  /** Whether the move makes a value unreachable that is still to be observed. */
   #isLost({ known, which }: Move, from: Value, to: Value): boolean {
     if (!this.#lookAhead) return false;
     if (this.#onlyGrows && this.#needs.isAstray(to)) return true;
@@ -195,7 +194,7 @@ class Search {
     return this.#next[this.#head] === this.#head;
   }
 
-  /** The operations that can come next: those that were called before any that is not ordered had returned. */
+  /** The operations that can come next: those invoked before the earliest return of any remaining operation. */
   #candidates(): readonly number[] {
     const candidates: number[] = [];
     let deadline = Infinity;
@@ -208,7 +207,7 @@ class Search {
     return candidates;
   }
 
-  /** What is ordered, and the value: everything up to the furthest but for the gaps, which are few. */
+  /** The memoization key: the value, the highest linearized index and the few gaps below it. */
   #combination(value: Value): string {
     let number = this.#numbers.get(value);
     if (number === undefined) this.#numbers.set(value, number = this.#numbers.size);
@@ -231,7 +230,7 @@ class Search {
     return moves;
   }
 
-  /** The furthest that any order has come to, in case that none is found. */
+  /** Tracks the deepest point reached, for the counterexample. */
   #noteStuck(first: number, value: Value): void {
     if (first !== this.#stuckAt) {
       if (this.#stuckAt >= 0 && this.#returnOf(first) <= this.#returnOf(this.#stuckAt)) return;
@@ -253,7 +252,7 @@ class Search {
 }
 
 function addGoal(goals: Goals, operation: Operation, value: Value): void {
-  if (isBlind(operation)) return; // nothing has to come before it
+  if (isBlind(operation)) return; // a blind write has no precondition
   const before = demanded(operation);
   if (before !== undefined) {
     if (before !== value) goals.values.add(before);

@@ -1,17 +1,17 @@
 /**
- * The combinations that a search has been at.
+ * The visited set of the linearizability search.
  *
  * @module
  */
 
 /**
- * Which combinations were there. A combination is a key, and a sorted list of what was spent to get there: one that has
- * spent less can do all that one which has spent more can do.
+ * A search state is a key and the sorted list of open operations used to reach it. A state that used a subset of them
+ * subsumes it.
  */
 export class Visited {
   readonly #least = new Map<string, readonly (readonly number[])[]>();
 
-  /** Adds a combination, or returns false if one was there that could do as much. */
+  /** Adds a state. Returns false if a visited state subsumes it. */
   add(key: string, spent: readonly number[]): boolean {
     const before = this.#least.get(key);
     if (before === undefined) {
@@ -24,7 +24,7 @@ export class Visited {
   }
 }
 
-/** Whether every number of `part` is in `whole`, as often. Both are sorted. */
+/** Whether the sorted multiset `part` is contained in the sorted multiset `whole`. */
 function isPart(part: readonly number[], whole: readonly number[]): boolean {
   let at = 0;
   for (const number of part) {

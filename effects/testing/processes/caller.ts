@@ -1,5 +1,5 @@
 /**
- * The sender of a connection between nodes, which its first frame names.
+ * Identifies the node that opened a peer connection from its handshake.
  *
  * @module
  */
@@ -8,17 +8,19 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { readPacket } from "../../runtime/transport/tcp/packet_codec.ts";
 import { decode, frameAt } from "../../runtime/wire/mod.ts";
 
-/** Reads the sender from the first bytes of a connection: 0 if it cannot be told; undefined if more bytes are needed. */
+/**
+ * Reads the sender's ID from the first bytes of a connection. Returns 0 if they are invalid, undefined if incomplete.
+ */
 export type Identify = (bytes: Bytes) => NodeId | undefined;
 
-/** No introduction is longer. */
+/** The maximum size of a handshake in bytes. */
 const LONGEST = 4_096;
 
 /** Reads the first frame of the transport over TCP without TLS. */
 export function identifyCaller(bytes: Bytes): NodeId | undefined {
   const frame = frameAt(bytes, 0, LONGEST);
   if (frame.type === "CutShort") return undefined;
-  if (frame.type !== "Frame") return 0; // the node that is called will say what is wrong
+  if (frame.type !== "Frame") return 0; // the receiving node reports the error
   const packet = decode(frame.payload, readPacket);
   if (E.isLeft(packet) || packet.right.type !== "Hello") return 0;
   const { introduction } = packet.right;

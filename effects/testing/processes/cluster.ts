@@ -22,36 +22,34 @@ import { type Cluster, type Connection, startAll } from "../trials/cluster.ts";
 import { Links } from "../trials/links.ts";
 import { poll } from "../trials/poll.ts";
 
-/** What a cluster is like. */
 export interface ProcessClusterOptions {
   readonly nodes: number;
-  /** Where data and logs go; it must exist. */
+  /** An existing directory for data and logs. */
   readonly folder: string;
   readonly electionMs: number;
-  /** The heartbeat interval. */
   readonly heartbeatMs: number;
   /** Whether there are proxies between the nodes. */
   readonly proxied?: boolean;
-  /** Further arguments for every node; `{id}` stands for its number. */
+  /** Extra arguments for every node. `{id}` is replaced by the node's ID. */
   readonly flags?: readonly string[];
-  /** The program that serves, and the arguments before all others; if it is not given, this program's own `serve`. */
+  /** The server's executable and leading arguments. Default: this CLI's `serve`. */
   readonly program?: readonly string[];
-  /** Tells the sender of a proxied connection, for programs with frames of their own. */
+  /** Identifies the sender of a proxied connection, for servers with a different handshake. */
   readonly identify?: Identify;
-  /** Time; the system's if it is not given. */
+  /** Default: the system clock. */
   readonly clock?: Clock;
 }
 
 /** Where a node listens, and where its data is. */
 export interface Place {
-  /** Where it really listens for its peers. */
+  /** The peer address that the node listens on, behind any proxy. */
   readonly peer: Address;
-  /** Where Redis clients reach it. */
+  /** The address for Redis clients. */
   readonly resp: Address;
-  /** Where HTTP clients reach it. */
+  /** The address for HTTP clients. */
   readonly http: Address;
   readonly data: string;
-  /** The file with its output. */
+  /** The file that receives stdout and stderr. */
   readonly log: string;
 }
 
@@ -59,7 +57,7 @@ export interface Place {
 export class ProcessCluster implements Cluster {
   readonly ids: readonly NodeId[];
   readonly clock: Clock;
-  /** The network between them, if it is proxied. */
+  /** The proxies between the nodes, if enabled. */
   readonly network: Option<ProxiedNetwork>;
   /** Faults of links have no effect if there are no proxies. */
   readonly links: Links;
@@ -87,7 +85,6 @@ export class ProcessCluster implements Cluster {
     this.links = O.isSome(this.network) ? this.network.value.links : new Links(() => this.ids);
   }
 
-  /** Where a node is. */
   place(id: NodeId): Place {
     const place = this.#places.get(id);
     if (place === undefined) throw new Error(`Cannot find node ${id}: the cluster has ${this.ids.length} nodes.`);
@@ -112,7 +109,7 @@ export class ProcessCluster implements Cluster {
 
   unexpectedExits(): readonly string[] {
     const ended = this.ids.filter((id) => this.#processes.get(id)?.endedUnexpectedly);
-    return ended.map((id) => `Node ${id} ended by itself. Its output is in ${this.place(id).log}.`);
+    return ended.map((id) => `Node ${id} exited unexpectedly. Its output is in ${this.place(id).log}.`);
   }
 
   /** Starts a node, with the data that it had before, and waits until it is ready. */
@@ -125,7 +122,7 @@ export class ProcessCluster implements Cluster {
     return await process.ready;
   }
 
-  /** Starts every node that does not run; on the left the first reason why one cannot. */
+  /** Starts every stopped node. Returns the first error, if any. */
   startAll(): Promise<Either<string, void>> {
     return startAll(this);
   }
@@ -149,7 +146,7 @@ export class ProcessCluster implements Cluster {
     }
   }
 
-  /** Lets nodes go on (SIGCONT). */
+  /** Resumes paused nodes (SIGCONT). */
   resume(...ids: readonly NodeId[]): void {
     for (const id of ids) {
       const process = this.process(id);
@@ -167,11 +164,11 @@ export class ProcessCluster implements Cluster {
     return pipe(connected, O.fromEither, O.map(respConnection));
   }
 
-  /** Waits until one of the nodes `among` (all of them if it is not given) says that it leads. */
+  /** Waits until one of the nodes in `among` (default: all) reports that it is the leader. */
   leader(
     { timeoutMs, among = this.ids }: { readonly timeoutMs: number; readonly among?: readonly NodeId[] },
   ): Promise<Option<NodeId>> {
-    // Leaders come and go with election timeouts: there is no need to ask more often than this.
+    // Leadership changes on the scale of the election timeout, so faster polling gains nothing.
     const everyMs = Math.max(20, this.#options.electionMs / 10);
     return poll(this.clock, { everyMs, timeoutMs }, async () => {
       const leaders = await Promise.all(among.map((id) => this.#leads(id)));
@@ -193,7 +190,7 @@ export class ProcessCluster implements Cluster {
     }));
   }
 
-  /** The node, if it leads as far as it knows. */
+  /** Returns `id` if that node considers itself the leader. */
   async #leads(id: NodeId): Promise<Option<NodeId>> {
     if (O.isNone(this.process(id)) || this.#paused.has(id)) return O.none;
     const client = await RespClient.connect(this.place(id).resp, this.clock);

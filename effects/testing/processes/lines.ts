@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Cuts text into lines; the last one need not have an end. */
+/** Splits text into lines. The last line needs no newline. */
 export class TextLineStream extends TransformStream<string, string> {
   constructor() {
     let rest = "";

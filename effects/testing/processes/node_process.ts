@@ -1,5 +1,5 @@
 /**
- * A node in a process of its own: it can be stopped, paused, and killed as a power failure would.
+ * A node in a child process that can be stopped, paused and killed.
  *
  * @module
  */
@@ -7,14 +7,14 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import { TextLineStream } from "./lines.ts";
 
-/** What a node says when clients can use it. */
+/** The JSON line that a node prints when it is ready for clients. */
 export interface Ready {
   readonly id: number;
-  /** Where its peers reach it. */
+  /** The address for peers. */
   readonly peer: string;
-  /** Where Redis clients reach it. */
+  /** The address for Redis clients. */
   readonly resp: string;
-  /** Where HTTP clients reach it. */
+  /** The address for HTTP clients. */
   readonly http: string;
 }
 
@@ -22,27 +22,27 @@ export interface Ready {
 export interface NodeProcessOptions {
   /** The program and its arguments. */
   readonly command: readonly string[];
-  /** The file to which its output is added. */
+  /** The file that stdout and stderr are appended to. */
   readonly log: string;
 }
 
 /** How a process ended. */
 export interface Exit {
-  /** Its exit code; of a signal, 128 and the signal's number. */
+  /** The exit code, or 128 plus the signal number. */
   readonly code: number;
   /** The signal that ended it. */
   readonly signal: string | null;
 }
 
-/** A node that runs for longer than this without saying that it is ready never will be: milliseconds. */
+/** The startup timeout. */
 const READY_MS = 120_000;
 
-/** A process. If this program ends without having ended it, however that comes about, it is killed. */
+/** A child process that is killed when the parent exits, even if the parent is killed. */
 export class NodeProcess {
   readonly pid: number;
-  /** Resolves when it has said that it is ready; on the left why that will not happen. */
+  /** Resolves when the node is ready, or with the reason why it failed to start. */
   readonly ready: Promise<Either<string, Ready>>;
-  /** Resolves when it has ended, and all of its output is in the log. */
+  /** Resolves when the process has exited and its output is in the log file. */
   readonly exited: Promise<Exit>;
   readonly #child: Deno.ChildProcess;
   #hasExited = false;
@@ -68,34 +68,31 @@ export class NodeProcess {
     void this.exited.then(({ code }) => fail(`it ended with code ${code}`));
   }
 
-  /** Whether it has not ended yet. */
   get isRunning(): boolean {
     return !this.#hasExited;
   }
 
-  /** Whether it has ended though nobody here wanted it to. */
+  /** Whether the process exited without a call to `kill` or `stop`. */
   get endedUnexpectedly(): boolean {
     return this.#hasExited && !this.#wasTold;
   }
 
-  /** Kills it (SIGKILL): it cannot do anything about it. */
+  /** Sends SIGKILL and waits for the exit. */
   async kill(): Promise<Exit> {
     this.#end("SIGKILL");
     return await this.exited;
   }
 
-  /** Asks it to stop (SIGTERM), and waits until it has. */
+  /** Sends SIGTERM and waits for the exit. */
   async stop(): Promise<Exit> {
     this.#end("SIGTERM");
     return await this.exited;
   }
 
-  /** Holds it (SIGSTOP): it goes on existing, with open connections, but does nothing. */
   pause(): void {
     this.#signal("SIGSTOP");
   }
 
-  /** Lets it go on (SIGCONT). */
   resume(): void {
     this.#signal("SIGCONT");
   }
@@ -121,17 +118,17 @@ export class NodeProcess {
 }
 
 /**
- * Kills process `pid` when this program ends before `end` was called. A shell waits for the end of its input, which comes when
- * this program is gone, also if it was killed itself.
+ * Kills process `pid` if this program exits before calling `end`. A shell waits for EOF on its stdin, which arrives
+ * even if this program is killed.
  */
 function killWithThisProgram(pid: number): { readonly end: () => Promise<void> } {
-  // Ctrl-C at a terminal reaches the shell as well, which has to stay until this program has ended.
+  // The shell ignores Ctrl-C because it must outlive this program.
   const script = 'trap "" HUP INT TERM; while read -r _; do :; done; kill -KILL "$0"';
   const args = ["-c", script, String(pid)];
   const guard = new Deno.Command("sh", { args, stdin: "piped", stdout: "null", stderr: "null" }).spawn();
   return {
     async end() {
-      send("SIGKILL", guard); // before its input ends
+      send("SIGKILL", guard); // before closing stdin, which would trigger the kill
       await guard.status;
       await guard.stdin.close();
     },
@@ -142,7 +139,7 @@ function send(signal: Deno.Signal, child: Deno.ChildProcess): void {
   try {
     child.kill(signal);
   } catch (error) {
-    // It may have ended in this very moment, before anybody here could hear of it.
+    // The process may have just exited.
     if (!(error instanceof TypeError) && !(error instanceof Deno.errors.NotFound)) throw error;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Ports for processes that have to know of each other before they run.
+ * Picks ports in advance, because nodes need each other's addresses at startup.
  *
  * @module
  */
@@ -9,9 +9,9 @@ import type { Address } from "../../runtime/storage/storage.ts";
 const FIRST = 10_000;
 const COUNT = 20_000;
 
-/** So many free addresses on this machine. Another program may take one before it is used. */
+/** Returns `count` free loopback addresses. Another program may take one before it is used. */
 export function freeAddresses(count: number): readonly Address[] {
-  // All of them are held until the last one is found, so that no port comes twice.
+  // Keep the listeners open until all are found, so that no port is returned twice.
   const listeners: Deno.TcpListener[] = [];
   while (listeners.length < count) listeners.push(...listenedAt(FIRST + anyPort() % COUNT));
   const addresses = listeners.map(({ addr }) => `127.0.0.1:${addr.port}`);
@@ -19,7 +19,7 @@ export function freeAddresses(count: number): readonly Address[] {
   return addresses;
 }
 
-/** A listener at `port`; none if there is one already. */
+/** Listens on `port`. Returns an empty array if the port is in use. */
 function listenedAt(port: number): readonly Deno.TcpListener[] {
   try {
     return [Deno.listen({ hostname: "127.0.0.1", port })];
@@ -29,7 +29,7 @@ function listenedAt(port: number): readonly Deno.TcpListener[] {
   }
 }
 
-/** An ephemeral port, for its randomness. */
+/** An ephemeral port number, used as a source of randomness. */
 function anyPort(): number {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   return listener.addr.port;

@@ -13,12 +13,11 @@ import { type Identify, identifyCaller } from "./caller.ts";
 import { Links } from "../trials/links.ts";
 import { Tunnel, type TunnelContext } from "./tunnel.ts";
 
-/** What a network needs. */
 export interface NetworkOptions {
   /** Where each node really listens. */
   readonly targets: ReadonlyMap<NodeId, Address>;
   readonly clock: Clock;
-  /** Tells the sender of a connection; the frames of the transport over TCP are read if it is not given. */
+  /** Identifies the sender of a connection. Default: parse the TCP transport's handshake. */
   readonly identify?: Identify;
 }
 
@@ -34,7 +33,7 @@ export class ProxiedNetwork {
   #lostBytes = 0;
   #closed: Promise<void> | undefined;
 
-  /** Begins to listen for every node, on ports that are free. */
+  /** Starts a proxy on a free port for each node. */
   constructor({ targets, clock, identify = identifyCaller }: NetworkOptions) {
     this.#targets = targets;
     this.#links = new Links(() => targets.keys(), (from, to) => this.#linkChanged(from, to));
@@ -54,7 +53,7 @@ export class ProxiedNetwork {
     return `127.0.0.1:${listener.addr.port}`;
   }
 
-  /** The links, to cut them, slow them down, and make them good again. */
+  /** Controls the faults on each link. */
   get links(): Links {
     return this.#links;
   }
@@ -98,7 +97,7 @@ export class ProxiedNetwork {
         void ended.then(() => this.#ended.delete(ended));
       } catch (error) {
         if (error instanceof Deno.errors.BadResource || error instanceof Deno.errors.Interrupted) return;
-        // The peer has gone already: wait for the next one.
+        // The peer disconnected before it was accepted.
       }
     }
   }
@@ -109,7 +108,7 @@ export class ProxiedNetwork {
     try {
       far = await Deno.connect({ hostname, port: Number(port) });
     } catch {
-      near.close(); // the node does not run: its peers see what they would see without a proxy
+      near.close(); // the node is down, so fail the connection as it would fail without a proxy
       return;
     }
     const tunnel = new Tunnel(near, far, to, this.#context);

@@ -1,5 +1,5 @@
 /**
- * A small client for RESP, Redis' protocol: requests may follow each other without waiting, and each has a deadline.
+ * A small RESP client with pipelining and per-request deadlines.
  *
  * @module
  */
@@ -10,11 +10,10 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import { type Reply, ReplyReader } from "./resp_reply.ts";
 
-/** What came of a request. */
 export type RespOutcome =
   /** The server answered, perhaps with an error. */
   | { readonly type: "Reply"; readonly reply: Reply }
-  /** The deadline passed. The connection is closed: a reply that comes now could not be told from the next one. */
+  /** The deadline passed. The connection is closed, because a late reply would be mistaken for the next one. */
   | { readonly type: "Timeout" }
   /** The connection ended before there was a reply. `sent` is false if the request never left. */
   | { readonly type: "Closed"; readonly sent: boolean };
@@ -39,7 +38,7 @@ export class RespClient {
     this.#reading = this.#read();
   }
 
-  /** Connects to host:port; on the left why not. */
+  /** Connects to host:port, or returns an error message. */
   static async connect(address: Address, clock: Clock): Promise<Either<string, RespClient>> {
     const at = parseAddress(address);
     if (E.isLeft(at)) return E.left(`Cannot connect to ${address}: ${at.left}`);
@@ -52,12 +51,11 @@ export class RespClient {
     }
   }
 
-  /** Whether nothing can be asked any more. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Sends a request, and resolves with what comes of it within `timeoutMs`; it never rejects. */
+  /** Sends a request and resolves with its outcome within `timeoutMs`. Never rejects. */
   ask(words: readonly string[], timeoutMs: number): Promise<RespOutcome> {
     if (this.#isClosed) return Promise.resolve({ type: "Closed", sent: false });
     const { promise, resolve } = Promise.withResolvers<RespOutcome>();
@@ -71,7 +69,7 @@ export class RespClient {
     return promise;
   }
 
-  /** Closes the connection; what waits for a reply is told so. */
+  /** Closes the connection. Pending requests resolve as `Closed`. */
   async close(): Promise<void> {
     this.#shut();
     await this.#reading;
@@ -98,7 +96,7 @@ export class RespClient {
         for (const reply of reader.push(buffer.subarray(0, count))) this.#answer(reply);
       }
     } catch {
-      // A connection that breaks ends like one that is closed.
+      // Treat a broken connection as closed.
     }
     this.#shut();
   }

@@ -1,5 +1,5 @@
 /**
- * A client's connection to a node process, by Redis' protocol.
+ * Runs history operations against a node process over RESP.
  *
  * @module
  */
@@ -10,13 +10,12 @@ import type { Connection } from "../trials/cluster.ts";
 import type { RespClient, RespOutcome } from "./resp_client.ts";
 import { type Reply, ReplyError } from "./resp_reply.ts";
 
-/** These errors say that nothing was done, and that nothing will be. */
+/** Error codes which guarantee that the request was not and will not be executed. */
 const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["ERR", "NOTLEADER", "REJECTED", "OVERLOADED"]);
 
 const FAILED: OperationOutcome = { ok: false, output: null };
 const UNKNOWN: OperationOutcome = { ok: null, output: null };
 
-/** The connection that `client` has. */
 export function respConnection(client: RespClient): Connection {
   return {
     invoke: async (request, timeoutMs) => outcomeOf(request, await client.ask(wordsOf(request), timeoutMs)),
@@ -38,7 +37,7 @@ async function localValues(
   return values.length === keys.length ? O.some(values) : O.none;
 }
 
-/** The request as words of the Redis protocol. */
+/** Converts a request to a Redis command. */
 export function wordsOf({ op, key, value, expect }: OperationRequest): readonly string[] {
   const text = value ?? "";
   switch (op) {
@@ -57,7 +56,7 @@ export function wordsOf({ op, key, value, expect }: OperationRequest): readonly 
   }
 }
 
-/** What an answer says about the request. Throws where it is none that the request can have. */
+/** Converts a RESP outcome to a history outcome. Throws if the reply type does not fit the request. */
 export function outcomeOf(request: OperationRequest, outcome: RespOutcome): OperationOutcome {
   if (outcome.type === "Closed" && !outcome.sent) return FAILED;
   if (outcome.type !== "Reply") return UNKNOWN;

@@ -1,18 +1,16 @@
 /**
- * Replies of a server that speaks RESP 2, found in a stream that arrives in chunks.
+ * An incremental parser for RESP 2 replies.
  *
  * @module
  */
 
-/** A reply: a text, a number, nothing, an error, or a list of replies. */
 export type Reply = string | number | null | ReplyError | readonly Reply[];
 
-/** The server could not do, or did not want to do, what it was asked for. */
+/** An error reply. */
 export class ReplyError {
-  /** What it says; the first word is the kind of error. */
+  /** The error text, which starts with the error code. */
   readonly message: string;
 
-  /** An error that says `message`. */
   constructor(message: string) {
     this.message = message;
   }
@@ -23,7 +21,7 @@ export class ReplyError {
   }
 }
 
-/** A reply and the position behind it. */
+/** A reply and the offset after it. */
 interface Parsed {
   readonly reply: Reply;
   readonly next: number;
@@ -35,7 +33,7 @@ const CR = 13;
 export class ReplyReader {
   #bytes: Uint8Array<ArrayBuffer> = new Uint8Array(0);
 
-  /** Takes the next bytes and returns the replies that are complete now. Throws where this cannot be RESP. */
+  /** Adds bytes and returns the replies that they complete. Throws on invalid RESP. */
   push(chunk: Uint8Array): readonly Reply[] {
     const bytes = new Uint8Array(this.#bytes.length + chunk.length);
     bytes.set(this.#bytes);

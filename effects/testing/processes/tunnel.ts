@@ -1,5 +1,5 @@
 /**
- * One connection between two nodes, with a network in between that can fail.
+ * One proxied connection between two nodes, subject to link faults.
  *
  * @module
  */
@@ -8,25 +8,23 @@ import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Identify } from "./caller.ts";
 import type { Link, Links } from "../trials/links.ts";
 
-/** What a tunnel works with. */
 export interface TunnelContext {
   readonly clock: Clock;
-  /** How the network is. */
   readonly links: Links;
   readonly identify: Identify;
-  /** Is told of bytes that were lost. */
+  /** Called with the number of bytes dropped. */
   readonly lost: (bytes: number) => void;
 }
 
-/** Bytes that are carried at once: a delay for each of these chunks also limits the throughput. */
+/** The chunk size in bytes. Delays apply per chunk, so they also limit throughput. */
 const CHUNK = 16_384;
 
-/** To the node that was called, or back to the caller. */
+/** From the dialing node to the listening node, or back. */
 type Direction = "forth" | "back";
 
-/** Carries bytes from a caller to the node that it calls, and back. */
+/** Forwards bytes in both directions. */
 export class Tunnel {
-  /** The node that is called. */
+  /** The listening node. */
   readonly to: NodeId;
   /** Resolves when both sides are closed. */
   readonly ended: Promise<void>;
@@ -34,12 +32,12 @@ export class Tunnel {
   readonly #near: Deno.TcpConn;
   readonly #far: Deno.TcpConn;
   readonly #delayed = new Set<() => void>();
-  // Directions in which bytes were lost: the reader could not make sense of any that follow.
+  // Directions that have dropped bytes. The receiver could not parse the rest of the stream.
   readonly #holes = new Set<Direction>();
   #from: NodeId = 0;
   #isClosed = false;
 
-  /** Connects `near`, the side of a caller, to `far`, the node `to`. */
+  /** Connects `near`, the dialing node's socket, to `far`, the socket to node `to`. */
   constructor(near: Deno.TcpConn, far: Deno.TcpConn, to: NodeId, context: TunnelContext) {
     this.#near = near;
     this.#far = far;
@@ -50,12 +48,12 @@ export class Tunnel {
     this.ended = this.#run();
   }
 
-  /** The node that calls; 0 if it has not said that yet. */
+  /** The dialing node, or 0 until its handshake arrives. */
   get from(): NodeId {
     return this.#from;
   }
 
-  /** A link has changed. When it works again, a connection on which bytes were lost is closed. */
+  /** Closes a connection that has dropped bytes once its link has healed. */
   linkChanged(): void {
     for (const direction of this.#holes) if (!this.#link(direction).isCut) this.close();
   }
@@ -73,12 +71,12 @@ export class Tunnel {
     await Promise.all([this.#attempt(() => this.#forth()), this.#attempt(() => this.#carry("back"))]);
   }
 
-  /** Carries one direction; when that ends, so does the other one. */
+  /** Forwards one direction and closes both when it ends. */
   async #attempt(work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch {
-      // A connection that breaks ends like one that is closed.
+      // Treat a broken connection as closed.
     }
     this.close();
   }
@@ -90,7 +88,7 @@ export class Tunnel {
     await this.#carry("forth");
   }
 
-  /** The first bytes, as many as tell the sender; undefined if the connection is closed before. */
+  /** Reads enough bytes to identify the sender. Returns undefined if the connection closes first. */
   async #introduction(): Promise<Uint8Array | undefined> {
     const buffer = new Uint8Array(CHUNK);
     for (let filled = 0; filled < CHUNK;) {
@@ -113,7 +111,7 @@ export class Tunnel {
     }
   }
 
-  /** Passes bytes on when the link is done with them, or loses them. */
+  /** Forwards bytes after the link's delay, or drops them if the link is cut. */
   async #pass(bytes: Uint8Array, direction: Direction): Promise<void> {
     const { delayMs } = this.#link(direction);
     if (delayMs > 0) await this.#delay(delayMs);

@@ -1,5 +1,5 @@
 /**
- * What is simulated: a state machine, and what its clients ask for.
+ * The application under simulation: a state machine and generators for client requests.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { StateMachine } from "../../runtime/node/state_machine.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import type { ClientOperation } from "../history/client_operation.ts";
 
-/** What a state machine may use of its host. */
+/** The simulated host's clock and random source. */
 export interface MachineContext {
   /** The clock of this host. */
   readonly clock: Clock;
@@ -16,26 +16,24 @@ export interface MachineContext {
   readonly random: Random;
 }
 
-/** An application: whatever `startNode` replicates. */
+/** An application to simulate. */
 export interface App<Command, Reply, Query = unknown, Answer = unknown> {
-  /** Its name, for reports. */
+  /** The name shown in reports. */
   readonly name?: string;
-  /** A new, empty state machine: for each start of each node, and once for the judge, who applies the log alone. */
+  /** Creates an empty state machine. Called for each node start and for the checker's reference copies. */
   machine(machineContext: MachineContext): StateMachine<Command, Reply, Query, Answer>;
   /**
-   * What is left of `machine` when the power of its machine goes off; only for machines with a `durability`. All others
-   * begin anew, from the newest snapshot and the log.
+   * Returns the state that survives a power failure. Used only for machines with `durability`; others recover from the
+   * latest snapshot and the log.
    */
   afterCrash?(
     machine: StateMachine<Command, Reply, Query, Answer>,
     machineContext: MachineContext,
   ): StateMachine<Command, Reply, Query, Answer>;
-  /** What a client asks for next. */
+  /** Generates a client's next command. */
   command(random: Random): Command;
-  /** What a client reads next; without it, clients only write. */
+  /** Generates a client's next query. If omitted, clients only write. */
   query?(random: Random): Query;
-  /**
-   * Judges what clients were told, in the end and beside the general checks: a sentence that says what is wrong, or null.
-   */
+  /** An extra check of the client history at the end of a run. Returns a failure message, or null. */
   judge?(operations: readonly ClientOperation<Command, Reply, Query, Answer>[]): string | null;
 }

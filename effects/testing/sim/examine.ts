@@ -1,5 +1,5 @@
 /**
- * Looks closer at a run that failed: runs it once more, with recorders, and looks for a smaller one that fails as well.
+ * Reruns a failed simulation with recorders and shrinks its plan.
  *
  * @module
  */
@@ -12,17 +12,16 @@ import { shrinkPlan } from "./plan/shrink.ts";
 /** Runs a plan, and records it if a recording is given. */
 export type Run = (plan: Plan, recording?: RunRecording) => Promise<RunOutcome>;
 
-/** What is wanted of an examination. */
 export interface Examination {
-  /** What somebody has to write to run it again. */
+  /** The command or code that reproduces the run. */
   readonly repeat: string;
-  /** The folder in which the recordings of its nodes go to `seed-N`; none are made if it is not given. */
+  /** The directory in which to create the `seed-N` recordings. Default: do not record. */
   readonly recordings?: string;
-  /** The most runs that the search for a smaller one takes; with 0 there is none. */
+  /** The maximum number of runs spent shrinking; 0 disables shrinking. */
   readonly shrinkRuns: number;
 }
 
-/** What there is to say of a run that failed. */
+/** Checks that a failure is reproducible, records it and shrinks it. */
 export async function examine(
   { failure, hash, plan }: FailedOutcome,
   run: Run,
@@ -32,13 +31,13 @@ export async function examine(
   const unrepeatable = (await run(plan, recording)).hash !== hash;
   const kept = await recording?.copyTo(`${recordings}/seed-${plan.seed}`).then(
     () => ({ recording: `${recordings}/seed-${plan.seed}` }),
-    (error) => ({ unrecorded: String(error?.message ?? error) }), // what was wrong with the run is more important
+    (error) => ({ unrecorded: String(error?.message ?? error) }), // do not hide the run's own failure
   );
   const smallest = unrepeatable || shrinkRuns === 0 ? null : await smallestPlan({ plan, failure }, run, shrinkRuns);
   return { seed: plan.seed, failure, repeat, ...kept, smallest, unrepeatable };
 }
 
-/** The smallest plan that `runs` runs find which fails the same check as one that failed. */
+/** Shrinks a failed plan, in at most `runs` runs, to the smallest that violates the same check. */
 export async function smallestPlan(
   { plan, failure }: { readonly plan: Plan; readonly failure: Failure },
   run: (plan: Plan) => Promise<RunOutcome>,

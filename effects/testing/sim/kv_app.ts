@@ -1,6 +1,6 @@
 /**
- * RaftKV as an application for simulations: clients work on a few keys that they share, and their history has to be
- * linearizable. That is judged by the history alone, without a look at any log.
+ * RaftKV as a simulated application. Clients share a few keys, and their history is checked for linearizability without
+ * consulting the log.
  *
  * @module
  */
@@ -15,22 +15,22 @@ import type { Random } from "../../runtime/random/random.ts";
 import type { App, MachineContext } from "./app.ts";
 import { asTransaction, commandOf, kvHistory, queryOf } from "./clients/kv_history.ts";
 
-/** RaftKV. */
+/** RaftKV as an {@linkcode App}. */
 export type KvApp = App<KvCommand, KvReply, KvQuery, KvAnswer>;
 
-/** How RaftKV is simulated. */
+/** Options for {@linkcode kvApp}. */
 export interface KvAppOptions {
-  /** Whether its store survives a crash, as one on a disk does. False if it is not given. */
+  /** Whether the store survives a crash, like an on-disk store. Default: false. */
   readonly durable?: boolean;
-  /** How many steps the search for an order may take for one key before it gives up. */
+  /** The linearizability checker's step limit per key. Default: 200,000. */
   readonly stepLimit?: number;
 }
 
-/** Milliseconds between two steps of a store, at the most: so a host can crash in the middle of a sync, a copy or a restore. */
+/** The maximum delay between two steps of a store, which lets a host crash during a sync, snapshot or restore. */
 const TURN_MS = 10;
 const STEP_LIMIT = 200_000;
 
-/** RaftKV on its store in memory. */
+/** Creates the RaftKV application, backed by the in-memory store. */
 export function kvApp({ durable = false, stepLimit = STEP_LIMIT }: KvAppOptions = {}): KvApp {
   // After a crash there is a new state machine, on what is left of the store.
   const stores = new WeakMap<StateMachine<KvCommand, KvReply, KvQuery, KvAnswer>, MemoryStore>();
@@ -59,20 +59,18 @@ function judge(operations: Parameters<NonNullable<KvApp["judge"]>>[0], stepLimit
     case "NotLinearizable":
       return `the history is not linearizable: ${verdict.counterexample.story.join(" ")}`;
     case "GaveUp":
-      return `whether the history is linearizable was not clear after ${verdict.steps} steps (${
-        verdict.keys.join(", ")
-      })`;
+      return `the linearizability check gave up after ${verdict.steps} steps (${verdict.keys.join(", ")})`;
   }
 }
 
-/** Few keys, so that clients compete for them; but each history has to stay short. The last key holds a number. */
+/** Few enough keys for contention, but enough to keep each key's history short. The last key is a counter. */
 const KEYS: readonly string[] = ["a", "b", "c", "d", "n"];
 
 function anyKey(random: Random): string {
   return KEYS[Math.floor(random.next() * KEYS.length)];
 }
 
-/** The command that does this, by itself, in a transaction, or for a while. The value, which is as good as random, decides. */
+/** Issues the write plainly, in a transaction or with a TTL, depending on its random value. */
 function inAnyForm(request: OperationRequest): KvCommand {
   const command = commandOf(request);
   const form = request.value?.charCodeAt(request.value.length - 1) ?? 0;

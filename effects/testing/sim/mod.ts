@@ -1,6 +1,6 @@
 /**
- * Clusters on simulated time: production nodes with your own state machine, on simulated clocks, disks and networks with all
- * kinds of faults. The same seed is the same run.
+ * Deterministic simulation: production nodes run your state machine on simulated clocks, disks and networks with
+ * injected faults. A seed always reproduces its run.
  *
  * ```ts
  * import { assert } from "@std/assert";

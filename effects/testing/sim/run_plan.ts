@@ -1,5 +1,5 @@
 /**
- * Runs a plan: starts the cluster, lets clients work while the planned faults happen, and then wants the cluster to recover.
+ * Runs a plan: starts the cluster, runs clients under faults, heals the cluster and checks that it recovers.
  *
  * @module
  */
@@ -13,16 +13,19 @@ import { watchQueues } from "./observe/queues.ts";
 import type { RunHooks, Workload } from "./workload.ts";
 import { World } from "./world.ts";
 
-/** Election timeouts after which there has to be a leader once all nodes reach each other. */
+/** The time allowed to elect a leader after healing, in election timeouts. */
 const ELECTIONS = 10;
 
-/** Election timeouts that each further step of the recovery may take: membership changes, answers, equal nodes. */
+/** The time allowed for each later recovery step, in election timeouts. */
 const PATIENCE = 60;
 
-/** Milliseconds that are added to both. */
+/** Added to both limits. */
 const SLACK_MS = 2_000;
 
-/** Runs `plan`. What goes wrong is the outcome's `failure`; nothing is thrown. One run at a time in a process. */
+/**
+ * Runs `plan` and reports violations in the outcome's `failure` instead of throwing. Runs in one thread must not
+ * overlap.
+ */
 export function runPlan<Command, Reply, Query = unknown, Answer = unknown>(
   app: App<Command, Reply, Query, Answer>,
   plan: Plan,
@@ -44,7 +47,7 @@ export async function runWorld<Command, Reply, Query, Answer>(
     let over = false;
     world.watch(work(world).then(() => over = true));
     await world.clock.runUntil(() => over || world.failed, limitMs);
-    if (!over) world.fail("The run ends", "it does not");
+    if (!over) world.fail("The run ends", `it is still running after ${limitMs} simulated ms`);
     await closeAll(world);
   } finally {
     process.off("unhandledRejection", unhandled);
@@ -66,19 +69,19 @@ async function simulatePlan<Command, Reply, Query, Answer>(
   await world.sleep(world.plan.ms - world.clock.now());
   world.tell("The faults are over.");
   nemesis.heal();
-  await until(world, "there is a leader", ELECTIONS, () => world.leader !== null);
-  await until(world, "the membership is as the operator wants it", PATIENCE, () => nemesis.idle);
+  await until(world, "a leader", ELECTIONS, () => world.leader !== null);
+  await until(world, "the operator's changes to finish", PATIENCE, () => nemesis.idle);
   await conclude(world, workload);
 }
 
-/** After the last fault: every node has to serve clients, all have to become equal, and the workload is judged. */
+/** Waits for the healed cluster to serve clients and converge, then runs the workload's final checks. */
 export async function conclude<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
   workload: Pick<Workload<Command, Reply, Query, Answer>, "settle" | "conclude">,
 ): Promise<void> {
-  await until(world, "every member runs", PATIENCE, () => everyMember(world).length > 0);
-  await limited(world, "every request is answered", workload.settle());
-  await until(world, "all nodes have applied the same", PATIENCE, () => allEqual(world));
+  await until(world, "every member to run", PATIENCE, () => everyMember(world).length > 0);
+  await limited(world, "every request to be answered", workload.settle());
+  await until(world, "the replicas to converge", PATIENCE, () => allEqual(world));
   await workload.conclude();
 }
 
@@ -111,7 +114,7 @@ function neverSo<Command, Reply, Query, Answer>(world: World<Command, Reply, Que
     `${id} (${node?.role}, term ${node?.term}, last ${node?.log.last.index}, commit ${node?.commit}, applied ${node?.applied})`
   );
   const voters = world.configuration?.voters.join(", ") ?? "unknown";
-  world.fail("The cluster recovers", `it is not so that ${what}; the voters are ${voters}; up are ${nodes.join(", ")}`);
+  world.fail("The cluster recovers", `timed out waiting for ${what}; voters: ${voters}; running: ${nodes.join(", ")}`);
 }
 
 /** The members of the leader's configuration, if all of them run. */
@@ -129,7 +132,7 @@ function allEqual<Command, Reply, Query, Answer>(world: World<Command, Reply, Qu
   return members.length > 0 && members.every(({ node }) => node?.applied === last);
 }
 
-/** Closes the nodes, also after a failure, so that nothing of this run goes on during the next one. */
+/** Closes the nodes, even after a failure, so that no task leaks into the next run. */
 async function closeAll<Command, Reply, Query, Answer>(world: World<Command, Reply, Query, Answer>): Promise<void> {
   let closed = false;
   const close = async (): Promise<void> => {
@@ -138,7 +141,7 @@ async function closeAll<Command, Reply, Query, Answer>(world: World<Command, Rep
   };
   world.watch(close());
   await world.clock.runUntil(() => closed, PATIENCE * world.plan.electionMs);
-  if (!closed) world.fail("Every node can be closed", "one of them cannot");
+  if (!closed) world.fail("Every node can be closed", "close() did not resolve");
 }
 
 function outcomeOf<Command, Reply, Query, Answer>(world: World<Command, Reply, Query, Answer>): RunOutcome {

@@ -1,6 +1,5 @@
 /**
- * Simulations in tests: production nodes with your own state machine, on simulated time, with all kinds of faults, in a few
- * lines.
+ * Runs deterministic simulations of your own state machine from a test.
  *
  * ```ts
  * import { assert } from "@std/assert";
@@ -33,37 +32,34 @@ import { addTallies, emptyTally } from "./observe/tally.ts";
 
 /** Which simulations to run. */
 export interface SimulateOptions extends Omit<PlanOptions, "faults"> {
-  /** So many seeds, or a list or a range of them: each is one run, and the same run every time. */
+  /** The seeds to run: a count, a list or a range. A seed always reproduces its run. */
   readonly seeds: Seeds;
-  /** What goes wrong: a profile, or some faults where everything else is good; the profile chaos if it is not given. */
+  /** A profile name, or individual faults with all others disabled. Default: "chaos". */
   readonly faults?: ProfileName | Partial<Faults>;
-  /** Properties that have to hold besides: new ones for each run. */
+  /** Creates extra invariant checks. Called once per run. */
   readonly checks?: () => readonly Check[];
-  /**
-   * The most runs that the search for the smallest schedule that fails takes; 200 if it is not given, and with 0 there is
-   * none.
-   */
+  /** The maximum number of runs spent shrinking a failure; 0 disables shrinking. Default: 200. */
   readonly shrinkRuns?: number;
   /**
-   * A folder of this machine: when a run fails, it is run again with a recorder on each node, and the recordings are in
-   * `seed-N` there, in a folder for each node. That takes the permission to write there. None if it is not given.
+   * A directory for the recordings of a failed run, written to `seed-N/node-M`. Requires write permission. Default: do
+   * not record.
    */
   readonly recordings?: string;
 }
 
 /**
- * A simulation has failed. The message tells what was wrong, how to repeat it, and the smallest schedule that was found; or
- * that the run does not repeat itself.
+ * Thrown when a simulation fails. The message gives the violation, how to reproduce it and the smallest failing
+ * schedule found.
  */
 export class SimulationFailure extends Error {
   /** The name of the error. */
   override readonly name = "SimulationFailure";
-  /** What came of the run of the seed. */
+  /** The outcome of the failed run. */
   readonly outcome: RunOutcome;
-  /** The smallest plan that was found which fails in the same way: `runPlan` runs it again. */
+  /** The smallest plan found that violates the same check. Pass it to `runPlan` to rerun it. */
   readonly plan: Plan;
 
-  /** The run that came to `outcome` has failed, and so does `plan`. */
+  /** Creates the error for a failed run and its shrunk plan. */
   constructor(message: string, outcome: RunOutcome, plan: Plan) {
     super(message);
     this.outcome = outcome;
@@ -72,8 +68,8 @@ export class SimulationFailure extends Error {
 }
 
 /**
- * Simulates clusters of `app`, one seed after the other, and returns what was counted in all of them. Throws a
- * {@linkcode SimulationFailure} as soon as one of them fails, and a `RangeError` where `options` ask for what cannot be.
+ * Simulates `app` for each seed in turn and returns the summed counters. Throws a {@linkcode SimulationFailure} at the
+ * first failed run, or a `RangeError` for invalid options.
  */
 export async function simulate<Command, Reply, Query = unknown, Answer = unknown>(
   app: App<Command, Reply, Query, Answer>,
@@ -98,7 +94,7 @@ export async function simulate<Command, Reply, Query = unknown, Answer = unknown
 function faultsOf(faults: SimulateOptions["faults"] = "chaos"): Faults {
   if (typeof faults === "object" && faults !== null) return { ...CALM, ...faults };
   if (Object.hasOwn(PROFILES, faults)) return PROFILES[faults];
-  return refuse("faults", faults, `one of ${PROFILE_NAMES.join(", ")}, and no collection of faults`);
+  return refuse("faults", faults, `an object or one of ${PROFILE_NAMES.join(", ")}`);
 }
 
 async function explained(outcome: FailedOutcome, options: SimulateOptions, run: Run): Promise<SimulationFailure> {
@@ -109,7 +105,7 @@ async function explained(outcome: FailedOutcome, options: SimulateOptions, run: 
   return new SimulationFailure(tellFailure(examined).join("\n"), outcome, examined.smallest?.plan ?? plan);
 }
 
-/** A value as it is written in a program. What cannot be written is a variable of the name of the member. */
+/** Formats a value as source code. Function fields become shorthand properties. */
 function literal(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(literal).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);

@@ -1,6 +1,5 @@
 /**
- * A simulated cluster of RaftKV for scripts and trials. The caller decides what happens to it; every check of a simulation runs
- * beside it.
+ * A simulated RaftKV cluster that a test drives step by step, with all of the simulator's checks active.
  *
  * @module
  */
@@ -37,8 +36,8 @@ type KvWorld = World<KvCommand, KvReply, KvQuery, KvAnswer>;
 const LIMIT_MS = 600_000;
 
 /**
- * Runs `script` on a cluster as large as `plan` says, with its settings; the plan's events do not happen. Afterwards every node
- * is started and has to serve clients, and what clients were told is judged.
+ * Runs `script` on a cluster with the size and settings of `plan`, ignoring its events. Then heals the cluster and
+ * checks recovery and the client history.
  */
 export function runScript(
   plan: Plan,
@@ -73,9 +72,9 @@ export class SimulatedCluster implements Cluster {
   readonly ids: readonly NodeId[];
   readonly clock: Clock;
   readonly links: Links;
-  /** What happens to messages between the nodes, in more detail than `links` can say. */
+  /** Finer control over messages than `links` offers. */
   readonly network: MemoryNetwork;
-  /** Makes requests to nodes, which the judge hears of. */
+  /** Sends requests that are recorded and checked. */
   readonly requests: Requests<KvCommand, KvReply, KvQuery, KvAnswer>;
   readonly #world: KvWorld;
 
@@ -88,7 +87,6 @@ export class SimulatedCluster implements Cluster {
     this.network = world.network;
   }
 
-  /** The nodes that run. */
   get running(): readonly KvNode[] {
     return this.#world.running;
   }
@@ -103,19 +101,18 @@ export class SimulatedCluster implements Cluster {
     return pipe(O.fromNullable(this.#world.leader), O.map(({ id }) => id));
   }
 
-  /** Waits so many simulated milliseconds. */
   sleep(ms: number): Promise<void> {
     return this.#world.sleep(ms);
   }
 
-  /** Work that goes on beside the script: if it fails, the run fails at once. */
+  /** Fails the run as soon as the background task rejects. */
   watch<A>(work: Promise<A>): Promise<A> {
     this.#world.watch(work);
     return work;
   }
 
   async start(id: NodeId): Promise<Either<string, void>> {
-    await this.#host(id).start(); // where that fails, the run has failed
+    await this.#host(id).start(); // a failed start fails the run
     return E.right(undefined);
   }
 
@@ -146,7 +143,7 @@ export class SimulatedCluster implements Cluster {
   }
 
   unexpectedExits(): readonly string[] {
-    return []; // a node that ends by itself is a failure of the run
+    return []; // an unexpected exit already fails the run
   }
 
   #connection(client: number, node: KvNode): Connection {

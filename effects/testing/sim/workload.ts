@@ -14,59 +14,59 @@ import type { App } from "./app.ts";
 import type { Tally } from "./observe/outcome.ts";
 import type { Plan } from "./plan/plan.ts";
 
-/** A machine of a simulation. Its number is one that no other machine ever has. */
+/** A simulated host. */
 export interface SimHost<Command, Reply, Query, Answer> extends HostView {
-  /** Its node as clients reach it; null while nothing runs there. A frozen node answers when it goes on. */
+  /** The node's client API, or null while it is down. A paused node answers when it resumes. */
   readonly raft: RaftNode<Command, Reply, Query, Answer> | null;
-  /** The state machine of the node that runs, or ran last, as the workload has wrapped it; null before the first start. */
+  /** The most recent state machine, as wrapped by the workload. Null before the first start. */
   readonly machine: StateMachine<Command, Reply, Query, Answer> | null;
-  /** Whether its node stands still. */
+  /** Whether the process is paused. */
   readonly frozen: boolean;
-  /** Whether it will never again be a part of the cluster: it was removed, or has lost its disk. */
+  /** Whether the host was removed from the cluster or lost its disk. */
   readonly gone: boolean;
 }
 
-/** A simulation while it runs, as clients and judges see it. */
+/** A running simulation, as workloads see it. */
 export interface SimWorld<Command, Reply, Query, Answer> extends ClusterView {
-  /** What is simulated. */
+  /** The simulated application. */
   readonly app: App<Command, Reply, Query, Answer>;
-  /** The run. */
+  /** The plan of this run. */
   readonly plan: Plan;
-  /** The time of the simulation; the clocks of the nodes differ from it. */
+  /** True simulated time, from which the nodes' clocks deviate. */
   readonly clock: Clock;
-  /** All machines that there ever were. */
+  /** All hosts, including removed ones. */
   readonly hosts: readonly SimHost<Command, Reply, Query, Answer>[];
-  /** The nodes that run and belong to the cluster, also those that are frozen. */
+  /** The running members, including paused ones. */
   readonly running: readonly RaftNode<Command, Reply, Query, Answer>[];
-  /** The machine whose node leads in the newest term that a running node leads in. */
+  /** The running leader with the highest term. */
   readonly leader: SimHost<Command, Reply, Query, Answer> | null;
   /** A source of randomness that depends on nothing but the seed and `name`. */
   chance(name: string): Random;
-  /** Waits so many simulated milliseconds. */
+  /** Waits for `ms` simulated milliseconds. */
   sleep(ms: number): Promise<void>;
-  /** Work beside the run: if it rejects, the run fails at once. A `Violation` tells which check was violated. */
+  /** Fails the run as soon as the background task rejects. Reject with a `Violation` to name the check. */
   watch(work: Promise<unknown>): void;
-  /** Ends the run because `check` was violated; `sentence` says how. The first failure counts. */
+  /** Fails the run with a check's name and a description. Only the first failure is kept. */
   fail(check: string, sentence: string): void;
-  /** Whether the run is over because something failed: whoever waits in a loop has to stop. */
+  /** Whether the run has failed. Polling loops must then exit. */
   readonly failed: boolean;
-  /** Adds a line to the trace: what happened now. */
+  /** Adds a timestamped line to the trace. */
   tell(line: string): void;
-  /** Counts a client's second request for something that is under way already. */
+  /** Counts a client retry. */
   countRetry(): void;
 }
 
-/** Clients and their judge, for one run. */
+/** The clients and checks of one run. */
 export interface Workload<Command, Reply, Query, Answer> {
-  /** All nodes are started: begin to ask. */
+  /** Starts the clients. Called once all nodes have started. */
   start(world: SimWorld<Command, Reply, Query, Answer>): void;
-  /** The faults are over: stop asking, and wait for the answers that are due. */
+  /** Stops the clients and waits for outstanding responses. Called after healing. */
   settle(): Promise<void>;
-  /** Judges everything at the end, when all nodes have applied the same; throws a `Violation`. */
+  /** Runs the final checks once the replicas have converged. May throw a `Violation`. */
   conclude(): Promise<void>;
-  /** What clients were told, counted. */
+  /** The number of client requests by outcome. */
   told?(): Tally["requests"];
-  /** The machine that a node is given in the place of `machine`: called for each start of each node. */
+  /** Wraps a node's state machine. Called at every node start. */
   machine?(
     id: NodeId,
     machine: StateMachine<Command, Reply, Query, Answer>,
@@ -78,13 +78,13 @@ export type WorkloadMaker<Command, Reply, Query, Answer> = (
   world: SimWorld<Command, Reply, Query, Answer>,
 ) => Workload<Command, Reply, Query, Answer>;
 
-/** What the caller of a run can add to it. */
+/** Optional extensions of a run. */
 export interface RunHooks<Command, Reply, Query, Answer> {
-  /** Clients and their judge; those of this module if it is not given. */
+  /** The clients and their checks. Default: `clientWorkload`. */
   readonly workload?: WorkloadMaker<Command, Reply, Query, Answer>;
-  /** Further checks: new ones, which have seen no other run. */
+  /** Extra invariant checks. Instances must not be reused across runs. */
   readonly checks?: readonly Check[];
-  /** Records a node from one of its starts on, or does not. */
+  /** Returns a recorder for a node that is starting, or undefined to skip recording. */
   readonly recorder?: (id: NodeId) => Recorder | undefined;
   /** Whether the hash of the run covers the whole state after every step. */
   readonly fullTrace?: boolean;

@@ -32,10 +32,8 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   readonly network: MemoryNetwork;
   readonly links: Links = new Links(() => this.hosts.map(({ id }) => id), (...link) => this.#linkChanged(...link));
   readonly observer: Observer;
-  /** What has happened so far. */
   readonly trace: Trace;
   readonly hosts: Host<Command, Reply, Query, Answer>[] = [];
-  /** Clients and their judge. */
   workload: Workload<Command, Reply, Query, Answer> | null = null;
   /** The first failure. */
   failure: Failure | null = null;
@@ -158,7 +156,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     await this.sleep(afterMs);
     await host.close();
     const wiped = this.#hostWithoutData(id);
-    this.tell(`Node ${id} comes back without its memory.`);
+    this.tell(`Node ${id} restarts with an empty disk.`);
     await wiped.start();
     await this.sleep(ms);
     this.tell(`Node ${id} is switched off.`);
@@ -178,7 +176,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     this.network.set({ leastDelayMs, mostDelayMs: most + delayMs }, { from, to });
   }
 
-  /** A host with the number of another one and an empty disk. Its peers have to refuse it. */
+  /** A host that reuses a member's ID with an empty disk. Its peers must refuse it. */
   #hostWithoutData(id: NodeId): Host<Command, Reply, Query, Answer> {
     const fail = (check: string, sentence: string): void => this.fail(check, sentence);
     const trace = new Trace(this.clock, false);
@@ -188,9 +186,12 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
       wrap: (_, machine) => machine,
       recorder: () => undefined,
       arrived: (from) => {
-        if (this.hosts[from - 1].gone) return; // two that have lost their memory may find each other
-        fail("A node that has lost its disk is refused", `node ${id} has lost its disk, and hears node ${from}`);
+        if (this.hosts[from - 1].gone) return; // two wiped nodes may connect to each other
+        fail(
+          "A node that has lost its disk is refused",
+          `node ${id} lost its disk but receives messages from node ${from}`,
+        );
       },
-    }, `outcast ${id}`); // the name determines its randomness
+    }, `outcast ${id}`); // the name selects its random stream
   }
 }

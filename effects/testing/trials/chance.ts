@@ -1,13 +1,12 @@
 /**
- * Sources of randomness that do not influence each other.
+ * Independent random streams derived from one seed.
  *
  * @module
  */
 import { type Random, seededRandom } from "../../runtime/random/random.ts";
 
 /**
- * The source that `seed` and `name` determine: one source for each use, so that a change to one leaves the others as they
- * were.
+ * The random stream for `seed` and `name`. Each use has its own stream, so changing one use does not affect the others.
  */
 export function chanceOf(seed: number, name: string): Random {
   let state = mixed(seed);

@@ -1,5 +1,5 @@
 /**
- * A client of any cluster: it reads and writes now and then, on any node.
+ * A generic test client that sends random reads and writes to random nodes.
  *
  * @module
  */
@@ -7,30 +7,29 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Random } from "../../runtime/random/random.ts";
 
-/** A node as a client reaches it. Both methods make one request, and say whether it was answered. */
+/** A client's view of a node. Each method makes one request and returns whether it succeeded. */
 export interface Endpoint<Command, Query> {
   read(query: Query): Promise<boolean>;
   write(command: Command): Promise<boolean>;
 }
 
-/** What a client asks for next. */
+/** Generates a client's requests. */
 export interface Demand<Command, Query> {
   command(random: Random): Command;
-  /** Without it, the client only writes. */
+  /** If omitted, the client only writes. */
   query?(random: Random): Query;
 }
 
-/** What a client works with. */
 export interface ClientOptions<Command, Query> {
   readonly demand: Demand<Command, Query>;
   readonly random: Random;
   /** Waits until the next request is due. */
   readonly pause: () => Promise<void>;
-  /** Any node; none if it cannot be reached. */
+  /** Picks a node. Returns none if that node is unreachable. */
   readonly anyNode: () => Option<Endpoint<Command, Query>> | Promise<Option<Endpoint<Command, Query>>>;
 }
 
-/** The share of reads. */
+/** The fraction of requests that are reads. */
 const READS = 0.4;
 
 export class Client<Command, Query> {
@@ -40,7 +39,7 @@ export class Client<Command, Query> {
     this.#options = options;
   }
 
-  /** Makes one request after the other until `over` says so. */
+  /** Sends requests sequentially until `over` returns true. */
   async work(over: () => boolean): Promise<void> {
     const { anyNode, demand, pause, random } = this.#options;
     while (!over()) {
@@ -52,13 +51,13 @@ export class Client<Command, Query> {
     }
   }
 
-  /** Reads on `node`; whether there was an answer. */
+  /** Reads from `node` and returns whether the read succeeded. */
   async read(node: Endpoint<Command, Query>): Promise<boolean> {
     const { demand, random } = this.#options;
     return demand.query === undefined || await node.read(demand.query(random));
   }
 
-  /** Has a command carried out, by way of `node` first; whether there was an answer. */
+  /** Writes, trying `node` first, and returns whether the write succeeded. */
   async write(node: Endpoint<Command, Query>): Promise<boolean> {
     const { demand, random } = this.#options;
     return await node.write(demand.command(random));

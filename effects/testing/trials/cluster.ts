@@ -1,6 +1,5 @@
 /**
- * One interface for every cluster that is put to a trial: simulated nodes and node processes. Clients, faults, recovery and
- * the judges of a trial know nothing else of it.
+ * The interface that lets the same fault-injection trial run on simulated nodes and on processes.
  *
  * @module
  */
@@ -14,29 +13,28 @@ import type { Links } from "./links.ts";
 
 /** A cluster of RaftKV nodes. */
 export interface Cluster {
-  /** The numbers of its nodes. */
   readonly ids: readonly NodeId[];
-  /** The time that clients and faults go by: simulated, or the system's. */
+  /** The clock for clients and faults: simulated or real. */
   readonly clock: Clock;
-  /** The links between them, to cut them, slow them down, and make them good again. */
+  /** Controls the faults on each link. */
   readonly links: Links;
-  /** Starts a node that does not run, with the data that it had before; on the left why it cannot start. */
+  /** Starts a stopped node on its existing data, or returns an error message. */
   start(id: NodeId): Promise<Either<string, unknown>>;
-  /** Ends nodes at once, as a power failure does. */
+  /** Kills nodes without a graceful shutdown. */
   kill(...ids: readonly NodeId[]): Promise<void>;
   /** Keeps nodes from running until `resume`. Their connections stay open. */
   pause(...ids: readonly NodeId[]): void;
-  /** Lets paused nodes go on. */
+  /** Resumes paused nodes. */
   resume(...ids: readonly NodeId[]): void;
-  /** Waits until one of the nodes `among` (all of them if it is not given) says that it leads. */
+  /** Waits until one of the nodes in `among` (default: all) reports that it is the leader. */
   leader(options: { readonly timeoutMs: number; readonly among?: readonly NodeId[] }): Promise<Option<NodeId>>;
   /** The connection of client number `client` to a node; none if the node cannot be reached. */
   connect(id: NodeId, client: number): Promise<Option<Connection>>;
-  /** Nodes that have ended although nobody has killed them, a sentence for each. */
+  /** One message for each node that exited without being killed. */
   unexpectedExits(): readonly string[];
 }
 
-/** Starts every node that does not run; on the left the first reason why one cannot. */
+/** Starts every stopped node. Returns the first error, if any. */
 export async function startAll(cluster: Pick<Cluster, "ids" | "start">): Promise<Either<string, void>> {
   const started = await Promise.all(cluster.ids.map((id) => cluster.start(id)));
   return started.find(E.isLeft) ?? E.right(undefined);
@@ -46,6 +44,6 @@ export async function startAll(cluster: Pick<Cluster, "ids" | "start">): Promise
 export interface Connection {
   /** Makes a request. Reads are linearizable. */
   invoke(request: OperationRequest, timeoutMs: number): Promise<OperationOutcome>;
-  /** What the node itself has applied under these keys, which may be old; none if it does not say so in time. */
+  /** Reads the node's local, possibly stale values. Returns none on timeout. */
   localValues(keys: readonly string[], timeoutMs: number): Promise<Option<readonly (string | null)[]>>;
 }

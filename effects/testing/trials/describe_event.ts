@@ -1,12 +1,12 @@
 /**
- * What happens in a trial, in a sentence for each kind of event.
+ * Describes fault events in English.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { PlannedEvent, Target } from "./events.ts";
 
-/** What happens, as the end of a sentence that says when. */
+/** Describes an event as a clause, without its time. */
 export function describeEvent(event: PlannedEvent, nodes: number): string {
   switch (event.type) {
     case "slowLinks":
@@ -26,27 +26,27 @@ export function describeEvent(event: PlannedEvent, nodes: number): string {
         inSeconds(event.forMs)
       }`;
     case "freezes":
-      return `${name(event.node)} stands still for ${inSeconds(event.forMs)}`;
+      return `${name(event.node)} is paused for ${inSeconds(event.forMs)}`;
     case "slowNodes":
-      return `${name(event.node)} takes up to ${event.delayMs} ms longer for everything for ${inSeconds(event.forMs)}`;
+      return `${name(event.node)} handles every event up to ${event.delayMs} ms late for ${inSeconds(event.forMs)}`;
     case "crashes":
       return `${name(event.node)} loses power for ${inSeconds(event.forMs)}`;
     case "blackouts":
       return `all nodes lose power for ${inSeconds(event.forMs)}`;
     case "failedSyncs":
-      return `the next sync of ${name(event.node)} fails, which starts again after ${inSeconds(event.forMs)}`;
+      return `the next fsync of ${name(event.node)} fails, and it restarts after ${inSeconds(event.forMs)}`;
     case "fullDisks":
       return `the disk of ${name(event.node)} is full for ${inSeconds(event.forMs)}`;
     case "flippedBits":
       return `${name(event.node)} loses power for ${inSeconds(event.forMs)}, and a bit on its disk flips`;
     case "wipedDisks":
-      return `${name(event.node)} loses its disk, and another one takes its place after ${inSeconds(event.forMs)}`;
+      return `${name(event.node)} loses its disk and is replaced after ${inSeconds(event.forMs)}`;
     case "memberChanges":
       return event.change === "add" ? "another node joins the cluster" : `${name(event.node)} ${CHANGES[event.change]}`;
     case "transfers":
-      return `the leadership is handed to ${name(event.to)}`;
+      return `leadership is transferred to ${name(event.to)}`;
     case "snapshots":
-      return `${name(event.node)} makes a snapshot and cuts its log`;
+      return `${name(event.node)} takes a snapshot and compacts its log`;
   }
 }
 
@@ -66,7 +66,7 @@ function sides(mask: number, nodes: number): string {
   return `{${ones}} and {${others}}`;
 }
 
-/** The same as a sentence. */
+/** Describes an event as a full sentence. */
 export function sentenceOf(event: PlannedEvent, nodes: number): string {
   const text = describeEvent(event, nodes);
   return `${text[0].toUpperCase()}${text.slice(1)}.`;

@@ -1,6 +1,5 @@
 /**
- * What goes wrong at an instant, drawn from a seed. Who leads is known only when it happens, so an event can be aimed at the
- * leader.
+ * Generates a schedule of fault events from a seed.
  *
  * @module
  */
@@ -8,10 +7,10 @@ import type { Random } from "../../runtime/random/random.ts";
 import { chanceOf } from "./chance.ts";
 import { FAULT_NAMES, type FaultName } from "./faults.ts";
 
-/** A node: its number, or whoever leads when it happens. */
+/** A node ID, or the node that is the leader when the event fires. */
 export type Target = number | "leader";
 
-/** Something that happens at an instant. What lasts goes on for `forMs`. */
+/** A scheduled fault. `forMs` is its duration in milliseconds. */
 export type PlannedEvent =
   & {
     /** When, in milliseconds after the start. */
@@ -37,24 +36,24 @@ export type PlannedEvent =
     | { readonly type: "snapshots"; readonly node: Target }
   );
 
-/** The name of what happens at an instant; the other faults are probabilities. */
+/** The name of a scheduled fault, as opposed to a continuous one such as message loss. */
 export type EventName = PlannedEvent["type"];
 
-/** What events are drawn for. */
+/** The parameters of a schedule. */
 export interface Frame {
-  /** Milliseconds in which they happen. */
+  /** The length of the schedule in milliseconds. */
   readonly ms: number;
-  /** How often each kind happens in a minute, on the average. */
+  /** The mean number of events of each kind per minute. */
   readonly rates: Readonly<Partial<Record<EventName, number>>>;
   readonly nodes: number;
-  /** The election timeout: all times are multiples of it. */
+  /** The election timeout, which scales all durations. */
   readonly electionMs: number;
 }
 
 /** No fault begins in the last tenth of a run, so that the effects of the earlier ones show. */
 const LAST = 0.9;
 
-/** These hold all the time, or come with something else. */
+/** Faults that are continuous or a side effect of another fault. */
 const STEADY: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
   "loss",
   "duplication",
@@ -64,12 +63,12 @@ const STEADY: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
   "lostWrites",
 ]);
 
-/** The names of what happens at an instant. */
+/** The names of all scheduled faults. */
 export const EVENTS: readonly EventName[] = FAULT_NAMES.filter(isEvent);
 
 /** The events that `seed` determines, in order. */
 export function drawEvents(seed: number, frame: Frame): readonly PlannedEvent[] {
-  // Each kind has its own randomness: another rate for one of them leaves the others as they were.
+  // Each kind has its own random stream, so changing one rate does not move the other events.
   const all = EVENTS.flatMap((name) => {
     const random = chanceOf(seed, name);
     return instants(random, frame.rates[name] ?? 0, frame.ms).map((at) => eventOf(name, at, random, frame));
@@ -77,7 +76,7 @@ export function drawEvents(seed: number, frame: Frame): readonly PlannedEvent[] 
   return all.sort((a, b) => a.at - b.at);
 }
 
-/** Independent instants, `rate` a minute on the average. */
+/** The arrival times of a Poisson process with `rate` events per minute. */
 function instants(random: Random, rate: number, ms: number): readonly number[] {
   const found: number[] = [];
   if (rate <= 0) return found;
@@ -133,7 +132,7 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
   }
 }
 
-/** Neither group is empty, if there are two nodes. */
+/** A random partition with two non-empty groups, given at least two nodes. */
 function maskOf(random: Random, nodes: number): number {
   if (nodes < 2) return 0;
   return 1 + Math.floor(random.next() * (2 ** Math.min(nodes, 30) - 2));

@@ -13,27 +13,26 @@ import type { Cluster } from "./cluster.ts";
 import { KvClient } from "./kv_client.ts";
 
 export interface FailoverOptions {
-  /** A cluster that runs. */
+  /** A running cluster. */
   readonly cluster: Cluster;
   readonly electionMs: number;
   /** How often to kill the leader. */
   readonly times: number;
-  /** Milliseconds that each wait may take, for a leader, for a write, and for the killed node to be there again. */
+  /** The timeout in milliseconds of each wait: for a leader, for a write, and for the killed node to rejoin. */
   readonly boundMs: number;
-  /** Is told how often it was done. */
+  /** Called with the number of failovers completed. */
   readonly watch?: (done: number) => Promise<void>;
 }
 
 export interface Failover {
-  /** Milliseconds without a write, in the order in which they were measured. */
+  /** The duration of each failover in milliseconds. */
   readonly waits: readonly number[];
-  /** The one in the middle. */
   readonly medianMs: number;
-  /** The one in the middle, in election timeouts. */
+  /** The median in election timeouts. */
   readonly median: number;
 }
 
-/** Kills the leader time and again, and measures how long it is until a client can write; on the left what went wrong. */
+/** Repeatedly kills the leader and measures the time until a write succeeds, or returns an error message. */
 export async function measureFailover(options: FailoverOptions): Promise<Either<string, Failover>> {
   const { electionMs, times } = options;
   const waits: number[] = [];
@@ -47,7 +46,6 @@ export async function measureFailover(options: FailoverOptions): Promise<Either<
   return E.right({ waits, medianMs, median: medianMs / electionMs });
 }
 
-/** The value in the middle; of an even number of values, halfway between the two in the middle. */
 export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   const middle = sorted.length >> 1;
@@ -60,7 +58,9 @@ async function failOver(options: FailoverOptions, key: string): Promise<Either<s
   const leader = await cluster.leader({ timeoutMs: boundMs });
   if (O.isNone(leader)) return E.left(`There was no leader within ${boundMs} ms.`);
   // A first write shows that the leader works, and every follower has heard of it.
-  if (await firstWrite(options, cluster.ids, `${key}-before`) === undefined) return E.left("The leader took no write.");
+  if (await firstWrite(options, cluster.ids, `${key}-before`) === undefined) {
+    return E.left("No write succeeded before the failover.");
+  }
   const killed = clock.now();
   await cluster.kill(leader.value);
   const others = cluster.ids.filter((id) => id !== leader.value);
@@ -73,7 +73,7 @@ async function failOver(options: FailoverOptions, key: string): Promise<Either<s
   return E.right(acknowledged - killed);
 }
 
-/** Tries to write on all of the nodes, until one says that it is done: when that was; undefined if it takes too long. */
+/** Retries a write on all nodes in `ids`. Returns the time of the first acknowledgement, or undefined on timeout. */
 async function firstWrite(
   { boundMs, cluster, electionMs }: FailoverOptions,
   ids: readonly NodeId[],
@@ -86,7 +86,7 @@ async function firstWrite(
   await Promise.all(ids.map(async (id) => {
     const client = new KvClient({
       ...{ client: id, cluster, among: [id], timeoutMs: electionMs, random: systemRandom },
-      thinkMs: electionMs / 50, // one that is told at once that there is no leader waits a little, as any client would
+      thinkMs: electionMs / 50, // back off briefly after a "no leader" error
       history: new HistoryRecorder(clock),
     });
     if (O.isNone(await client.askUntilDone({ op: "put", key, value: "x", expect: null }, stop.signal))) return;

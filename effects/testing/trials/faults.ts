@@ -1,17 +1,17 @@
 /**
- * Everything that goes wrong in trials and simulations: a name and a sentence for each. Rates are how often something happens in
- * a minute, on the average; probabilities are numbers from 0 to 1.
+ * The faults of trials and simulations. A rate is the mean number of events per minute; a probability ranges from 0 to
+ * 1.
  *
  * @module
  */
 
-/** What can happen to every cluster, of simulated nodes or of processes. All of these are rates. */
+/** Faults that apply to both simulated nodes and processes, in events per minute. */
 export interface ClusterFaults {
-  /** Messages from and to a node take longer by another order of magnitude for a while. */
+  /** The latency to and from one node temporarily rises by an order of magnitude. */
   readonly slowLinks: number;
-  /** The cluster falls into two groups. */
+  /** The cluster is partitioned into two groups. */
   readonly partitions: number;
-  /** The messages of one node to another one are lost, and not those in the other direction. */
+  /** A link drops all messages in one direction. */
   readonly oneWayCuts: number;
   /** Some pairs of nodes cannot reach each other. */
   readonly partialCuts: number;
@@ -19,56 +19,56 @@ export interface ClusterFaults {
   readonly bridges: number;
   /** A node is paused for a while, as by SIGSTOP. */
   readonly freezes: number;
-  /** The power of a node goes off: what was not synced is lost, torn or reordered. Of a process: it is killed. */
+  /** A node loses power: unsynced writes are lost, torn or reordered. A real process is killed. */
   readonly crashes: number;
-  /** The power of all nodes goes off together. */
+  /** All nodes lose power at once. */
   readonly blackouts: number;
 }
 
-/** What can happen to a simulated cluster. */
+/** The faults of a simulated cluster. */
 export interface Faults extends ClusterFaults {
-  /** How probable it is that a message is lost. */
+  /** The probability that a message is lost. */
   readonly loss: number;
-  /** How probable it is that one arrives twice. */
+  /** The probability that a message is delivered twice. */
   readonly duplication: number;
-  /** How probable it is that one is overtaken by later ones. */
+  /** The probability that later messages overtake a message. */
   readonly reordering: number;
-  /** Milliseconds on the way, at the least and at the most. */
+  /** The range of network latency in milliseconds. */
   readonly delayMs: readonly [least: number, most: number];
-  /** A node is slow for a while. Rate. */
+  /** A node is temporarily slow. Events per minute. */
   readonly slowNodes: number;
   /**
-   * How much the rates of the nodes' clocks may differ from 1; 0.1 is ten percent. A plan that is made from a seed has four
-   * times as much in a third of all seeds, but not more than 0.05 where leaders answer reads by their lease.
+   * The maximum error of a clock's rate; 0.1 is ten percent. A third of all seeds quadruple it. With lease reads it is
+   * capped at 0.05.
    */
   readonly clockDrift: number;
-  /** Milliseconds that a sync takes, at the least and at the most. */
+  /** The range of fsync latency in milliseconds. */
   readonly syncMs: readonly [least: number, most: number];
-  /** A sync fails, for good. Rate. */
+  /** An fsync fails. Events per minute. */
   readonly failedSyncs: number;
-  /** A disk is full. Rate. */
+  /** A disk fills up. Events per minute. */
   readonly fullDisks: number;
-  /** A bit of a file flips. Rate. */
+  /** A bit flips on a disk, which is later replaced. Events per minute. */
   readonly flippedBits: number;
-  /** A node loses its disk, and another one takes its place. Rate. */
+  /** A node loses its disk and is replaced. Events per minute. */
   readonly wipedDisks: number;
-  /** A member leaves, comes back, or changes its part. Rate. */
+  /** A member is added, removed, replaced, promoted or demoted. Events per minute. */
   readonly memberChanges: number;
-  /** The leadership is handed over. Rate. */
+  /** Leadership is transferred. Events per minute. */
   readonly transfers: number;
-  /** A node makes a snapshot and cuts its log. Rate. */
+  /** A node takes a snapshot and compacts its log. Events per minute. */
   readonly snapshots: number;
-  /** How probable it is that a client sends a request again, to another node, although the first is under way. */
+  /** The probability that a client resends an in-flight request to another node. */
   readonly clientRetries: number;
 }
 
 /** The name of a fault that every cluster can have. */
 export type ClusterFault = keyof ClusterFaults;
 
-/** The name of something that goes wrong, as it is counted. A crash that loses or tears something also counts as `lostWrites`. */
+/** The name of a fault counter. A crash that loses or tears a write also counts as `lostWrites`. */
 export type FaultName = keyof Omit<Faults, "delayMs" | "syncMs"> | "lostWrites";
 
-/** Nothing goes wrong. */
+/** No faults. */
 export const CALM: Faults = {
   loss: 0,
   duplication: 0,
@@ -95,12 +95,11 @@ export const CALM: Faults = {
   clientRetries: 0,
 };
 
-/** Those of nodes, which every cluster can have. */
-export const NODE_FAULTS: readonly ClusterFault[] = ["crashes", "blackouts", "freezes"];
-
-/** All that every cluster can have. */
+/** The faults that apply to both simulated nodes and processes. */
 export const CLUSTER_FAULTS: readonly ClusterFault[] = [
-  ...NODE_FAULTS,
+  "crashes",
+  "blackouts",
+  "freezes",
   "partitions",
   "oneWayCuts",
   "partialCuts",
@@ -110,12 +109,12 @@ export const CLUSTER_FAULTS: readonly ClusterFault[] = [
 
 const { delayMs: _delay, syncMs: _sync, ...NONE } = CALM;
 
-/** Counts nothing of each fault. */
+/** A zeroed counter for each fault. */
 export function noFaults(): Record<FaultName, number> {
   return { ...NONE, lostWrites: 0 };
 }
 
-/** The names of everything that goes wrong and is counted. */
+/** The names of all fault counters. */
 export const FAULT_NAMES: readonly FaultName[] = Object.keys(noFaults()).filter(isFault);
 
 function isFault(name: string): name is FaultName {

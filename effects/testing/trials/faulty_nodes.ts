@@ -1,5 +1,5 @@
 /**
- * The nodes of any cluster as its faults see them.
+ * Adapts a `Cluster` to the interface that the nemesis uses.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import type { Links } from "./links.ts";
 import type { FaultyCluster, FaultyHost } from "./nemesis.ts";
 import { wait } from "../../runtime/clock/wait.ts";
 
-/** All nodes of a cluster, which run at first. */
+/** Assumes that all nodes are running initially. */
 export class FaultyNodes implements FaultyCluster {
   readonly hosts: readonly FaultyNode[];
   readonly links: Links;
@@ -25,7 +25,7 @@ export class FaultyNodes implements FaultyCluster {
   readonly #signal: AbortSignal;
   readonly #failures = new Set<string>();
 
-  /** When `signal` aborts, nothing waits any longer, and so everything ends that has begun. */
+  /** Aborting `signal` cuts all waits short, which ends the active faults. */
   constructor(cluster: Cluster, { seed, signal }: { readonly seed: number; readonly signal: AbortSignal }) {
     this.#cluster = cluster;
     this.#seed = seed;
@@ -44,7 +44,7 @@ export class FaultyNodes implements FaultyCluster {
     );
   }
 
-  /** Nodes that ended by themselves or did not start again, a sentence for each. */
+  /** One message for each node that exited unexpectedly or failed to restart. */
   get failures(): readonly string[] {
     return [...this.#failures, ...this.#cluster.unexpectedExits()];
   }
@@ -63,7 +63,7 @@ export class FaultyNodes implements FaultyCluster {
 
   tell(): void {}
 
-  /** Ends every fault: all links are good, and all nodes run. */
+  /** Heals all links and resumes or restarts all nodes. */
   async heal(): Promise<void> {
     this.links.heal();
     for (const host of this.hosts) host.thaw();
@@ -94,7 +94,7 @@ class FaultyNode implements FaultyHost {
     const incarnation = ++this.incarnation;
     await this.#killed;
     if (!this.up) return;
-    this.#cluster.unexpectedExits().forEach(this.#fail); // before a new process hides that the old one has ended
+    this.#cluster.unexpectedExits().forEach(this.#fail); // a restart would hide an unexpected exit
     const started = await this.#cluster.start(this.id);
     if (E.isRight(started) || !this.up || this.incarnation !== incarnation) return; // it may have been killed meanwhile
     this.#fail(`Node ${this.id} did not start again: ${started.left}`);

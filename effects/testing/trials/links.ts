@@ -1,61 +1,60 @@
 /**
- * The links between the nodes of a cluster, and what is wrong with them: several faults can hold at the same time.
+ * Tracks the possibly overlapping faults on the links between nodes.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 
-/** What happens to messages from one node to another. */
+/** The state of one direction of a link. */
 export interface Link {
-  /** Whether all of them are lost. */
+  /** Whether all messages are dropped. */
   readonly isCut: boolean;
-  /** How many milliseconds longer than usual they take. */
+  /** Extra latency in milliseconds. */
   readonly delayMs: number;
 }
 
 /** A link without faults. */
 export const GOOD_LINK: Link = { isCut: false, delayMs: 0 };
 
-/** What is wrong with the link from one node to another; nothing if that is empty. */
+/** Returns a fault's effect on one link, or an empty object if the link is unaffected. */
 export type LinkFault = (from: NodeId, to: NodeId) => Partial<Link>;
 
-/** Links, each in one direction. Where faults contradict each other, the newest one counts. */
+/** Directed links. Where faults conflict, the newest wins. */
 export class Links {
   readonly #ids: () => Iterable<NodeId>;
   readonly #changed: (from: NodeId, to: NodeId, before: Link) => void;
   readonly #faults = new Set<LinkFault>();
   readonly #links = new Map<string, Link>();
 
-  /** All links between the nodes `ids` are good. `changed` is called after one has changed. */
+  /** Starts without faults. `changed` is called after a link changes. */
   constructor(ids: () => Iterable<NodeId>, changed: (from: NodeId, to: NodeId, before: Link) => void = () => {}) {
     this.#ids = ids;
     this.#changed = changed;
   }
 
-  /** How the link is. */
   get(from: NodeId, to: NodeId): Link {
     return this.#links.get(`${from} ${to}`) ?? GOOD_LINK;
   }
 
-  /** Changes one link, as far as `change` says. */
+  /** Overrides the given fields of one link. */
   set(from: NodeId, to: NodeId, change: Partial<Link>): void {
     this.begin((a, b) => a === from && b === to ? change : {});
   }
 
-  /** `fault` holds from now on, until the function that is returned is called. */
+  /** Starts a fault and returns a function that ends it. */
   begin(fault: LinkFault): () => void {
     this.#faults.add(fault);
     this.refresh();
     return () => void (this.#faults.delete(fault) && this.refresh());
   }
 
-  /** Makes every link good. */
+  /** Ends all faults. */
   heal(): void {
     this.#faults.clear();
     this.refresh();
   }
 
-  /** Applies the faults to nodes that are new. */
+  /** Recomputes all links. Call after adding a node. */
   refresh(): void {
     const ids = [...this.#ids()];
     for (const from of ids) for (const to of ids) if (from !== to) this.#refresh(from, to);

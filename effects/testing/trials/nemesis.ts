@@ -1,5 +1,5 @@
 /**
- * Carries out planned events on any cluster: whatever can happen to processes as well as to simulated nodes.
+ * Injects the faults that apply to both processes and simulated nodes.
  *
  * @module
  */
@@ -10,44 +10,42 @@ import type { PlannedEvent, Target } from "./events.ts";
 import { CLUSTER_FAULTS, type ClusterFault, type FaultName } from "./faults.ts";
 import type { LinkFault, Links } from "./links.ts";
 
-/** A machine, and what can be done to it. */
+/** A host that faults can be injected into. */
 export interface FaultyHost {
   readonly id: NodeId;
-  /** How often its node was started. */
+  /** The number of times the node has started. */
   readonly incarnation: number;
-  /** Whether a process runs there. */
+  /** Whether the process is running. */
   readonly up: boolean;
-  /** Whether its process stands still. */
+  /** Whether the process is paused. */
   readonly frozen: boolean;
-  /** Whether it is no part of the cluster any more. */
+  /** Whether the host has left the cluster permanently. */
   readonly gone: boolean;
-  /** Whether its node can be started: it does not run, and nothing keeps it from running. */
+  /** Whether the node is down and allowed to restart. */
   readonly startable: boolean;
-  /** Starts its node on what it holds, if it does not run. */
+  /** Starts the node on its existing data, unless it is running. */
   start(): Promise<void>;
-  /** The power goes off. */
+  /** Cuts the power. */
   crash(): void;
-  /** The same, now or soon: `random` chooses the instant. */
+  /** Cuts the power now or shortly, as chosen by `random`. */
   crashSoon(random: Random): Promise<void>;
-  /** Its process stands still. */
+  /** Pauses the process. */
   freeze(): void;
   thaw(): void;
 }
 
-/** A cluster as its faults see it. */
+/** A cluster that faults can be injected into. */
 export interface FaultyCluster<Host extends FaultyHost = FaultyHost> {
-  /** All machines that there ever were. */
+  /** All hosts, including removed ones. */
   readonly hosts: readonly Host[];
-  /** Those of the cluster on which a node runs. */
+  /** The members that are running. */
   readonly up: readonly Host[];
-  /** The one that leads. */
   readonly leader: Host | null | Promise<Host | null>;
   readonly links: Links;
-  /** A source of randomness. */
+  /** An independent random stream for `name`. */
   chance(name: string): Random;
-  /** Waits so many milliseconds. */
   sleep(ms: number): Promise<void>;
-  /** Counts a fault; `sentence` says what happens. */
+  /** Counts a fault and adds `sentence` to the trace. */
   fault(name: FaultName, sentence: string): void;
   tell(line: string): void;
 }
@@ -60,10 +58,8 @@ export function isClusterEvent(event: PlannedEvent): event is ClusterEvent {
   return CLUSTER_FAULTS.some((name) => name === event.type);
 }
 
-/** What happens to links. */
 type LinkEvent = Exclude<ClusterEvent, { readonly type: "blackouts" | "freezes" | "crashes" }>;
 
-/** What has a beginning and an end. */
 type Lasting = PlannedEvent & { readonly forMs: number };
 
 export class Nemesis<Host extends FaultyHost = FaultyHost> {
@@ -73,7 +69,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
     this.#cluster = cluster;
   }
 
-  /** Carries out an event; resolves when it is over. */
+  /** Injects a fault and resolves when it ends. */
   async happen(event: ClusterEvent): Promise<void> {
     switch (event.type) {
       case "blackouts":
@@ -89,7 +85,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
     }
   }
 
-  /** The host with this number, or another one if it was removed. */
+  /** Resolves a target to a host, substituting another host for a removed one. */
   async find(target: Target): Promise<Host | null> {
     const { hosts, up } = this.#cluster;
     if (target === "leader") return await this.#cluster.leader ?? up[0] ?? null;
@@ -99,12 +95,12 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
     return present[target % present.length] ?? null;
   }
 
-  /** An event happens now: counts it, and tells of it. */
+  /** Counts an event and adds it to the trace. */
   note(event: PlannedEvent): void {
     this.#cluster.fault(event.type, sentenceOf(event, this.#cluster.hosts.length));
   }
 
-  /** The power of a node goes off, and comes back. */
+  /** Crashes a node and restarts it after the event's duration. */
   async crash(host: Host, event: Lasting): Promise<void> {
     if (!host.up) return;
     this.note({ type: "crashes", at: event.at, node: host.id, forMs: event.forMs });
@@ -115,11 +111,11 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
   async startAgain(host: Host, afterMs: number): Promise<void> {
     await this.#cluster.sleep(afterMs);
     if (!host.startable) return;
-    this.#cluster.tell(`Node ${host.id} starts again.`);
+    this.#cluster.tell(`Node ${host.id} restarts.`);
     await host.start();
   }
 
-  /** Each event has its own randomness: without it, all others happen as before. */
+  /** Each event has its own random stream, so removing one while shrinking does not change the others. */
   chance({ at, type }: PlannedEvent): Random {
     return this.#cluster.chance(`${type} ${at}`);
   }
@@ -140,7 +136,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
     host.freeze();
     await this.#cluster.sleep(event.forMs);
     if (host.incarnation !== incarnation) return;
-    this.#cluster.tell(`Node ${host.id} goes on.`);
+    this.#cluster.tell(`Node ${host.id} resumes.`);
     host.thaw();
   }
 
@@ -153,7 +149,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
     end();
   }
 
-  /** The event with the numbers of its nodes; null if there are none that it could happen to. */
+  /** Resolves the event's targets to node IDs. Returns null if there are no suitable nodes. */
   async #withNumbers(event: LinkEvent): Promise<LinkEvent | null> {
     switch (event.type) {
       case "partitions":
@@ -175,7 +171,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
   }
 }
 
-/** What an event does to links. It names its nodes by their numbers. */
+/** The link fault for an event whose targets are resolved. */
 function linkFault(event: LinkEvent): LinkFault {
   const cut = (isCut: (from: NodeId, to: NodeId) => boolean): LinkFault => (a, b) => isCut(a, b) ? { isCut: true } : {};
   switch (event.type) {

@@ -1,5 +1,5 @@
 /**
- * Waiting for something until a deadline.
+ * Polling and deadlines on an injected clock.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { wait } from "../../runtime/clock/wait.ts";
 
-/** Asks again every `everyMs` milliseconds until there is something; none if there is nothing after `timeoutMs`. */
+/** Calls `ask` every `everyMs` milliseconds until it returns a value or `timeoutMs` has passed. */
 export async function poll<A>(
   clock: Clock,
   { everyMs, timeoutMs }: { readonly everyMs: number; readonly timeoutMs: number },

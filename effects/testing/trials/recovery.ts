@@ -1,5 +1,5 @@
 /**
- * After the faults: the cluster has to find a leader, to answer, and to agree, each within a bounded time.
+ * Checks that a healed cluster elects a leader, serves reads and converges, each within a time limit.
  *
  * @module
  */
@@ -11,7 +11,6 @@ import type { Cluster } from "./cluster.ts";
 import { wait } from "../../runtime/clock/wait.ts";
 import { deadline } from "./poll.ts";
 
-/** What has to recover. */
 export interface RecoveryOptions {
   /** The cluster, on which all faults have ended. */
   readonly cluster: Cluster;
@@ -23,19 +22,18 @@ export interface RecoveryOptions {
   readonly keys: readonly string[];
 }
 
-/** How a cluster has recovered. */
 export interface Recovery {
   /** Milliseconds until there was a leader. */
   readonly leaderAfterMs: number;
-  /** What was read in the end. */
+  /** The final value of each key. */
   readonly values: ReadonlyMap<string, string | null>;
-  /** What went wrong, in sentences. */
+  /** Failure messages. */
   readonly failures: readonly string[];
 }
 
 /** Milliseconds between two comparisons of the nodes. */
 const COMPARE_EVERY_MS = 50;
-/** The number of the client that compares them. */
+/** The client ID used for the comparison. */
 const LOCAL_READER = -1;
 
 /** Waits for a leader, reads every key, and waits until every node has applied the same. */
@@ -49,7 +47,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   }
   const values = await readAll(options);
   const failures = values.size < keys.length
-    ? [`Of ${keys.length} keys ${values.size} could be read in the ${boundMs} ms after there was a leader again.`]
+    ? [`Only ${values.size} of ${keys.length} keys could be read within ${boundMs} ms of the election.`]
     : await differences(options);
   return { leaderAfterMs, values, failures };
 }
@@ -68,7 +66,7 @@ async function readAll(
   return values;
 }
 
-/** Compares what the nodes have applied until it is the same everywhere: a node that is behind catches up. */
+/** Polls the nodes' local values until they are equal, giving lagging nodes time to catch up. */
 async function differences(options: RecoveryOptions): Promise<readonly string[]> {
   const { cluster: { clock, ids }, boundMs } = options;
   const { signal, clear } = deadline(clock, boundMs);

@@ -1,5 +1,5 @@
 /**
- * What came of a trial.
+ * The result of a fault-injection trial.
  *
  * @module
  */
@@ -7,43 +7,38 @@ import type { Verdict } from "../history/linearizable.ts";
 import type { Operation, OperationName } from "../history/operation.ts";
 import type { FaultName } from "./faults.ts";
 
-/** How many requests ended how. */
+/** The number of requests by outcome. */
 export interface OutcomeCounts {
   ok: number;
-  /** Certainly without an effect. */
+  /** Requests that certainly had no effect. */
   failed: number;
   unknown: number;
 }
 
-/** What came of a trial. */
 export interface TrialReport {
-  /** The seed of everything that was drawn. */
   readonly seed: number;
   readonly nodes: number;
   readonly clients: number;
   /** How many rounds of faults and recovery were completed. */
   readonly rounds: number;
-  /** How long it took. */
   readonly elapsedMs: number;
   /** How often each fault happened. */
   readonly faults: Readonly<Record<FaultName, number>>;
-  /** How the requests ended. */
   readonly operations: Readonly<Record<OperationName, OutcomeCounts>>;
-  /** Milliseconds from the end of the faults of a round to a leader, at most. */
+  /** The longest time from healing to an elected leader, in milliseconds. */
   readonly leaderAfterMs: number;
-  /** What the checker says: of the last round, if it was not good. */
+  /** The linearizability verdict of the last round. */
   readonly verdict: Verdict["type"];
   /** How many histories of a single key were checked. */
   readonly keys: number;
-  /** How many acknowledged writes were looked for, each by its own name. */
+  /** The number of acknowledged writes checked for durability. */
   readonly acknowledged: number;
-  /** What was not as promised, in sentences; nothing if all was. */
+  /** Failure messages. Empty if the trial passed. */
   readonly failures: readonly string[];
-  /** The history of the round in which something was not as promised. */
+  /** The history of the failed round. */
   readonly history: readonly Operation[];
 }
 
-/** Whether everything was as promised. */
 export function isGood({ failures, verdict }: TrialReport): boolean {
   return failures.length === 0 && verdict === "Linearizable";
 }

@@ -1,17 +1,17 @@
 /**
- * What the clients of a trial ask for: reads and writes of keys that they share, with values that are never written twice, and
- * appends to a key of their own, which nobody else writes.
+ * Generates a trial's requests: reads and writes of shared keys with unique values, and appends to one private key per
+ * client.
  *
  * @module
  */
 import type { OperationName, OperationOutcome, OperationRequest } from "../history/operation.ts";
 import type { Random } from "../../runtime/random/random.ts";
 
-/** How many keys hold texts, and how many numbers. */
+/** The number of string keys and of counter keys. */
 const TEXTS = 8;
 const NUMBERS = 3;
 
-/** The operations, as often as each is drawn. */
+/** Operations are repeated to weight the random choice. */
 const ON_TEXTS: readonly OperationName[] = [
   "get",
   "get",
@@ -47,7 +47,7 @@ export class RequestGenerator {
     return this.#request(one(ON_TEXTS, random), `text-${below(TEXTS, random)}`, client);
   }
 
-  /** A request was answered. */
+  /** Remembers the value that a response reveals. */
   learn({ op, key, value }: OperationRequest, { ok, output }: OperationOutcome): void {
     if (ok !== true) return;
     if (op === "get") this.#seen.set(key, output);
@@ -61,14 +61,14 @@ export class RequestGenerator {
     return { op, key, expect, value: this.#value(op, client) };
   }
 
-  /** It ends with a semicolon, so that appended values can be told apart. */
+  /** Values end with a semicolon, which delimits them after appends. */
   #value(op: OperationName, client: number): string | null {
     if (op === "incr") return "1";
     return op === "get" || op === "delete" ? null : `${client}.${++this.#written};`;
   }
 }
 
-/** Whether only one client ever adds to the key, and nobody removes anything. */
+/** Whether the key is a client's private append-only key. */
 export function isOwnKey(key: string): boolean {
   return key.includes("own-");
 }

@@ -1,5 +1,5 @@
 /**
- * One round of a trial: clients work while faults happen, the cluster recovers, and the history is judged.
+ * One round of a trial: run clients under faults, heal the cluster and check the history.
  *
  * @module
  */
@@ -20,7 +20,6 @@ import { deadline } from "./poll.ts";
 import { recover, type Recovery } from "./recovery.ts";
 import { isOwnKey, RequestGenerator } from "./request_generator.ts";
 
-/** What every round works with. */
 export interface RoundOptions {
   readonly cluster: Cluster;
   readonly electionMs: number;
@@ -31,39 +30,37 @@ export interface RoundOptions {
   readonly thinkMs: number;
   /** Milliseconds that each step of the recovery may take. */
   readonly recoveryMs: number;
-  /** What determines faults and requests. */
+  /** The seed for faults and requests. */
   readonly seed: number;
   /** Ends the trial early, which is a failure. */
   readonly signal?: AbortSignal;
 }
 
 export interface RoundNumber {
-  /** Its number, from 0. */
+  /** The round's number, starting at 0. */
   readonly number: number;
-  /** Milliseconds in which faults happen. */
+  /** The duration of the fault phase in milliseconds. */
   readonly lastsMs: number;
-  /** Is told how many milliseconds of it are over, and how many requests were made. */
+  /** Called with the elapsed milliseconds and the number of requests so far. */
   readonly watch: (doneMs: number, requests: number) => Promise<void>;
 }
 
-/** What came of a round. */
 export interface Round {
-  /** Everything that clients asked for. */
   readonly history: readonly Operation[];
   /** How often each fault happened. */
   readonly faults: Readonly<Record<FaultName, number>>;
   readonly recovery: Recovery;
   /** Whether the history is linearizable. */
   readonly verdict: Verdict;
-  /** What was not as promised, in sentences. */
+  /** Failure messages. */
   readonly failures: readonly string[];
 }
 
 /** Milliseconds between two reports of progress. */
 const PROGRESS_MS = 500;
-/** A cluster that does nothing breaks no other promise: it has to carry out so many operations a second. */
+/** The minimum number of successful operations per second. A cluster that did nothing would pass every other check. */
 const LEAST_RATE = 1;
-/** One fault begins after the other, on the average after so many election timeouts. */
+/** The mean interval between faults, in election timeouts. */
 const FAULT_EVERY = 3;
 
 export async function runRound(options: RoundOptions, round: RoundNumber): Promise<Round> {
@@ -97,7 +94,7 @@ function stopped(history: HistoryRecorder, { counts: faults }: FaultyNodes): Rou
     faults,
     recovery: { leaderAfterMs: 0, values: new Map(), failures: [] },
     verdict: { type: "GaveUp", keys: [], steps: 0 },
-    failures: ["It was stopped before it was over."],
+    failures: ["The trial was interrupted."],
   };
 }
 
@@ -156,7 +153,7 @@ function describeVerdict(verdict: Verdict): readonly string[] {
       return verdict.counterexample.story;
     case "GaveUp":
       return [
-        `It is not clear whether the history is linearizable: the limit was reached for ${verdict.keys.join(", ")}.`,
+        `The linearizability check reached its step limit for ${verdict.keys.join(", ")}.`,
       ];
   }
 }
@@ -168,5 +165,5 @@ function missingIn(history: readonly Operation[], values: ReadonlyMap<string, st
 
 function tooFew(history: readonly Operation[], lastsMs: number): readonly string[] {
   const done = history.filter(({ ok }) => ok === true).length;
-  return done >= LEAST_RATE * lastsMs / 1000 ? [] : [`Only ${done} operations were carried out in ${lastsMs} ms.`];
+  return done >= LEAST_RATE * lastsMs / 1000 ? [] : [`Only ${done} operations succeeded in ${lastsMs} ms.`];
 }

@@ -1,6 +1,6 @@
 /**
- * A trial of a cluster: clients work while nodes are killed and paused and their network fails, round after round. After each
- * round the cluster has to recover, and what clients were told has to be linearizable.
+ * A fault-injection trial: rounds of client load with crashes, pauses and network faults. After each round the cluster
+ * must recover and the history must be linearizable.
  *
  * @module
  */
@@ -20,18 +20,17 @@ import { countOperations, noOperations, type TrialReport } from "./report.ts";
 import { type Round, type RoundOptions, runRound } from "./round.ts";
 import { isOwnKey } from "./request_generator.ts";
 
-/** What happens in a trial. */
 export interface TrialOptions extends RoundOptions {
-  /** Milliseconds in which faults happen, in all rounds together. */
+  /** The total duration of all fault phases in milliseconds. */
   readonly totalMs: number;
-  /** Milliseconds in which they happen in one round. */
+  /** The duration of each round's fault phase in milliseconds. */
   readonly roundMs: number;
 }
 
-/** Is told how many milliseconds with faults are over, and how many requests were made. */
+/** A progress callback for the elapsed fault time and the number of requests. */
 export type Watch = (doneMs: number, requests: number) => Promise<void>;
 
-/** Starts the nodes of a cluster, tries them, and says what came of it. The cluster runs on. */
+/** Starts the nodes, runs the trial and returns its report. Leaves the cluster running. */
 export async function runTrial(
   options: TrialOptions,
   watch: Watch = () => Promise.resolve(),
@@ -47,7 +46,7 @@ class Trial {
   readonly #started: number;
   readonly #faults = noFaults();
   readonly #operations = noOperations();
-  // The appends to keys that only one client writes, of all rounds: they must be there for ever.
+  // Appends to private keys from all rounds, which must survive the later rounds too.
   readonly #own: Operation[] = [];
   #rounds = 0;
   #requests = 0;
@@ -106,7 +105,7 @@ class Trial {
   }
 }
 
-/** Reads the keys of `appends`, which were made in any round, after the last one, and says what is missing. */
+/** Rereads the keys of `appends` after the last round and reports lost writes. */
 export async function missingInTheEnd(
   options: RoundOptions,
   appends: readonly Operation[],

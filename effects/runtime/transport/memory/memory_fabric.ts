@@ -1,5 +1,5 @@
 /**
- * What the nodes on a network in memory share: who is where, and what happens on the ways between them.
+ * The shared state of an in-memory network: listening transports and link conditions.
  *
  * @module
  */
@@ -24,21 +24,15 @@ import {
   type Where,
 } from "./network_conditions.ts";
 
-/** A network in memory. */
 export class MemoryFabric implements MemoryNetwork, MemoryWires {
-  /** What holds on each way. */
   readonly conditions: Conditions;
-  /** What the conditions have done so far. */
   readonly faults: NetworkFaults = { lost: 0, doubled: 0, overtaken: 0 };
   readonly #open = new Map<Address, OpenMemoryTransport>();
   #filter: Filter = () => true;
   #sessions = 0;
 
-  /** A network on which time passes with `clock` and chance comes from `random`. */
   constructor(
-    /** Time. */
     readonly clock: Clock,
-    /** Chance. */
     readonly random: Pick<Random, "next">,
     conditions: Partial<LinkConditions> = {},
   ) {
@@ -50,12 +44,11 @@ export class MemoryFabric implements MemoryNetwork, MemoryWires {
     return this.faults;
   }
 
-  /** A transport that listens at `address`. */
   transport(address: Address): Transport {
     return {
       open: (local, handler) => {
         if (this.#open.has(address)) {
-          const message = `Cannot listen on ${address}: somebody does already.`;
+          const message = `Cannot listen on ${address}: the address is already in use.`;
           return Promise.resolve(E.left({ type: "TransportError", message }));
         }
         const session = sessionName((++this.#sessions).toString(16).padStart(16, "0"), local.starts);
@@ -66,22 +59,18 @@ export class MemoryFabric implements MemoryNetwork, MemoryWires {
     };
   }
 
-  /** From now on `conditions` hold, everywhere or only `where`. */
   set(conditions: Partial<LinkConditions>, where: Where = {}): void {
     this.conditions.set(conditions, where);
   }
 
-  /** Nothing gets through from `from` to `to` any more, and nobody is told. */
   cut(from: NodeId, to: NodeId): void {
     this.conditions.cut(from, to);
   }
 
-  /** It gets through again. */
   heal(from: NodeId, to: NodeId): void {
     this.conditions.heal(from, to);
   }
 
-  /** Only nodes of the same group reach each other; those that are in no group reach nobody. */
   partition(groups: readonly (readonly NodeId[])[]): void {
     this.conditions.healAll();
     const ids = [...this.#open.values()].map(({ id }) => id).concat(groups.flat());
@@ -93,27 +82,22 @@ export class MemoryFabric implements MemoryNetwork, MemoryWires {
     }
   }
 
-  /** Everything gets through again. */
   healAll(): void {
     this.conditions.healAll();
   }
 
-  /** Asks `filter` about everything that is sent from now on. */
   setFilter(filter: Filter): void {
     this.#filter = filter;
   }
 
-  /** Whether a parcel goes on its way. */
   passes(from: NodeId, to: NodeId, parcel: Parcel): boolean {
     return !this.conditions.isCut(from, to) && this.#filter(from, to, parcel);
   }
 
-  /** Who listens at `address`. */
   at(address: Address): Option<OpenMemoryTransport> {
     return O.fromNullable(this.#open.get(address));
   }
 
-  /** Nobody listens at `address` any more. */
   leave(address: Address): void {
     this.#open.delete(address);
   }

@@ -1,5 +1,5 @@
 /**
- * The way from one node to another on a network in memory.
+ * An outbound connection to one peer on an in-memory network.
  *
  * @module
  */
@@ -21,10 +21,10 @@ import type { MemoryPeer, MemoryWires } from "./memory_parts.ts";
 import { MemoryPath } from "./memory_path.ts";
 import type { Parcel } from "./network_conditions.ts";
 
-/** The pause before the next attempt to connect, in milliseconds. */
+/** The delay before reconnecting. */
 const RETRY_MS = 100;
 
-/** The pause after a refusal. */
+/** The delay before reconnecting after a refused handshake. */
 const REFUSED_RETRY_MS = 1_000;
 
 interface Queued {
@@ -32,7 +32,6 @@ interface Queued {
   readonly parcel: Parcel;
 }
 
-/** The way to one peer. */
 export class MemoryLink implements LinkState {
   readonly #network: MemoryWires;
   readonly #from: MemoryPeer;
@@ -43,7 +42,7 @@ export class MemoryLink implements LinkState {
   #attempt: Option<Promise<void>> = O.none;
   #endAttempt: () => void = () => {};
   #retry: Option<Cancel> = O.none;
-  /** Calls off the arrival of what has left. */
+  /** Cancels the delivery of each message in flight. */
   readonly #onTheWay = new Set<Cancel>();
   #queue: Queued[] = [];
   #bytes = 0;
@@ -52,7 +51,7 @@ export class MemoryLink implements LinkState {
   readonly #there: MemoryPath;
   readonly #back: MemoryPath;
 
-  /** Connects `from` with `peer`, and again whenever that breaks. */
+  /** Connects `from` to `peer` and reconnects whenever the connection breaks. */
   constructor(network: MemoryWires, from: MemoryPeer, peer: { readonly id: NodeId; readonly address: Address }) {
     this.#network = network;
     this.#from = from;
@@ -67,12 +66,10 @@ export class MemoryLink implements LinkState {
     return this.#peer.id;
   }
 
-  /** Where the peer is. */
   get address(): Address {
     return this.#peer.address;
   }
 
-  /** Whether messages go on their way. */
   get connected(): boolean {
     return O.isSome(this.#target);
   }
@@ -82,7 +79,7 @@ export class MemoryLink implements LinkState {
     return this.#bytes;
   }
 
-  /** Whom the link is connected with. */
+  /** The remote end, while connected. */
   get other(): Option<MemoryPeer> {
     return this.#target;
   }
@@ -99,7 +96,7 @@ export class MemoryLink implements LinkState {
     this.#queue.push({ bytes, parcel: { type: "Message", message } });
   }
 
-  /** What was queued goes on its way together. */
+  /** Sends the queued messages as one batch. */
   flush(): void {
     if (this.#queue.length === 0) return;
     const queue = this.#queue;
@@ -133,12 +130,11 @@ export class MemoryLink implements LinkState {
     });
   }
 
-  /** The peer is there. */
+  /** Skips the reconnect delay, because the peer is known to be up. */
   wake(): void {
     if (O.isSome(this.#retry)) this.#connect();
   }
 
-  /** The other end hangs up, which is noticed only if it gets through. */
   hangUp(): void {
     const connection = this.#connection;
     if (this.#back.isCut) return;
@@ -206,7 +202,7 @@ export class MemoryLink implements LinkState {
     this.#later(RETRY_MS);
   }
 
-  // What is on its way when the connection breaks is lost with it.
+  // Messages in flight are lost when the connection breaks.
   #travel(way: MemoryPath, late: boolean, arrive: () => void): void {
     if (this.#isClosed) return;
     const cancel = way.travel(late, () => {
@@ -257,7 +253,7 @@ export class MemoryLink implements LinkState {
   }
 }
 
-/** Whether two nodes accept each other; what one of them does not like is counted there. */
+/** Runs the handshake in both directions. A refusal counts as a violation on the node that refuses. */
 function introduceEachOther(
   from: MemoryPeer,
   to: NodeId,

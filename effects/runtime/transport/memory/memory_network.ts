@@ -1,8 +1,8 @@
 /**
- * A network in one process, for tests and simulations. It loses, doubles, delays and reorders what is sent on it, on an
- * injected clock and with injected randomness: the same seed is the same run.
+ * An in-process network for tests and simulations. It drops, duplicates, delays and reorders messages using an injected
+ * clock and random source, so a seed reproduces a run.
  *
- * Messages are encoded and decoded on the way, as on a real one: nodes share nothing.
+ * Messages are encoded and decoded as on a real network, so nodes share no objects.
  *
  * @module
  */
@@ -15,8 +15,7 @@ import type { MemoryNetwork } from "./memory_parts.ts";
 export type { MemoryNetwork };
 
 /**
- * A network in memory, on which time passes with `clock` and chance comes from `random`. Without `conditions` nothing
- * happens to what is sent.
+ * Creates an in-memory network driven by `clock` and `random`. By default it delivers every message without delay.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

@@ -1,5 +1,5 @@
 /**
- * The parts of a network in memory, as they see each other: the network itself, the nodes on it, and their links.
+ * The interfaces between an in-memory network, its transports and their links.
  *
  * @module
  */
@@ -14,59 +14,54 @@ import type { ConnectionKind, Introduction } from "../tcp/handshake.ts";
 import type { Transport, TransportHandler } from "../transport.ts";
 import type { Conditions, Filter, LinkConditions, NetworkFaults, Parcel, Where } from "./network_conditions.ts";
 
-/** A network in memory. */
+/** An in-memory network with fault injection. */
 export interface MemoryNetwork {
-  /** How often the network has lost, doubled or delayed something so far. */
+  /** The number of messages dropped, duplicated and reordered so far. */
   readonly faults: Readonly<NetworkFaults>;
   /** @deprecated Use `faults`. */
   readonly mishaps: Readonly<NetworkFaults>;
-  /** A transport that listens at `address`, which can be any text of the form host:port. */
+  /** Creates a transport that listens at `address`, any string of the form host:port. */
   transport(address: Address): Transport;
-  /** From now on `conditions` hold, everywhere or only `where`. */
+  /** Sets the conditions of the links selected by `where` (default: all links). */
   set(conditions: Partial<LinkConditions>, where?: Where): void;
-  /** Nothing gets through from `from` to `to` any more, and nobody is told. */
+  /** Silently drops all traffic from `from` to `to`. */
   cut(from: NodeId, to: NodeId): void;
-  /** It gets through again. */
+  /** Undoes `cut` for one direction. */
   heal(from: NodeId, to: NodeId): void;
-  /** Only nodes of the same group reach each other; those that are in no group reach nobody. */
+  /** Partitions the network into `groups`. A node that is in no group is isolated. */
   partition(groups: readonly (readonly NodeId[])[]): void;
-  /** Everything gets through again. */
+  /** Removes all cuts and partitions. */
   healAll(): void;
-  /** Asks `filter` about everything that is sent from now on. */
+  /** Sets a predicate that decides, for all later traffic, whether it is delivered. */
   setFilter(filter: Filter): void;
 }
 
-/** The network, as what is on it sees it. */
+/** The network as its transports and links use it. */
 export interface MemoryWires {
   readonly clock: Clock;
   readonly random: Pick<Random, "next">;
-  /** What holds on each way. */
   readonly conditions: Conditions;
-  /** What the conditions have done so far. */
   readonly faults: NetworkFaults;
-  /** Whether a parcel goes on its way. */
+  /** Whether a parcel gets past the cuts and the filter. */
   passes(from: NodeId, to: NodeId, parcel: Parcel): boolean;
-  /** Who listens at `address`. */
+  /** The transport that listens at `address`. */
   at(address: Address): Option<MemoryPeer>;
-  /** Nobody listens at `address` any more. */
+  /** Releases `address`. */
   leave(address: Address): void;
 }
 
 /** A node's end of the network, as its peers see it. */
 export interface MemoryPeer {
   readonly id: NodeId;
-  /** Whether it is closed. */
   readonly closed: boolean;
   readonly count: Counters;
-  /** What takes what arrives. */
   readonly handler: TransportHandler;
-  /** Which peers cannot be reached. */
   readonly reachability: Reachability;
-  /** The snapshots of peers that are being completed. */
+  /** Received snapshots that are being finalized, by sender. */
   readonly finishing: Map<NodeId, Promise<void>>;
-  /** What this node says of itself to `to`. */
+  /** This node's handshake for a connection to `to`. */
   introduce(to: NodeId, kind: ConnectionKind): Introduction;
-  /** A node calls: whether it is answered or not, this one may learn from it. */
+  /** Reports an incoming handshake, even if the connection is then refused. */
   greetedBy(caller: Introduction): void;
   /** A peer has connected over `link`. */
   called(introduction: Introduction, link: MemoryCaller): void;
@@ -74,6 +69,6 @@ export interface MemoryPeer {
 
 /** A link, as the node at its other end sees it. */
 export interface MemoryCaller {
-  /** The other end hangs up, which is noticed only if it gets through. */
+  /** Closes the connection from the remote end. Goes unnoticed if the return path is cut. */
   hangUp(): void;
 }

@@ -1,5 +1,5 @@
 /**
- * The way from one node to another on a network in memory, in one direction.
+ * One direction of a link on an in-memory network.
  *
  * @module
  */
@@ -8,15 +8,13 @@ import type { Cancel } from "../../clock/clock.ts";
 import type { MemoryWires } from "./memory_parts.ts";
 import type { Parcel } from "./network_conditions.ts";
 
-/** A way in one direction. */
 export class MemoryPath {
   readonly #fabric: MemoryWires;
   readonly #from: NodeId;
   readonly #to: NodeId;
-  // What leaves later arrives later, unless it is to be overtaken.
+  // Keeps delivery in FIFO order, except for messages chosen for reordering.
   #lastArrival = 0;
 
-  /** The way on `fabric` from `from` to `to`. */
   constructor(
     fabric: MemoryWires,
     from: NodeId,
@@ -27,18 +25,17 @@ export class MemoryPath {
     this.#to = to;
   }
 
-  /** Whether nothing gets through. */
   get isCut(): boolean {
     return this.#fabric.conditions.isCut(this.#from, this.#to);
   }
 
-  /** How long the next one takes, in milliseconds. */
+  /** Draws a latency in milliseconds. */
   delay(): number {
     const { leastDelayMs, mostDelayMs } = this.#fabric.conditions.of(this.#from, this.#to);
     return leastDelayMs + (mostDelayMs > leastDelayMs ? this.#fabric.random.next() * (mostDelayMs - leastDelayMs) : 0);
   }
 
-  /** Calls `go` for every copy of a parcel that goes on its way, with whether it will be overtaken. */
+  /** Applies loss and duplication: calls `go` once per surviving copy, with `late` set if that copy is reordered. */
   fate(parcel: Parcel, go: (late: boolean) => void): void {
     const { conditions, faults, random } = this.#fabric;
     if (!this.#fabric.passes(this.#from, this.#to, parcel)) return;
@@ -53,7 +50,7 @@ export class MemoryPath {
     }
   }
 
-  /** Calls `arrive` when something that leaves now is there, or would be if the way was not cut meanwhile. */
+  /** Calls `arrive` after the link's latency. The caller checks whether the link was cut meanwhile. */
   travel(late: boolean, arrive: () => void): Cancel {
     const { clock, random, conditions } = this.#fabric;
     let at = clock.now() + this.delay();

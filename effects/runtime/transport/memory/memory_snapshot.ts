@@ -1,5 +1,5 @@
 /**
- * Snapshots on a network in memory: a stream in simulated time, which breaks and is resumed as a real one would.
+ * Snapshot transfer on an in-memory network. Like a TCP transfer, it takes time, can break and resumes.
  *
  * @module
  */
@@ -13,12 +13,10 @@ import { DEFAULT_LIMITS } from "../limits.ts";
 import type { MemoryLink } from "./memory_link.ts";
 import type { MemoryPeer, MemoryWires } from "./memory_parts.ts";
 
-/** A snapshot and its way. */
+/** A snapshot to send, with its sender and link. */
 export interface MemoryShipment {
   readonly from: MemoryPeer;
-  /** The way to the receiver. */
   readonly link: MemoryLink;
-  /** The message that it belongs to. */
   readonly message: InstallSnapshot;
   readonly file: SnapshotFile;
 }
@@ -69,7 +67,7 @@ async function send(network: MemoryWires, shipment: MemoryShipment, signal: Abor
   return isComplete && isHeard ? { type: "Arrived" } : { type: "Broken", offset };
 }
 
-/** What fails at the receiver is not the sender's failure: it sees a broken connection, as over TCP. */
+/** The sender sees an exception in the receiver as a broken connection, as it would over TCP. */
 function attempt<A>(work: () => A): A | null {
   try {
     return work();
@@ -83,7 +81,7 @@ interface Receiving {
   readonly receiver: SnapshotReceiver;
 }
 
-// False where the connection broke.
+// Returns false if the connection broke.
 async function stream(
   network: MemoryWires,
   shipment: MemoryShipment,

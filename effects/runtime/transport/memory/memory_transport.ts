@@ -1,5 +1,5 @@
 /**
- * An open transport on a network in memory.
+ * One node's open transport on an in-memory network.
  *
  * @module
  */
@@ -23,27 +23,22 @@ export interface MemoryMember {
   readonly address: Address;
   readonly session: string;
   readonly local: LocalNode;
-  /** What takes what arrives. */
   readonly handler: TransportHandler;
 }
 
-/** A transport on a network in memory. */
 export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
   readonly #network: MemoryWires;
   readonly #member: MemoryMember;
   readonly count = new Counters();
-  /** Which peers cannot be reached. */
   readonly reachability: Reachability;
-  /** The snapshots of peers that are being completed. */
   readonly finishing = new Map<NodeId, Promise<void>>();
   readonly #links = new Map<NodeId, MemoryLink>();
-  // The links of others to this node.
+  // Inbound connections, by peer.
   readonly #inbound = new Map<NodeId, MemoryCaller>();
   readonly #shipments = new InOrder();
   #peers: ReadonlyMap<NodeId, Address> = new Map();
   readonly #closing = new AbortController();
 
-  /** Opens it on `network`. */
   constructor(network: MemoryWires, member: MemoryMember) {
     this.#network = network;
     this.#member = member;
@@ -60,17 +55,15 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
     return this.#member.local.id;
   }
 
-  /** What takes what arrives. */
   get handler(): TransportHandler {
     return this.#member.handler;
   }
 
-  /** Whether it is closed. */
   get closed(): boolean {
     return this.#closing.signal.aborted;
   }
 
-  /** Keeps links to these peers, and ends those with peers that were in the last list and are not in this one. */
+  /** Connects to these peers and disconnects from peers that are no longer listed. */
   setPeers(addresses: ReadonlyMap<NodeId, Address>): void {
     if (this.closed) return;
     for (const id of this.#peers.keys()) if (!addresses.has(id)) this.#drop(id);
@@ -85,7 +78,6 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
     this.reachability.lost(message.to);
   }
 
-  /** What was queued leaves. */
   flush(peers?: ReadonlySet<NodeId>): void {
     for (const [id, link] of this.#links) if (peers === undefined || peers.has(id)) link.flush();
   }
@@ -112,17 +104,15 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
     });
   }
 
-  /** What was counted so far. */
   counters(): ReadonlyMap<NodeId, PeerCounters> {
     return this.count.report(this.#links);
   }
 
-  /** Connections that were refused or closed because of what came on them. */
   violations(): number {
     return this.count.violations;
   }
 
-  /** Ends it: what is on its way is lost. */
+  /** Closes all links. Messages in flight are lost. */
   close(): Promise<void> {
     if (this.closed) return Promise.resolve();
     this.#closing.abort();
@@ -133,7 +123,6 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
     return Promise.resolve();
   }
 
-  /** What this node says of itself to `to`. */
   introduce(to: NodeId, kind: ConnectionKind): Introduction {
     const { local: { cluster, id, incarnation, address, last = 0 }, session } = this.#member;
     const own = O.isSome(address) ? address : O.some(this.address);
@@ -141,12 +130,11 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
     return { kind, cluster, from: id, to, incarnation, session, address: own, last, minor };
   }
 
-  /** A node calls: whether it is answered or not, this one may learn from it. */
   greetedBy(caller: Introduction): void {
     greeted(this.#member.local, caller);
   }
 
-  /** A peer has connected. One that is in no list can be answered where it says that it is. */
+  /** Accepts an inbound connection. An unlisted peer is dialed back at the address it advertises. */
   called({ from, address }: Introduction, link: MemoryCaller): void {
     this.#inbound.set(from, link);
     if (!this.#peers.has(from) && O.isSome(address)) this.#reach(from, address.value);

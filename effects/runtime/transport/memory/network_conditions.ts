@@ -1,32 +1,32 @@
 /**
- * What a network in memory does to what is sent on it.
+ * Latency and fault settings for the links of an in-memory network.
  *
  * @module
  */
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 
-/** The state of the way from one node to another. Probabilities are numbers from 0 to 1. */
+/** The behavior of one direction of a link. Probabilities range from 0 to 1. */
 export interface LinkConditions {
-  /** The shortest time on the way, in milliseconds. */
+  /** The minimum latency in milliseconds. Default: 0. */
   readonly leastDelayMs: number;
-  /** The longest time on the way; what leaves together stays together, and in order. */
+  /** The maximum latency in milliseconds. Messages flushed together arrive together and in order. Default: 0. */
   readonly mostDelayMs: number;
-  /** How probable it is that a message, request or response is lost. */
+  /** The probability that a message, request or response is lost. Default: 0. */
   readonly loss: number;
-  /** How probable it is that one arrives twice. */
+  /** The probability that a message is delivered twice. Default: 0. */
   readonly duplication: number;
-  /** How probable it is that one is overtaken by what leaves in the next `lateMs`. */
+  /** The probability that a message is held back, so that later ones overtake it. Default: 0. */
   readonly reordering: number;
-  /** How late one may come that is overtaken. */
+  /** The maximum extra delay of a reordered message, in milliseconds. Default: 10. */
   readonly lateMs: number;
-  /** Bytes of a snapshot that arrive in a millisecond. */
+  /** Snapshot throughput in bytes per millisecond. Default: 100,000. */
   readonly snapshotBytesPerMs: number;
-  /** How probable it is that the connection of a snapshot breaks at a chunk. */
+  /** The probability, per chunk, that a snapshot transfer breaks. Default: 0. */
   readonly snapshotBreaks: number;
 }
 
-/** A network that nothing happens on. */
+/** No latency and no faults. */
 export const GOOD_CONDITIONS: LinkConditions = {
   leastDelayMs: 0,
   mostDelayMs: 0,
@@ -38,35 +38,35 @@ export const GOOD_CONDITIONS: LinkConditions = {
   snapshotBreaks: 0,
 };
 
-/** How often a network has harmed what was sent on it. Cuts and filters are not counted. */
+/** Counts of injected network faults, excluding cuts and filters. */
 export interface NetworkFaults {
-  /** It was lost. */
+  /** Messages dropped. */
   lost: number;
-  /** It was sent twice. */
+  /** Messages delivered twice. */
   doubled: number;
-  /** It was overtaken, or could have been. */
+  /** Messages held back for reordering. */
   overtaken: number;
 }
 
 /** @deprecated Use {@linkcode NetworkFaults}. */
 export interface Mishaps extends NetworkFaults {}
 
-/** Which ways are meant: all from a node, all to a node, or all. */
+/** Selects links by sender and receiver. */
 export interface Where {
-  /** The sender; any one if it is not given. */
+  /** The sender. Default: any node. */
   readonly from?: NodeId;
-  /** The receiver; any one if it is not given. */
+  /** The receiver. Default: any node. */
   readonly to?: NodeId;
 }
 
-/** Something on its way. */
+/** A unit of traffic, as a filter sees it. */
 export type Parcel =
   | { readonly type: "Message"; readonly message: PeerMessage }
   | { readonly type: "Request" }
   | { readonly type: "Response" }
   | { readonly type: "SnapshotChunk"; readonly offset: number };
 
-/** Whether a parcel goes on its way; it is lost otherwise. */
+/** Returns true to deliver a parcel and false to drop it. */
 export type Filter = (from: NodeId, to: NodeId, parcel: Parcel) => boolean;
 
 interface Rule {
@@ -74,14 +74,13 @@ interface Rule {
   readonly conditions: Partial<LinkConditions>;
 }
 
-/** What holds on each way: rules that were added later count more, and what they replace everywhere is forgotten. */
+/** The conditions of every link. Later rules override earlier ones, and fully overridden rules are discarded. */
 export class Conditions {
   readonly #base: LinkConditions;
   #rules: readonly Rule[] = [];
   readonly #cuts = new Set<string>();
   readonly #known = new Map<string, LinkConditions>();
 
-  /** Starts with `base` everywhere. */
   constructor(base: LinkConditions) {
     this.#base = base;
   }
@@ -97,7 +96,6 @@ export class Conditions {
     this.#known.clear();
   }
 
-  /** What holds on the way from `from` to `to`. */
   of(from: NodeId, to: NodeId): LinkConditions {
     const way = `${from} ${to}`;
     let conditions = this.#known.get(way);
@@ -109,22 +107,18 @@ export class Conditions {
     return conditions;
   }
 
-  /** Nothing gets through from `from` to `to` any more. */
   cut(from: NodeId, to: NodeId): void {
     this.#cuts.add(`${from} ${to}`);
   }
 
-  /** It gets through again. */
   heal(from: NodeId, to: NodeId): void {
     this.#cuts.delete(`${from} ${to}`);
   }
 
-  /** Everything gets through again. */
   healAll(): void {
     this.#cuts.clear();
   }
 
-  /** Whether nothing gets through. */
   isCut(from: NodeId, to: NodeId): boolean {
     return this.#cuts.size > 0 && this.#cuts.has(`${from} ${to}`);
   }

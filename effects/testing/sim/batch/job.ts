@@ -8,19 +8,17 @@ import type { RunOutcome } from "../observe/outcome.ts";
 
 /** The first message to a worker. */
 export interface Job {
-  /** The module that exports what is simulated; null for RaftKV. */
+  /** The module that exports the application, or null for RaftKV. */
   readonly subject: string | null;
-  /** How a seed becomes a plan. */
   readonly plan: PlanOptions;
-  /** Whether the histories of clients are wanted. */
+  /** Whether to return client histories. */
   readonly histories: boolean;
 }
 
-/** What came of a seed. */
 export interface SeedResult {
   readonly seed: number;
   readonly outcome: RunOutcome;
-  /** What clients asked for and were told, one JSON object a line; empty where it is not wanted. */
+  /** The client history as JSON Lines, or empty if it was not requested. */
   readonly history: string;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Records every node of a simulation, in memory, and copies the recordings into a folder of this machine.
+ * Records every simulated node in memory and copies the recordings to the file system.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { diskFiles } from "../../../replay/recording/disk_files.ts";
 import { fileRecorder } from "../../../replay/recording/file_recorder.ts";
 import type { RunHooks, WorkloadMaker } from "../workload.ts";
 
-/** Steps after which the recorder writes, so that little waits in memory. */
+/** The maximum number of steps buffered between writes. */
 const WRITE_EVERY = 1_000;
 
 /** The recordings of all nodes of one run. */
@@ -23,7 +23,7 @@ export class RunRecording {
   readonly #recorders = new Map<NodeId, SimulationRecorder>();
   #now = (): number => 0;
 
-  /** The run begins; `clock` is its simulated time. */
+  /** Sets the clock that timestamps the recordings. */
   begin(clock: Pick<Clock, "now">): void {
     this.#now = () => clock.now();
   }
@@ -41,7 +41,7 @@ export class RunRecording {
     };
   }
 
-  /** A recorder for a start of node `id`, which goes on where an earlier one of this node has stopped. */
+  /** Creates a recorder for one start of node `id`, continuing that node's recording. */
   recorder(id: NodeId): Recorder {
     this.#recorders.get(id)?.write();
     const recorder = new SimulationRecorder({ disk: unlocked(this.#disk), folder: folderOf(id) }, () => this.#now());
@@ -50,8 +50,7 @@ export class RunRecording {
   }
 
   /**
-   * Writes what is left, and copies everything into `folder`, which has a folder for each node afterwards, in the place of
-   * those of an earlier run.
+   * Flushes the recordings and copies them to one subdirectory of `folder` per node, replacing those of an earlier run.
    */
   async copyTo(folder: string): Promise<void> {
     for (let id = 1; await isRemoved(`${folder}/${folderOf(id)}`) || id < Math.max(...this.#recorders.keys()); id++);
@@ -65,7 +64,7 @@ export class RunRecording {
   }
 }
 
-/** Removes a folder; whether there was one. */
+/** Removes a directory and returns whether it existed. */
 async function isRemoved(folder: string): Promise<boolean> {
   try {
     await rm(folder, { recursive: true });
@@ -80,7 +79,7 @@ function folderOf(id: NodeId): string {
   return `node-${id}`;
 }
 
-/** Without locks: a node that has crashed could not release its folder. */
+/** Disables locking, because a crashed node cannot release its directory lock. */
 function unlocked(disk: Disk): Disk {
   return {
     makeFolder: (folder) => disk.makeFolder(folder),
@@ -103,7 +102,7 @@ class SimulationRecorder implements Recorder {
 
   constructor(place: { readonly disk: Disk; readonly folder: string }, now: () => number) {
     const clock = this.#clock = new ManualClock(now);
-    // The time of day is the simulated one, so that the recordings of all nodes have the same clock.
+    // Use simulated time as wall time, so that all nodes' recordings share one clock.
     const wall = (): string => new Date(now()).toISOString();
     this.#inner = fileRecorder({ ...place, clock, wall, mostBytes: Infinity, bufferBytes: Infinity });
   }
@@ -113,7 +112,7 @@ class SimulationRecorder implements Recorder {
   }
 
   folded(...step: Parameters<Recorder["folded"]>): void {
-    // What is written together has one time, that of its first step.
+    // A batch is stamped with the time of its first step, so flush when the time changes.
     const at = Math.floor(this.#clock.now());
     if (at !== this.#at || ++this.#steps % WRITE_EVERY === 0) this.write();
     this.#at = at;

@@ -1,5 +1,5 @@
 /**
- * What the command simulates: an application with its clients.
+ * An application and its clients, as the `simulate` command runs them.
  *
  * @module
  */
@@ -12,29 +12,26 @@ import { runPlan } from "../run_plan.ts";
 import type { SimWorld } from "../workload.ts";
 import type { RunRecording } from "./recording.ts";
 
-/** A run that is over. */
+/** A finished run. */
 export interface SubjectRun {
-  /** What came of it. */
   readonly outcome: RunOutcome;
-  /** What clients asked for and were told, one JSON object a line. */
+  /** The client history as JSON Lines. */
   history(): string;
 }
 
 /** Runs plans of an application. */
 export interface Subject {
-  /** Runs one, and records its nodes if a recording is given. */
+  /** Runs a plan, recording its nodes if `recording` is given. */
   run(plan: Plan, recording?: RunRecording): Promise<SubjectRun>;
 }
 
-/** How a subject is simulated. */
 export interface SubjectOptions<Command, Reply, Query, Answer> {
-  /** Writes what clients asked for and were told, one JSON object a line; nothing if it is not given. */
+  /** Formats the client history as JSON Lines. Default: no output. */
   readonly toLines?: (operations: readonly ClientOperation<Command, Reply, Query, Answer>[]) => string;
-  /** The clients of a run; those of every application if it is not given. */
+  /** Chooses the workload of a run. Default: `clientWorkload`. */
   readonly clients?: (plan: Plan) => typeof clientWorkload<Command, Reply, Query, Answer>;
 }
 
-/** Simulates `app`. */
 export function subjectOf<Command, Reply, Query, Answer>(
   app: (plan: Plan) => App<Command, Reply, Query, Answer>,
   { toLines = () => "", clients: clientsOf = () => clientWorkload }: SubjectOptions<Command, Reply, Query, Answer> = {},

@@ -1,5 +1,5 @@
 /**
- * Sums up results while they come in.
+ * Aggregates the results of seeds as they arrive.
  *
  * @module
  */
@@ -8,7 +8,6 @@ import type { SeedRange } from "../plan/seeds.ts";
 import { addTallies, emptyTally } from "../observe/tally.ts";
 import type { SeedResult } from "./job.ts";
 
-/** What is known of the runs so far. */
 export class Sums {
   tally: Tally = emptyTally();
   /** The runs that failed, in the order of their seeds. */

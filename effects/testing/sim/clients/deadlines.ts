@@ -1,5 +1,5 @@
 /**
- * Watches whether every request of a client is answered by its deadline.
+ * Checks that nodes answer every request by its deadline.
  *
  * @module
  */
@@ -11,34 +11,30 @@ import type { SimWorld } from "../workload.ts";
 
 /** A request to a node. */
 export interface TimedRequest<Node, A> {
-  /** The node that is asked. */
   readonly node: Node;
-  /** In how many milliseconds it has to answer. */
   readonly timeoutMs: number;
-  /** What it is asked, for a sentence. */
+  /** Describes the request in failure messages. */
   readonly what: () => string;
   readonly ask: () => Promise<A>;
 }
 
-/** Milliseconds between two looks at the requests that are under way. */
+/** The interval between deadline checks. */
 const LOOK_MS = 500;
-/** So many looks in a row have to find a request late, on a node that is not frozen. */
+/** A request fails after this many consecutive checks find it overdue on a node that is not paused. */
 const LOOKS = 3;
 
-/** A request that is under way. */
 interface Waiting<Node> {
   readonly node: Node;
   readonly what: () => string;
   readonly called: number;
   readonly allowedMs: number;
   due: number;
-  /** Whether the node has been frozen since the request was made: then it has not even received it. */
+  /** Whether the node has been paused ever since the request was sent, and so has not received it. */
   unreceived: boolean;
   readonly giveUp: () => void;
   looks: number;
 }
 
-/** The deadlines of all requests that are under way. */
 export class Deadlines<Command, Reply, Query, Answer> {
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
   readonly #report: ReportViolation;
@@ -47,7 +43,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
   readonly #waiting = new Set<Waiting<RaftNode<Command, Reply, Query, Answer>>>();
   #closed = false;
 
-  /** Begins to look at once. */
+  /** Starts the periodic check. */
   constructor(world: SimWorld<Command, Reply, Query, Answer>, report: ReportViolation) {
     this.#world = world;
     this.#report = report;
@@ -57,7 +53,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
     this.#look();
   }
 
-  /** Asks a node; none if it went down, or was removed, before its answer was there. */
+  /** Sends a request. Returns none if the node crashes or is removed before it answers. */
   request<A>(request: TimedRequest<RaftNode<Command, Reply, Query, Answer>, A>): Promise<Option<A>> {
     const { node, timeoutMs, what, ask } = request;
     const called = this.#world.clock.now();
@@ -72,7 +68,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
       const waiting = { node, what, called, allowedMs, due: called + allowedMs, unreceived, giveUp, looks: 0 };
       this.#waiting.add(waiting);
       ask().then(
-        // What a machine says whose power went off at this instant did not reach anybody.
+        // A response from a host that has just crashed never reaches the client.
         (answer) => end(this.#hostOf(node) === undefined ? O.none : O.some(answer)),
         (error) => {
           this.#report("Timely Answers", `node ${node.id} throws at ${what()}: ${error}`);
@@ -82,7 +78,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
     });
   }
 
-  /** There will be no further requests. */
+  /** Stops the periodic check. */
   close(): void {
     this.#closed = true;
   }

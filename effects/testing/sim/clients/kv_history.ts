@@ -1,5 +1,5 @@
 /**
- * Converts what clients of RaftKV asked for and were told into a history.
+ * Converts between RaftKV commands and the operations of the linearizability checker.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import type { ClientOperation } from "../../history/client_operation.ts";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The command that carries out a write. */
+/** The RaftKV command for a write operation. */
 export function commandOf({ op, key: name, value, expect }: OperationRequest): KvCommand {
   const [cf, key, bytes] = ["default" as const, encoder.encode(name), encoder.encode(value ?? "")];
   switch (op) {
@@ -30,7 +30,7 @@ export function commandOf({ op, key: name, value, expect }: OperationRequest): K
       return { type: "CompareAndSet", cf, key, value: bytes, expected };
     }
     case "get":
-      throw new TypeError("A read is no command.");
+      throw new TypeError("Expected a write operation, got get.");
   }
 }
 
@@ -49,7 +49,7 @@ export function queryOf(key: string): KvQuery {
   return { type: "Get", cf: "default", keys: [encoder.encode(key)] };
 }
 
-/** The history. Commands and queries about more than one key are left out: a history has no operation for them. */
+/** Converts RaftKV operations to a history, omitting multi-key operations, which the checker does not model. */
 export function kvHistory(
   operations: readonly ClientOperation<KvCommand, KvReply, KvQuery, KvAnswer>[],
 ): readonly Operation[] {
@@ -68,12 +68,14 @@ export function kvHistory(
   });
 }
 
-/** What was stored for a while is removed by nobody, once, some time later. */
+/** Models expiry as a delete with an unknown outcome, which may take effect at any later time. */
 function endOf({ key, call, client }: Operation): Operation {
   return { op: "delete", key, value: null, expect: null, output: null, ok: null, call, return: null, client };
 }
 
-/** The operations on keys without any `incr`, which other checkers do not know. A history is judged key by key. */
+/**
+ * Removes all keys that have an `incr`, which external checkers lack. Keys are checked independently, so this is safe.
+ */
 export function withoutCounters(operations: readonly Operation[]): readonly Operation[] {
   const counters = new Set(operations.filter(({ op }) => op === "incr").map(({ key }) => key));
   return operations.filter(({ key }) => !counters.has(key));
@@ -97,7 +99,7 @@ function requestOf(command: KvCommand): OperationRequest | null {
       const expect = O.isSome(command.expected) ? text(command.expected.value) : null;
       return { op: "cas", key: text(command.key), value: text(command.value), expect };
     }
-    case "Take": // as for those below, a history has no operation for it
+    case "Take": // the checker does not model these commands
     case "SetNew":
     case "SetRange":
     case "SetBit":
@@ -113,7 +115,7 @@ function requestOf(command: KvCommand): OperationRequest | null {
   }
 }
 
-/** What `asTransaction` has made a transaction of. */
+/** The inverse of `asTransaction`. */
 function requestIn({ expected, steps }: Transaction): OperationRequest | null {
   const [step] = steps;
   const isOne = steps.length === 1 && step.type !== "Get" && step.type !== "GetLengths" && step.type !== "GetDeadlines";
@@ -155,7 +157,7 @@ export function outputOf(request: OperationRequest, reply: KvReply): string | nu
       return outputOf(request, first);
     }
     case "Failed":
-      throw new TypeError(`It failed: ${reply.reason}.`);
+      throw new TypeError(`The command failed: ${reply.reason}.`);
   }
 }
 

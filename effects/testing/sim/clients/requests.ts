@@ -1,6 +1,6 @@
 /**
- * Requests to simulated nodes: each is kept in the log of operations, has a deadline, and is compared with what the state
- * machines have seen.
+ * Sends requests to simulated nodes. Each is recorded in the history, checked against its deadline and compared with
+ * the state machine's result.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import type { SimWorld } from "../workload.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { OperationLog, WriteCall } from "../../history/operation_log.ts";
 
-/** Why there is no answer: false if the request certainly had no effect, null if nobody knows. */
+/** The outcome of a failed request: false if it certainly had no effect, null if unknown. */
 export type NoAnswer = false | null;
 
 /** A command that is proposed to a node. */
@@ -23,13 +23,12 @@ export interface Proposal<Command, Reply, Query, Answer> {
   readonly client: number;
   readonly node: RaftNode<Command, Reply, Query, Answer>;
   readonly command: Command;
-  /** Its operation. Only an answer is noted there. */
+  /** The history entry. `propose` records replies in it; the caller records failures. */
   readonly call: WriteCall<Reply>;
   readonly timeoutMs: number;
   readonly ask: () => Promise<Either<ProposeError, Reply>>;
 }
 
-/** What requests are checked with. */
 export interface RequestParts<Command, Reply, Query, Answer> {
   readonly world: SimWorld<Command, Reply, Query, Answer>;
   readonly log: OperationLog<Command, Reply, Query, Answer>;
@@ -47,7 +46,7 @@ export class Requests<Command, Reply, Query, Answer> {
     this.#deadlines = new Deadlines(parts.world, parts.report);
   }
 
-  /** Whether the node is just being asked the same by somebody else: the two answers could not be told apart. */
+  /** Whether an identical query is in flight on the node. The checker could not tell the two answers apart. */
   isAsked({ id }: RaftNode<Command, Reply, Query, Answer>, query: Query): boolean {
     return this.#parts.replicas.isAsked(id, query);
   }
@@ -71,7 +70,9 @@ export class Requests<Command, Reply, Query, Answer> {
     }
     const { right } = answer.value;
     if (pending.seen === null || !isSame(pending.seen.answer, right)) {
-      const sentence = `node ${node.id} answers ${show(right)} to ${what()}, which its state machine has not answered`;
+      const sentence = `node ${node.id} returned ${
+        show(right)
+      } for ${what()}, but its state machine did not give that answer`;
       report("Right Replies", sentence);
     }
     call.over(pending.seen);
@@ -79,7 +80,7 @@ export class Requests<Command, Reply, Query, Answer> {
     return E.right(right);
   }
 
-  /** Writes on a node, once and without protection against repetition. */
+  /** Writes once, without an idempotency key or session. */
   async write(
     client: number,
     node: RaftNode<Command, Reply, Query, Answer>,
@@ -93,7 +94,7 @@ export class Requests<Command, Reply, Query, Answer> {
     return result;
   }
 
-  /** Proposes a command whose operation is in the log already; it may be proposed several times. */
+  /** Makes one attempt at a write that is already in the history. */
   async propose(
     { client, node, command, call, timeoutMs, ask }: Proposal<Command, Reply, Query, Answer>,
   ): Promise<Either<NoAnswer, Reply>> {
@@ -114,17 +115,15 @@ export class Requests<Command, Reply, Query, Answer> {
     return E.right(reply);
   }
 
-  /** Opens a session; on the left if there was no answer. */
   async openSession(
     node: RaftNode<Command, Reply, Query, Answer>,
     timeoutMs: number,
   ): ReturnType<RaftNode<Command, Reply, Query, Answer>["openSession"]> {
-    const what = () => "the wish for a session";
+    const what = () => "a request to open a session";
     const opened = await this.#deadlines.request({ node, timeoutMs, what, ask: () => node.openSession({ timeoutMs }) });
     return O.isSome(opened) ? opened.value : E.left({ type: "Unknown", message: "The node went down." });
   }
 
-  /** There will be no further requests. */
   close(): void {
     this.#deadlines.close();
   }

@@ -1,5 +1,5 @@
 /**
- * The nodes of a simulation as a client reaches them, whose writes are made safe to repeat in one of several ways.
+ * Simulated clients that write plainly, with idempotency keys or in sessions.
  *
  * @module
  */
@@ -16,35 +16,34 @@ import type { WriteMode } from "../../history/client_operation.ts";
 import type { OperationLog, WriteCall } from "../../history/operation_log.ts";
 import type { NoAnswer, Requests } from "./requests.ts";
 
-/** What the clients of a run share. */
+/** The state shared by all clients of a run. */
 export interface ClientContext<Command, Reply, Query, Answer> {
   readonly world: SimWorld<Command, Reply, Query, Answer>;
   readonly log: OperationLog<Command, Reply, Query, Answer>;
   readonly requests: Requests<Command, Reply, Query, Answer>;
 }
 
-/** How probable it is that a client goes on at once, and milliseconds that it waits at most if it does, and if it does not. */
+/** The probability of a short pause between requests instead of a long one. */
 const GOES_ON = 0.85;
 const SHORT_PAUSE_MS = 40;
 const LONG_PAUSE_MS = 8_000;
-/** How often a command with a key is sent. */
+/** The maximum number of attempts with one idempotency key. */
 const TRIES = 4;
-/** How probable it is that a command with a key is sent again much later, although it was answered. */
+/** The probability that an acknowledged write is resent much later with the same key. */
 const REPEATS = 0.2;
-/** How probable it is that a command in a session does not wait for the reply to the one before. */
+/** The probability that a session pipelines two commands. */
 const OVERLAPS = 0.2;
-/** How probable it is that a session is used on after a request without an answer. */
+/** The probability that a client keeps its session after a failed request. */
 const KEEPS_SESSION = 0.5;
-/** How probable it is that a session is left for a new one. */
+/** The probability that a client abandons its session for a new one. */
 const CHANGES_SESSION = 0.1;
 
-/** A client of any application, and the nodes as it reaches them. */
 export interface SimulatedClient<Command, Reply, Query, Answer> {
   readonly client: Client<Command, Query>;
   readonly nodes: SimulatedNodes<Command, Reply, Query, Answer>;
 }
 
-/** Client number `id`, which writes in one mode. It often makes several requests in a row. */
+/** Creates a client that sends bursts of requests using one write mode. */
 export function simulatedClient<Command, Reply, Query, Answer>(
   id: number,
   mode: WriteMode,
@@ -64,7 +63,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   readonly #random: Random;
   #sessions = 0;
   #session: Option<OpenSession<Command, Reply, Query, Answer>> = O.none;
-  /** A write that is sent again later, although it was answered. */
+  /** An acknowledged write to resend later. */
   #answered: Option<KeyedWrite<Command, Reply>> = O.none;
 
   constructor(id: number, mode: WriteMode, context: ClientContext<Command, Reply, Query, Answer>, random: Random) {
@@ -78,7 +77,6 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     return pipe(this.#anyNode(), O.map((node) => this.endpoint(node)));
   }
 
-  /** `node`, as this client reaches it. */
   endpoint(node: Node<Command, Reply, Query, Answer>): Endpoint<Command, Query> {
     return { read: (query) => this.#read(node, query), write: (command) => this.#write(node, command) };
   }
@@ -100,7 +98,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     }
   }
 
-  /** Sends a command with the same key to one node after the other, and sometimes to two at once, until one answers. */
+  /** Retries a command with one idempotency key across nodes, sometimes two at once, until it succeeds. */
   async #writeKeyed(first: Node<Command, Reply, Query, Answer>, command: Command): Promise<boolean> {
     const { log, world } = this.#context;
     await this.#repeatAnswered(first);
@@ -125,7 +123,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     return false;
   }
 
-  /** Sends again what was answered a while ago: it must neither be applied again nor be replied to in another way. */
+  /** Resends an acknowledged write, which must return the same reply without being applied again. */
   async #repeatAnswered(node: Node<Command, Reply, Query, Answer>): Promise<void> {
     const answered = this.#answered;
     if (O.isNone(answered) || this.#random.next() < 0.5) return;
@@ -192,7 +190,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     return (1 + Math.floor(this.#random.next() * 3)) * this.#context.world.plan.electionMs;
   }
 
-  /** Often one that leads, or has not heard yet that it does not lead any more. */
+  /** Picks a node, favoring those that consider themselves leader, including deposed ones. */
   #anyNode(): Option<Node<Command, Reply, Query, Answer>> {
     const running = this.#context.world.hosts.filter(({ raft, gone }) => raft !== null && !gone);
     const leaders = running.filter(({ node }) => node?.role === "leader");
@@ -201,7 +199,6 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   }
 }
 
-/** A node as its clients reach it. */
 type Node<Command, Reply, Query, Answer> = RaftNode<Command, Reply, Query, Answer>;
 
 interface KeyedWrite<Command, Reply> {
@@ -215,6 +212,6 @@ interface OpenSession<Command, Reply, Query, Answer> {
   readonly name: string;
   readonly node: Node<Command, Reply, Query, Answer>;
   readonly session: Session<Command, Reply>;
-  /** How many commands were proposed in it. */
+  /** The number of commands proposed in this session. */
   count: number;
 }

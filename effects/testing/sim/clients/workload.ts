@@ -1,5 +1,5 @@
 /**
- * The usual workload of a simulation: clients that write in every mode, and the judge of what they were told.
+ * The default workload: clients in every write mode, and the checker of their results.
  *
  * @module
  */
@@ -12,13 +12,13 @@ import { type ClientContext, simulatedClient } from "./simulated_nodes.ts";
 import type { ClientOperation } from "../../history/client_operation.ts";
 import { WRITE_MODES } from "../../history/operation_log.ts";
 
-/** Clients and their judge. */
+/** A workload that records its client history. */
 export interface ClientWorkload<Command, Reply, Query, Answer> extends Workload<Command, Reply, Query, Answer> {
-  /** What clients have asked for so far, and were told. */
+  /** The client operations so far. */
   readonly operations: readonly ClientOperation<Command, Reply, Query, Answer>[];
 }
 
-/** The workload of a run in `world`: as many clients as the plan says, each write mode in its turn. */
+/** Creates the default workload, with `plan.clients` clients that cycle through the write modes. */
 export function clientWorkload<Command, Reply, Query, Answer>(
   world: SimWorld<Command, Reply, Query, Answer>,
 ): ClientWorkload<Command, Reply, Query, Answer> {

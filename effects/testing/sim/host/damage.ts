@@ -1,5 +1,5 @@
 /**
- * A bit that flips on a disk, and what a node finds afterwards.
+ * Helpers for injecting bit flips and comparing what a node recovers afterwards.
  *
  * @module
  */
@@ -15,11 +15,10 @@ import { FOLDER } from "./inspect.ts";
 /** A byte on a disk. */
 export interface Place {
   readonly path: string;
-  /** Where in the file. */
   readonly offset: number;
 }
 
-/** The byte that `where`, from 0 to 1, points to; null on an empty disk. */
+/** Maps `where`, from 0 to 1, to a byte in the data directory. Returns null if the directory is empty. */
 export function placeOf(disk: MemoryDisk, where: number): Place | null {
   const files = disk.list(FOLDER).map((name) => `${FOLDER}/${name}`).map((path) => ({
     path,
@@ -33,12 +32,12 @@ export function placeOf(disk: MemoryDisk, where: number): Place | null {
   return null;
 }
 
-/** Whether a node finds less than before: a damaged end of the log looks like one that a crash has torn off. */
+/** Whether the recovered state has changed. */
 export function hasLess(before: Found, after: Found): boolean {
   return known(before) !== known(after);
 }
 
-/** The first entry that is another one than before; null if there is none. */
+/** The index of the first entry that differs between the logs, or null. */
 export function firstOther(before: Log, after: Log): number | null {
   const index = firstReplaced(before, after);
   return index > 0 && index <= after.last.index ? index : null;
@@ -48,7 +47,7 @@ function known({ hardState, log, peers, snapshot }: Found): string {
   return JSON.stringify([hardState, log.snapshot, log.last, [...peers], snapshot]);
 }
 
-/** Whether the node finds on both disks the same. */
+/** Whether both disks have identical data directories. */
 export function holdTheSame(a: Disk, b: Disk): boolean {
   const names = a.list(FOLDER);
   if (names.join() !== b.list(FOLDER).join()) return false;

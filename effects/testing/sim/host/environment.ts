@@ -1,5 +1,5 @@
 /**
- * What all simulated hosts share.
+ * The environment shared by all simulated hosts.
  *
  * @module
  */
@@ -14,29 +14,26 @@ import type { App } from "../app.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Observer } from "../observe/observer.ts";
 
-/** What a host needs of the simulation that it is part of. */
 export interface HostEnvironment<Command, Reply, Query, Answer> {
-  /** What its node replicates. */
   readonly app: App<Command, Reply, Query, Answer>;
   readonly plan: Plan;
-  /** The time of the simulation; the clock of a host differs from it. */
+  /** True simulated time, from which the hosts' clocks deviate. */
   readonly clock: Clock;
-  /** The way to the others. */
   readonly network: MemoryNetwork;
   readonly observer: Observer;
   readonly members: ReadonlyMap<NodeId, Address>;
-  /** A source of randomness. */
+  /** An independent random stream for `name`. */
   readonly chance: (name: string) => Random;
-  /** What the workload puts around a machine. */
+  /** Lets the workload instrument a state machine. */
   readonly wrap: (
     id: NodeId,
     machine: StateMachine<Command, Reply, Query, Answer>,
   ) => StateMachine<Command, Reply, Query, Answer>;
-  /** A recorder for a node, if there is to be one. */
+  /** The recorder for a node, if the run is recorded. */
   readonly recorder: (id: NodeId) => Recorder | undefined;
-  /** Is called when a message of a peer has arrived. A host that its peers have to refuse takes that for a failure. */
+  /** Called when a peer's message arrives. Used to detect that a node was admitted which should have been refused. */
   readonly arrived?: (from: NodeId) => void;
-  /** Work beside the run: if it fails, so does the run. */
+  /** Fails the run if the background task rejects. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly fail: (check: string, sentence: string) => void;
   readonly tell: (line: string) => void;

@@ -12,7 +12,6 @@ interface Waiting {
   readonly work: () => void;
 }
 
-/** The gate of one process. */
 export class Gate {
   readonly #clock: Clock;
   readonly #random: Random;
@@ -27,12 +26,11 @@ export class Gate {
     this.#random = random;
   }
 
-  /** Whether the process stands still. */
   get frozen(): boolean {
     return this.#frozen;
   }
 
-  /** Does `work` at once, or later if the process is frozen or slow; always in the order of the calls. */
+  /** Runs `work` now, or later if the process is paused or slow. Preserves call order. */
   pass(work: () => void): void {
     if (!this.#frozen && this.#slowMs === 0 && this.#waiting.length === 0) return work();
     const late = this.#slowMs > 0 ? this.#random.next() * this.#slowMs : 0;
@@ -41,28 +39,28 @@ export class Gate {
     this.#pump();
   }
 
-  /** Resolves when the process goes on. */
+  /** Resolves when the process next gets to run. */
   passed(): Promise<void> {
     return new Promise((resolve) => this.pass(resolve));
   }
 
-  /** From now on everything waits. */
+  /** Pauses the process. */
   freeze(): void {
     this.#frozen = true;
   }
 
-  /** What waits is done, in order, and the process goes on. */
+  /** Resumes the process and runs the queued work in order. */
   thaw(): void {
     this.#frozen = false;
     this.#pump();
   }
 
-  /** From now on everything takes up to `ms` longer. */
+  /** Delays all later work by up to `ms` milliseconds. */
   slow(ms: number): void {
     this.#slowMs = ms;
   }
 
-  // One at a time, as an event loop does.
+  // Runs one task per turn, as an event loop does.
   #pump(): void {
     const next = this.#waiting[0];
     if (this.#pumping || this.#frozen || next === undefined) return;

@@ -1,12 +1,11 @@
 /**
- * A node as its clients reach it: requests to a frozen node wait until it goes on.
+ * Wraps a node so that client requests wait while its process is paused.
  *
  * @module
  */
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";
 import type { Gate } from "./gate.ts";
 
-/** `node`, whose requests go through `gate`. */
 export function gatedNode<Command, Reply, Query, Answer>(
   node: RaftNode<Command, Reply, Query, Answer>,
   gate: Gate,

@@ -1,6 +1,5 @@
 /**
- * The network of a simulated process: while the process is frozen nothing arrives, and when its host has crashed nothing
- * leaves any more.
+ * Wraps a transport so that a paused process receives nothing and a crashed process sends nothing.
  *
  * @module
  */
@@ -11,20 +10,19 @@ import { olderThanBefore } from "../../../runtime/node/folder_rollback.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../../runtime/transport/transport.ts";
 import type { Gate } from "./gate.ts";
 
-/** What the host hears of its network, and tells it. */
+/** Callbacks from the transport to its host. */
 export interface Wire {
-  /** Whether the machine of the process has gone down. */
+  /** Whether the host has crashed. */
   readonly dead: () => boolean;
   readonly released: (message: PeerMessage) => void;
-  /** A message of a peer comes in. */
+  /** Called when a peer's message arrives. */
   readonly arrived: (from: NodeId) => void;
-  /** The process takes what a peer has sent for a violation of the protocol, or the peer for one with old data. */
+  /** Called when the node reports a peer for a protocol violation or a rolled-back data directory. */
   readonly accused: (from: NodeId, reason: string) => void;
-  /** The transport was opened: it is closed when the host crashes. */
+  /** Called with the open transport, which the host closes when it crashes. */
   readonly opened: (transport: OpenTransport) => void;
 }
 
-/** `inner`, as the process behind `gate` has it. */
 export function gatedTransport(inner: Transport, gate: Gate, wire: Wire): Transport {
   return {
     open: async (local, handler) => {
@@ -39,9 +37,9 @@ function gatedHandler(handler: TransportHandler, gate: Gate, wire: Wire): Transp
   const alive = (work: () => void): void => gate.pass(() => wire.dead() || work());
   return {
     admit: (peer) => {
-      if (wire.dead()) return E.left("Nobody is here.");
+      if (wire.dead()) return E.left("The node is down.");
       const admitted = handler.admit(peer);
-      // Simulated disks keep what was synced, or lose all of it.
+      // Simulated disks never roll back synced data, so this refusal is a false alarm.
       if (E.isLeft(admitted) && admitted.left === olderThanBefore(peer.id)) wire.accused(peer.id, admitted.left);
       return admitted;
     },
@@ -59,7 +57,7 @@ function gatedHandler(handler: TransportHandler, gate: Gate, wire: Wire): Transp
       return await handler.request(from, payload);
     },
     offerSnapshot: (from, message, size) =>
-      gate.frozen || wire.dead() ? E.left("Nobody answers.") : handler.offerSnapshot(from, message, size),
+      gate.frozen || wire.dead() ? E.left("The node is not responding.") : handler.offerSnapshot(from, message, size),
     snapshotReceived: (from, message) => alive(() => handler.snapshotReceived(from, message)),
     unreachable: (peer) => alive(() => handler.unreachable(peer)),
   };

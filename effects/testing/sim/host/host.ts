@@ -1,5 +1,5 @@
 /**
- * A simulated machine: a disk that forgets what was not synced, a state machine, and a node while it runs.
+ * A simulated host: a node process, its state machine, and a disk that loses unsynced writes in a crash.
  *
  * @module
  */
@@ -24,7 +24,7 @@ import { Process } from "./process.ts";
 import type { HostEnvironment } from "./environment.ts";
 import type { SimHost } from "../workload.ts";
 
-/** A fault of a disk. It explains why a node stops or does not start. */
+/** An injected disk fault, which excuses a node for stopping or failing to start. */
 export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
 
 export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Reply, Query, Answer> {
@@ -32,28 +32,27 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   node: Node | null = null;
   machine: StateMachine<Command, Reply, Query, Answer> | null = null;
   gone = false;
-  /** The faults of its disk. */
   readonly diskFaults: Set<DiskFault> = new Set();
-  /** Whether its disk is damaged, so that it must not start any more. */
+  /** Whether the disk is too corrupt for the node to restart. */
   lost = false;
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
   readonly #name: string;
   readonly #random: Random;
-  /** The rate of its clock. */
+  /** The clock's rate relative to true time. */
   readonly #rate: number;
   #gate: Gate;
   #disk: MemoryDisk;
   #process: Process<Command, Reply, Query, Answer> | null = null;
-  /** Settled when nothing of earlier processes is left. */
+  /** Settles when all previous processes have shut down. */
   #over: Promise<unknown> = Promise.resolve();
   #log: Log = Log.after();
   readonly #knownMembers = new KnownMembers();
-  /** The state machine as the application has made it, without the wrapper of the workload. */
+  /** The application's state machine, without the workload's instrumentation. */
   #bare: StateMachine<Command, Reply, Query, Answer> | null = null;
-  /** After so many disk operations the power goes off; never if it is negative. */
+  /** The number of disk operations until a scheduled crash; negative if none is scheduled. */
   #operationsLeft = -1;
 
-  /** A machine with an empty disk, on which nothing runs. */
+  /** Creates a stopped host with an empty disk. */
   constructor(
     readonly id: NodeId,
     environment: HostEnvironment<Command, Reply, Query, Answer>,
@@ -76,22 +75,21 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     return this.#process !== null && this.#gate.frozen;
   }
 
-  /** Whether a node runs, starts, or has stopped by itself just now. */
+  /** Whether the host has a process, including one that is starting or stopping. */
   get up(): boolean {
     return this.#process !== null;
   }
 
-  /** Whether its node can be started. */
   get startable(): boolean {
     return !this.up && !this.gone && !this.lost;
   }
 
-  /** The log of the node; while it is down, what was found on its disk. */
+  /** The node's log, or the log on disk while the node is down. */
   log(): Log {
     return this.node === null ? this.#log : this.node.log;
   }
 
-  /** Starts the node on what the machine holds, if it does not run. */
+  /** Starts the node on its existing data, unless it is running. */
   async start(): Promise<void> {
     await this.#over;
     if (this.#process !== null || this.gone || this.lost) return;
@@ -118,7 +116,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     }
   }
 
-  /** The power goes off: writes that were not synced are lost, torn or kept. */
+  /** Cuts the power. Each unsynced write is lost, torn or kept. */
   crash(): void {
     this.#operationsLeft = -1;
     const process = this.#process;
@@ -144,7 +142,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#environment.observer.crashed(this);
   }
 
-  /** The power goes off: in half of all cases in the middle of one of the next disk operations. */
+  /** Cuts the power, half of the time during one of the next disk operations. */
   async crashSoon(random: Random): Promise<void> {
     if (random.next() < 0.5) {
       this.#operationsLeft = Math.floor(random.next() * 6);
@@ -154,7 +152,6 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.crash();
   }
 
-  /** Its process stands still. */
   freeze(): void {
     this.#gate.freeze();
   }
@@ -163,36 +160,31 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#gate.thaw();
   }
 
-  /** Everything takes it up to `ms` longer. */
   slow(ms: number): void {
     this.#gate.slow(ms);
   }
 
-  /** A sync that comes soon fails. */
+  /** Makes the next fsync fail. */
   failSync(): void {
     if (this.#process === null) return;
     this.diskFaults.add("failedSyncs");
     this.#disk.fail("sync");
   }
 
-  /** Only so many bytes fit on the disk besides those that are there. */
+  /** Limits the free disk space to `room` bytes. */
   fill(room: number): void {
     this.diskFaults.add("fullDisks");
     this.#disk.resize(this.#disk.used() + room);
   }
 
-  /** There is room again. */
   makeRoom(): void {
     this.#disk.resize(Infinity);
   }
 
-  /**
-   * Flips the bit that `where`, from 0 to 1, points to, while the machine is down; whether there was one. The machine is lost
-   * if its node would find less than before: a damaged end of the log looks like one that a crash has torn off.
-   */
+  /** Flips the bit selected by `where`, from 0 to 1, on a stopped host. Returns whether a bit was flipped. */
   flip(where: number): Promise<boolean> {
     const flipped = this.#over.then(() => this.#flip(where));
-    this.#over = flipped.catch(() => {}); // nothing starts meanwhile
+    this.#over = flipped.catch(() => {}); // delays any restart until the flip is done
     return flipped;
   }
 
@@ -207,11 +199,11 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.lost = hasLess(before.right, after.right);
     const index = firstOther(before.right.log, after.right.log);
     if (index === null) return true;
-    this.#environment.fail("Damage is noticed", `node ${this.id} finds another entry ${index} after a bit has flipped`);
+    this.#environment.fail("Damage is noticed", `node ${this.id} recovers a corrupt entry ${index} after a bit flip`);
     return true;
   }
 
-  /** Whether its node would know the data folder of a peer, and that `commit` is committed, if it were started now. */
+  /** Whether the node has durably recorded the peer's data directory ID and a commit index of at least `commit`. */
   async remembers(peer: NodeId, commit: number): Promise<boolean> {
     const found = await inspect(this.#disk, this.#environment.clock);
     if (E.isLeft(found)) return false;
@@ -222,13 +214,13 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     return peers.has(peer) && Math.max(known, log.snapshot.index) >= commit;
   }
 
-  /** The machine is no part of the cluster any more. */
+  /** Shuts the host down permanently. */
   retire(): void {
     this.gone = true;
     this.crash();
   }
 
-  /** Stops its node in order. */
+  /** Shuts the node down gracefully. */
   async close(): Promise<void> {
     const process = this.#process;
     this.#gate.slow(0);
@@ -237,7 +229,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     await this.#over;
   }
 
-  /** What its node would find if its power went off now. */
+  /** Runs the durability checks on the disk that a crash left behind. */
   async #audit(disk: MemoryDisk): Promise<void> {
     const found = await inspect(disk, this.#environment.clock);
     if (E.isRight(found)) {
@@ -255,7 +247,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     if (forgotten === undefined || this.diskFaults.has("flippedBits")) return;
     this.#environment.fail(
       "Members are remembered",
-      `node ${this.id} has forgotten the data folder of node ${forgotten}`,
+      `node ${this.id} has forgotten the data directory ID of node ${forgotten}`,
     );
   }
 

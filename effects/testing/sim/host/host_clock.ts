@@ -1,19 +1,19 @@
 /**
- * The clock of a simulated process: it has a rate and a date of its own, and runs on while the process is frozen.
+ * A simulated process's clock. It has its own rate and wall time, and keeps running while the process is paused.
  *
  * @module
  */
 import type { Cancel, Clock } from "../../../runtime/clock/clock.ts";
 import type { Gate } from "./gate.ts";
 
-/** The date in the world at its beginning, in milliseconds since 1970. */
+/** The Unix time in milliseconds at which every simulation starts. */
 const BEGINNING = 1_700_000_000_000;
 
-/** The date of a machine is corrected so often, and is wrong again afterwards, by up to so much. */
+/** The wall clock jumps to a new offset at this interval, as after an NTP step. */
 const CORRECTED_EVERY_MS = 4_000;
 const MOST_WRONG_MS = 3_000;
 
-/** A clock that begins with its process. */
+/** A clock whose monotonic time starts at 0 with its process. */
 export class HostClock implements Clock {
   readonly #world: Clock;
   readonly #gate: Gate;
@@ -21,7 +21,9 @@ export class HostClock implements Clock {
   readonly #machine: number;
   readonly #origin: number;
 
-  /** In a second of `world`, `rate` seconds pass; timers come in by `gate`. The date depends on the number of the `machine`. */
+  /**
+   * Runs at `rate` times the speed of `world`. Timers pass through `gate`; `machine` selects the wall clock's offsets.
+   */
   constructor(world: Clock, gate: Gate, { machine, rate }: { readonly machine: number; readonly rate: number }) {
     this.#machine = machine;
     this.#world = world;
@@ -34,7 +36,7 @@ export class HostClock implements Clock {
     return (this.#world.now() - this.#origin) * this.#rate;
   }
 
-  /** Wrong by an amount that differs by machine, and jumps: forwards and back. */
+  /** Wall time, with a per-host error that jumps forward and backward. */
   date(): number {
     const corrections = Math.floor(this.#world.now() / CORRECTED_EVERY_MS);
     return BEGINNING + this.#world.now() + MOST_WRONG_MS * Math.sin(this.#machine * 7 + corrections * 5);

@@ -1,5 +1,5 @@
 /**
- * What a node would find on a disk, without touching it.
+ * Recovers a node's state from a copy of its disk.
  *
  * @module
  */
@@ -11,15 +11,15 @@ import { seededRandom } from "../../../runtime/random/random.ts";
 import { fileStorage } from "../../../runtime/storage/file_storage.ts";
 import type { Found, StorageError } from "../../../runtime/storage/storage.ts";
 
-/** The data folder of a node. */
+/** The data directory of every simulated node. */
 export const FOLDER = "data";
 
-/** The size of a segment of the log: small, so that many of them are begun and removed. */
+/** Log segments are small, so that runs create and delete many of them. */
 export const SEGMENT_BYTES = 16_384;
 
-/** Opens a copy of `disk`, on which nothing is under way. */
+/** Opens a copy of `disk` and returns the recovered state. */
 export async function inspect(disk: MemoryDisk, clock: Clock): Promise<Either<StorageError, Found>> {
-  const copy = disk.crash(seededRandom(1)); // where nothing is under way, nothing is lost
+  const copy = disk.crash(seededRandom(1)); // an exact copy unless there are unsynced writes
   const opened = await fileStorage(FOLDER, { disk: copy, clock, segmentBytes: SEGMENT_BYTES }).open();
   if (E.isLeft(opened)) return opened;
   const { found } = opened.right;

@@ -1,6 +1,6 @@
 /**
- * Checks that a node still knows the data folders of the other members after a crash. Otherwise a member could come back with an
- * empty disk, and vote a second time.
+ * Checks that a node remembers its peers' data directory IDs after a crash. Otherwise a member could return with an
+ * empty disk and vote twice.
  *
  * @module
  */
@@ -10,17 +10,17 @@ import type { NodeId } from "../../../../core/entry.ts";
 export interface Life {
   /** The last entry that was applied. */
   readonly applied: number;
-  /** The configuration as of then. */
+  /** The configuration at that index. */
   readonly configuration: { readonly members: readonly NodeId[] };
 }
 
-/** What a node knew before a crash, to be compared with what it knows afterwards. */
+/** Compares the peers that a node has recorded before and after a crash. */
 export class KnownMembers {
   #known: readonly NodeId[] = [];
   #applied = -1;
   #members: readonly NodeId[] = [];
 
-  /** The process has ended. The next one applies earlier configurations again, so the one of the highest index counts. */
+  /** Keeps the configuration with the highest applied index, because a restarted node replays older ones. */
   processEnded({ applied, configuration: { members } }: Life): void {
     if (applied < this.#applied) return;
     const before = this.#members;
@@ -28,7 +28,7 @@ export class KnownMembers {
     this.#applied = applied;
   }
 
-  /** The members that the node knew before, and that are not among `found`, which it finds on its disk. */
+  /** The previously recorded members that are missing from `found`. */
   forgotten(found: Iterable<NodeId>): readonly NodeId[] {
     const known = [...found];
     const before = this.#known;

@@ -1,5 +1,5 @@
 /**
- * A node on a simulated machine, from its start until it stops or its machine goes down.
+ * One process of a simulated node, from startup until it stops or crashes.
  *
  * @module
  */
@@ -22,20 +22,18 @@ import { gatedTransport } from "./gated_transport.ts";
 import { FOLDER, SEGMENT_BYTES } from "./inspect.ts";
 import { addressOf, type HostEnvironment } from "./environment.ts";
 
-/** What a process works with. */
 export interface ProcessParts<Command, Reply, Query, Answer> {
   readonly host: HostView & { node: Node | null };
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
-  /** Its clock and randomness. */
   readonly machineContext: MachineContext;
   readonly gate: Gate;
   readonly disk: MemoryDisk;
-  /** The node has stopped by itself. */
+  /** Called when the node stops without being killed. */
   readonly stopped: (reason: StopReason) => void;
 }
 
 export class Process<Command, Reply, Query, Answer> {
-  /** The node as clients reach it; null while it is not started. */
+  /** The client API, or null until the node has started. */
   raft: RaftNode<Command, Reply, Query, Answer> | null = null;
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
   readonly #parts: ProcessParts<Command, Reply, Query, Answer>;
@@ -66,7 +64,7 @@ export class Process<Command, Reply, Query, Answer> {
       recorder: this.#stepRecorder(),
       clock: machineContext.clock,
       random: machineContext.random,
-      logger: silentLogger, // the judge says what went wrong
+      logger: silentLogger, // the checks report failures
       electionMs: plan.electionMs,
       heartbeatMs: plan.heartbeatMs,
       requestTimeoutMs: 4 * plan.electionMs,
@@ -79,14 +77,14 @@ export class Process<Command, Reply, Query, Answer> {
     void node.stopped.then((reason) => this.#dead || stopped(reason));
   }
 
-  /** The machine goes down; resolves when nothing of the process is left. */
+  /** Kills the process and resolves when it has released its resources. */
   async kill(): Promise<void> {
     this.#dead = true;
     this.#parts.gate.slow(0);
     this.#parts.gate.thaw();
     const closed = this.#transport?.close();
     const node = this.raft ?? await this.#starting?.catch(() => null);
-    await node?.close({ handOver: false }); // what it writes now, it writes on the old disk
+    await node?.close({ handOver: false }); // writes during shutdown go to the discarded pre-crash disk
     await closed;
   }
 
@@ -123,7 +121,7 @@ export class Process<Command, Reply, Query, Answer> {
         observer.started(host, node, outbox);
       },
       folded: (message, after, outbox) => this.#folded(message, after, outbox),
-      // The recording of a node whose power went off has no end.
+      // A crashed node leaves its recording unfinished.
       close: (why) => this.#dead ? Promise.resolve() : recorder?.close(why) ?? Promise.resolve(),
     };
   }

@@ -1,5 +1,5 @@
 /**
- * Judges a run by what its state machines apply and what its clients are told.
+ * Checks a run by comparing the commands that replicas apply with the responses that clients receive.
  *
  * @module
  */
@@ -17,9 +17,8 @@ import { judgeReplies, judgeTold } from "./replies.ts";
 import { judgeAlone } from "./single_machine.ts";
 import { judgeStates } from "./states.ts";
 
-/** The judge of one run. */
 export class Judge<Command, Reply, Query, Answer> {
-  /** Everything that clients have asked for. */
+  /** The client history. */
   readonly log: OperationLog<Command, Reply, Query, Answer>;
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
   readonly #report: ReportViolation;
@@ -41,7 +40,7 @@ export class Judge<Command, Reply, Query, Answer> {
     });
   }
 
-  /** The machine that a node is given in the place of `machine`, so that the judge sees what it applies. */
+  /** Instruments a node's state machine so that the checker sees every command it applies. */
   machine(
     id: NodeId,
     machine: StateMachine<Command, Reply, Query, Answer>,
@@ -49,20 +48,20 @@ export class Judge<Command, Reply, Query, Answer> {
     return this.#replicas.watch(id, machine);
   }
 
-  /** What clients make their requests with. All nodes are started. */
+  /** Creates the context for clients. Call after all nodes have started. */
   openRequests(): ClientContext<Command, Reply, Query, Answer> {
     const { log } = this;
     const parts = { world: this.#world, log, replicas: this.#replicas, report: this.#report };
     return { world: this.#world, log, requests: new Requests(parts) };
   }
 
-  /** Has every node serve every kind of client: nothing is broken any more. There are no further requests afterwards. */
+  /** Checks that every node serves every kind of client after healing. No requests may follow. */
   async judgeRecovery(context: ClientContext<Command, Reply, Query, Answer>): Promise<void> {
     await judgeRecovery(context, this.#report);
     context.requests.close();
   }
 
-  /** Judges everything in the end, when all nodes have applied the same. */
+  /** Runs the final checks. Call once all replicas have converged. */
   async conclude(): Promise<void> {
     const { app, clock } = this.#world;
     const [{ operations }, { sequence }, report] = [this.log, this.#replicas, this.#report];

@@ -1,11 +1,10 @@
 /**
- * Checks of what clients and state machines see: a cluster must be indistinguishable from one state machine that applies the log
- * alone.
+ * The client-visible guarantees: a cluster must be indistinguishable from a single state machine that applies the log.
  *
  * @module
  */
 
-/** The checks by name, with a sentence for each. */
+/** The name and description of each check. */
 export const JUDGEMENTS = {
   "Equal Replicas": "All state machines apply the same commands in the same order, and give the same replies.",
   "Right Replies": "Clients get the reply to their own command, and answers that the state machine has given.",
@@ -23,5 +22,5 @@ export const JUDGEMENTS = {
 /** The name of a check. */
 export type Judgement = keyof typeof JUDGEMENTS;
 
-/** Reports a violation: which check, and what was seen, in a sentence. */
+/** Reports a violated check with a description. */
 export type ReportViolation = (check: Judgement, sentence: string) => void;

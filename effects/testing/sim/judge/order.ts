@@ -8,13 +8,12 @@ import type { ClientOperation } from "../../history/client_operation.ts";
 import type { Sequence } from "./sequence.ts";
 import { show } from "./same.ts";
 
-/** How many commands were known to be applied, and by which operation. */
+/** A lower bound on the number of applied commands, and the response that proves it. */
 interface Floor {
   readonly count: number;
   readonly because: string;
 }
 
-/** Judges the order of operations while they are called and answered. */
 export class Order<C, R, Q, A> {
   readonly #sequence: Sequence<C>;
   readonly #report: ReportViolation;
@@ -26,18 +25,18 @@ export class Order<C, R, Q, A> {
     this.#report = report;
   }
 
-  /** An operation is called now: it has to come after everything that was answered. */
+  /** Records an invocation, which must be ordered after all completed operations. */
   called({ number }: ClientOperation<C, R, Q, A>): void {
     this.#floors.set(number, this.#floor);
   }
 
-  /** An operation was answered now. */
+  /** Checks a completed operation and raises the lower bound. */
   answered(operation: ClientOperation<C, R, Q, A>): void {
     this.#judge(operation);
     this.#floor = higher(this.#floor, operation, this.#sequence);
   }
 
-  /** All operations are over: judges those without an answer, and the order of the commands in each session. */
+  /** Checks operations with an unknown outcome and the order within sessions. Call at the end of a run. */
   end(operations: readonly ClientOperation<C, R, Q, A>[]): void {
     for (const operation of operations) if (operation.ok === null) this.#judge(operation);
     judgeSessions(operations, this.#sequence, this.#report);
@@ -58,8 +57,7 @@ function judge<C, R, Q, A>(
   const name = nameOf(operation);
   if (operation.type === "Read") {
     if (operation.seen === null || operation.seen.to >= count) return;
-    const sentence =
-      `${name} was answered behind ${operation.seen.to} commands, although ${because} before it was called`;
+    const sentence = `${name} saw only ${operation.seen.to} commands, although ${because} before it was called`;
     return report("Real-Time Order", sentence);
   }
   const position = sequence.positionOf(operation.number);
@@ -74,7 +72,7 @@ function higher<C, R, Q, A>(floor: Floor, operation: ClientOperation<C, R, Q, A>
     return count > floor.count ? { count, because: `${name} was answered as command ${count}` } : floor;
   }
   const count = operation.seen?.from ?? 0;
-  return count > floor.count ? { count, because: `${name} was answered behind ${count} commands` } : floor;
+  return count > floor.count ? { count, because: `${name} saw ${count} commands` } : floor;
 }
 
 function judgeSessions<C, R, Q, A>(
@@ -91,14 +89,14 @@ function judgeSessions<C, R, Q, A>(
     if (before !== undefined && before.position > position) {
       report(
         "Session Order",
-        `${name} is command ${position}, ${before.name}, which it follows, is ${before.position}`,
+        `${name} is command ${position}, but its predecessor, ${before.name}, is command ${before.position}`,
       );
     }
     last.set(operation.session.name, { position, name });
   }
 }
 
-/** An operation in a sentence. */
+/** Describes an operation in failure messages. */
 export function nameOf<C, R, Q, A>(operation: ClientOperation<C, R, Q, A>): string {
   const { client, number } = operation;
   return operation.type === "Write"

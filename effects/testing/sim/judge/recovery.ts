@@ -1,5 +1,5 @@
 /**
- * Whether the cluster recovers: when nothing is broken any more, every node has to serve every kind of client before long.
+ * Checks that every node serves every kind of client soon after the faults end.
  *
  * @module
  */
@@ -7,10 +7,10 @@ import { type ClientContext, simulatedClient } from "../clients/simulated_nodes.
 import { WRITE_MODES } from "../../history/operation_log.ts";
 import type { ReportViolation } from "./judgements.ts";
 
-/** Election timeouts within which every node of a cluster without faults has to serve every client. */
+/** The time allowed for recovery, in election timeouts. */
 const RECOVERY_TIMEOUTS = 30;
 
-/** Has every node serve a client of each write mode; resolves when they have, or when it has taken too long. */
+/** Writes and reads on every node in each write mode, retrying until success or the deadline. */
 export async function judgeRecovery<C, R, Q, A>(
   context: ClientContext<C, R, Q, A>,
   report: ReportViolation,
@@ -23,12 +23,12 @@ export async function judgeRecovery<C, R, Q, A>(
   world.tell(`Every node is asked to write and to read, by clients ${first} to ${last}.`);
   await Promise.all(world.hosts.map(async ({ id }) => {
     for (const [i, mode] of WRITE_MODES.entries()) {
-      // A number that no client of the run has.
+      // Use a client ID that the workload does not use.
       const { client, nodes } = simulatedClient(numberOf(id, i), mode, context);
       for (const what of ["write", "read"] as const) {
         if (!await served(id, (node) => client[what](nodes.endpoint(node)))) {
           const ms = Math.round(world.clock.now() - began);
-          report("Recovery", `node ${id} has not answered a ${what} for ${ms} ms, although nothing is broken any more`);
+          report("Recovery", `node ${id} has not answered a ${what} for ${ms} ms after healing`);
           return;
         }
       }

@@ -1,8 +1,8 @@
 /**
- * Watches the state machines of all nodes: what each one applies, replies and answers.
+ * Instruments every node's state machine to observe commands, replies and query answers.
  *
- * A watched machine knows the operation behind each command, since its codec writes the operation's number before the
- * command. So commands that are alike are told apart wherever they appear, and nothing else of the node has to be looked at.
+ * The instrumented codec prefixes each command with its operation number, which distinguishes equal commands without
+ * inspecting the node.
  *
  * @module
  */
@@ -14,31 +14,30 @@ import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { copyOf } from "./same.ts";
 import { Sequence } from "./sequence.ts";
 
-/** A read that a client waits for: what the machine of the node answers it, once it does. */
+/** A read in flight, with the state machine's answer once there is one. */
 export interface Pending<Query, Answer> {
   /** The node that was asked. */
   readonly node: NodeId;
-  /** The query. No two reads of one node with the same query wait at once: they could not be told apart. */
+  /** Identifies the read, so a node must not have two reads in flight with the same query. */
   readonly query: Query;
   seen: ObservedAnswer<Answer> | null;
 }
 
-/** A command on its way into a node. */
+/** A proposed command that the node has not encoded yet. */
 interface Proposed<Command> {
   readonly node: NodeId;
   readonly command: Command;
   readonly operation: number;
 }
 
-/** A machine that is watched. */
+/** An instrumented state machine. */
 export interface Watched<Command, Reply, Query, Answer> {
-  /** The machine of the application. */
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
-  /** How many commands it has applied for certain. */
+  /** The number of commands fully applied. */
   done: number;
-  /** How many it may have applied: what is under way counts. */
+  /** The number of commands applied or being applied. */
   begun: number;
-  /** The index up to which it has applied the log, as far as it was told. */
+  /** The log index of the last batch or snapshot. */
   index: number;
 }
 
@@ -55,14 +54,14 @@ export class Replicas<Command, Reply, Query, Answer> {
     this.sequence = new Sequence(report);
   }
 
-  /** The machine that node `id` was given last. */
+  /** The most recent state machine of node `id`. */
   newest(id: NodeId): Watched<Command, Reply, Query, Answer> | undefined {
     return this.#newest.get(id);
   }
 
   /**
-   * `node` is about to be given the command of `operation`, whose number is written before it when it is encoded: that may
-   * be later, where the node stands still. False if it would be taken for another one that is not encoded yet.
+   * Registers the operation number to prefix when `node` encodes `command`, which a paused node does later. Returns
+   * false if an identical command of another operation is still waiting to be encoded.
    */
   propose(node: NodeId, command: Command, operation: number): boolean {
     for (const other of this.#proposed) {
@@ -73,7 +72,7 @@ export class Replicas<Command, Reply, Query, Answer> {
     return true;
   }
 
-  /** What was proposed for `operation` on `node` is over. */
+  /** Undoes `propose` when the request ends. */
   withdraw(node: NodeId, operation: number): void {
     for (const proposed of this.#proposed) {
       if (proposed.node === node && proposed.operation === operation) this.#proposed.delete(proposed);
@@ -85,25 +84,24 @@ export class Replicas<Command, Reply, Query, Answer> {
     return this.#newest.get(node)?.machine.codec.reply.encode(reply) ?? new Uint8Array();
   }
 
-  /** Whether a read with this query waits for this node. */
+  /** Whether a read with this query is in flight on this node. */
   isAsked(node: NodeId, query: Query): boolean {
     for (const pending of this.#pending) if (pending.node === node && Object.is(pending.query, query)) return true;
     return false;
   }
 
-  /** Waits for a read that `node` is asked; `finish` ends that. */
+  /** Registers a read until `finish` is called. */
   expect(node: NodeId, query: Query): Pending<Query, Answer> {
     const pending = { node, query, seen: null };
     this.#pending.add(pending);
     return pending;
   }
 
-  /** The read is over. */
   finish(pending: Pending<Query, Answer>): void {
     this.#pending.delete(pending);
   }
 
-  /** The machine that node `id` is given in the place of `machine`. */
+  /** Returns an instrumented wrapper of `machine` for node `id`. */
   watch(
     id: NodeId,
     machine: StateMachine<Command, Reply, Query, Answer>,
@@ -130,12 +128,12 @@ export class Replicas<Command, Reply, Query, Answer> {
     return {
       encode: (command) => withNumber(this.#operationOf(id, command), codec.encode(command)),
       decode: (bytes) => {
-        if (bytes.length < NUMBER_BYTES) return E.left("The command has no number.");
+        if (bytes.length < NUMBER_BYTES) return E.left("The command lacks its operation number.");
         const decoded = codec.decode(bytes.subarray(NUMBER_BYTES));
         if (E.isRight(decoded)) operations.push(numberIn(bytes));
         return decoded;
       },
-      readsWhatItWrites: true, // so that only what is applied is decoded: the numbers come in that order
+      readsWhatItWrites: true, // the node then decodes commands only to apply them, so `operations` is in log order
     };
   }
 
@@ -197,8 +195,8 @@ export class Replicas<Command, Reply, Query, Answer> {
     const count = first.done === true ? -1 : numberIn(first.value);
     const known = this.sequence.countAt(at.index);
     if (count !== known) {
-      const sentence = `node ${id} takes a snapshot up to index ${at.index} that was made behind ${count} commands`;
-      this.#report("Equal Replicas", `${sentence}, and up to there are ${known}`);
+      const sentence = `node ${id} restores a snapshot at index ${at.index} that contains ${count} commands`;
+      this.#report("Equal Replicas", `${sentence}, expected ${known}`);
     }
     watched.begun = Math.max(watched.begun, count);
     watched.done = Math.min(watched.done, count);
@@ -222,7 +220,10 @@ function numberIn(bytes: Bytes): number {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
 }
 
-/** The machine is asked for its first chunk at once: then it makes its copy. */
+/**
+ * Prefixes a snapshot with its command count. Requests the first chunk at once, which makes the machine capture its
+ * state.
+ */
 async function* withCount(count: number, chunks: AsyncIterable<Bytes>): AsyncGenerator<Bytes, void> {
   const iterator = chunks[Symbol.asyncIterator]();
   const first = iterator.next();

@@ -10,7 +10,7 @@ import type { Sequence } from "./sequence.ts";
 import { show } from "./same.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 
-/** Judges the replies to all commands. `Sequence` has checked that no command is applied twice. */
+/** Checks the replies to all writes. `Sequence` has already checked that no command is applied twice. */
 export function judgeTold<C, R, Q, A>(
   operations: readonly ClientOperation<C, R, Q, A>[],
   sequence: Sequence<C>,
@@ -19,11 +19,11 @@ export function judgeTold<C, R, Q, A>(
   for (const operation of operations) if (operation.type === "Write") judgeReplies(operation, sequence, report);
 }
 
-/** Judges what a client was told about one command so far. */
+/** Checks the responses to one write against the applied sequence. */
 export function judgeReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>, report: ReportViolation): void {
   const position = sequence.positionOf(operation.number);
   if (operation.ok === false && position > 0) {
-    report("Rejected Is Not Applied", `${nameOf(operation)} was rejected, and is command ${position}`);
+    report("Rejected Is Not Applied", `${nameOf(operation)} was rejected but applied as command ${position}`);
   }
   for (const { node, reply, bytes } of operation.replies) {
     if (position === 0) {
@@ -31,7 +31,7 @@ export function judgeReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>
     } else if (!equalBytes(bytes, sequence.commands[position - 1].reply)) {
       const sentence = `node ${node} has replied ${show(reply)} to ${
         nameOf(operation)
-      }, the state machines another reply`;
+      }, but the state machine gave a different reply`;
       report("Right Replies", sentence);
     }
   }

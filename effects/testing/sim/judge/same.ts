@@ -5,7 +5,7 @@
  */
 import { equalBytes } from "../../../runtime/bytes.ts";
 
-/** Whether `a` and `b` have the same structure: primitives, bytes, arrays, maps, sets, and whatever has members. */
+/** Deep equality for primitives, bytes, arrays, maps, sets, dates and objects. */
 export function isSame(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
@@ -18,17 +18,17 @@ export function isSame(a: unknown, b: unknown): boolean {
   return hasSameMembers(a, b);
 }
 
-/** A copy of `value`, since a state machine may change what it has answered; `value` itself if it cannot be copied. */
+/** Clones `value` if possible, because a state machine may later mutate an answer. */
 export function copyOf<A>(value: A): A {
   if (typeof value !== "object" || value === null) return value;
   try {
     return structuredClone(value);
   } catch {
-    return value; // it holds functions, or something else that no clone has
+    return value; // not cloneable, for example because it contains a function
   }
 }
 
-/** The value in a sentence, cut where it is long; bytes are shown as text. */
+/** Formats a value for a message, truncating long values and showing bytes as text. */
 export function show(value: unknown): string {
   const text = JSON.stringify(value, readable) ?? String(value);
   return text.length > MOST_SHOWN ? `${text.slice(0, MOST_SHOWN)}…` : text;

@@ -1,5 +1,5 @@
 /**
- * The one sequence of commands that all state machines of a cluster apply, as far as it is known from what they do.
+ * The command sequence that all replicas must apply, reconstructed by observing them.
  *
  * @module
  */
@@ -10,20 +10,20 @@ import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** A command that was applied. */
 export interface Applied<Command> {
-  /** The number of its operation; 0 if no client has asked for it. */
+  /** The operation number, or 0 if no tracked client proposed the command. */
   readonly operation: number;
   readonly command: Command;
   /** The reply, as bytes. */
   readonly reply: Bytes;
-  /** The time of the log at it. */
+  /** The command's log time. */
   readonly time: number;
-  /** Who has applied it first. */
+  /** The first node that applied the command. */
   readonly by: NodeId;
 }
 
-/** Time has passed without a command, and something may have fallen due. */
+/** An advance of log time without a command, which may expire keys. */
 export interface TimePassed {
-  /** Behind so many commands. */
+  /** The number of commands applied before the advance. */
   readonly count: number;
   readonly time: number;
 }
@@ -34,7 +34,7 @@ export class Sequence<Command> {
   readonly #applied: Applied<Command>[] = [];
   readonly #passed: TimePassed[] = [];
   readonly #positions = new Map<number, number>();
-  /** How many commands there are up to an index, for some indexes, in order. */
+  /** Parallel arrays that map sorted log indexes to the number of commands up to each index. */
   readonly #indexes: number[] = [0];
   readonly #counts: number[] = [0];
 
@@ -47,17 +47,17 @@ export class Sequence<Command> {
     return this.#applied;
   }
 
-  /** When time has passed without a command, in order. */
+  /** The advances of log time without a command, in order. */
   get passed(): readonly TimePassed[] {
     return this.#passed;
   }
 
-  /** Which command, counted from 1, belongs to an operation; 0 if none does. */
+  /** The 1-based position of an operation's command, or 0 if it was not applied. */
   positionOf(operation: number): number {
     return this.#positions.get(operation) ?? 0;
   }
 
-  /** A replica applies a command behind `count` others. */
+  /** Records that a replica applied a command after `count` others. */
   apply(count: number, applied: Applied<Command>): void {
     if (count < this.#applied.length) return this.#compare(count, applied);
     if (count > this.#applied.length) {
@@ -77,13 +77,13 @@ export class Sequence<Command> {
     else this.#twice(applied, earlier, count);
   }
 
-  /** A replica that has applied `count` commands is told the time alone. */
+  /** Records that a replica advanced its log time after `count` commands. */
   timePassed(count: number, time: number): void {
     const known = Math.max(this.#applied.at(-1)?.time ?? 0, this.#passed.at(-1)?.time ?? 0);
-    if (time > known) this.#passed.push({ count, time }); // otherwise another one was told before
+    if (time > known) this.#passed.push({ count, time }); // unless another replica got there first
   }
 
-  /** A replica has applied `count` commands and stands at `index`. */
+  /** Records that a replica has applied `count` commands up to log index `index`. */
   reached(by: NodeId, index: number, count: number): void {
     const at = this.#search(index);
     const known = this.#counts[at];
@@ -99,7 +99,7 @@ export class Sequence<Command> {
     );
   }
 
-  /** How many commands there are up to `index`, where somebody has made a snapshot or was restored. */
+  /** The number of commands up to the snapshot index `index`. */
   countAt(index: number): number {
     return this.#counts[this.#search(index)];
   }
@@ -130,7 +130,7 @@ export class Sequence<Command> {
     this.#report("Exactly Once", sentence);
   }
 
-  /** Where the greatest index is that is not above `index`. */
+  /** The position of the greatest recorded index that is at most `index`. */
   #search(index: number): number {
     let [low, high] = [0, this.#indexes.length - 1];
     while (low < high) {

@@ -13,8 +13,8 @@ import { equalBytes } from "../../../runtime/bytes.ts";
 import type { Applied, TimePassed } from "./sequence.ts";
 
 /**
- * Applies `commands` to `machine`, which is new, and lets time pass in between as it has `passed`. Compares replies, and the answers
- * to the reads of `operations`.
+ * Replays `commands` and the time advances in `passed` on an empty reference machine, comparing its replies and answers
+ * with the cluster's.
  */
 export async function judgeAlone<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
@@ -37,7 +37,7 @@ export async function judgeAlone<C, R, Q, A>(
   }
 }
 
-/** Applies one command alone; returns the reply as bytes. */
+/** Applies one command as its own batch and returns the encoded reply. */
 export async function applyAlone<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   command: C,
@@ -63,9 +63,9 @@ async function applyOne<C, R, Q, A>(
 ): Promise<void> {
   const alone = await applyAlone(machine, command, { index: count, time });
   if (equalBytes(alone, reply)) return;
-  const sentence = `node ${by} replied ${show(reply)} to command ${count}, ${show(command)}, a machine alone ${
-    show(alone)
-  }`;
+  const sentence = `node ${by} replied ${show(reply)} to command ${count}, ${
+    show(command)
+  }, but the reference machine replied ${show(alone)}`;
   report("Same as One Machine", sentence);
 }
 
@@ -78,13 +78,16 @@ async function compare<C, R, Q, A>(
 ): Promise<readonly Answered<Q, A>[]> {
   const others = await answeredOtherwise(machine, reads);
   for (const read of others.filter(({ seen }) => seen.to <= count)) {
-    const sentence = `${nameOf(read)} was answered ${show(read.seen.answer)} behind ${count} commands`;
-    report("Same as One Machine", `${sentence}, a machine alone answers ${show(await askAgain(machine, read))}`);
+    const sentence = `${nameOf(read)} returned ${show(read.seen.answer)} after ${count} commands`;
+    report(
+      "Same as One Machine",
+      `${sentence}, but the reference machine answers ${show(await askAgain(machine, read))}`,
+    );
   }
   return others.filter(({ seen }) => seen.to > count);
 }
 
-/** The reads to which `machine` has another answer. */
+/** The reads that `machine` answers differently. */
 async function answeredOtherwise<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   reads: readonly Answered<Q, A>[],

@@ -12,10 +12,10 @@ import type { Replicas } from "./replicas.ts";
 import { isSame, show } from "./same.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 
-/** How many commands and queries compare two states. */
+/** The number of random commands and queries used to compare two states. */
 const PROBES = 5;
 
-/** Compares the nodes with `alone`, which has applied all commands, and will have applied more. */
+/** Compares each replica with the reference machine, which has applied all commands. Mutates the reference machine. */
 export async function judgeStates<C, R, Q, A>(
   world: SimWorld<C, R, Q, A>,
   replicas: Replicas<C, R, Q, A>,
@@ -43,7 +43,7 @@ export async function judgeStates<C, R, Q, A>(
     });
   }
   for (let probe = 0; probe < PROBES; probe++) await compareAnswers(app.query?.bind(app), alone, copies);
-  const restored = copies.filter((_, i) => i % 2 === 1); // the others still belong to their nodes
+  const restored = copies.filter((_, i) => i % 2 === 1); // the live state machines must not be mutated
   for (let probe = 1; probe <= PROBES; probe++) {
     await compareReplies(app.command(random), 2 * count + probe);
     await compareAnswers(app.query?.bind(app), alone, restored);
@@ -62,7 +62,7 @@ export async function judgeStates<C, R, Q, A>(
       if (isSame(answer, theirs)) continue;
       report(
         "Equal Replicas",
-        `in the end ${other.name} answers ${show(theirs)} to ${show(query)}, a machine alone ${show(answer)}`,
+        `in the end ${other.name} answers ${show(theirs)} to ${show(query)}, expected ${show(answer)}`,
       );
     }
   }
@@ -72,7 +72,7 @@ export async function judgeStates<C, R, Q, A>(
     for (const { name, machine } of restored) {
       const theirs = await applyAlone(machine, command, { index, time });
       if (equalBytes(reply, theirs)) continue;
-      const sentence = `in the end ${name} replies ${show(theirs)} to ${show(command)}, a machine alone ${show(reply)}`;
+      const sentence = `in the end ${name} replies ${show(theirs)} to ${show(command)}, expected ${show(reply)}`;
       report("Equal Replicas", sentence);
     }
   }

@@ -1,5 +1,5 @@
 /**
- * What a simulated network does to messages all the time.
+ * The continuous faults of the simulated network.
  *
  * @module
  */
@@ -16,7 +16,7 @@ export const GOOD_AGAIN: Partial<LinkConditions> = {
   snapshotBreaks: 0,
 };
 
-/** What holds during the whole run. */
+/** The network conditions during the fault phase. */
 export function usual({ faults }: Plan): Partial<LinkConditions> {
   const [leastDelayMs, mostDelayMs] = faults.delayMs;
   const { loss, duplication, reordering } = faults;

@@ -1,5 +1,5 @@
 /**
- * A simulated cluster as its faults see it, whatever it replicates.
+ * The application-independent view of a simulated cluster that the nemesis uses.
  *
  * @module
  */
@@ -13,25 +13,24 @@ import type { FaultyCluster, FaultyHost } from "../../trials/nemesis.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { DiskFault } from "../host/host.ts";
 
-/** A host with everything that can be done to it. */
+/** A simulated host and the faults that it supports. */
 export interface SimulatedHost extends FaultyHost, HostView {
-  /** Its node; null while it is not started. */
+  /** The client API, or null while the node is down. */
   readonly raft:
     | Pick<RaftNode<never, never, never, never>, "transferLeadership" | "changeMembers" | "compact" | "stopped">
     | null;
-  /** Whether it must not start any more, since its disk is damaged. */
+  /** Whether the disk is too corrupt for the node to restart. */
   readonly lost: boolean;
-  /** The faults of its disk. */
   readonly diskFaults: ReadonlySet<DiskFault>;
-  /** Everything takes it up to `ms` longer. */
+  /** Delays every event by up to `ms` milliseconds. */
   slow(ms: number): void;
-  /** A sync that comes soon fails. */
+  /** Makes the next fsync fail. */
   failSync(): void;
-  /** Only so many bytes fit on the disk besides those that are there. */
+  /** Limits the free disk space to `room` bytes. */
   fill(room: number): void;
-  /** There is room again. */
+  /** Undoes `fill`. */
   makeRoom(): void;
-  /** Flips a bit while the machine is down; whether there was one. */
+  /** Flips a bit on a stopped host's disk. Returns whether a bit was flipped. */
   flip(where: number): Promise<boolean>;
 }
 
@@ -39,23 +38,23 @@ export interface FaultyWorld extends FaultyCluster<SimulatedHost> {
   readonly plan: Plan;
   readonly clock: Clock;
   readonly network: MemoryNetwork;
-  /** The one that leads, in the newest term. */
+  /** The leader with the highest term. */
   readonly leader: SimulatedHost | null;
   /** The newest configuration that is committed, as far as running nodes know. */
   readonly configuration: Configuration | null;
   /** Whether the run is over because something failed. */
   readonly failed: boolean;
-  /** Work beside the run: if it fails, so does the run. */
+  /** Fails the run if the background task rejects. */
   watch(work: Promise<unknown>): void;
-  /** A new host with a new number and an empty disk. */
+  /** Adds a host with a new ID and an empty disk. */
   newHost(): SimulatedHost;
   /**
-   * Whether all other members remember the data folder of this node, and so will notice that it has another one, and know
-   * that everything up to `commit` is committed, durably.
+   * Whether every other member has durably recorded this node's data directory ID, and so would detect a wiped disk,
+   * and a commit index of at least `commit`.
    */
   canDoWithout(id: NodeId, commit: number): Promise<boolean>;
-  /** A host has lost its disk: after `afterMs` its node comes up with an empty one, for `ms`. */
+  /** Wipes a host's disk. After `afterMs`, the node runs with the empty disk for `ms`. */
   lose(id: NodeId, afterMs: number, ms: number): Promise<void>;
-  /** The machine is not needed any more. */
+  /** Shuts a host down permanently. */
   retire(id: NodeId): void;
 }

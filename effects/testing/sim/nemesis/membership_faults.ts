@@ -1,7 +1,7 @@
 /**
- * Faults of the membership: members leave, come back, become learners or voters, or lose their disks.
+ * Membership faults: members are added, removed, promoted, demoted or lose their disks.
  *
- * Never more than a minority of the voters lose their disks at the same time: Raft promises nothing beyond that.
+ * At most a minority of voters lose their disks at once, because Raft guarantees nothing beyond that.
  *
  * @module
  */
@@ -14,12 +14,12 @@ import { addressOf } from "../host/environment.ts";
 export class Membership {
   readonly #cluster: FaultyWorld;
   readonly #operator: Operator;
-  /** Machines that are lost, or may be when they start again, and are not replaced yet. */
+  /** Hosts that have or may have lost data and are not replaced yet. */
   readonly #losses = new Set<NodeId>();
   readonly #replaced = new Set<NodeId>();
   /**
-   * Hosts that may come up with an empty disk. Nobody joins meanwhile: a new member may not know yet that they had
-   * another data folder before.
+   * Hosts that may restart with an empty disk. No node joins meanwhile, because a new member might not know their
+   * previous data directory IDs.
    */
   readonly #withoutData = new Set<NodeId>();
 
@@ -28,12 +28,12 @@ export class Membership {
     this.#operator = new Operator(cluster, cluster.chance("operator"), cluster.plan.electionMs);
   }
 
-  /** Whether everything that was begun is done. */
+  /** Whether all membership changes and replacements have finished. */
   get idle(): boolean {
     return this.#losses.size === 0 && this.#operator.idle;
   }
 
-  /** Whether the cluster survives the loss of this host, and will refuse a node with its number and an empty disk. */
+  /** Whether the cluster can survive losing this host's disk, and would refuse the node if it returned empty. */
   async canLose(host: SimulatedHost): Promise<boolean> {
     return this.#canSpare(host) && await this.#cluster.canDoWithout(host.id, this.#operator.changedAt) &&
       this.#canSpare(host);
@@ -45,7 +45,7 @@ export class Membership {
     return !this.#losses.has(id) && this.#losses.size + 1 <= Math.floor((configuration.voters.length - 1) / 2);
   }
 
-  /** The machine may be lost. */
+  /** Counts the host as lost until `keep` is called or the host is replaced. */
   risk({ id }: SimulatedHost): void {
     this.#losses.add(id);
     this.#withoutData.add(id);
@@ -56,10 +56,7 @@ export class Membership {
     this.#withoutData.delete(id);
   }
 
-  /**
-   * The host has lost its disk: its node tries to come back with an empty one after `forMs`, and then a new node replaces
-   * it.
-   */
+  /** Wipes the host's disk. The node tries to rejoin after `forMs`, and a new node then replaces it. */
   replace(host: SimulatedHost, forMs: number): void {
     const { id } = host;
     if (this.#replaced.has(id)) return;
@@ -68,7 +65,7 @@ export class Membership {
     this.#cluster.watch(this.#replace(id, forMs));
   }
 
-  /** A member leaves, comes or changes its part, unless too few voters would be left or something is under way. */
+  /** Starts a membership change, unless one is in progress or too few voters would remain. */
   change(host: SimulatedHost, change: "remove" | "demote" | "add" | "swap"): void {
     const { configuration } = this.#cluster;
     if (configuration === null || isJoint(configuration) || !this.idle) return;
@@ -128,7 +125,7 @@ export class Membership {
     this.#operator.take({ name, changes, done: () => void this.#losses.delete(id) });
   }
 
-  /** A new node comes in the place of another one. */
+  /** Starts a new node and returns the change that swaps it for node `id`. */
   #exchange(id: NodeId): [string, (now: Configuration) => { add?: Map<NodeId, string>; remove?: NodeId[] } | null] {
     const newcomer = this.#newcomer().id;
     return [`node ${newcomer} takes the place of node ${id}`, ({ members, voters }) => {

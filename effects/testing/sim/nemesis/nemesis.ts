@@ -1,6 +1,5 @@
 /**
- * Carries out the events of a plan on a simulated cluster, also those that no other cluster can have, and ends all faults at the
- * end.
+ * Injects a plan's events, including simulation-only faults, and heals the cluster afterwards.
  *
  * @module
  */
@@ -13,22 +12,20 @@ import { Membership } from "./membership_faults.ts";
 /** Election timeouts after which a disk on which a bit has flipped is replaced. */
 const TRUST = 10;
 
-/** Something that happens to a node, and lasts. */
 type Lasting = PlannedEvent & { readonly forMs: number };
 
-/** A node is slow until its process ends. */
+/** A slowdown, which ends early if the process exits. */
 interface Slowness {
   readonly host: SimulatedHost;
   readonly incarnation: number;
   readonly delayMs: number;
 }
 
-/** Carries a plan out. */
 export class SimulatedNemesis {
   readonly #cluster: FaultyWorld;
   readonly #membership: Membership;
   readonly #nemesis: Nemesis<SimulatedHost>;
-  /** What makes nodes slow just now, the newest last. */
+  /** The active slowdowns, newest last. */
   readonly #slownesses = new Set<Slowness>();
   #over = false;
 
@@ -38,7 +35,7 @@ export class SimulatedNemesis {
     this.#nemesis = new Nemesis(cluster);
   }
 
-  /** Whether every change of the membership that was begun is done. */
+  /** Whether all operator actions have finished. */
   get idle(): boolean {
     return this.#membership.idle;
   }
@@ -50,10 +47,7 @@ export class SimulatedNemesis {
     for (const event of plan.events) clock.after(event.at, () => this.#over || watch(this.#happen(event)));
   }
 
-  /**
-   * Ends all faults, and from now on starts every node that is down, also those that stop later because of an earlier
-   * fault.
-   */
+  /** Ends all faults and keeps restarting stopped nodes, including those that an earlier fault stops later. */
   heal(): void {
     this.#over = true;
     const { hosts, links, network, watch } = this.#cluster;
@@ -114,20 +108,20 @@ export class SimulatedNemesis {
     host.slow(delayMs);
     await this.#cluster.sleep(forMs);
     this.#slownesses.delete(slowness);
-    if (this.#over || host.incarnation !== incarnation) return; // another process is slow for reasons of its own
+    if (this.#over || host.incarnation !== incarnation) return; // the slowdown ended with its process
     const left = [...this.#slownesses].findLast((other) => other.host === host && other.incarnation === incarnation);
     host.slow(left?.delayMs ?? 0);
   }
 
   async #failSync(host: SimulatedHost, forMs: number): Promise<void> {
     if (!host.up || host.diskFaults.size > 0) return;
-    this.#cluster.tell(`The next sync of node ${host.id} will fail.`);
+    this.#cluster.tell(`The next fsync of node ${host.id} will fail.`);
     host.failSync();
     await this.#cluster.sleep(forMs);
     await this.#nemesis.startAgain(host, 0);
   }
 
-  // A full disk shows when a new file is begun: a segment of the log, or a snapshot. Then there is room again.
+  // A full disk is noticed only when a log segment or snapshot is created, so force a snapshot.
   async #fill(host: SimulatedHost, event: Lasting): Promise<void> {
     if (!host.up || host.diskFaults.size > 0) return;
     this.#cluster.tell(`The disk of node ${host.id} becomes full.`);
@@ -156,7 +150,7 @@ export class SimulatedNemesis {
     this.#membership.replace(host, electionMs);
   }
 
-  // In half of all cases another node restarts while the one with the empty disk is there: it has to refuse that one, too.
+  // Half of the time another node restarts meanwhile, to check that it still refuses the wiped node.
   async #wipe(host: SimulatedHost, event: Lasting): Promise<void> {
     if (!await this.#membership.canLose(host)) return;
     this.#nemesis.note({ type: "wipedDisks", at: event.at, node: host.id, forMs: event.forMs });
@@ -182,7 +176,7 @@ export class SimulatedNemesis {
     this.#cutLog(host);
   }
 
-  // It may fail if the node stops meanwhile, or if its disk has a fault.
+  // Compaction may fail only if the node stops or has a disk fault.
   #cutLog(host: SimulatedHost): void {
     const { raft } = host;
     if (raft === null) return;
@@ -190,7 +184,7 @@ export class SimulatedNemesis {
     void raft.stopped.then(() => stopped = true);
     this.#cluster.watch(
       raft.compact().catch(async (error) => {
-        await this.#cluster.sleep(0); // a node that stops says so when everything that waits for it was told
+        await this.#cluster.sleep(0); // `stopped` resolves after pending requests are rejected
         if (!stopped && host.raft === raft && host.diskFaults.size === 0) throw error;
       }),
     );

@@ -1,5 +1,5 @@
 /**
- * Changes the membership as an operator does: one change after the other, each tried again until it is done.
+ * A simulated operator that makes one membership change at a time and retries until it succeeds.
  *
  * @module
  */
@@ -10,14 +10,13 @@ import type { FaultyWorld } from "./faulty_world.ts";
 
 /** A change of the membership. */
 export interface Job {
-  /** What it is, for the trace. */
+  /** A description for the trace. */
   readonly name: string;
-  /** What is left to do where the configuration is this one; nothing if it is done. */
+  /** The changes still needed in this configuration, or null if the job is done. */
   readonly changes: (configuration: Configuration) => MemberChanges | null;
   readonly done?: () => void;
 }
 
-/** Does one job after the other. */
 export class Operator {
   readonly #cluster: FaultyWorld;
   readonly #random: Random;
@@ -25,8 +24,8 @@ export class Operator {
   readonly #jobs: Job[] = [];
   #working = false;
   /**
-   * Everything up to this entry was applied where the last change was done. Before the others know that it is committed, they
-   * would go on with the configuration before.
+   * The leader's applied index when the last change finished. A node whose durable commit index is lower would restart
+   * with the previous configuration.
    */
   changedAt = 0;
 
@@ -36,12 +35,11 @@ export class Operator {
     this.#electionMs = electionMs;
   }
 
-  /** Whether there is nothing to do. */
   get idle(): boolean {
     return this.#jobs.length === 0;
   }
 
-  /** Does `job` after all others. */
+  /** Enqueues a job. */
   take(job: Job): void {
     this.#jobs.push(job);
     if (!this.#working) this.#cluster.watch(this.#work());
@@ -74,13 +72,13 @@ export class Operator {
     }
   }
 
-  // Mostly the leader, which is as good as any other node.
+  // Usually asks the leader, and sometimes another node to exercise forwarding.
   async #ask(changes: MemberChanges): Promise<void> {
     const { leader, up } = this.#cluster;
     const any = up[Math.floor(this.#random.next() * up.length)];
     const asked = this.#random.next() < 0.3 ? any : leader;
     const timeoutMs = 4 * this.#electionMs;
     const answer = asked?.raft?.changeMembers(changes, { timeoutMs });
-    await Promise.race([answer, this.#cluster.sleep(2 * timeoutMs)]); // a node whose process ends answers nobody
+    await Promise.race([answer, this.#cluster.sleep(2 * timeoutMs)]); // a crashed node never answers
   }
 }

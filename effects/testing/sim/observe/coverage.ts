@@ -1,5 +1,5 @@
 /**
- * Which messages the nodes of a simulation took in which roles, and which they should have taken.
+ * Coverage of (message type, role) pairs, and the pairs that are exempt from it.
  *
  * @module
  */
@@ -11,64 +11,60 @@ import type { Pair, Tally } from "./outcome.ts";
 /** All roles. */
 export const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
 
-/** Why a node of a role need not take a message of a type, however many runs there are. */
+/** Why a pair is exempt from required coverage. */
 interface Unusual {
-  /** Whether it cannot occur at all; otherwise it is rare. */
+  /** True if the pair is unreachable, false if it is only rare. */
   readonly never: boolean;
-  /** Why, in words. */
   readonly reason: string;
 }
 
 /** The roles in which a message is unusual. */
 type Roles = Readonly<Partial<Record<RoleName, Unusual>>>;
 
-/** It cannot occur in any role. */
+/** Marks a message as unreachable in every role. */
 function never(reason: string): Roles {
   const unusual = { never: true, reason };
   return { follower: unusual, preCandidate: unusual, candidate: unusual, leader: unusual };
 }
 
-/** It is rare in these roles. */
+/** Marks a message as rare in these roles. */
 function rare(reason: string, ...roles: readonly RoleName[]): Roles {
   return Object.fromEntries(roles.map((role) => [role, { never: false, reason }]));
 }
 
 const NO_FORWARDING = "nodes forward requests of their clients themselves, outside of the reducer";
-const BY_TICKS = "only tests say this: in a node, ticks do the same";
+const BY_TICKS = "only tests send this message; running nodes use ticks";
 const LATE_ANSWER =
   "the answer to a leader arrives when that one has stepped down, and its election timeout has passed";
 const LATE_SNAPSHOT = "a snapshot arrives when its receiver no longer follows the sender";
-const LATE_WORK = "the host completes its work when the election timeout of the node has passed meanwhile";
+const LATE_WORK = "the node's election timeout fires before the host completes its work";
 
-/**
- * The messages that some roles do not take in every large number of runs, and why. Messages of peers can be late, and so
- * reach every role.
- */
+/** The exempt pairs. Peer messages can be delayed, so they can reach every role. */
 const UNUSUAL: Readonly<Partial<Record<MessageType, Roles>>> = {
   AppendResponse: rare(LATE_ANSWER, "preCandidate", "candidate"),
   RequestVoteResponse: rare("the vote arrives when the candidate has given up and begins anew", "preCandidate"),
   HeartbeatResponse: rare(LATE_ANSWER, "candidate"),
   InstallSnapshot: rare(LATE_SNAPSHOT, "preCandidate", "candidate", "leader"),
-  TimeoutNow: rare("the node that is to lead already campaigns", "preCandidate", "candidate", "leader"),
+  TimeoutNow: rare("the transfer target is already campaigning", "preCandidate", "candidate", "leader"),
   ForwardedPropose: never(NO_FORWARDING),
   ForwardedReadIndex: never(NO_FORWARDING),
   ReadIndexResponse: never(NO_FORWARDING),
   ForwardedTransferLeader: never(NO_FORWARDING),
   Campaign: {
     ...never(BY_TICKS),
-    ...rare("two candidates share the votes, and one of them campaigns again", "follower", "preCandidate", "candidate"),
+    ...rare("a candidate campaigns again after a split vote", "follower", "preCandidate", "candidate"),
   },
   Beat: never(BY_TICKS),
   CheckQuorum: never(BY_TICKS),
   Propose: {
-    candidate: { never: true, reason: "only leaders are asked, and a candidate has none in its term" },
+    candidate: { never: true, reason: "proposals go only to a leader, and a candidate's term has none" },
   },
   ReadIndex: {
-    ...rare("a leader steps down just when it asks", "follower", "preCandidate"),
+    ...rare("a leader steps down just as it requests a read index", "follower", "preCandidate"),
     candidate: { never: true, reason: "only a leader asks, and it cannot become a candidate at the same instant" },
   },
   TransferLeader: rare("the operator asks a node that does not lead any more", "follower", "preCandidate", "candidate"),
-  ForgetLeader: never("only tests say this"),
+  ForgetLeader: never("only tests send this message"),
   SnapshotStatus: rare(LATE_WORK, "follower", "preCandidate", "candidate"),
   ApplyConfChange: rare(LATE_WORK, "preCandidate", "candidate"),
   Persisted: rare(LATE_WORK, "preCandidate", "candidate"),
@@ -81,19 +77,19 @@ const UNUSUAL: Readonly<Partial<Record<MessageType, Roles>>> = {
 /** All messages, those of peers first. */
 export const MESSAGE_TYPES: readonly MessageType[] = TAGS.names;
 
-/** Why no node of `role` takes a message of `type`; null if one can. */
+/** Why a node in `role` never handles a message of `type`, or null if it can. */
 export function whyUnreachable(type: MessageType, role: RoleName): string | null {
   const unusual = UNUSUAL[type]?.[role];
   return unusual?.never ? unusual.reason : null;
 }
 
-/** Why a node of `role` rarely takes a message of `type`; null if that is frequent, or impossible. */
+/** Why a node in `role` rarely handles a message of `type`, or null if the pair is common or unreachable. */
 export function whyRare(type: MessageType, role: RoleName): string | null {
   const unusual = UNUSUAL[type]?.[role];
   return unusual === undefined || unusual.never ? null : unusual.reason;
 }
 
-/** The pairs that have occurred although they count as impossible. */
+/** The pairs that occurred although they are listed as unreachable. */
 export function unexpectedPairs(coverage: Tally["coverage"]): readonly Pair[] {
   return MESSAGE_TYPES.flatMap((type) =>
     ROLES.flatMap((role): readonly Pair[] => {
@@ -103,7 +99,7 @@ export function unexpectedPairs(coverage: Tally["coverage"]): readonly Pair[] {
   );
 }
 
-/** The pairs that did not occur: those that have to in a large number of runs, and those that are rare. */
+/** The pairs that did not occur, split into required (`missing`) and `rare`. */
 export function missingPairs(
   coverage: Tally["coverage"],
 ): { readonly missing: readonly Pair[]; readonly rare: readonly Pair[] } {

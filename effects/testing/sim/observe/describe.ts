@@ -1,5 +1,5 @@
 /**
- * A plan and its failure as sentences, for people.
+ * Formats plans and failures.
  *
  * @module
  */
@@ -7,11 +7,11 @@ import { describeEvent, inSeconds } from "../../trials/describe_event.ts";
 import type { Failure } from "./outcome.ts";
 import type { Plan } from "../plan/plan.ts";
 
-/** The smallest plan that was found which fails in the same way. */
+/** The result of shrinking a failed plan. */
 export interface Smallest {
-  /** The plan. */
+  /** The smallest failing plan found. */
   readonly plan: Plan;
-  /** How it fails. */
+  /** The failure of that plan. */
   readonly failure: Failure;
   /** How many runs the search took. */
   readonly runs: number;
@@ -19,30 +19,32 @@ export interface Smallest {
 
 /** A run that failed. */
 export interface FailedRun {
-  /** Its seed. */
+  /** The run's seed. */
   readonly seed: number;
-  /** What was wrong. */
+  /** The violated check. */
   readonly failure: Failure;
-  /** What somebody has to write to run it again. */
+  /** The command or code that reproduces the run. */
   readonly repeat: string;
-  /** The folder of its recording; none if it was not recorded. */
+  /** The directory of the recordings, if any. */
   readonly recording?: string | null;
-  /** Why it was not recorded although it should have been. */
+  /** The error message, if writing the recordings failed. */
   readonly unrecorded?: string | null;
-  /** The smallest schedule; none if it was not looked for. */
+  /** The shrunk plan, or null if shrinking was skipped. */
   readonly smallest: Smallest | null;
-  /** Whether the run was another one when it was run again; it was the same if it is not given. */
+  /** True if rerunning the plan produced a different run. */
   readonly unrepeatable?: boolean;
 }
 
-/** At most so many of the last lines are shown. */
+/** The number of trace lines shown. */
 const LAST_LINES = 25;
 
 const UNREPEATABLE =
-  "It does not repeat itself: the same plan, run again, was another run. The application (its state machine, `command`, " +
-  "`query` or `judge`) takes the time or chance from elsewhere than from what it is given, or keeps something from run to run.";
+  "The run is not reproducible: the same plan gave a different trace. The application (its state machine, `command`, " +
+  "`query` or `judge`) uses a clock or random source other than the injected ones, or keeps state between runs.";
 
-/** A failed run: what was wrong, how to repeat it, where its recording is, the smallest schedule, and what happened last. */
+/**
+ * Formats a failed run: the violation, how to reproduce it, its recordings, the shrunk plan and the end of the trace.
+ */
 export function tellFailure(
   { seed, failure, repeat, recording, unrecorded, smallest, unrepeatable }: FailedRun,
 ): readonly string[] {
@@ -62,15 +64,14 @@ export function tellFailure(
   ];
 }
 
-/** What was wrong, and when. */
 function describeFailure({ check, sentence, at }: Failure): string {
   return `At ${inSeconds(at)} "${check}" was violated: ${/[.!?]$/.test(sentence) ? sentence : `${sentence}.`}`;
 }
 
-/** A plan in lines: its size, what holds all the time, and a line for each event. */
+/** Formats a plan: its size, its continuous faults and one line per event. */
 export function describePlan(plan: Plan): readonly string[] {
   const { nodes, clients, ms, leaseReads } = plan;
-  const reads = leaseReads ? ", leaders answer reads by their lease" : "";
+  const reads = leaseReads ? ", lease reads" : "";
   return [
     `${many(nodes, "node")}, ${many(clients, "client")}, ${inSeconds(ms)}${reads}`,
     ...describeConstant(plan),
@@ -78,19 +79,19 @@ export function describePlan(plan: Plan): readonly string[] {
   ];
 }
 
-/** What holds during the whole run. */
+/** Formats the continuous faults. */
 function describeConstant({ faults, seed }: Plan): readonly string[] {
   const { loss, duplication, reordering, clientRetries, clockDrift, delayMs, syncMs } = faults;
   const shares: readonly (readonly [number, string])[] = [
     [loss, "of all messages are lost"],
     [duplication, "of all messages arrive twice"],
-    [reordering, "of all messages are overtaken"],
+    [reordering, "of all messages are reordered"],
     [clientRetries, "of all requests are sent a second time"],
-    [clockDrift, "is what the rates of clocks differ by, at the most"],
+    [clockDrift, "maximum clock drift"],
   ];
   return [
     ...shares.filter(([share]) => share > 0).map(([share, what]) => `${Number((100 * share).toFixed(2))} % ${what}`),
-    `messages take ${span(delayMs)}, syncs ${span(syncMs)}; chance comes from seed ${seed}`,
+    `network latency ${span(delayMs)}, fsync latency ${span(syncMs)}, seed ${seed}`,
   ];
 }
 

@@ -1,5 +1,5 @@
 /**
- * Hears of every step of every node: hands it to the checks, counts it, and adds it to the trace.
+ * Passes every reducer step to the invariant checks, the counters and the trace.
  *
  * @module
  */
@@ -12,7 +12,6 @@ import type { Trace } from "./trace.ts";
 import { type FaultName, noFaults } from "../../trials/faults.ts";
 import type { Pair } from "./outcome.ts";
 
-/** What an observer tells what it sees. */
 export interface ObserverParts {
   readonly checks: readonly Check[];
   readonly cluster: ClusterView;
@@ -24,7 +23,7 @@ export class Observer {
   readonly counted = { steps: 0, elections: 0, commits: 0, snapshotsRestored: 0, faults: noFaults() };
   readonly #parts: ObserverParts;
   readonly #pairs = new Map<Message["type"], Map<RoleName, number>>();
-  // The checks that take each kind of step. Most take only a few kinds, and this is the hot path of a simulation.
+  // Checks are pre-filtered by hook, because this is the simulation's hot path.
   readonly #started: readonly Check[];
   readonly #stepped: readonly Check[];
   readonly #released: readonly Check[];
@@ -37,7 +36,7 @@ export class Observer {
     this.#released = checks.filter(({ released }) => released !== undefined);
   }
 
-  /** How often a node of a role took a message of a type. */
+  /** The number of messages handled, by type and role. */
   get coverage(): Readonly<Partial<Record<Pair, number>>> {
     const coverage: Partial<Record<Pair, number>> = {};
     for (const [type, roles] of this.#pairs) for (const [role, count] of roles) coverage[`${type} ${role}`] = count;
@@ -49,13 +48,11 @@ export class Observer {
     this.counted.faults[name]++;
   }
 
-  /** A node has started. */
   started(host: HostView, node: Node, outbox: Outbox): void {
     this.counted.commits = Math.max(this.counted.commits, node.commit);
     this.#ask(this.#started, (check) => check.started?.(host, node, outbox, this.#parts.cluster));
   }
 
-  /** A node has taken a message. */
   stepped(host: HostView, before: Node, message: Message, after: Node, outbox: Outbox): void {
     const { trace, cluster } = this.#parts;
     this.counted.steps++;
@@ -70,22 +67,20 @@ export class Observer {
     this.#ask(this.#stepped, (check) => check.stepped?.(step, cluster));
   }
 
-  /** A message leaves its node. */
+  /** Called when a node sends a message. */
   released(message: PeerMessage, host: HostView): void {
     this.#ask(this.#released, (check) => check.released?.(message, host, this.#parts.cluster));
   }
 
-  /** The machine of a node went down. */
   crashed(host: HostView): void {
     this.#ask(this.#parts.checks, (check) => check.crashed?.(host, this.#parts.cluster));
   }
 
-  /** A machine has lost its disk. */
   wiped(host: HostView): void {
     this.#ask(this.#parts.checks, (check) => check.wiped?.(host, this.#parts.cluster));
   }
 
-  /** What a node would find on the disk of its host. */
+  /** Called with the state that a node would recover from its disk. */
   audited(found: Recovered, host: HostView): void {
     this.#ask(this.#parts.checks, (check) => check.audited?.(found, host, this.#parts.cluster));
   }
@@ -103,7 +98,7 @@ export class Observer {
     this.#parts.trace.tell(`Node ${id} ${what} in term ${term}${leader} (${reason.type}).`);
   }
 
-  // A check that throws must not be taken for a failure of the node that it looks at.
+  // An exception in a check must not propagate into the node under test.
   #ask(checks: readonly Check[], ask: (check: Check) => void): void {
     for (const check of checks) {
       try {

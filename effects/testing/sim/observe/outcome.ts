@@ -1,5 +1,5 @@
 /**
- * What came of a run.
+ * The result types of a simulation.
  *
  * @module
  */
@@ -8,10 +8,10 @@ import type { RoleName } from "../../../../core/outbox.ts";
 import type { FaultName } from "../../trials/faults.ts";
 import type { Plan } from "../plan/plan.ts";
 
-/** A message type and the role of a node that has taken one. */
+/** A message type and the role of the node that handled it. */
 export type Pair = `${Message["type"]} ${RoleName}`;
 
-/** What was counted in a run, or in many. */
+/** Counters for one or more runs. */
 export interface Tally {
   /** How many runs. */
   readonly runs: number;
@@ -23,13 +23,13 @@ export interface Tally {
   readonly elections: number;
   /** Entries that were committed. */
   readonly commits: number;
-  /** Snapshots that nodes took over from others. */
+  /** Snapshots installed from a leader. */
   readonly snapshotsRestored: number;
-  /** Requests of clients by what came of them. */
+  /** Client requests by outcome. */
   readonly requests: { readonly answered: number; readonly rejected: number; readonly unknown: number };
   /** How often each fault happened. */
   readonly faults: Readonly<Record<FaultName, number>>;
-  /** How often a node of a role took a message of a type. */
+  /** The number of messages handled, by type and role. */
   readonly coverage: Readonly<Partial<Record<Pair, number>>>;
 }
 
@@ -37,28 +37,27 @@ export interface Tally {
 export interface Failure {
   /** The name of the check that was violated. */
   readonly check: string;
-  /** What was seen, in a sentence. */
+  /** A description of the violation. */
   readonly sentence: string;
   /** When, in simulated milliseconds. */
   readonly at: number;
-  /** What happened shortly before, a line each: faults, elections, crashes, commits, what clients were told. */
+  /** The last lines of the trace: faults, elections, crashes and client responses. */
   readonly story: readonly string[];
 }
 
-/** A run that is over. */
+/** A finished run. */
 export interface RunOutcome {
-  /** The run. */
+  /** The plan that was run. */
   readonly plan: Plan;
-  /** What was wrong; null if nothing was. */
+  /** The first violation, or null if the run passed. */
   readonly failure: Failure | null;
   /**
-   * A hash of what happened: 16 hexadecimal digits. Equal for equal plans, on every machine. It covers each line of the story;
-   * and of each step its instant, its node, the message, the role, term, commit and last index of the node afterwards, and
-   * the kinds of its effects by their first letters and lengths, not what is in them. With `fullTrace` it also covers the
-   * whole state of the node afterwards. What an effect says shows when another node takes it, or in the story.
+   * A hash of the run as 16 hexadecimal digits, equal for equal plans on every machine. It covers every trace line and,
+   * for each step, the time, node, input message, effect types, and resulting role, term, commit index and last index.
+   * With `fullTrace` it also covers the node's whole state.
    */
   readonly hash: string;
-  /** What was counted. */
+  /** The run's counters. */
   readonly tally: Tally;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Limits for the queues and logs of simulated nodes, and what checks them.
+ * Checks that the queues and logs of simulated nodes stay bounded.
  *
  * @module
  */
@@ -7,7 +7,6 @@ import { type Bounds, judgeStatus } from "../../invariants/mod.ts";
 import type { Status } from "../../../runtime/node/raft_node.ts";
 import type { Plan } from "../plan/plan.ts";
 
-/** Nodes that can be looked at. */
 interface Cluster {
   readonly plan: Plan;
   readonly failed: boolean;
@@ -15,21 +14,17 @@ interface Cluster {
   sleep(ms: number): Promise<void>;
 }
 
-/**
- * A log is not cut while a snapshot is on its way, since the receiver needs the entries behind it: it may be so much
- * longer then.
- */
+/** The extra log length allowed, in compaction intervals, because compaction waits while a snapshot is being sent. */
 const UNCUT = 10;
 
 /**
- * No client has more than two requests under way. There is twice that room, and some for the clients that test the
- * recovery.
+ * Each client has at most two requests in flight. The bounds allow twice that, plus the clients of the recovery check.
  */
 export function boundsOf({ clients, compaction: { entries, keep } }: Plan): Bounds {
   const requests = 4 * clients + 20;
-  // Requests whose clients have given up may wait for a majority, or to be applied.
+  // Abandoned requests may still be waiting to be committed or applied.
   const uncommitted = 5 * requests;
-  // A node that starts again applies everything that is in its log.
+  // A restarted node reapplies its whole log.
   const logLength = (1 + UNCUT) * entries + keep + uncommitted;
   return { logLength, unapplied: logLength, uncommitted, reads: requests, waiting: requests };
 }

@@ -1,12 +1,12 @@
 /**
- * What was counted in runs.
+ * Combines the counters of runs.
  *
  * @module
  */
 import { FAULT_NAMES, noFaults } from "../../trials/faults.ts";
 import type { Pair, Tally } from "./outcome.ts";
 
-/** Nothing was counted. */
+/** A tally with all counters at zero. */
 export function emptyTally(): Tally {
   return {
     runs: 0,
@@ -21,7 +21,7 @@ export function emptyTally(): Tally {
   };
 }
 
-/** What was counted in the runs of `a` and in those of `b`. */
+/** The sum of two tallies. */
 export function addTallies(a: Tally, b: Tally): Tally {
   const faults = noFaults();
   for (const name of FAULT_NAMES) faults[name] = a.faults[name] + b.faults[name];

@@ -47,7 +47,7 @@ export class Trace {
     if (this.#lines.length > 2 * LINES) this.#lines.splice(0, LINES);
   }
 
-  /** A node has taken a message. */
+  /** Adds a reducer step to the hash. */
   stepped(id: NodeId, message: Message, after: Node, outbox: Outbox): void {
     const hasher = this.#hasher;
     hasher.word(Math.round(this.#clock.now() * 1_000));

@@ -1,5 +1,5 @@
 /**
- * Makes the plan of a run out of its seed: how large everything is, and what goes wrong when.
+ * Derives a run's size, settings and fault schedule from its seed.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { checkPlanOptions, type PlanOptions } from "./plan_options.ts";
 
 export type { PlanOptions } from "./plan_options.ts";
 
-/** How far the rates of clocks may differ from 1 where leases rely on them: two of them then differ by a tenth at most. */
+/** The maximum clock drift with lease reads, which assume that two clocks' rates differ by at most a tenth. */
 const LEASE_DRIFT = 0.05;
 
 /** The plan of the run with this seed. Throws a `RangeError` if an option is out of range. */

@@ -1,32 +1,31 @@
 /**
- * The plan of a run: everything that its seed decides. The same plan is the same run, and a plan without some of its events is
- * another, smaller run.
+ * A plan fully determines a run. Removing events from it gives a smaller, still deterministic run.
  *
  * @module
  */
 import type { PlannedEvent } from "../../trials/events.ts";
 import type { Faults } from "../../trials/faults.ts";
 
-/** A plan. */
+/** The size, settings and fault schedule of one run. */
 export interface Plan {
-  /** The seed of all randomness that the plan does not decide itself. */
+  /** The seed of all random choices that the plan leaves open. */
   readonly seed: number;
-  /** The first members are 1 to `nodes`. */
+  /** The number of initial members, with IDs 1 to `nodes`. */
   readonly nodes: number;
-  /** How many clients work. */
+  /** The number of clients. */
   readonly clients: number;
-  /** Milliseconds with faults; afterwards all of them end, and the cluster has to recover. */
+  /** The duration of the fault phase in milliseconds. The cluster must recover afterwards. */
   readonly ms: number;
-  /** Milliseconds of an election timeout. */
+  /** The election timeout in milliseconds. */
   readonly electionMs: number;
   /** Milliseconds between two heartbeats. */
   readonly heartbeatMs: number;
-  /** Whether leaders answer reads by their lease. */
+  /** Whether lease reads are enabled. */
   readonly leaseReads: boolean;
-  /** After so many applied entries a node makes a snapshot, and how many entries it keeps behind it. */
+  /** A node takes a snapshot every `entries` applied entries and retains `keep` entries before it. */
   readonly compaction: { readonly entries: number; readonly keep: number };
-  /** What holds all the time: loss, duplication, reordering, delays, drift, retries. Rates are not looked at here. */
+  /** The continuous faults: loss, duplication, reordering, latency, drift and retries. Event rates are ignored. */
   readonly faults: Faults;
-  /** What happens, in order. */
+  /** The scheduled faults, in time order. */
   readonly events: readonly PlannedEvent[];
 }

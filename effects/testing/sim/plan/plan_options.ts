@@ -1,32 +1,30 @@
 /**
- * Options for plans, and their limits. A wrong value would cause no error later, but runs that prove nothing.
+ * Validates plan options. An invalid value would otherwise silently produce runs that test nothing.
  *
  * @module
  */
 import { CALM, type Faults } from "../../trials/faults.ts";
 import { MOST_SEED } from "./seeds.ts";
 
-/** What a plan is to be like. What is not given, the seed decides. */
+/** Options for {@linkcode makePlan}. The seed chooses any that are omitted. */
 export interface PlanOptions {
-  /** What goes wrong. */
+  /** The faults to inject. */
   readonly faults: Faults;
-  /** Simulated seconds in which it does; 60 if it is not given. */
+  /** The duration of the fault phase in simulated seconds. Default: 60. */
   readonly seconds?: number;
-  /** How many nodes; mostly five, sometimes three or four. */
+  /** The number of nodes. Default: 3 to 5. */
   readonly nodes?: number;
-  /** How many clients; two to eight. */
+  /** The number of clients. Default: 2 to 8. */
   readonly clients?: number;
-  /** Milliseconds of an election timeout. */
+  /** The election timeout in milliseconds. Default: 500 or 1,000. */
   readonly electionMs?: number;
-  /** Whether leaders answer reads by their lease. */
+  /** Whether lease reads are enabled. Default: in half of all seeds. */
   readonly leaseReads?: boolean;
 }
 
-/** The range of a number. */
+/** An inclusive range. */
 interface Limits {
-  /** The least. */
   readonly least: number;
-  /** The most. */
   readonly most: number;
 }
 
@@ -39,13 +37,13 @@ export const PLAN_LIMITS = {
 } as const;
 
 const PROBABILITY: Limits = { least: 0, most: 1 };
-/** Times in a minute. */
+/** Events per minute. */
 const RATE: Limits = { least: 0, most: 1_000 };
-/** Plans multiply it by four, and no clock may stand still. */
+/** Plans may quadruple the drift, and every clock's rate must stay positive. */
 const DRIFT: Limits = { least: 0, most: 0.2 };
 const MOST_DELAY_MS = 600_000;
 
-/** Throws a `RangeError` that names what cannot be used, and says what it may be. */
+/** Throws a `RangeError` for the first invalid option. */
 export function checkPlanOptions(seed: number, options: PlanOptions): void {
   const { clients, electionMs, faults, leaseReads, nodes, seconds } = options;
   checkWhole("seed", seed, { least: 0, most: MOST_SEED });
@@ -57,20 +55,20 @@ export function checkPlanOptions(seed: number, options: PlanOptions): void {
   checkFaults(faults);
 }
 
-/** Throws a `RangeError` if `value` is no whole number within `limits`. */
+/** Throws a `RangeError` unless `value` is an integer within `limits`. */
 export function checkWhole(option: string, value: unknown, limits: Limits): void {
   if (isWithin(value, limits) && Number.isInteger(value)) return;
-  refuse(option, value, `a whole number from ${limits.least} to ${limits.most}`);
+  refuse(option, value, `an integer from ${limits.least} to ${limits.most}`);
 }
 
-/** Throws the `RangeError` that says that `option` cannot be `value`, and what it may be. */
+/** Throws a `RangeError` that states the requirement and the given value. */
 export function refuse(option: string, value: unknown, allowed: string): never {
   const shown = typeof value === "object" || typeof value === "string" ? JSON.stringify(value) : String(value);
-  throw new RangeError(`Cannot use ${option}: ${shown} is not ${allowed}.`);
+  throw new RangeError(`${option} must be ${allowed}, got ${shown}.`);
 }
 
 function checkFaults(faults: Faults): void {
-  if (typeof faults !== "object" || faults === null) refuse("faults", faults, "a collection of faults");
+  if (typeof faults !== "object" || faults === null) refuse("faults", faults, "an object");
   for (const [name, value] of Object.entries(faults)) {
     const option = `faults.${name}`;
     switch (name) {
@@ -105,5 +103,5 @@ function checkSpan(option: string, value: unknown): void {
 }
 
 function isWithin(value: unknown, { least, most }: Limits): value is number {
-  return typeof value === "number" && value >= least && value <= most; // also false where it is no number
+  return typeof value === "number" && value >= least && value <= most; // false for NaN
 }

@@ -1,11 +1,11 @@
 /**
- * Named collections of faults.
+ * Named fault profiles.
  *
  * @module
  */
 import { CALM, type Faults } from "../../trials/faults.ts";
 
-/** The name of a collection. */
+/** The name of a fault profile. */
 export type ProfileName = "calm" | "network" | "disk" | "crash" | "members" | "chaos";
 
 const NETWORK: Partial<Faults> = {
@@ -42,7 +42,7 @@ const DISK: Partial<Faults> = {
 
 const MEMBERS: Partial<Faults> = { memberChanges: 6, transfers: 3, wipedDisks: 0.5, snapshots: 3 };
 
-/** What goes wrong, by name: nothing; the network; disks; nodes; the membership changes all the time; all of it. */
+/** The fault profiles. `calm` has no faults and `chaos` combines all the others. */
 export const PROFILES: Readonly<Record<ProfileName, Faults>> = {
   calm: CALM,
   network: { ...CALM, ...NETWORK },
@@ -52,5 +52,5 @@ export const PROFILES: Readonly<Record<ProfileName, Faults>> = {
   chaos: { ...CALM, ...NETWORK, ...CRASH, ...DISK, ...MEMBERS, wipedDisks: 1 },
 };
 
-/** The names. */
+/** The names of all profiles. */
 export const PROFILE_NAMES: readonly ProfileName[] = ["calm", "network", "disk", "crash", "members", "chaos"];

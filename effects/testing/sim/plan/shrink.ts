@@ -12,11 +12,11 @@ import type { Plan } from "./plan.ts";
 /** Whether a plan fails in the same way as the first one. */
 export type Fails = (plan: Plan) => Promise<boolean>;
 
-/** How much a search may cost. */
+/** The limits of shrinking. */
 export interface ShrinkBudget {
-  /** The most plans that are run. */
+  /** The maximum number of plans to run. */
   readonly runs: number;
-  /** When the first plan failed, in simulated milliseconds: the first thing to try is to end soon afterwards. */
+  /** When the original plan failed, in simulated milliseconds. Shrinking first tries to end the run there. */
   readonly failedAt?: number;
 }
 
@@ -26,20 +26,20 @@ export interface Shrunk {
   readonly plan: Plan;
   /** How many plans were run. */
   readonly runs: number;
-  /** Whether nothing that was tried makes it smaller: the budget has sufficed. */
+  /** Whether shrinking reached a local minimum within the budget. */
   readonly minimal: boolean;
 }
 
-/** Runs are cut to multiples of so many milliseconds, and no event to less. */
+/** Run lengths are rounded to this many milliseconds, which is also the shortest event duration. */
 const GRAIN = 50;
 
 /**
- * A change to a plan changes every random number that is drawn after it. So a smaller plan that does not fail by chance is
- * tried with so many other seeds.
+ * The number of extra seeds tried per candidate. Any change to a plan shifts later random choices, so a candidate can
+ * pass by luck.
  */
 const CHANCES = 3;
 
-/** The smallest plan that can be found from `plan`, which fails. */
+/** Shrinks a failing plan to the smallest one found for which `fails` is still true. */
 export async function shrinkPlan(plan: Plan, fails: Fails, budget: ShrinkBudget): Promise<Shrunk> {
   const search = new Search(plan, fails, budget.runs);
   if (budget.failedAt !== undefined && budget.failedAt < plan.ms) {
@@ -48,7 +48,7 @@ export async function shrinkPlan(plan: Plan, fails: Fails, budget: ShrinkBudget)
   for (let before: Plan | null = null; before !== search.plan && !search.spent;) {
     const isFirst = before === null;
     before = search.plan;
-    await search.repeat(quieter, CHANCES); // the more happens besides, the likelier it still fails
+    await search.repeat(quieter, CHANCES); // try this first, while the remaining events make a failure likely
     await dropEvents(search, isFirst ? 0 : CHANCES);
     await shorten(search);
     for (const simpler of SIMPLER) await search.repeat(simpler, CHANCES);
@@ -67,7 +67,7 @@ class Search {
   spent = false;
   readonly #fails: Fails;
   readonly #most: number;
-  /** Plans that do not fail, as text: a later round needs not run them again. */
+  /** Serialized plans that passed, which later rounds need not rerun. */
   readonly #good = new Set<string>();
 
   constructor(plan: Plan, fails: Fails, most: number) {
@@ -76,7 +76,7 @@ class Search {
     this.#most = most;
   }
 
-  /** Goes on with `candidate` if it fails, with its own seed or up to so many others, and says whether it does. */
+  /** Adopts `candidate` if it fails with its own seed or one of `chances` others. Returns whether it was adopted. */
   async take(candidate: Plan, chances = 0): Promise<boolean> {
     for (let more = 0; more <= chances; more++) {
       if (await this.#take({ ...candidate, seed: (candidate.seed + more) >>> 0 })) return true;
@@ -84,7 +84,7 @@ class Search {
     return false;
   }
 
-  /** Makes the plan simpler in one way, as often as it can be. */
+  /** Applies one simplification for as long as the plan still fails. */
   async repeat(simpler: Simpler, chances = 0): Promise<void> {
     for (let next = simpler(this.plan); next !== null && await this.take(next, chances);) next = simpler(this.plan);
   }
@@ -102,7 +102,7 @@ class Search {
   }
 }
 
-/** Takes events away until each that is left is needed. */
+/** Removes events until every remaining one is needed. */
 async function dropEvents(search: Search, chances: number): Promise<void> {
   const parts = partsOf(search.plan.events);
   for (let next = parts.next(); !next.done;) {
@@ -111,7 +111,7 @@ async function dropEvents(search: Search, chances: number): Promise<void> {
   }
 }
 
-/** Takes time away at the end, much at once first and then less. */
+/** Shortens the run in halving steps. */
 async function shorten(search: Search): Promise<void> {
   for (let ms = search.plan.ms / 2; ms >= GRAIN; ms /= 2) {
     const end = Math.floor((search.plan.ms - ms) / GRAIN) * GRAIN;
@@ -119,10 +119,10 @@ async function shorten(search: Search): Promise<void> {
   }
 }
 
-/** A simpler plan; null if it cannot be simpler in this way. */
+/** Returns a simpler plan, or null if the simplification does not apply. */
 type Simpler = (plan: Plan) => Plan | null;
 
-/** What goes wrong all the time. */
+/** The continuous faults. */
 const SHARES = ["loss", "duplication", "reordering", "clientRetries", "clockDrift"] as const;
 const NO_SHARES = { loss: 0, duplication: 0, reordering: 0, clientRetries: 0, clockDrift: 0 };
 
@@ -138,7 +138,7 @@ const SIMPLER: readonly Simpler[] = [
   constant("syncMs"),
 ];
 
-/** Nothing goes wrong all the time. */
+/** Disables all continuous faults. */
 function quieter(plan: Plan): Plan | null {
   return SHARES.some((name) => plan.faults[name] > 0) ? withFaults(plan, NO_SHARES) : null;
 }
@@ -166,7 +166,7 @@ function withNodes(plan: Plan, nodes: number): Plan {
   return { ...plan, nodes, events: plan.events.filter((event) => concerned(event).every((node) => node <= nodes)) };
 }
 
-/** The nodes that an event names. Masks say nothing about nodes that do not exist. */
+/** The node IDs that an event refers to. Masks are valid for any cluster size. */
 function concerned(event: PlannedEvent): readonly number[] {
   switch (event.type) {
     case "oneWayCuts":
@@ -198,7 +198,7 @@ function numbers(...targets: readonly (number | "leader")[]): readonly number[] 
   return targets.filter((target) => target !== "leader");
 }
 
-/** All faults end with the run: an event that would last longer is cut to that. */
+/** Clamps an event's duration to the end of the fault phase. */
 function overAtTheEnd(plan: Plan, index: number): Plan | null {
   const event = plan.events[index];
   const left = plan.ms - event.at;
