@@ -7,12 +7,12 @@
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { violated } from "../../replay/check.ts";
 import type { DurableState } from "../../runtime/host/durable_state.ts";
-import type { Commits } from "../invariants/committed.ts";
-import { demandDurableCommit } from "../invariants/disks.ts";
-import { ELECTION_SAFETY } from "../invariants/elections.ts";
-import { demandCommits } from "../invariants/leaders.ts";
-import { COMMITTED_STAYS, demandCommitted } from "../invariants/monotonic.ts";
-import { demandFreshRead } from "../invariants/reads.ts";
+import type { Commits } from "../../replay/invariants/committed.ts";
+import { demandDurableCommit } from "../../replay/invariants/disks.ts";
+import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
+import { demandCommits } from "../../replay/invariants/leaders.ts";
+import { COMMITTED_STAYS, demandCommitted } from "../../replay/invariants/monotonic.ts";
+import { demandFreshRead } from "../../replay/invariants/reads.ts";
 import { canonicalOnce } from "./canonical.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";

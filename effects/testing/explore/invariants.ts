@@ -3,12 +3,12 @@
  *
  * @module
  */
-import { DISK_INVARIANTS } from "../invariants/disks.ts";
-import { ELECTION_SAFETY } from "../invariants/elections.ts";
-import { LEADER_COMPLETENESS } from "../invariants/leaders.ts";
-import { LINEARIZABLE_READS } from "../invariants/reads.ts";
-import { STEP_CHECKS } from "../invariants/step_checks.ts";
-import { WHOLE_LOGS_MATCH } from "../invariants/whole_logs.ts";
+import { DISK_INVARIANTS } from "../../replay/invariants/disks.ts";
+import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
+import { LEADER_COMPLETENESS } from "../../replay/invariants/leaders.ts";
+import { LINEARIZABLE_READS } from "../../replay/invariants/reads.ts";
+import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
+import { WHOLE_LOGS_MATCH } from "../../replay/invariants/whole_logs.ts";
 
 /** The names of all invariants that every exploration checks. */
 export const EXPLORED_INVARIANTS: readonly string[] = [

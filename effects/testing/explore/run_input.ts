@@ -14,8 +14,8 @@ import { makeSnapshot } from "../../runtime/host/start_host.ts";
 import { type Machine, machineOf } from "../../runtime/host/applied_state.ts";
 import { firstConfiguration, timeless } from "./host_text.ts";
 import type { Input } from "./input.ts";
-import { demandDurableLog, demandDurablePromise, demandSoundWrite } from "../invariants/disks.ts";
-import { STEP_CHECKS } from "../invariants/step_checks.ts";
+import { demandDurableLog, demandDurablePromise, demandSoundWrite } from "../../replay/invariants/disks.ts";
+import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
 import type { Applied, Committed, HostOutcome, HostRules, Listener, ReadAnswer } from "./host_outcome.ts";
 import { started } from "./start_host.ts";
 

@@ -8,7 +8,7 @@
  */
 import type { Proposal } from "../../../core/entry.ts";
 import { Violation } from "../../replay/check.ts";
-import { demandMatch } from "../invariants/whole_logs.ts";
+import { demandMatch } from "../../replay/invariants/whole_logs.ts";
 import { encodeAction } from "./action.ts";
 import type { Limits } from "./bounds.ts";
 import { type Ghost, ghostText, NO_PAST, remember, withRead } from "./ghost.ts";

@@ -12,7 +12,7 @@ import type { Host } from "../../runtime/host/host.ts";
 import { startHost } from "../../runtime/host/start_host.ts";
 import type { Machine } from "../../runtime/host/applied_state.ts";
 import { firstConfiguration } from "./host_text.ts";
-import { DISK_INVARIANTS } from "../invariants/disks.ts";
+import { DISK_INVARIANTS } from "../../replay/invariants/disks.ts";
 import type { HostRules } from "./host_outcome.ts";
 
 /** The initial state of host `id`. */

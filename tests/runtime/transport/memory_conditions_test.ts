@@ -1,8 +1,8 @@
-/** Rules of a network in memory: what is replaced is forgotten, and what holds is the same. */
+/** Overriding the link conditions of an in-memory network. */
 import { assertEquals } from "@std/assert";
 import { Conditions, GOOD_CONDITIONS } from "../../../effects/runtime/transport/memory/network_conditions.ts";
 
-Deno.test("a rule that replaces others everywhere is in their place, however often it is set", () => {
+Deno.test("a fully overridden rule is discarded", () => {
   const conditions = new Conditions(GOOD_CONDITIONS);
   for (let i = 1; i <= 100; i++) {
     conditions.set({ mostDelayMs: i }, { from: 1 });
@@ -13,7 +13,7 @@ Deno.test("a rule that replaces others everywhere is in their place, however oft
   assertEquals([conditions.size, conditions.of(1, 2).mostDelayMs], [1, 7]);
 });
 
-Deno.test("a rule that replaces others in part, or at some places, leaves the rest of them", () => {
+Deno.test("a partly overridden rule keeps its other settings and links", () => {
   const conditions = new Conditions(GOOD_CONDITIONS);
   conditions.set({ loss: 0.1, mostDelayMs: 5 }, { from: 1 });
   conditions.set({ loss: 0.2 }, { from: 1 });

@@ -1,5 +1,5 @@
 /**
- * What a network in memory does to what is sent on it, on a simulated clock.
+ * Fault injection in the in-memory network, on a simulated clock.
  *
  * @module
  */
@@ -28,7 +28,7 @@ import {
   stop,
 } from "./world.ts";
 
-/** Sends `count` heartbeats from node 1 to node 2, a flush and a millisecond each, and returns which arrived, in order. */
+/** Sends `count` heartbeats from node 1 to node 2, one per millisecond, and returns them in arrival order. */
 async function sendMany(world: MemoryWorld, [a, b]: readonly Member[], count: number): Promise<readonly number[]> {
   const before = b.received.length;
   for (let i = 0; i < count; i++) {
@@ -41,8 +41,8 @@ async function sendMany(world: MemoryWorld, [a, b]: readonly Member[], count: nu
 
 const inOrder = (a: number, b: number): number => a - b;
 
-Deno.test("a network in memory", async (t) => {
-  await t.step("delivers everything at once and in order where nothing is wrong with it", async () => {
+Deno.test("the in-memory network", async (t) => {
+  await t.step("delivers immediately and in order by default", async () => {
     const world = memoryWorld();
     const members = await startCluster(world, 2);
     const before = world.clock.now();
@@ -52,7 +52,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("delays what leaves together by the same time, and keeps the order", async () => {
+  await t.step("delays a batch as a whole and preserves order", async () => {
     const world = memoryWorld({ leastDelayMs: 5, mostDelayMs: 40 });
     const members = await startCluster(world, 2);
     const before = world.clock.now();
@@ -65,7 +65,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("loses, doubles and reorders about as many as it is told to", async () => {
+  await t.step("drops, duplicates and reorders at the configured rates", async () => {
     const world = memoryWorld();
     const members = await startCluster(world, 2);
     world.network.set({ loss: 0.2 });
@@ -86,7 +86,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("does the same again with the same seed, and something else with another one", async () => {
+  await t.step("is deterministic for a seed and differs between seeds", async () => {
     const conditions: Partial<LinkConditions> = { loss: 0.1, duplication: 0.1, reordering: 0.1, mostDelayMs: 30 };
     const run = async (seed: number): Promise<readonly number[]> => {
       const world = memoryWorld(conditions, seed);
@@ -104,7 +104,7 @@ Deno.test("a network in memory", async (t) => {
     assertNotEquals(String(await run(5)), String(first));
   });
 
-  await t.step("has conditions for each way, and later ones count more", async () => {
+  await t.step("has per-link conditions, with later rules taking precedence", async () => {
     const world = memoryWorld();
     const members = await startCluster(world, 3);
     const [a, b, c] = members;
@@ -114,12 +114,12 @@ Deno.test("a network in memory", async (t) => {
     send(b, heartbeat(2, 1));
     await world.clock.advance(100);
     assertEquals(members.map(({ received }) => received.length), [1, 0, 1]);
-    assert(isConnected(a, 2), "not connected"); // nobody notices
+    assert(isConnected(a, 2), "not connected"); // message loss is silent
     assertEquals([a.unreachable, c.unreachable], [[], []]);
     await stop(world, ...members);
   });
 
-  await t.step("leaves no timer behind when its nodes are closed, whatever is on its way", async () => {
+  await t.step("leaks no timer when nodes close with messages in flight", async () => {
     const timers = new Set<() => void>();
     class CountingClock extends SimulatedClock {
       override after(ms: number, callback: () => void): Cancel {
@@ -134,7 +134,7 @@ Deno.test("a network in memory", async (t) => {
         };
       }
       override soon(callback: () => void): void {
-        super.after(0, callback); // what is done at once needs no timer
+        super.after(0, callback); // immediate callbacks do not count as timers
       }
     }
     const world = memoryWorld({ leastDelayMs: 5, mostDelayMs: 40 }, 1, new CountingClock());
@@ -148,7 +148,7 @@ Deno.test("a network in memory", async (t) => {
     assertEquals(timers.size, 0);
   });
 
-  await t.step("can be cut one way, which nobody is told, and what is on its way is lost", async () => {
+  await t.step("silently drops in-flight messages on a one-way cut", async () => {
     const world = memoryWorld({ leastDelayMs: 10, mostDelayMs: 10 });
     const members = await startCluster(world, 2);
     const [a, b] = members;
@@ -167,7 +167,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("can be cut into parts", async () => {
+  await t.step("can be partitioned", async () => {
     const world = memoryWorld();
     const members = await startCluster(world, 5);
     world.network.partition([[1, 2], [3, 4]]);
@@ -182,7 +182,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("does not connect nodes across a cut, and does so when it is healed", async () => {
+  await t.step("connects partitioned nodes only after healing", async () => {
     const world = memoryWorld();
     const [a, b] = [await start(world, 1), await start(world, 2)];
     world.network.cut(2, 1);
@@ -194,7 +194,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("tells of a node that has ended behind a cut only when that is healed", async () => {
+  await t.step("reports a partitioned node's exit only after healing", async () => {
     const world = memoryWorld();
     const [a, b] = await startCluster(world, 2);
     world.network.partition([[1], [2]]);
@@ -209,7 +209,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, a);
   });
 
-  await t.step("asks a filter about everything", async () => {
+  await t.step("passes all traffic through the filter", async () => {
     const world = memoryWorld();
     const inbox = new Inbox();
     const members = await startCluster(world, 2, { offerSnapshot: (_, message) => inbox.offer(message) });
@@ -231,13 +231,13 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("hands a doubled request over twice, and its answer once", async () => {
+  await t.step("delivers a duplicated request twice and its response once", async () => {
     const world = memoryWorld();
     const asked: Uint8Array[] = [];
     const members = await startCluster(world, 2, {
       request: (_, payload) => {
         const answer = bytesOf(1, asked.push(payload.slice()));
-        payload.fill(0); // which is no business of the other one
+        payload.fill(0); // must not affect the receiver
         return Promise.resolve(answer);
       },
     });
@@ -249,7 +249,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("loses requests and answers, and whoever asked waits until the signal aborts", async () => {
+  await t.step("leaves a lost request pending until its signal aborts", async () => {
     for (const lost of ["Request", "Response"]) {
       const world = memoryWorld();
       let asked = 0;
@@ -290,7 +290,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("sends a snapshot as fast as it is told to, and resumes it where it breaks", async () => {
+  await t.step("sends a snapshot at the configured rate and resumes after a break", async () => {
     const world = memoryWorld({ snapshotBytesPerMs: 1_000, snapshotBreaks: 0.2 });
     const inbox = new Inbox();
     const members = await startCluster(world, 2, { offerSnapshot: (_, message) => inbox.offer(message) });
@@ -304,7 +304,7 @@ Deno.test("a network in memory", async (t) => {
     await stop(world, ...members);
   });
 
-  await t.step("does not send a snapshot through a cut, nor to a node that ends meanwhile", async () => {
+  await t.step("fails a snapshot transfer across a partition or to a node that exits", async () => {
     for (const cut of [true, false]) {
       const world = memoryWorld({ snapshotBytesPerMs: 1_000 });
       const inbox = new Inbox();
@@ -321,11 +321,11 @@ Deno.test("a network in memory", async (t) => {
     }
   });
 
-  await t.step("has one transport at each address", async () => {
+  await t.step("refuses a second listener on an address", async () => {
     const world = memoryWorld();
     const a = await start(world, 1);
     const error = await start(world, 1).then(() => "none", String);
-    assertEquals(error, "Error: Cannot listen on node-1:1: somebody does already.");
+    assertEquals(error, "Error: Cannot listen on node-1:1: the address is already in use.");
     await stop(world, a);
     await stop(world, await start(world, 1));
   });

@@ -1,5 +1,5 @@
 /**
- * The workloads end as they do in etcd-io/raft and raft-rs, whose checksums these are.
+ * The workloads produce the same checksums as etcd-io/raft and raft-rs.
  *
  * @module
  */

@@ -33,13 +33,13 @@ function counting(fault: "none" | "batch" | "snapshot"): App<number, number> {
   return { machine: () => counter(fault), command: (random) => 1 + Math.floor(random.next() * 9) };
 }
 
-longTest("a state machine that is right passes", async () => {
+longTest("a correct state machine passes", async () => {
   const exploration = await explore({ terms: 1, proposals: 2, inFlight: 1 }, { app: counting("none") });
   assertExplored(exploration);
   assertArrayIncludes(exploration.invariants, ["Every node gives the same replies"]);
 });
 
-Deno.test("a state machine whose replies depend on the batches is found out", async () => {
+Deno.test("detects replies that depend on batch boundaries", async () => {
   const exploration = await explore({ terms: 1, proposals: 2, inFlight: 1 }, { app: counting("batch") });
   const error = assertThrows(() => assertExplored(exploration), ExplorationFailure);
   assertEquals(error.message.split("\n"), [
@@ -49,7 +49,7 @@ Deno.test("a state machine whose replies depend on the batches is found out", as
   ]);
 });
 
-longTest("a state machine whose snapshot lacks something is found out", async () => {
+longTest("detects an incomplete snapshot", async () => {
   const bounds = { terms: 1, proposals: 2, snapshots: 1, inFlight: 1 };
   assertExplored(await explore(bounds, { app: counting("none") }));
   const exploration = await explore(bounds, { app: counting("snapshot") });
@@ -61,7 +61,7 @@ longTest("a state machine whose snapshot lacks something is found out", async ()
   ]);
 });
 
-Deno.test("a command that cannot be decoded again is an error", async () => {
+Deno.test("a codec that cannot decode its own output is an error", async () => {
   const app: App<number, number> = { ...counting("none"), command: () => NaN };
   let message = "";
   try {

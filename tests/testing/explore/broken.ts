@@ -7,13 +7,13 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Effect, type Message, type Node, start, type Step, step } from "../../../core/mod.ts";
 import type { ExploreOptions } from "../../../effects/testing/explore/mod.ts";
 
-/** Votes for everybody who asks. */
+/** Grants every vote request. */
 export function votesTwice(before: Node, message: Message): Step {
   const forgets = message.type === "RequestVote" && message.term === before.term && before.role === "follower";
   return step(forgets ? { ...before, vote: O.none, lead: O.none } : before, message);
 }
 
-/** Does not look at its vote when it starts. */
+/** Forgets its vote on restart. */
 export const forgetsItsVote: ExploreOptions["start"] = (settings, durable) => {
   const { hardState } = durable;
   if (O.isNone(hardState)) return start(settings, durable);
@@ -36,7 +36,7 @@ export function acknowledgesAtOnce(before: Node, message: Message): Step {
   ];
 }
 
-/** Throws away the end of its log when it is elected. */
+/** Truncates its log on a heartbeat. */
 export function replacesItsLog(before: Node, message: Message): Step {
   const [after, outbox] = step(before, message);
   if (message.type !== "Heartbeat" || after.role !== "follower") return [after, outbox];

@@ -17,12 +17,12 @@ async function run(...args: readonly string[]): Promise<{ readonly code: number;
   return { code, output };
 }
 
-/** What the table says behind `name`. */
+/** The text of the table row called `name`. */
 function lineOf({ lines }: CapturedOutput, name: string): string {
   return lines.find((line) => line.startsWith(name))?.slice(12).trim() ?? "";
 }
 
-Deno.test("explore writes a table, and 0 if all is well", async () => {
+Deno.test("explore prints a table and exits with 0", async () => {
   const { code, output } = await run("--terms", "1", "--proposals", "1", "--in-flight", "1");
   assertEquals([code, output.errors], [0, []]);
   const names = output.lines.map((line) => line.slice(0, 12).trim()).filter((name) => name !== "");
@@ -48,7 +48,7 @@ Deno.test("explore --preset checks the number of states", async () => {
   assertEquals([code, lineOf(output, "recorded")], [0, "5,089 states for the preset small"]);
 });
 
-Deno.test("explore says that it compares nothing where other options change a preset", async () => {
+Deno.test("explore skips the state count check when options override the preset", async () => {
   const changed: readonly (readonly [args: readonly string[], names: string])[] = [
     [["--terms", "1"], "--terms"],
     [["--nodes", "2", "--in-flight", "1"], "--nodes, --in-flight"],
@@ -72,15 +72,15 @@ Deno.test("explore --json writes one object", async () => {
   assertGreater(states, 100);
 });
 
-Deno.test("explore --max-states stops early, which is no failure", async () => {
+Deno.test("explore --max-states stops early without failing", async () => {
   const { code, output } = await run("--proposals", "2", "--max-states", "100");
-  assertEquals([code, lineOf(output, "states")], [0, "100, and there are more"]);
-  assertMatch(lineOf(output, "invariants"), /hold in the states that were looked at$/);
+  assertEquals([code, lineOf(output, "states")], [0, "100 (incomplete)"]);
+  assertMatch(lineOf(output, "invariants"), /hold in the visited states$/);
   assertMatch(lineOf(output, "proven"), /^nothing: it stopped early/);
   assertMatch(output.lines.join("\n"), /: not so far$/m);
 });
 
-Deno.test("explore says what it cannot be told, with exit code 2", async () => {
+Deno.test("explore rejects invalid options with exit code 2", async () => {
   const bad: readonly (readonly [args: readonly string[], sentence: string])[] = [
     [["--preset", "none"], '--preset: "none"'],
     [["--crashes", "many"], '--crashes: "many"'],
@@ -99,11 +99,14 @@ Deno.test("explore says what it cannot be told, with exit code 2", async () => {
 Deno.test("a goal that is never reached is a failure of the command", async () => {
   const output = new CapturedOutput();
   assertEquals(await exploreCommand.run({ terms: "1", proposals: "1", timeouts: "0" }, output), 1);
-  assertMatch(output.lines.at(-1) ?? "", /^In no state it is true that a leader is elected in term 1/);
+  assertMatch(output.lines.at(-1) ?? "", /^Goals not reached: a leader is elected in term 1/);
 });
 
-Deno.test("explore --recovery says from how many sets of machines it was tried", async () => {
+Deno.test("explore --recovery reports the number of host combinations checked", async () => {
   const { code, output } = await run("--terms", "1", "--proposals", "0", "--recovery", "--no-symmetry");
   assertEquals(code, 0);
-  assert(output.lines.some((line) => /^recoveries +\d+ sets of machines tried$/.test(line)), output.lines.join("\n"));
+  assert(
+    output.lines.some((line) => /^recoveries +\d+ combinations of host states checked$/.test(line)),
+    output.lines.join("\n"),
+  );
 });

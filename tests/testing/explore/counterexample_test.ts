@@ -27,9 +27,9 @@ const FAULTS: readonly Fault[] = [
     options: { step: votesTwice },
     check: "A node votes once in a term",
     story: [
-      "1. The election timeout of node 1 passes: it campaigns in term 1.",
+      "1. The election timeout of node 1 fires: it campaigns in term 1.",
       "2. The RequestVote of node 1 for term 1 reaches node 2: it grants its vote to 1 in term 1 and it is a follower in term 1.",
-      "3. The election timeout of node 3 passes: it campaigns in term 1.",
+      "3. The election timeout of node 3 fires: it campaigns in term 1.",
       "4. The RequestVote of node 3 for term 1 reaches node 2.",
       "Then A node votes once in a term: in term 1 the vote of 2 went from 1 to 3.",
     ],
@@ -40,9 +40,9 @@ const FAULTS: readonly Fault[] = [
     options: { start: forgetsItsVote },
     check: "A node votes once in a term",
     story: [
-      "1. The election timeout of node 1 passes: it campaigns in term 1.",
-      "2. The election timeout of node 2 passes: it campaigns in term 1.",
-      "3. Node 2 crashes and starts again: it is a follower in term 1.",
+      "1. The election timeout of node 1 fires: it campaigns in term 1.",
+      "2. The election timeout of node 2 fires: it campaigns in term 1.",
+      "3. Node 2 crashes and restarts: it is a follower in term 1.",
       "4. The RequestVote of node 1 for term 1 reaches node 2.",
       "Then A node votes once in a term: in term 1, 2 writes a vote for 1 over its vote for 2.",
     ],
@@ -53,10 +53,10 @@ const FAULTS: readonly Fault[] = [
     options: { step: acknowledgesAtOnce },
     check: "Promises are durable before they are made",
     story: [
-      "1. The election timeout of node 1 passes: it campaigns in term 1.",
+      "1. The election timeout of node 1 fires: it campaigns in term 1.",
       "2. The RequestVote of node 1 for term 1 reaches node 2: it grants its vote to 1 in term 1 and it is a follower in term 1.",
       "3. The granted vote of node 2 in term 1 reaches node 1: it is elected in term 1 and its log ends at 1/1.",
-      "4. The Append of node 1 in term 1 (1/1 behind 0, commit 0) reaches node 3: it is a follower in term 1 and its log ends at 1/1.",
+      "4. The Append of node 1 in term 1 (1/1 after 0, commit 0) reaches node 3: it is a follower in term 1 and its log ends at 1/1.",
       "Then Promises are durable before they are made: 3 acknowledges 1 and its disk holds the log up to 0/0.",
     ],
   },
@@ -66,12 +66,12 @@ const FAULTS: readonly Fault[] = [
     options: { step: replacesItsLog },
     check: "What is committed stays",
     story: [
-      "1. The election timeout of node 1 passes: it campaigns in term 1.",
+      "1. The election timeout of node 1 fires: it campaigns in term 1.",
       "2. The RequestVote of node 1 for term 1 reaches node 2: it grants its vote to 1 in term 1 and it is a follower in term 1.",
       "3. The granted vote of node 2 in term 1 reaches node 1: it is elected in term 1 and its log ends at 1/1.",
-      "4. The Append of node 1 in term 1 (1/1 behind 0, commit 0) reaches node 3: it acknowledges 1, it is a follower in term 1 and its log ends at 1/1.",
+      "4. The Append of node 1 in term 1 (1/1 after 0, commit 0) reaches node 3: it acknowledges 1, it is a follower in term 1 and its log ends at 1/1.",
       "5. The acknowledgement of 1 by node 3 in term 1 reaches node 1: it commits up to 1/1.",
-      "6. The Append of node 1 in term 1 (nothing behind 1, commit 1) reaches node 3: it acknowledges 1 and it commits up to 1/1.",
+      "6. The Append of node 1 in term 1 (nothing after 1, commit 1) reaches node 3: it acknowledges 1 and it commits up to 1/1.",
       "7. Node 1 sends heartbeats.",
       "8. The heartbeat of node 1 in term 1 (commit 1) reaches node 3: its log now ends at 0/0.",
       "Then What is committed stays: 3 replaces or removes its committed entry 1.",
@@ -83,12 +83,12 @@ const FAULTS: readonly Fault[] = [
     options: { step: votesForShorterLogs },
     check: "Leader Completeness",
     story: [
-      "1. The election timeout of node 1 passes: it campaigns in term 1.",
+      "1. The election timeout of node 1 fires: it campaigns in term 1.",
       "2. The RequestVote of node 1 for term 1 reaches node 2: it grants its vote to 1 in term 1 and it is a follower in term 1.",
       "3. The granted vote of node 2 in term 1 reaches node 1: it is elected in term 1 and its log ends at 1/1.",
-      "4. The Append of node 1 in term 1 (1/1 behind 0, commit 0) reaches node 3: it acknowledges 1, it is a follower in term 1 and its log ends at 1/1.",
+      "4. The Append of node 1 in term 1 (1/1 after 0, commit 0) reaches node 3: it acknowledges 1, it is a follower in term 1 and its log ends at 1/1.",
       "5. The acknowledgement of 1 by node 3 in term 1 reaches node 1: it commits up to 1/1.",
-      "6. The election timeout of node 2 passes: it campaigns in term 2.",
+      "6. The election timeout of node 2 fires: it campaigns in term 2.",
       "7. The RequestVote of node 2 for term 2 reaches node 3: it grants its vote to 2 in term 2 and it is a follower in term 2.",
       "8. The granted vote of node 3 in term 2 reaches node 2: it is elected in term 2 and its log ends at 1/2.",
       "Then Leader Completeness: the leader of term 2 does not have the entry 1/1 normal [], committed in term 1.",
@@ -97,7 +97,7 @@ const FAULTS: readonly Fault[] = [
 ];
 
 for (const { name, bounds, options, check, story } of FAULTS) {
-  Deno.test(`${name} is found, and the shortest story is told`, async () => {
+  Deno.test(`finds the shortest counterexample for ${name}`, async () => {
     const exploration = await explore(bounds, options);
     assertEquals(exploration.exhausted, false);
     assertEquals(exploration.counterexample?.check, check);
@@ -132,14 +132,14 @@ Deno.test("with another reducer, the recording of a counterexample differs", asy
   assertEquals(differences, 1);
 });
 
-Deno.test("assertExplored() throws the story", async () => {
+Deno.test("assertExplored() throws with the counterexample", async () => {
   const exploration = await explore({ terms: 1, proposals: 0 }, { step: votesTwice });
   const error = assertThrows(() => assertExplored(exploration), ExplorationFailure);
   assertEquals(error.exploration, exploration);
   assertEquals(error.message.split("\n").length, 6);
 });
 
-Deno.test("an invariant of one's own is checked in every state, and its story is told", async () => {
+Deno.test("a custom invariant is checked in every state and yields a counterexample", async () => {
   const invariant = ({ nodes }: WorldView): string | null => {
     const leader = nodes.find(({ role, term }) => role === "leader" && term === 2);
     return leader === undefined ? null : `node ${leader.id} leads term 2`;

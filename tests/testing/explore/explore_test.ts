@@ -12,7 +12,7 @@ import { Fingerprints } from "../../../effects/testing/explore/fingerprints.ts";
 import { PairTable, UNKNOWN } from "../../../effects/testing/explore/pair_table.ts";
 import { longTest } from "../../long.ts";
 
-// The number of distinct states, up to the numbers of the nodes, of small explorations that show one kind of event each.
+// State counts, up to symmetry, of small explorations that each exercise one kind of event.
 const SMALL: readonly { readonly bounds: Bounds; readonly states: number }[] = [
   { bounds: { proposals: 0 }, states: 5_089 },
   { bounds: { terms: 1, proposals: 2, inFlight: 1 }, states: 11_303 },
@@ -32,13 +32,13 @@ const SMALL: readonly { readonly bounds: Bounds; readonly states: number }[] = [
 
 for (const { bounds, states } of SMALL) {
   const test = states > 6_000 ? longTest : Deno.test;
-  test(`all is well in every state of ${JSON.stringify(bounds)}, and it has always as many`, async () => {
+  test(`${JSON.stringify(bounds)} has no violation and the expected state count`, async () => {
     const exploration = await explore(bounds);
     assertExplored(exploration, { states });
   });
 }
 
-longTest("nothing happens more often than it may", async () => {
+longTest("no event exceeds its budget", async () => {
   const bounds: Partial<Record<Budget, number>> = {
     ...{ proposals: 1, duplicates: 1, crashes: 1, beats: 1, reads: 1, transfers: 1, checks: 1, unreachable: 1 },
     ...{ snapshots: 1, changes: 1, drops: 1, timeouts: 2 },
@@ -61,7 +61,7 @@ longTest("nothing happens more often than it may", async () => {
   assertEquals([...least.values()], BUDGETS.map(() => 0));
 });
 
-Deno.test("goals are reached on the shortest way, and missing ones are a failure", async () => {
+Deno.test("goals get a shortest path, and an unreached goal is a failure", async () => {
   const exploration = await explore({ proposals: 0 }, {
     goals: [
       {
@@ -78,7 +78,7 @@ Deno.test("goals are reached on the shortest way, and missing ones are a failure
     ["two nodes campaign", 2],
     ["pigs fly", null],
   ]);
-  assertThrows(() => assertExplored(exploration), ExplorationFailure, "In no state it is true that pigs fly.");
+  assertThrows(() => assertExplored(exploration), ExplorationFailure, "Goals not reached: pigs fly.");
 });
 
 longTest("an exploration that stops early says so", async () => {
@@ -94,7 +94,7 @@ longTest("an exploration that stops early says so", async () => {
   assertEquals(narrow.exhausted, false);
 });
 
-Deno.test("an exploration looks at no more states than it may, and is whole if there are no more", async () => {
+Deno.test("maxStates limits the search, which is complete if all states fit", async () => {
   const bounds: Bounds = { proposals: 0 };
   for (const maxStates of [1, 100, 5_088]) {
     const { states, exhausted } = await explore(bounds, { maxStates });
@@ -106,7 +106,7 @@ Deno.test("an exploration looks at no more states than it may, and is whole if t
 
 Deno.test("an unexpected number of states is a failure", async () => {
   const exploration = await explore({ nodes: 1, terms: 1, proposals: 0 });
-  assertThrows(() => assertExplored(exploration, { states: 7 }), ExplorationFailure, "distinct states, and not 7");
+  assertThrows(() => assertExplored(exploration, { states: 7 }), ExplorationFailure, "Expected 7 distinct states");
 });
 
 longTest("a state takes at most 200 bytes, and collisions are improbable", async () => {
@@ -118,14 +118,14 @@ longTest("a state takes at most 200 bytes, and collisions are improbable", async
 Deno.test("impossible bounds are an error", async () => {
   await assertRejects(() => explore({ nodes: 0 }), RangeError, "choose 1 to 9");
   await assertRejects(() => explore({ terms: 0 }), RangeError, "at least 1");
-  await assertRejects(() => explore({ crashes: -1 }), RangeError, "crashes -1");
+  await assertRejects(() => explore({ crashes: -1 }), RangeError, "crashes must be an integer");
   await assertRejects(() => explore({ inFlight: 0 }), RangeError, "in flight");
   await assertRejects(() => explore({}, { maxStates: 0 }), RangeError, "maxStates 0");
   await assertRejects(() => explore({}, { maxBytes: NaN }), RangeError, "maxBytes NaN");
   await assertRejects(() => explore({ options: { electionTick: 1 } }), RangeError, "electionTick");
 });
 
-Deno.test("a set of fingerprints holds what was added, and nothing else", () => {
+Deno.test("the fingerprint set contains exactly the added states", () => {
   const set = new Fingerprints();
   const words = new Int32Array(3);
   for (let i = 0; i < 300_000; i++) {
@@ -135,7 +135,7 @@ Deno.test("a set of fingerprints holds what was added, and nothing else", () => 
   assertEquals([set.size, set.add(words, 3), set.add(words, 2)], [300_000, false, true]);
 });
 
-Deno.test("a table of pairs returns what was set", () => {
+Deno.test("the pair table returns the stored values", () => {
   const table = new PairTable();
   for (let i = 0; i < 5_000; i++) table.set(i % 71, i, i + 1);
   for (let i = 0; i < 5_000; i++) assertEquals(table.get(i % 71, i), i + 1);

@@ -1,6 +1,5 @@
 /**
- * An explorer without any cleverness: every state as a text, every step computed anew. What the explorer of this module
- * counts is compared with what this one counts.
+ * A reference model checker without interning, memoization or reductions, used to verify the real one's state counts.
  *
  * @module
  */
@@ -23,7 +22,7 @@ export interface NaiveState {
   readonly left: { readonly proposals: number; readonly duplicates: number; readonly crashes: number };
 }
 
-/** All states within `bounds`, of which proposals, duplicates, crashes and delays are heard. */
+/** All states within `bounds`. Supports only proposals, duplicates, crashes and delays. */
 export function naiveStates(bounds: Bounds, idleToo = false): ReadonlyMap<string, NaiveState> {
   const limits = right(limitsOf(bounds));
   const explorer = new Naive(limits, idleToo);
@@ -31,14 +30,14 @@ export function naiveStates(bounds: Bounds, idleToo = false): ReadonlyMap<string
   return explorer.states;
 }
 
-/** The distinct machines and pasts, without messages and budgets. */
+/** The distinct hosts and histories, ignoring messages and budgets. */
 export function withoutMessages(states: Iterable<NaiveState>): ReadonlySet<string> {
   const texts = new Set<string>();
   for (const { hosts, ghost } of states) texts.add(`${hosts.map(textOnce)} ${ghostText(ghost)}`);
   return texts;
 }
 
-/** How many states there are if those that differ only in the numbers of the nodes are one. */
+/** The number of states up to symmetry. */
 export function orbits(
   states: Iterable<NaiveState>,
   renamings: readonly (readonly number[])[],
@@ -90,7 +89,7 @@ class Naive {
     const { messages, left, hosts } = state;
     const fewer = { ...left, crashes: left.crashes - 1 };
     messages.forEach((message, i) => {
-      // That the second of two equal messages arrives and the first is lost is no other thing than the reverse.
+      // Delivering either of two equal messages gives the same state.
       const before = messages.slice(0, i).findLast((other) => isOnWay(message, other));
       if (this.limits.ordered && before !== undefined && textOnce(before) === textOnce(message)) return;
       const others = messages.filter((other, j) =>
@@ -122,7 +121,7 @@ class Naive {
     }
   }
 
-  // What finds no room is lost.
+  // Messages beyond the in-flight limit are dropped.
   #sent(messages: readonly PeerMessage[], sent: readonly PeerMessage[]): readonly PeerMessage[] {
     const all = [...messages];
     for (const message of sent) {
@@ -132,7 +131,7 @@ class Naive {
     return all;
   }
 
-  // With delayed writes, a crash that comes too early for them is a crash like any other.
+  // With delayed writes, an ordinary crash already covers a crash before the write.
   #tears({ crashes }: NaiveState["left"]): boolean {
     return crashes > 0 && !this.limits.delayedWrites;
   }
@@ -174,7 +173,7 @@ function textOf({ hosts, ghost, messages, left }: NaiveState, ordered: boolean):
   return stateText(hosts.map(textOnce), ghostText(ghost), inOrder(messages, ordered), left);
 }
 
-/** The texts of messages in flight: in any order that is always the same, or as they were sent on each way. */
+/** The keys of in-flight messages: sorted, or in send order per link if links are FIFO. */
 function inOrder(messages: readonly PeerMessage[], ordered: boolean): readonly string[] {
   if (!ordered) return messages.map(textOnce).sort();
   return [...messages].sort((a, b) => a.from - b.from || a.to - b.to).map(textOnce);
@@ -189,7 +188,7 @@ function stateText(
   return `${hosts} ${ghost} ${messages} ${canonical(left)}`;
 }
 
-/** The text of a value that does not change. */
+/** The memoized key of an immutable value. */
 export const textOnce: (value: object) => string = once(canonical);
 
 // Values are shared by many states.

@@ -19,7 +19,7 @@ const PAIRS: readonly Bounds[] = [
 
 for (const [i, bounds] of PAIRS.entries()) {
   const test = i === 1 ? Deno.test : longTest; // the smallest
-  test(`the states of ${JSON.stringify(bounds)} are as many as without interning, and so are their orbits`, async () => {
+  test(`${JSON.stringify(bounds)} has the reference checker's state count, with and without symmetry`, async () => {
     const naive = naiveStates(bounds);
     const plain = await explore(bounds, { symmetry: false, keepUseless: true });
     assertEquals([plain.exhausted, plain.counterexample], [true, null]);
@@ -29,14 +29,14 @@ for (const [i, bounds] of PAIRS.entries()) {
     assertEquals(symmetric.states, orbits(naive.values(), SWAP, bounds.ordered));
   });
 
-  test(`what is left out in ${JSON.stringify(bounds)} does not hide a state of the machines`, async () => {
+  test(`discarding stale messages in ${JSON.stringify(bounds)} hides no host state`, async () => {
     const everything = withoutMessages(naiveStates(bounds, true).values());
     const seen = await machinesOf(bounds, { symmetry: false });
     assertEquals([seen.size, [...everything].filter((text) => !seen.has(text)).length], [everything.size, 0]);
   });
 }
 
-longTest("the states of three nodes are as many as without interning, and so are their orbits", async () => {
+longTest("three nodes have the reference checker's state count, with and without symmetry", async () => {
   const bounds: Bounds = { nodes: 3, terms: 1, proposals: 0 };
   const naive = naiveStates(bounds);
   const options: ExploreOptions = { keepUseless: true };
@@ -46,7 +46,7 @@ longTest("the states of three nodes are as many as without interning, and so are
   assertGreater(naive.size, 1000);
 });
 
-// The text of the machines and the past in every state.
+// The keys of the hosts and history in every state.
 async function machinesOf(bounds: Bounds, options: ExploreOptions): Promise<ReadonlySet<string>> {
   const texts = new Set<string>();
   const invariant = ({ hosts, past }: WorldView): null => {

@@ -4,7 +4,7 @@ import { type Bounds, explore, type ExploreOptions } from "../../../effects/test
 
 const BOUNDS: Bounds = { terms: 2, proposals: 0, inFlight: 1 };
 
-/** Takes granted votes of earlier terms for votes of its own. */
+/** Counts votes from earlier terms. */
 function countsStaleVotes(before: Node, message: Message): Step {
   const stale = message.type === "RequestVoteResponse" && message.term < before.term && before.role === "candidate";
   return step(before, stale ? { ...message, term: before.term } : message);
@@ -16,34 +16,34 @@ function dislikesVoting(before: Node, message: Message): Step {
   return step(before, message);
 }
 
-Deno.test("the reductions are used with the reducer of this module", async () => {
+Deno.test("the reductions are sound for the production reducer", async () => {
   const { keptUseless, symmetries } = await explore(BOUNDS);
   assertEquals([keptUseless, symmetries], [false, 6]);
 });
 
-Deno.test("a reducer that has use for old messages is explored with all of them, and the fault is found", async () => {
+Deno.test("stale messages are kept for a reducer that reacts to them", async () => {
   const { keptUseless, counterexample } = await explore(BOUNDS, { step: countsStaleVotes });
   assertEquals([keptUseless, counterexample?.check], [true, "Election Safety"]);
 });
 
-Deno.test("a reducer for which nodes are not alike is explored without symmetry", async () => {
+Deno.test("symmetry is disabled for a reducer that depends on node IDs", async () => {
   const { symmetries, states } = await explore(BOUNDS, { step: dislikesVoting });
   assertEquals(symmetries, 1);
   assertEquals(states, (await explore(BOUNDS, { step: dislikesVoting, symmetry: false })).states);
 });
 
-Deno.test("nodes with other settings are not taken for each other", async () => {
+Deno.test("nodes with different options are not symmetric", async () => {
   const { symmetries } = await explore({ ...BOUNDS, terms: 1, optionsOf: { 2: { maxSizePerMsg: 0 } } });
   assertEquals(symmetries, 2);
 });
 
-Deno.test("changes that name a node tell it from the others", async () => {
+Deno.test("a configuration change that names a node breaks its symmetry", async () => {
   const remove3 = { transition: "auto", changes: [{ type: "removeNode", id: 3 }], context: new Uint8Array() } as const;
   const { symmetries } = await explore({ ...BOUNDS, terms: 1, changes: 1, alphabet: [remove3] });
   assertEquals(symmetries, 2);
 });
 
-Deno.test("a cluster that cannot elect anybody any more is found", async () => {
+Deno.test("detects a cluster that can no longer elect a leader", async () => {
   const deaf: ExploreOptions["step"] = (before, message) =>
     before.term > 0 && message.type === "Tick" ? [before, []] : step(before, message);
   const exploration = await explore({ terms: 1, proposals: 0 }, { step: deaf, recovery: true });

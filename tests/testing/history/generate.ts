@@ -1,5 +1,5 @@
 /**
- * Histories of clients of a real store: every operation takes effect at an instant between its call and its return.
+ * Generates linearizable histories by executing each operation between its call and its return.
  *
  * @module
  */
@@ -7,23 +7,22 @@ import type { Operation, OperationName } from "../../../effects/testing/history/
 import type { Random } from "../../../effects/runtime/random/random.ts";
 import { Store } from "./store.ts";
 
-/** What kind of history. */
 export interface Shape {
-  /** How many clients there are. Each does one thing after the other. */
+  /** The number of sequential clients. */
   readonly clients: number;
   /** How many operations. */
   readonly operations: number;
-  /** On how many keys. */
+  /** The number of keys. */
   readonly keys: number;
-  /** What is done, as often as it is listed. */
+  /** The operations to draw from; repeat one to weight it. */
   readonly names: readonly OperationName[];
-  /** Of how many no outcome is known: a number in [0, 1]. Half of them take effect. */
+  /** The fraction of operations with an unknown outcome. Half of those take effect. */
   readonly unknown: number;
-  /** How many different values there are; each is new if it is not given. */
+  /** The number of distinct values. Default: every value is unique. */
   readonly values?: number;
 }
 
-/** Everything that a client can do. */
+/** All kinds of operation. */
 export const ALL: readonly OperationName[] = ["get", "get", "get", "put", "put", "append", "cas", "delete"];
 
 interface Planned {
@@ -32,14 +31,14 @@ interface Planned {
   readonly happens: boolean;
 }
 
-/** A history that is linearizable because it was made so. */
+/** A history that is linearizable by construction. */
 export function generate(shape: Shape, random: Random): readonly Operation[] {
   const planned = plan(shape, random).sort((a, b) => a.at - b.at);
   const store = new Store();
   const seen = new Map<string, string[]>();
   const operations: Operation[] = [];
   for (const { operation, happens } of planned) {
-    // A cas that guesses what is there often succeeds.
+    // Use the current value, so that cas often succeeds.
     const values = seen.get(operation.key) ?? [];
     const expect = operation.op === "cas" ? values.at(-1 - below(random, 2)) ?? null : null;
     const asked = { ...operation, expect };
@@ -80,7 +79,7 @@ function plan({ clients, operations, keys, names, unknown, values }: Shape, rand
   });
 }
 
-/** A whole number from 0 to `limit` − 1. */
+/** An integer from 0 to `limit` − 1. */
 export function below(random: Random, limit: number): number {
   return Math.floor(random.next() * limit);
 }

@@ -1,5 +1,5 @@
 /**
- * Histories are recorded as they happen, and are the same after they were written and read.
+ * Recording, encoding and decoding histories.
  *
  * @module
  */
@@ -34,7 +34,7 @@ Deno.test("a request is open until it has an outcome, whose time is kept in nano
   assertEquals([isOpen(done), isDone(done)], [false, true]);
 });
 
-Deno.test("an outcome that nobody knows has no time, and one that certainly failed is neither done nor open", () => {
+Deno.test("an unknown outcome has no return time, and a failed operation is neither done nor open", () => {
   const recorder = new HistoryRecorder(clockOf({ now: 1 }));
   recorder.call(1, REQUEST)({ ok: null, output: null });
   recorder.call(1, REQUEST)({ ok: false, output: null });
@@ -43,7 +43,7 @@ Deno.test("an outcome that nobody knows has no time, and one that certainly fail
   assertEquals([isDone(unknown), isOpen(unknown), isDone(failed), isOpen(failed)], [false, true, false, false]);
 });
 
-Deno.test("operations are in the order of their calls, also when they end in another", () => {
+Deno.test("operations are listed in invocation order", () => {
   const recorder = new HistoryRecorder(clockOf({ now: 0 }));
   const [first, second] = [recorder.call(1, REQUEST), recorder.call(2, REQUEST)];
   second({ ok: true, output: null });
@@ -52,7 +52,7 @@ Deno.test("operations are in the order of their calls, also when they end in ano
   assertEquals(recorder.size, 2);
 });
 
-Deno.test("a history is one JSON object a line, with its members in a fixed order", () => {
+Deno.test("a history is encoded as JSON Lines with a fixed field order", () => {
   const operation: Operation = { ok: true, output: null, return: 2, call: 1, ...REQUEST, client: 3 };
   assertEquals(
     encodeHistory([operation]),
@@ -60,13 +60,13 @@ Deno.test("a history is one JSON object a line, with its members in a fixed orde
   );
 });
 
-Deno.test("what is written is read again", () => {
+Deno.test("a history survives a round trip", () => {
   const history = generate({ clients: 3, operations: 200, keys: 4, names: ALL, unknown: 0.2 }, seededRandom(5));
   assertEquals(decodeHistory(encodeHistory(history)), E.right(history));
   assertEquals(decodeHistory(""), E.right([]));
 });
 
-Deno.test("numbers, booleans and members that are missing are understood", () => {
+Deno.test("decoding accepts numbers, booleans and missing fields", () => {
   const decoded = right(decodeHistory(
     '{"client":1,"op":"get","key":"k","call":1}\n\n' +
       '{"client":1,"op":"incr","key":"k","value":2,"call":1,"return":2,"ok":true,"output":7}\n' +
@@ -88,14 +88,14 @@ const WRONG: readonly (readonly [line: string, message: string])[] = [
   ['{"client":1,"op":"push","key":"k","call":1}', '"push"'],
   ['{"client":"a","op":"get","key":"k","call":1}', '"a"'],
   ['{"client":1,"op":"get","key":"k","call":2,"return":1,"ok":true}', "returns before it is called"],
-  ['{"client":1,"op":"get","key":"k","call":2,"ok":true}', "not when it was"],
+  ['{"client":1,"op":"get","key":"k","call":2,"ok":true}', "requires a return time"],
   ['{"client":1,"op":"put","key":"k","call":2}', "put needs a value"],
-  ['{"client":1,"op":"incr","key":"k","value":"x","call":2}', "no whole number"],
-  ['{"client":1,"op":"incr","key":"k","call":2,"return":3,"ok":true,"output":"x"}', "no whole number"],
+  ['{"client":1,"op":"incr","key":"k","value":"x","call":2}', "must be integers"],
+  ['{"client":1,"op":"incr","key":"k","call":2,"return":3,"ok":true,"output":"x"}', "must be integers"],
 ];
 
 for (const [line, message] of WRONG) {
-  Deno.test(`what is no operation is refused with its line: ${line}`, () => {
+  Deno.test(`an invalid operation is rejected with its line number: ${line}`, () => {
     const good = '{"client":1,"op":"get","key":"k","call":1}';
     const decoded = left(decodeHistory(`${good}\n\n${line}\n${good}`));
     assertEquals(decoded.line, 3);

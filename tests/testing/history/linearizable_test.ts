@@ -1,6 +1,5 @@
 /**
- * The checker accepts what is linearizable, refuses what is not, agrees with the definition on small histories, and is
- * done in seconds with large ones.
+ * The linearizability checker agrees with a brute-force oracle on small histories and scales to large ones.
  *
  * @module
  */
@@ -195,7 +194,7 @@ Deno.test("on small histories the checker agrees with the definition", () => {
     tally[expected ? "good" : "bad"]++;
     assertEquals(verdict.type, expected ? "Linearizable" : "NotLinearizable");
     if (verdict.type === "NotLinearizable") {
-      // What is shown is enough by itself: nobody needs the rest to see it.
+      // The counterexample must be non-linearizable by itself.
       assert(!canBeOrdered(verdict.counterexample.operations), verdict.counterexample.story.join("\n"));
     }
   });
@@ -203,7 +202,7 @@ Deno.test("on small histories the checker agrees with the definition", () => {
   assert(Math.min(tally.good, tally.bad) > times(500), `both occur: ${JSON.stringify(tally)}`);
 });
 
-Deno.test("histories of a real store are accepted, whatever was lost in them", () => {
+Deno.test("accepts linearizable histories with unknown outcomes", () => {
   for (let seed = 1; seed <= times(60); seed++) {
     const random = seededRandom(seed);
     const names = seed % 3 === 0
@@ -216,7 +215,7 @@ Deno.test("histories of a real store are accepted, whatever was lost in them", (
   }
 });
 
-longTest("a stale read among thousands of operations is found and told in a few lines", () => {
+longTest("one stale read among thousands of operations yields a short counterexample", () => {
   const shape = { clients: 8, operations: 4_000, keys: 2, names: ALL, unknown: 0.02 };
   for (let seed = 1; seed <= times(5); seed++) {
     const { history, stale } = withStaleRead(generate(shape, seededRandom(seed)));
@@ -227,7 +226,7 @@ longTest("a stale read among thousands of operations is found and told in a few 
   }
 });
 
-Deno.test("a counterexample tells who did what, when, and what could have been", () => {
+Deno.test("a counterexample lists clients, operations, times and possible values", () => {
   const noise = [get(4, null, [0, 1]), put(4, "x", [2, 3]), get(4, "x", [4, 5])];
   const history = [
     ...noise,
@@ -242,21 +241,21 @@ Deno.test("a counterexample tells who did what, when, and what could have been",
     '  0 – 2  client 1  put "a" → done',
     '  3 – 5  client 2  put "b" → done',
     '  6 – 8  client 3  get → "a"',
-    'When client 3 was told "a", the key can only have been "b".',
-    "The 4 other operations on the key do not help, whatever came of them.",
+    'When client 3 received "a", the key can only have been "b".',
+    "None of the 4 other operations on the key resolves the conflict.",
   ]);
 });
 
-Deno.test("a counterexample counts in milliseconds where the times are nanoseconds, and cuts long values", () => {
+Deno.test("a counterexample converts nanoseconds to milliseconds and truncates long values", () => {
   const long = "a".repeat(500);
   const history = [put(1, long, [1e9, 1.0015e9]), get(3, null, [1.01e9, 1.0101e9])];
   const { story } = notLinearizable(checkLinearizable(history)).counterexample;
   assertStringIncludes(story[1], "0.000 ms – 1.500 ms  client 1  put");
-  assertStringIncludes(story[2], "10.000 ms – 10.100 ms  client 3  get → not there");
+  assertStringIncludes(story[2], "10.000 ms – 10.100 ms  client 3  get → nil");
   assertEquals(story.filter((line) => line.length >= 250), []);
 });
 
-Deno.test("every kind of operation and answer can be told", () => {
+Deno.test("every kind of operation and response can be described", () => {
   const others: readonly Operation[] = [
     operation(1, "append", [0, 1], { value: "a", output: "5" }),
     operation(1, "append", [0, 1], { value: "a", output: "0" }),
@@ -276,14 +275,14 @@ Deno.test("every kind of operation and answer can be told", () => {
   ]);
 });
 
-Deno.test("a check that comes to its limit says so, which is no success", () => {
+Deno.test("reaching the step limit yields GaveUp", () => {
   const history = generate({ clients: 4, operations: 200, keys: 2, names: ALL, unknown: 0 }, seededRandom(1));
   const verdict = checkLinearizable(history, { stepLimit: 10 });
   assertEquals(verdict.type, "GaveUp");
   assertEquals(verdict.type === "GaveUp" && verdict.keys, ["k0", "k1"]);
 });
 
-Deno.test("a key that is not linearizable counts more than one that is not clear", () => {
+Deno.test("a non-linearizable key takes precedence over an undecided one", () => {
   const unclear = generate({ clients: 4, operations: 200, keys: 1, names: ALL, unknown: 0 }, seededRandom(1));
   const bad = BAD["a lost write"].map((one) => ({ ...one, key: "bad" }));
   assertEquals(checkLinearizable([...unclear, ...bad], { stepLimit: 10 }).type, "NotLinearizable");
@@ -301,7 +300,7 @@ longTest("a hundred thousand operations of sixteen clients on fifty keys need fe
   assertLess(verdict.steps, 1_000_000);
 });
 
-longTest("a key that sixteen clients fight for is checked too", () => {
+longTest("checks a key with sixteen concurrent clients", () => {
   const shape = { clients: 16, operations: 5_000, keys: 1, names: ALL, unknown: 0.005 };
   const verdict = checkLinearizable(generate(shape, seededRandom(3)));
   assertEquals(verdict.type, "Linearizable");
@@ -337,7 +336,7 @@ function mutate(
   return changed;
 }
 
-/** Makes a late read return what an early one of the same key has. */
+/** Makes a late read return the stale value of an earlier read. */
 function withStaleRead(
   history: readonly Operation[],
 ): { readonly history: readonly Operation[]; readonly stale: Operation } {

@@ -12,7 +12,7 @@ export function canBeOrdered(operations: readonly Operation[]): boolean {
 }
 
 function goesOn(left: readonly Operation[], store: Store): boolean {
-  if (left.every(({ ok }) => ok === null)) return true; // those need never happen
+  if (left.every(({ ok }) => ok === null)) return true; // operations with an unknown outcome may never take effect
   return left.some((next) => {
     const rest = left.filter((operation) => operation !== next);
     if (rest.some((other) => other.return !== null && other.return < next.call)) return false;

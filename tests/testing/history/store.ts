@@ -1,25 +1,22 @@
 /**
- * A store that does one thing after the other, written without a look at the model that the checker uses.
+ * A sequential store, implemented independently of the checker's model.
  *
  * @module
  */
 import type { OperationRequest } from "../../../effects/testing/history/mod.ts";
 
-/** Keys and their values. */
 export class Store {
   readonly #values: Map<string, string>;
 
-  /** A store with these values. */
   constructor(values: ReadonlyMap<string, string> = new Map()) {
     this.#values = new Map(values);
   }
 
-  /** The value of a key. */
   get(key: string): string | null {
     return this.#values.get(key) ?? null;
   }
 
-  /** Carries a request out, and tells what a client is told. */
+  /** Executes a request and returns its output. */
   apply({ op, key, value, expect }: OperationRequest): string | null {
     const before = this.get(key);
     const text = value ?? "";
@@ -44,7 +41,6 @@ export class Store {
     }
   }
 
-  /** Another store with the same values. */
   copy(): Store {
     return new Store(this.#values);
   }

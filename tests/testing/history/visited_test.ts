@@ -1,17 +1,17 @@
 /**
- * A combination that has spent less stands for all that have spent more.
+ * Subsumption in the visited set of the linearizability search.
  *
  * @module
  */
 import { assertEquals } from "@std/assert";
 import { Visited } from "../../../effects/testing/history/visited.ts";
 
-Deno.test("a combination is new once", () => {
+Deno.test("a state is added only once", () => {
   const visited = new Visited();
   assertEquals([visited.add("a", []), visited.add("a", []), visited.add("b", [])], [true, false, true]);
 });
 
-Deno.test("who has spent more can do no more, who has spent less can", () => {
+Deno.test("a state subsumes those that used more open operations", () => {
   const visited = new Visited();
   assertEquals(visited.add("a", [1, 2, 5]), true);
   assertEquals(visited.add("a", [1, 2, 3, 5]), false);
@@ -23,7 +23,7 @@ Deno.test("who has spent more can do no more, who has spent less can", () => {
   assertEquals(visited.add("a", [1, 3]), false);
 });
 
-Deno.test("what is spent twice counts twice", () => {
+Deno.test("open operations are counted with multiplicity", () => {
   const visited = new Visited();
   assertEquals(visited.add("a", [1, 1]), true);
   assertEquals(visited.add("a", [1, 2]), true);

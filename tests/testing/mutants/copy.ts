@@ -1,5 +1,5 @@
 /**
- * A copy of the sources in a folder of its own, in which something may be wrong for a while.
+ * A temporary copy of the source tree that can be patched.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import type { Patch } from "./mutant.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 
-/** What is copied: what the hunt imports, and what Deno wants to know. */
+/** The modules that detectors import, and Deno's configuration. */
 const COPIED = [
   "core",
   "effects",
@@ -19,14 +19,11 @@ const COPIED = [
   "tests/testing/mutants",
 ];
 
-/** A copy of the sources. */
 export class SourceCopy {
   private constructor(
-    /** Where it is. */
     readonly folder: string,
   ) {}
 
-  /** Makes one. */
   static make(): SourceCopy {
     const copy = new SourceCopy(Deno.makeTempDirSync({ prefix: "raftfold-mutants-" }));
     Deno.mkdirSync(copy.at("tests"));
@@ -34,7 +31,7 @@ export class SourceCopy {
     return copy;
   }
 
-  /** Copies a file more, from the root of the project. */
+  /** Copies one more file, given relative to the project root. */
   add(name: string): void {
     Deno.mkdirSync(this.at(name.slice(0, name.lastIndexOf("/"))), { recursive: true });
     copyAll(new URL(name, ROOT), this.at(name));
@@ -45,7 +42,7 @@ export class SourceCopy {
     return `${this.folder}/${name}`;
   }
 
-  /** Does `work` while the patches are applied. Throws if one of them does not fit. */
+  /** Runs `work` with the patches applied. Throws if a patch does not match. */
   async whilePatched<A>(patches: readonly Patch[], work: () => Promise<A>): Promise<A> {
     const before = new Map<string, string>();
     try {
@@ -60,17 +57,16 @@ export class SourceCopy {
     }
   }
 
-  /** Removes it. */
   remove(): void {
     Deno.removeSync(this.folder, { recursive: true });
   }
 }
 
-/** `text` with `replace` in the place of `find`, which must be there exactly once. */
+/** Replaces `find`, which must occur exactly once in `text`. */
 export function applied(text: string, file: string, find: string, replace: string): string {
   const parts = text.split(find);
   if (parts.length !== 2) {
-    throw new Error(`Cannot patch ${file}: it has ${parts.length - 1} times what is to be replaced:\n${find}`);
+    throw new Error(`Cannot patch ${file}: this text must occur once, but occurs ${parts.length - 1} times:\n${find}`);
   }
   return parts.join(replace);
 }

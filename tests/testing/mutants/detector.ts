@@ -1,5 +1,5 @@
 /**
- * How a mutant is looked for.
+ * The simulator or model checker configuration that should catch a mutant.
  *
  * @module
  */
@@ -12,51 +12,45 @@ import type { ProfileName } from "../../../effects/testing/sim/plan/profiles.ts"
 
 /** Simulated runs, one seed after the other. */
 export interface Simulation {
-  /** The variant. */
   readonly by: "simulator";
-  /** The collection of faults. */
   readonly profile: ProfileName;
-  /** What is different from it. */
+  /** Overrides of the profile. */
   readonly faults?: Partial<Faults>;
-  /** What every plan is to be like. */
   readonly plan?: Omit<PlanOptions, "faults">;
-  /** What happens, if it is not what the seed makes of the faults. */
+  /** A fixed schedule that replaces the generated one. */
   readonly events?: readonly PlannedEvent[];
-  /** When the nodes make snapshots; the seed decides if it is not given. */
+  /** Default: chosen by the seed. */
   readonly compaction?: Plan["compaction"];
-  /** Whether the state machine has a disk of its own. */
+  /** Whether the state machine survives crashes. */
   readonly durable?: boolean;
   /** Whether there are no clients. */
   readonly idle?: boolean;
-  /** Whether clients ask for scripts. */
+  /** Whether clients use the Redis workload. */
   readonly scripts?: boolean;
-  /** Whether each seed is run twice, which has to be the same run. */
+  /** Whether each seed runs twice to check determinism. */
   readonly twice?: boolean;
-  /** How many seeds are tried at the most, from 1 on. */
+  /** The maximum number of seeds, starting at 1. */
   readonly most: number;
 }
 
 /** All states within bounds, breadth first. */
 export interface Exploration {
-  /** The variant. */
   readonly by: "model checker";
-  /** The bounds. */
   readonly bounds: Bounds;
-  /** Whether messages are kept that are of no use to a reducer that is right. */
+  /** Whether to keep stale messages, which a correct reducer ignores. */
   readonly keepUseless?: boolean;
-  /** How many states are looked at, at the most. */
+  /** The maximum number of states. */
   readonly most: number;
 }
 
-/** How a mutant is looked for. */
 export type Detector = Simulation | Exploration;
 
-/** What came of a hunt. */
+/** The result of running a detector. */
 export interface Found {
-  /** The check that has objected; none if nothing was found. */
+  /** The violated check, or null. */
   readonly check: string | null;
-  /** What it has seen. */
+  /** A description of the violation. */
   readonly sentence: string;
-  /** After how many seeds or states. */
+  /** The number of seeds or states tried. */
   readonly count: number;
 }

@@ -1,5 +1,5 @@
 /**
- * The detectors: as few as possible, each as small as it may be for what it has to find.
+ * Shared detectors, each as small as its mutants allow.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import type { ConfChange } from "../../../core/conf_change.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";
 import type { Exploration, Simulation } from "./detector.ts";
 
-/** Some messages are seconds late, and leaders change meanwhile, so that answers to the last one but one arrive. */
+/** Messages arrive seconds late, after several leader changes. */
 export const MUCH_TOO_LATE: Simulation = {
   by: "simulator",
   profile: "network",
@@ -16,7 +16,7 @@ export const MUCH_TOO_LATE: Simulation = {
   most: 150,
 };
 
-/** Messages that come twice, late and in another order, partitions, crashes, transfers. */
+/** Duplicated, delayed and reordered messages, with partitions, crashes and transfers. */
 export const NETWORK: Simulation = {
   by: "simulator",
   profile: "network",
@@ -34,13 +34,13 @@ export const NETWORK: Simulation = {
   most: 40,
 };
 
-/** The same with scripts. */
+/** Network faults with the Redis workload. */
 export const SCRIPTS: Simulation = { ...NETWORK, scripts: true };
 
-/** Requests, each run twice. */
+/** Network faults, with each seed run twice. */
 export const EACH_RUN_TWICE: Simulation = { ...NETWORK, twice: true };
 
-/** The same with three nodes, so that two are a majority. */
+/** Network faults on three nodes. */
 export const NETWORK_OF_THREE: Simulation = {
   by: "simulator",
   profile: "network",
@@ -67,13 +67,13 @@ export const ELECTIONS_ALL_THE_TIME: Simulation = {
   most: 40,
 };
 
-/** The same with more nodes, whose questions are still under way when others have voted. */
+/** Constant elections on five nodes, where vote requests arrive after others have voted. */
 export const ELECTIONS_OF_FIVE: Simulation = {
   ...ELECTIONS_ALL_THE_TIME,
   plan: { ...ELECTIONS_ALL_THE_TIME.plan, nodes: 5 },
 };
 
-/** Two nodes that lose each other and their power. */
+/** Two nodes with partitions and crashes. */
 export const TWO_NODES: Simulation = {
   by: "simulator",
   profile: "network",
@@ -82,7 +82,7 @@ export const TWO_NODES: Simulation = {
   most: 40,
 };
 
-/** Many requests when leaders lose the others. */
+/** Heavy load while leaders are partitioned. */
 export const BUSY: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -91,7 +91,7 @@ export const BUSY: Simulation = {
   most: 40,
 };
 
-/** Nobody asks for anything, so that nothing hides what was lost. */
+/** No clients, so that later writes cannot mask a lost message. */
 export const NOBODY_ASKS: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -111,10 +111,10 @@ export const MEMBERS: Simulation = {
   most: 40,
 };
 
-/** The same with a state machine that has a disk of its own. */
+/** Membership changes with a durable state machine. */
 export const DURABLE_MEMBERS: Simulation = { ...MEMBERS, faults: { ...MEMBERS.faults, crashes: 30 }, durable: true };
 
-/** Machines go down while their slow disks write. */
+/** Crashes during slow disk writes. */
 export const SLOW_DISKS: Simulation = {
   by: "simulator",
   profile: "crash",
@@ -123,13 +123,13 @@ export const SLOW_DISKS: Simulation = {
   most: 40,
 };
 
-/** The same, on disks that take up to an election timeout. */
+/** Crashes during disk writes that take up to an election timeout. */
 export const SLOWER_DISKS: Simulation = { ...SLOW_DISKS, faults: { crashes: 40, syncMs: [50, 400] } };
 
-/** Everything goes wrong. */
+/** All faults. */
 export const CHAOS: Simulation = { by: "simulator", profile: "chaos", plan: { seconds: 20 }, most: 40 };
 
-/** Snapshots all the time, on nodes that go down, fall behind and are cut off. */
+/** Frequent snapshots with crashes, slow nodes and partitions. */
 export const SNAPSHOTS: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -139,7 +139,7 @@ export const SNAPSHOTS: Simulation = {
   most: 40,
 };
 
-/** Snapshots for nodes that fall behind, on machines that go down. */
+/** Crashes while lagging nodes receive snapshots. */
 export const SNAPSHOTS_FOR_OTHERS: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -149,7 +149,7 @@ export const SNAPSHOTS_FOR_OTHERS: Simulation = {
   most: 40,
 };
 
-/** State machines with disks of their own, while all machines go down again and again. */
+/** Durable state machines with frequent blackouts. */
 export const DURABLE_MACHINES: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -165,7 +165,7 @@ const CUTS: readonly PlannedEvent[] = [1, 2, 4, 2, 1, 4, 4, 1, 2, 1, 4, 2, 1, 2]
   return { type: "partitions", at: 1_500 + 2_000 * i, mask, forMs: 1_400 };
 });
 
-/** Leaders hand over to one node after the other, which does not hear of it: it is cut off for half an election timeout. */
+/** Leadership transfers whose target is partitioned for half an election timeout. */
 export const UNHEARD_TRANSFERS: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -177,7 +177,7 @@ export const UNHEARD_TRANSFERS: Simulation = {
   most: 10,
 };
 
-/** Leaders that are cut off, with and without those who still ask them. */
+/** Partitioned leaders that still receive client requests. */
 export const CUT_OFF: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -186,10 +186,10 @@ export const CUT_OFF: Simulation = {
   most: 40,
 };
 
-/** The same with leaders who trust their leases. */
+/** Partitioned leaders with lease reads. */
 export const CUT_OFF_LEASES: Simulation = { ...CUT_OFF, plan: { ...CUT_OFF.plan, clients: 60, leaseReads: true } };
 
-/** One of three nodes after the other is cut off, shortly after everything has become slow on the leader. */
+/** Each node in turn is partitioned shortly after the leader slows down. */
 export const SLOW_LEADERS: Simulation = {
   ...CUT_OFF,
   plan: { ...CUT_OFF.plan, clients: 40, leaseReads: true },
@@ -207,7 +207,7 @@ export const ELECTIONS_AND_READS: Simulation = {
   most: 200,
 };
 
-/** Machines go down while they write. */
+/** Crashes during writes. */
 export const TORN_WRITES: Simulation = {
   by: "simulator",
   profile: "calm",
@@ -252,7 +252,7 @@ export const A_READ: Exploration = {
   most: 1_000_000,
 };
 
-/** A read, after which a node restarts: the next leader may be the same one, and hear answers to what it asked before. */
+/** A read and a restart: the re-elected leader may receive responses to its earlier heartbeats. */
 export const A_READ_AND_A_RESTART: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, reads: 1, timeouts: 2, crashes: 1, inFlight: 2 },
@@ -263,21 +263,21 @@ export const A_READ_AND_A_RESTART: Exploration = {
 /** Two reads, and two elections. */
 export const TWO_READS: Exploration = { ...A_READ, bounds: { ...A_READ.bounds, reads: 2 } };
 
-/** One entry a message. */
+/** One entry per message. */
 export const SHORT_MESSAGES: Exploration = {
   by: "model checker",
   bounds: { terms: 1, proposals: 1, beats: 1, options: { maxSizePerMsg: 0 } },
   most: 1_000_000,
 };
 
-/** Disks that take their time, and messages that come twice. */
+/** Asynchronous writes and duplicated messages. */
 export const DELAYED_WRITES: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, delayedWrites: true, duplicates: 1, inFlight: 2 },
   most: 1_000_000,
 };
 
-/** Disks that take their time: what is on them is compared with what the nodes believe. */
+/** Asynchronous writes, which expose a wrong stable index. */
 export const DISKS_BEHIND: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, delayedWrites: true, inFlight: 1 },

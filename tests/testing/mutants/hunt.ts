@@ -1,5 +1,5 @@
 /**
- * Hunts in the copy of the sources that this file is in, and writes what it has found as one line of JSON.
+ * Runs a detector on the source tree that contains this file and prints the result as JSON.
  *
  * @module
  */

@@ -1,12 +1,12 @@
 /**
- * Hunts by exploration.
+ * Runs a model checker detector.
  *
  * @module
  */
 import { explore } from "../../../effects/testing/explore/explore.ts";
 import type { Exploration, Found } from "./detector.ts";
 
-/** Looks at one state after the other until something is wrong, or a goal has turned out to be out of reach. */
+/** Explores until an invariant is violated or a goal proves unreachable. */
 export async function hunt({ bounds, keepUseless, most }: Exploration): Promise<Found> {
   const { counterexample, exhausted, goals, states: count } = await explore(bounds, {
     maxStates: most,

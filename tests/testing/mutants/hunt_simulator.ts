@@ -1,5 +1,5 @@
 /**
- * Hunts by simulation.
+ * Runs a simulator detector.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import type { Found, Simulation } from "./detector.ts";
 
 const nobody = { start: () => {}, settle: () => Promise.resolve(), conclude: () => Promise.resolve() };
 
-/** Runs one seed after the other until a check objects. */
+/** Runs consecutive seeds until a check fails. */
 export async function hunt(simulation: Simulation): Promise<Found> {
   const { compaction, durable, events, faults, idle, most, plan, profile, scripts, twice } = simulation;
   const workload = idle === true ? () => nobody : scripts === true ? scriptWorkload : clientWorkload;

@@ -1,5 +1,5 @@
 /**
- * Hunts for mutants: each in a process of its own, in a copy of the sources.
+ * Runs detectors in child processes on a patched copy of the source.
  *
  * @module
  */
@@ -7,12 +7,12 @@ import type { SourceCopy } from "./copy.ts";
 import type { Detector, Found } from "./detector.ts";
 import { type Mutant, patchesOf } from "./mutant.ts";
 
-/** Hunts for `mutant`. */
+/** Runs the mutant's detector with the mutant applied. */
 export function huntFor(mutant: Mutant, copy: SourceCopy): Promise<Found> {
   return copy.whilePatched(patchesOf(mutant), () => hunt(mutant.detector, copy));
 }
 
-/** Hunts in the same way where nothing is wrong, through `most` seeds or states. */
+/** The control: runs the detector without the mutant for `most` seeds or states. */
 export function huntForNothing(
   { circumstances = [], detector }: Mutant,
   most: number,
@@ -21,7 +21,6 @@ export function huntForNothing(
   return copy.whilePatched(circumstances, () => hunt({ ...detector, most }, copy));
 }
 
-/** What `detector` finds in the copy as it is. */
 async function hunt(detector: Detector, copy: SourceCopy): Promise<Found> {
   const { code, signal, success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [

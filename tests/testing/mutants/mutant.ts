@@ -1,35 +1,31 @@
 /**
- * Faults of our own: each is a small patch of the sources, and something has to notice it.
+ * A mutant is a deliberate bug, written as a small source patch, that some check must catch.
  *
  * @module
  */
 import type { Detector } from "./detector.ts";
 
-/** A piece of a source file, and what stands there instead. */
+/** A text replacement in one source file. */
 export interface Patch {
   /** The file, from the root of the project. */
   readonly file: string;
-  /** What is replaced: it occurs in the file exactly once, so that a patch cannot go stale unnoticed. */
+  /** The text to replace. It must occur exactly once, so that a stale patch fails. */
   readonly find: string;
-  /** What stands there instead. */
   readonly replace: string;
 }
 
-/** A fault, and how it is found. */
 export interface Mutant extends Patch {
-  /** Its name. */
   readonly name: string;
-  /** Whether the reducer is wrong, or what is around it. */
+  /** Whether the bug is in the reducer or the shell. */
   readonly area: "protocol" | "shell";
-  /** What is wrong with it, and where that has happened, if anywhere. */
+  /** The bug, and any known real occurrence. */
   readonly story: string;
-  /** Further places, for a fault that two guards keep out. */
+  /** Further patches, for a bug that several guards prevent. */
   readonly also?: readonly Patch[];
-  /** What is not wrong and has to be so for the fault to show: the hunt without the fault has it too. */
+  /** Harmless patches needed to expose the bug. The control run has them too. */
   readonly circumstances?: readonly Patch[];
-  /** How it is looked for. */
   readonly detector: Detector;
-  /** The checks of which one has to object: by the name of the property, or what its name begins with. */
+  /** Name prefixes of the checks that may catch the bug. */
   readonly expected: readonly string[];
 }
 

@@ -10,7 +10,6 @@ import { LEADERSHIP } from "./list/leadership.ts";
 import { REPLICATION } from "./list/replication.ts";
 import type { Mutant } from "./mutant.ts";
 
-/** The mutants, in the order of the table. */
 export const MUTANTS: readonly Mutant[] = [
   ...ELECTIONS,
   ...REPLICATION,

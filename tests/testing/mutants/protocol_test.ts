@@ -1,5 +1,5 @@
 /**
- * Faults of our own, put into the reducer: the simulator or the model checker finds each of them.
+ * The simulator or the model checker catches every mutant of the reducer.
  *
  * @module
  */

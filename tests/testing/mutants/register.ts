@@ -1,5 +1,5 @@
 /**
- * One test for each mutant of an area, and one for the sources as they are.
+ * Registers one test per mutant, and a control test without mutants.
  *
  * @module
  */
@@ -17,7 +17,7 @@ const NAMED: readonly string[] | undefined = isGranted("env")
   ? Deno.env.get("RAFTFOLD_MUTANTS")?.split(",")
   : undefined;
 
-/** Registers the tests: of the mutants that somebody has named, or of all of them if there is time for that. */
+/** Tests the mutants named in `RAFTFOLD_MUTANTS`, or all of them in a long run. */
 export function registerTests(area: Mutant["area"]): void {
   const test = isThorough || NAMED !== undefined ? testsThatNeed("read", "write", "run", "env") : Deno.test.ignore;
   const mutants = MUTANTS.filter((mutant) => mutant.area === area && (NAMED?.includes(mutant.name) ?? true));
@@ -38,7 +38,7 @@ export function registerTests(area: Mutant["area"]): void {
       needed.set(key, [mutant, Math.max(needed.get(key)?.[1] ?? 0, found.count)]);
     });
   }
-  test(`nothing is caught that is no mutant (${area})`, async () => {
+  test(`the detectors pass on the unmodified source (${area})`, async () => {
     copy ??= SourceCopy.make();
     for (const [mutant, most] of needed.values()) {
       const { check, sentence } = await huntForNothing(mutant, most, copy);
@@ -48,7 +48,7 @@ export function registerTests(area: Mutant["area"]): void {
   });
 }
 
-/** Whether the check that has objected is one that should. */
+/** Whether the violated check is one of the mutant's expected checks. */
 export function isExpected({ expected }: Mutant, { check }: Found): boolean {
   return check !== null && expected.some((name) => check.startsWith(name));
 }

@@ -1,5 +1,5 @@
 /**
- * Faults of our own, put into the shell: the simulator or the model checker finds each of them.
+ * The simulator catches every mutant of the shell.
  *
  * @module
  */

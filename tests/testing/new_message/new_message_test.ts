@@ -1,6 +1,6 @@
 /**
- * A new message between nodes takes an entry in six files, and the compiler asks for each of them. This adds one to a copy of
- * the sources; whoever adds a real one can follow it.
+ * Adding a peer message takes edits in six files, and the compiler points to each. This test makes them in a copy of
+ * the source and doubles as a recipe.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import type { Outcome } from "./program.ts";
 
 const PROGRAM = "tests/testing/new_message/program.ts";
 
-/** A leader that is about to leave names its successor, and the follower passes that on. */
+/** An example message: a departing leader names its successor, and the follower forwards it. */
 const DECLARED: readonly Patch[] = [{
   file: "core/message.ts",
   find: "/** What nodes tell each other. */\nexport type PeerMessage =\n",
@@ -85,7 +85,7 @@ longTest("a message that is added in six files is encoded, recorded, replayed an
       assertStringIncludes(story[0], "Farewell from 1, term 7, 3 is to lead");
       assertStringIncludes(story.join("\n"), "send Farewell to 3, term 7, 3 is to lead");
     });
-    // Each file is wrong as long as it does not know of the message, whatever the others do.
+    // Every file that does not handle the message must fail to compile.
     const forgotten = new Set(HANDLED.map(({ file }) => file));
     await copy.whilePatched(DECLARED, async () => assertEquals(await wrongFiles(copy, PROGRAM), [...forgotten].sort()));
   } finally {
@@ -93,14 +93,14 @@ longTest("a message that is added in six files is encoded, recorded, replayed an
   }
 });
 
-/** The files in which the compiler finds something wrong, of `files` of the copy and all that they import. */
+/** The files with type errors among `files` and their imports. */
 async function wrongFiles(copy: SourceCopy, ...files: readonly string[]): Promise<readonly string[]> {
   const found = await deno(copy, "check", "--quiet", ...files.map((file) => copy.at(file)));
   const places = found.matchAll(/at file:\S+?\/((?:core|effects|tests)\/\S+?):\d/g);
   return [...new Set([...places].map(([, file]) => file))].sort();
 }
 
-/** What Deno prints when it is asked for something in the copy. */
+/** Runs a Deno command in the copy and returns its output. */
 async function deno(copy: SourceCopy, command: string, ...args: readonly string[]): Promise<string> {
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [command, "--cached-only", ...args],

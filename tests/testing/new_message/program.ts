@@ -1,6 +1,5 @@
 /**
- * Hands the message that its argument says in JSON to a follower, and prints what comes of it: its bytes, whether the
- * recording of the step replays in both of its forms, and the story of the step.
+ * Steps a follower with the JSON message in the first argument, and prints its encoding, replay result and explanation.
  *
  * @module
  */
@@ -20,17 +19,16 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { decodePeerMessage, encode, writeMessage } from "../../../effects/runtime/wire/mod.ts";
 
-/** What came of the message. */
 export interface Outcome {
-  /** Its encoding, in hexadecimal. */
+  /** The wire encoding in hexadecimal. */
   readonly bytes: string;
-  /** What is read from its encoding, in JSON. */
+  /** The decoded message as JSON. */
   readonly decoded: unknown;
-  /** How many steps were replayed from the binary recording and from its lines without a difference. */
+  /** The number of steps that replay identically from the binary and the JSON Lines recording. */
   readonly replayed: readonly number[];
-  /** What the recording keeps of it, in JSON, with the hashes of its payloads. */
+  /** The recorded message as JSON, with hashed payloads. */
   readonly line: unknown;
-  /** The story of the step. */
+  /** The explanation of the step. */
   readonly story: readonly string[];
 }
 

@@ -1,5 +1,5 @@
 /**
- * Starts a stand-in for a node, says where it listens, and then does nothing until it is killed itself.
+ * Starts a fake node, prints its address and waits to be killed.
  *
  * @module
  */

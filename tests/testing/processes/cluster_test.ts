@@ -1,5 +1,5 @@
 /**
- * Node processes are started, stopped, paused and killed, and say who leads.
+ * Starting, stopping, pausing and killing node processes.
  *
  * @module
  */
@@ -19,7 +19,7 @@ import { fakeCluster, inFolder } from "./fake.ts";
 const test = testsThatNeed("read", "write", "run", "net", "env");
 const LONG = 60_000;
 
-test("a cluster is started, asked who leads, and closed", () =>
+test("a cluster starts, reports its leader and closes", () =>
   withCluster({}, async (cluster) => {
     assertEquals(cluster.running(), []);
     assertEquals(await cluster.leader({ timeoutMs: 0 }), O.none);
@@ -49,7 +49,7 @@ test("when the leader is killed, another node leads, and the killed one comes ba
     assertEquals(log.match(/"ready":true/g)?.length, 2, "the log has the output of both runs");
   }));
 
-test("a paused process answers when it goes on", () =>
+test("a paused process answers after it resumes", () =>
   withCluster({ nodes: 1 }, async (cluster) => {
     await cluster.startAll();
     await cluster.leader({ timeoutMs: LONG });
@@ -62,7 +62,7 @@ test("a paused process answers when it goes on", () =>
     assertEquals(cluster.paused(), []);
   }));
 
-test("a process that is told to stop ends by itself, also if it was paused", () =>
+test("stop ends a process gracefully, even a paused one", () =>
   withCluster({ nodes: 2 }, async (cluster, folder) => {
     await cluster.startAll();
     const process = cluster.process(1);
@@ -85,14 +85,14 @@ test("signals to a process that has ended do nothing", () =>
     cluster.resume(1);
   }));
 
-test("a node that cannot start says where to look", () =>
+test("a startup failure names the log file", () =>
   withCluster({ nodes: 1, flags: ["--fails", "always"] }, async (cluster) => {
     const started = left(await cluster.startAll());
     assertEquals(started, `Cannot start a node: it ended with code 3. Its output is in ${cluster.place(1).log}.`);
     assertStringIncludes(await Deno.readTextFile(cluster.place(1).log), "it was told to fail");
   }));
 
-test("a process whose output only looks like the line that says it is ready is not ready", () =>
+test("output that only resembles the ready line is ignored", () =>
   inFolder(async (folder) => {
     const says = (text: string) => [Deno.execPath(), "eval", `console.log(${JSON.stringify(text)})`];
     for (const text of ['{"ready":false}', "{ready", '{"ready":1}']) {
@@ -101,7 +101,7 @@ test("a process whose output only looks like the line that says it is ready is n
     }
   }));
 
-test("no node outlives the program that has started it, also if that is killed", async () => {
+test("nodes exit when their parent is killed", async () => {
   const program = fileURLToPath(new URL("./abandon_node.ts", import.meta.url));
   const args = ["run", "--allow-all", "--no-check", decodeURIComponent(program)];
   const parent = new Deno.Command(Deno.execPath(), { args, stdin: "null", stdout: "piped" }).spawn();
@@ -120,7 +120,7 @@ test("no node outlives the program that has started it, also if that is killed",
   }
 });
 
-test("a cluster does not know other nodes than its own", () =>
+test("an unknown node ID is an error", () =>
   withCluster({ nodes: 2 }, (cluster) => {
     let message = "";
     try {
@@ -132,7 +132,7 @@ test("a cluster does not know other nodes than its own", () =>
     return Promise.resolve();
   }));
 
-test("in front of every node of a proxied cluster is a proxy, whose address the others know", () =>
+test("nodes of a proxied cluster advertise their proxy addresses", () =>
   withCluster({ nodes: 3, proxied: true }, async (cluster, folder) => {
     await cluster.startAll();
     const network = some(cluster.network);
@@ -141,7 +141,7 @@ test("in front of every node of a proxied cluster is a proxy, whose address the 
     assertStringIncludes(args, `"peer":"${cluster.place(2).peer}"`);
   }));
 
-test("free addresses are all different, and none that a system gives to a connection while a process is down", () => {
+test("free addresses are distinct and outside the ephemeral port range", () => {
   const addresses = freeAddresses(20);
   assertEquals(new Set(addresses).size, 20);
   const ports = addresses.map((address) => Number(address.split(":")[1]));

@@ -1,8 +1,8 @@
 /**
- * A stand-in for a node: a process that takes the same arguments and speaks as much RESP as the tests need.
+ * A fake node that accepts the arguments of `serve` and speaks minimal RESP.
  *
- * All nodes of a folder share one file of commands, under a lock, so that they agree as if they replicated it. Whoever
- * holds another lock leads. `--bug` plants a mistake of the kind that a cluster could make.
+ * The nodes share one locked command file instead of replicating, and the holder of a second lock is the leader.
+ * `--bug` plants a consistency bug.
  *
  * @module
  */
@@ -69,7 +69,7 @@ async function serve(connection: Deno.TcpConn): Promise<void> {
   }
 }
 
-/** The first command in `text`, if it is complete. Texts are ASCII here. */
+/** Parses the first command in the ASCII `text`, if it is complete. */
 function cut(text: string): { readonly words: readonly string[]; readonly rest: string } | undefined {
   const count = Number(/^\*(\d+)\r\n/.exec(text)?.[1] ?? "-1");
   if (count < 0) return undefined;

@@ -1,14 +1,11 @@
 /**
- * What the stand-ins for nodes share: a file of commands that have changed something, read and written under a lock.
+ * The store that fake nodes share: a file of write commands, accessed under a lock.
  *
  * @module
  */
 
-/** A command. */
 export interface Request {
-  /** Its name. */
   readonly name: string;
-  /** Its arguments. */
   readonly words: readonly string[];
 }
 
@@ -26,7 +23,7 @@ export class Store {
     this.#bug = bug;
   }
 
-  /** Carries a command out on the newest state, and returns the reply. */
+  /** Executes a command on the latest state and returns the reply. */
   run(command: Request): string {
     if (this.#bug === "refuse") return "-REJECTED it was told to refuse\r\n";
     // A stale node does not look at the file for reads.

@@ -1,5 +1,5 @@
 /**
- * The network between nodes carries bytes, and loses and delays them as it is told, each direction by itself.
+ * The proxies between nodes forward, drop and delay bytes per direction.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { testsThatNeed } from "../../permissions.ts";
 
 const test = testsThatNeed("net");
 
-test("bytes go both ways, and the end of one side ends the other", () =>
+test("forwards both directions and propagates a close", () =>
   withNetwork(async (network, nodes) => {
     const [near, far] = await connect(network, nodes, [1, 2]);
     await near.say("hello");
@@ -25,7 +25,7 @@ test("bytes go both ways, and the end of one side ends the other", () =>
     assertEquals(await far.hear(1), "");
   }));
 
-test("a cut link loses what is sent, both ways, and the connection ends when it is good again", () =>
+test("a cut link drops bytes, and its connection closes on healing", () =>
   withNetwork(async (network, nodes) => {
     const [near, far] = await connect(network, nodes, [1, 2]);
     partition(network, [1], [2, 3]);
@@ -52,7 +52,7 @@ test("a connection on which nothing was sent outlives the cut", () =>
     assertEquals(await far.hear(5), "still");
   }));
 
-test("a link that is cut one way carries the other way", () =>
+test("a one-way cut leaves the other direction working", () =>
   withNetwork(async (network, nodes) => {
     const [near, far] = await connect(network, nodes, [1, 2]);
     const [back, end] = await connect(network, nodes, [2, 1]);
@@ -69,7 +69,7 @@ test("a link that is cut one way carries the other way", () =>
     assertEquals(await back.hear(1), "");
   }));
 
-test("an introduction across a cut link does not arrive", () =>
+test("a cut link drops the handshake", () =>
   withNetwork(async (network, nodes) => {
     partition(network, [1], [2]);
     const near = await Side.dial(network.addressOf(2));
@@ -81,7 +81,7 @@ test("an introduction across a cut link does not arrive", () =>
     assertEquals(await far.hear(1), "");
   }));
 
-test("a delay holds bytes back, and no longer", () => {
+test("a slow link delays bytes by exactly its latency", () => {
   const clock = new SteppedClock();
   return withNetwork(async (network, nodes) => {
     const [near, far] = await connect(network, nodes, [1, 2]);
@@ -95,7 +95,7 @@ test("a delay holds bytes back, and no longer", () => {
   }, clock);
 });
 
-test("what was on its way when the link was cut is lost", () => {
+test("bytes in flight are lost when the link is cut", () => {
   const clock = new SteppedClock();
   return withNetwork(async (network, nodes) => {
     const [near, far] = await connect(network, nodes, [1, 2]);
@@ -110,7 +110,7 @@ test("what was on its way when the link was cut is lost", () => {
   }, clock);
 });
 
-test("a network that is closed while bytes wait lets go of them", () => {
+test("closing the network discards delayed bytes", () => {
   const clock = new SteppedClock();
   return withNetwork(async (network, nodes) => {
     const [near] = await connect(network, nodes, [1, 2]);
@@ -142,7 +142,7 @@ test("a node that does not run cannot be reached through its proxy either", () =
     assertEquals(await near.hear(1), "");
   }));
 
-test("a caller that leaves before it has said who it is leaves nothing behind", () =>
+test("a disconnect before the handshake leaks nothing", () =>
   withNetwork(async (network, nodes) => {
     const near = await Side.dial(network.addressOf(2));
     near.close();
@@ -150,13 +150,13 @@ test("a caller that leaves before it has said who it is leaves nothing behind", 
     assertEquals(await far.hear(1), "");
   }));
 
-test("a network knows only its nodes", () =>
+test("an unknown node ID is an error", () =>
   withNetwork((network) => {
     assertThrows(() => network.addressOf(4), Error, "Cannot find node 4");
     return Promise.resolve();
   }));
 
-Deno.test("a caller is known by the first frame of its connection", () => {
+Deno.test("the first frame identifies the sender", () => {
   const hello = frame((writer) => {
     const introduction = {
       kind: "messages" as const,
@@ -177,7 +177,7 @@ Deno.test("a caller is known by the first frame of its connection", () => {
   assertEquals(identifyCaller(Uint8Array.of(...hello, 1, 2, 3)), 3);
 });
 
-Deno.test("who says something else first is nobody", () => {
+Deno.test("an invalid handshake yields sender 0", () => {
   assertEquals(identifyCaller(frame((writer) => writePacket(writer, { type: "End" }))), 0);
   assertEquals(identifyCaller(frame((writer) => writer.u8(255))), 0);
   assertEquals(identifyCaller(new TextEncoder().encode("GET / HTTP/1.1\r\n")), 0);
@@ -261,7 +261,7 @@ class Nodes {
   }
 }
 
-/** A caller says who it is with one digit. */
+/** The test handshake is the sender's ID as one digit. */
 function identify(bytes: Uint8Array): number | undefined {
   return bytes.length === 0 ? undefined : bytes[0] - 0x30;
 }
@@ -288,7 +288,7 @@ function partition(network: ProxiedNetwork, side: readonly number[], other: read
   }
 }
 
-/** Waits until so many bytes were lost. */
+/** Waits until the given number of bytes has been dropped. */
 async function lost(network: ProxiedNetwork, bytes: number): Promise<void> {
   const deadline = systemClock.now() + 60_000;
   while (network.lostBytes < bytes && systemClock.now() < deadline) {
@@ -311,7 +311,7 @@ async function withNetwork(
   }
 }
 
-/** A clock on which something is due when somebody says so. */
+/** A clock whose timers the test fires manually. */
 class SteppedClock implements Clock {
   readonly #due: { readonly ms: number; readonly callback: () => void }[] = [];
   #asked = Promise.withResolvers<number>();
@@ -327,7 +327,7 @@ class SteppedClock implements Clock {
     };
   };
 
-  /** Resolves with what was asked for first. */
+  /** Resolves with the first timer that is set. */
   next(): Promise<number> {
     return this.#asked.promise;
   }

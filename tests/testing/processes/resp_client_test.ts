@@ -1,5 +1,5 @@
 /**
- * The RESP client reads every kind of reply, however it is cut, and tells apart what can become of a request.
+ * The RESP client parses fragmented replies and distinguishes request outcomes.
  *
  * @module
  */
@@ -26,7 +26,7 @@ const REPLIES: readonly (readonly [text: string, reply: Reply])[] = [
   ["$7\r\né€ x\r\n", "é€ x"],
 ];
 
-Deno.test("replies are read wherever the stream is cut", () => {
+Deno.test("replies are parsed across any chunk boundary", () => {
   const stream = new TextEncoder().encode(REPLIES.map(([text]) => text).join(""));
   const expected = REPLIES.map(([, reply]) => reply);
   for (const size of [1, 2, 3, 7, 1000]) {
@@ -42,7 +42,7 @@ Deno.test("an error has a kind, its first word", () => {
   assertEquals(new ReplyError("OOPS").kind, "OOPS");
 });
 
-Deno.test("what is no reply is not read as one", () => {
+Deno.test("invalid RESP throws", () => {
   assertThrows(
     () => new ReplyReader().push(new TextEncoder().encode("HTTP/1.1 400\r\n")),
     Error,
@@ -50,7 +50,7 @@ Deno.test("what is no reply is not read as one", () => {
   );
 });
 
-test("requests that follow each other without waiting get their replies in order", () =>
+test("pipelined requests get their replies in order", () =>
   withServer(async (socket, requests) => {
     while (requests.value.length < 3) await requests.more();
     await socket.write(new TextEncoder().encode("+1\r\n+2\r\n+3\r\n"));
@@ -59,7 +59,7 @@ test("requests that follow each other without waiting get their replies in order
     assertEquals(outcomes, ["1", "2", "3"].map((reply) => ({ type: "Reply", reply })));
   }));
 
-test("a request is an array of words, whose lengths are counted in bytes", () =>
+test("a request is an array of bulk strings with byte lengths", () =>
   withServer(async (socket, requests) => {
     await requests.more();
     await socket.write(new TextEncoder().encode(`+${JSON.stringify(requests.value[0])}\r\n`));
@@ -68,7 +68,7 @@ test("a request is an array of words, whose lengths are counted in bytes", () =>
     assertEquals(outcome, { type: "Reply", reply: JSON.stringify("*3\r\n$3\r\nSET\r\n$3\r\nké\r\n$0\r\n\r\n") });
   }));
 
-test("a request without a reply ends when its time is over, and the connection with it", () => {
+test("a timeout ends the request and closes the connection", () => {
   const time = new StoppedClock();
   return withServer(() => Promise.resolve(), async (client) => {
     const [first, second] = [client.ask(["A"], 10), client.ask(["B"], 20)];
@@ -80,7 +80,7 @@ test("a request without a reply ends when its time is over, and the connection w
   }, time);
 });
 
-test("a request is told when the server closes the connection", () =>
+test("a pending request resolves when the server closes the connection", () =>
   withServer(async (socket, requests) => {
     await requests.more();
     socket.close();
@@ -88,12 +88,12 @@ test("a request is told when the server closes the connection", () =>
     assertEquals(await client.ask(["A"], LONG), { type: "Closed", sent: true });
   }));
 
-test("a server that speaks another language ends the connection", () =>
+test("a non-RESP reply closes the connection", () =>
   withServer(async (socket) => void await socket.write(new TextEncoder().encode("220 mail\r\n")), async (client) => {
     assertEquals(await client.ask(["A"], LONG), { type: "Closed", sent: true });
   }));
 
-test("nobody listens: there is no client, and a sentence why", async () => {
+test("a refused connection returns an error message", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const address = `127.0.0.1:${listener.addr.port}`;
   listener.close();
@@ -101,7 +101,7 @@ test("nobody listens: there is no client, and a sentence why", async () => {
   assertStringIncludes(client, `Cannot connect to ${address}`);
 });
 
-/** What a server has received, a chunk for each request, and a way to wait for more. */
+/** The requests that a test server has received. */
 interface Requests {
   readonly value: readonly string[];
   readonly more: () => Promise<void>;
@@ -144,7 +144,7 @@ function requestsOf(socket: Deno.TcpConn): Requests {
   };
 }
 
-/** A clock on which nothing is due until somebody says so. */
+/** A clock whose timers the test fires manually. */
 class StoppedClock implements Clock {
   readonly #due: { readonly at: number; readonly callback: () => void }[] = [];
   readonly now = (): number => 0;
@@ -155,7 +155,7 @@ class StoppedClock implements Clock {
     return () => void this.#due.splice(this.#due.indexOf(timer) >>> 0, 1);
   };
 
-  /** Calls what is due first. */
+  /** Fires the first timer. */
   fire(): void {
     this.#due.sort((a, b) => a.at - b.at)[0]?.callback();
   }

@@ -1,4 +1,4 @@
-/** Plans and failures as sentences. */
+/** Formatting plans and failures. */
 import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import {
@@ -54,42 +54,42 @@ const PLAN: Plan = {
   ],
 };
 
-Deno.test("a plan is its size, what holds all the time, and a sentence for each event", () => {
+Deno.test("a plan is described by its size, continuous faults and events", () => {
   assertEquals(describePlan(PLAN), [
-    "3 nodes, 1 client, 4 s, leaders answer reads by their lease",
+    "3 nodes, 1 client, 4 s, lease reads",
     "2.5 % of all messages are lost",
-    "5 % is what the rates of clocks differ by, at the most",
-    "messages take 1 to 5 ms, syncs 2 ms; chance comes from seed 17",
+    "5 % maximum clock drift",
+    "network latency 1 to 5 ms, fsync latency 2 ms, seed 17",
     "at 0.1 s messages from and to node 1 take up to 300 ms longer for 0.8 s",
     "at 0.2 s {1, 3} and {2} do not reach each other for 1 s",
     "at 0.3 s messages from node 1 to the leader are lost for 1.5 s",
     "at 0.4 s the pairs 1-2, 2-3 do not reach each other for 0.8 s",
     "at 0.5 s only node 2 reaches all others: {1} and {2, 3} do not reach each other for 0.8 s",
-    "at 0.6 s the leader stands still for 0.045 s",
-    "at 0.7 s node 3 takes up to 20 ms longer for everything for 0.8 s",
+    "at 0.6 s the leader is paused for 0.045 s",
+    "at 0.7 s node 3 handles every event up to 20 ms late for 0.8 s",
     "at 3.2 s node 2 loses power for 0.8 s",
     "at 3.3 s all nodes lose power for 0.8 s",
-    "at 3.4 s the next sync of node 2 fails, which starts again after 0.8 s",
+    "at 3.4 s the next fsync of node 2 fails, and it restarts after 0.8 s",
     "at 3.5 s the disk of node 2 is full for 0.8 s",
     "at 3.6 s node 2 loses power for 0.8 s, and a bit on its disk flips",
-    "at 3.7 s node 2 loses its disk, and another one takes its place after 0.8 s",
+    "at 3.7 s node 2 loses its disk and is replaced after 0.8 s",
     "at 3.8 s node 2 is removed from the cluster",
     "at 3.81 s node 2 becomes a learner",
     "at 3.82 s node 2 is replaced by another node",
     "at 3.83 s another node joins the cluster",
-    "at 3.9 s the leadership is handed to node 3",
-    "at 3.999 s the leader makes a snapshot and cuts its log",
+    "at 3.9 s leadership is transferred to node 3",
+    "at 3.999 s the leader takes a snapshot and compacts its log",
   ]);
 });
 
-Deno.test("every event of a plan that a seed makes has its sentence", () => {
+Deno.test("every generated event has a description", () => {
   const plan = makePlan(1, { faults: PROFILES.chaos, seconds: 600 });
   for (const line of describePlan(plan).slice(-plan.events.length)) {
     assertMatch(line, /^at [\d.]+ s (?!.*undefined).+$/);
   }
 });
 
-Deno.test("of a long story only the end is told, and the sentence of the smallest schedule only where it is another one", () => {
+Deno.test("a report shows the end of the trace, and the shrunk failure only if it differs", () => {
   const story = Array.from({ length: 100 }, (_, i) => `line ${i}`);
   const failure = { check: "Log Matching", sentence: "they differ", at: 3_210, story };
   const alone = tellFailure({ seed: 17, failure, repeat: "do it", smallest: null });
@@ -112,18 +112,18 @@ Deno.test("of a long story only the end is told, and the sentence of the smalles
   assertEquals(told.at(-1), 'How it fails: At 0.1 s "Log Matching" was violated: they still differ.');
 });
 
-Deno.test("a run that is another one each time is told without a line that repeats it and without a schedule", async () => {
+Deno.test("a non-reproducible run is reported without a repeat command or schedule", async () => {
   let drawn = 0; // as from Math.random
   const app = { machine: () => ({ ...counter(), query: () => drawn++ }), command: () => 1, query: () => null };
   const { message } = await assertRejects(() => simulate(app, { seeds: [1], seconds: 5 }), SimulationFailure);
   assertMatch(
     message,
-    /^Seed 1: At .* was violated: .*\nIt does not repeat itself: .* takes the time or chance from else/,
+    /^Seed 1: At .* was violated: .*\nThe run is not reproducible: .* takes the time or chance from else/,
   );
   assertEquals([message.includes("To repeat it"), message.includes("The smallest schedule")], [false, false]);
 });
 
-Deno.test("the story says when, and by which clients, it is tried whether the cluster has recovered", async () => {
+Deno.test("the trace marks the start of the recovery check and its clients", async () => {
   const plan = makePlan(1, { faults: CALM, seconds: 1, nodes: 2, clients: 4 });
   const { failure } = await runPlan({ machine: counter, command: () => 1, judge: () => "it is wrong" }, plan);
   const line = failure?.story.find((line) => line.includes("Every"));
@@ -138,20 +138,20 @@ Deno.test("seeds are a number, a list or a range, and are written as on a comman
   assertEquals(E.isRight(ranges) && [describeSeeds(ranges.right), countSeeds(ranges.right)], ["1..10,17,0", 12]);
 });
 
-Deno.test("seeds that cannot be used are refused before anything runs", async () => {
+Deno.test("invalid seeds are rejected before any run", async () => {
   for (const seeds of [0, 1.5, -1, [], [-1], [2 ** 32], { from: 3, to: 2 }]) {
     assertThrows(
       () => seedRanges(seeds),
       RangeError,
-      "Cannot use these seeds: give a number of seeds, a list, or a range",
+      "seeds must be: give a number of seeds, a list, or a range",
     );
   }
   let message = "";
   await simulate({ machine: counter, command: () => 1 }, { seeds: 0 }).catch((error) => message = error.message);
-  assertMatch(message, /^Cannot use these seeds/);
+  assertMatch(message, /^seeds must be/);
 });
 
-Deno.test("what has to occur, what takes a coincidence and what cannot occur are told apart, with reasons", () => {
+Deno.test("coverage distinguishes required, rare and unreachable pairs", () => {
   const { missing, rare } = missingPairs({});
   const never = MESSAGE_TYPES.flatMap((type) => ROLES.filter((role) => whyUnreachable(type, role) !== null));
   assertEquals(missing.length + rare.length + never.length, MESSAGE_TYPES.length * ROLES.length);

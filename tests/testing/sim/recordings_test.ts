@@ -1,4 +1,4 @@
-/** Where the recordings of a simulation are that has failed in a test. */
+/** The recordings of a failed simulation. */
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { simulate, type SimulateOptions, SimulationFailure } from "../../../effects/testing/sim/simulate.ts";
@@ -41,7 +41,7 @@ test("a simulation that fails says where the recordings of its nodes are, and th
     assertEquals(await totalOf(folder), { runs, steps }); // those of the last failure only
   }));
 
-test("what was wrong is told also where no recording can be written, and why none can", () =>
+test("a failure is still reported if its recording cannot be written", () =>
   inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/file`, "");
     const told = (await messageOf({ ...OPTIONS, recordings: `${folder}/file` })).split("\n");

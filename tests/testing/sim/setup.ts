@@ -1,4 +1,4 @@
-/** Runs for the tests of the simulator itself: a counter, and clients that do no more than ask. */
+/** A counter, plans and minimal clients for testing the simulator itself. */
 import * as E from "fp-ts/lib/Either.js";
 import type { Random } from "../../../effects/runtime/random/random.ts";
 import type { App } from "../../../effects/testing/sim/app.ts";
@@ -22,12 +22,12 @@ export function planOf(
   return { ...plan, faults, events };
 }
 
-/** A plan with these faults, which is over soon. */
+/** A short plan with these faults. */
 export function shortPlan(seed: number, faults: Partial<Faults>, seconds = 10): Plan {
   return makePlan(seed, { faults: { ...CALM, ...faults }, seconds });
 }
 
-/** Clients that propose at random nodes, and believe what they are told. */
+/** Clients that propose at random nodes without checking the replies. */
 export function proposals<Command, Reply, Query, Answer>(
   world: SimWorld<Command, Reply, Query, Answer>,
 ): Workload<Command, Reply, Query, Answer> {

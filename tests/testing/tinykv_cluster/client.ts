@@ -1,5 +1,5 @@
 /**
- * A client as TinyKV's tests have one: it tries again until it has its answer, on the leader if there is one.
+ * A client like the one in TinyKV's tests: it retries until it succeeds, preferring the leader.
  *
  * @module
  */
@@ -17,21 +17,20 @@ import type { KvNode, SimulatedCluster } from "../../../effects/testing/sim/simu
 import type { StoreClient } from "./scripts.ts";
 import { HEARTBEAT_MS } from "./setup.ts";
 
-/** The most pairs that are asked for at once. */
+/** The page size of a scan. */
 const PAGE = 10_000;
 /** Milliseconds that a client waits for the answer of a node. */
 const TRY_MS = 1_000;
-/** Milliseconds before a client tries again what may have been done, and what certainly was not. */
+/** The retry delays after an unknown outcome and after a rejection. */
 const PAUSE_MS = 100;
 const SHORT_PAUSE_MS = 10;
-/** A client gives up after so many tries, but not before `GIVE_UP_MS`. */
+/** The maximum number of attempts. A client retries for at least `GIVE_UP_MS`. */
 const TRIES = 10;
 const GIVE_UP_MS = 5_000;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** A client. */
 export class Client implements StoreClient {
   /** How many of its commands were acknowledged. */
   acknowledged = 0;
@@ -39,7 +38,6 @@ export class Client implements StoreClient {
   readonly #id: number;
   readonly #random: Random;
 
-  /** Client number `id` of `cluster`. */
   constructor(cluster: SimulatedCluster, id = 0) {
     this.#cluster = cluster;
     this.#id = id;
@@ -61,7 +59,7 @@ export class Client implements StoreClient {
     return firstValue(await this.#read({ type: "Get", cf, keys: [encoder.encode(key)] }));
   }
 
-  /** The values of up to `limit` keys that begin with `prefix`, one after the other. */
+  /** The concatenated values of up to `limit` keys that start with `prefix`. */
   async scan(prefix: string, limit: number): Promise<string> {
     const first = encoder.encode(prefix);
     let [start, values, left] = [first, "", limit];
@@ -76,7 +74,7 @@ export class Client implements StoreClient {
     }
   }
 
-  /** What a node's own store has under a key. */
+  /** Reads a key from a node's local store. */
   async local(id: number, key: string, cf: ColumnFamily = "default"): Promise<string | null> {
     const node = this.#cluster.node(id);
     assert(O.isSome(node), `node ${id} runs`);
@@ -126,7 +124,7 @@ export class Client implements StoreClient {
     throw new Error(`A client gave up at ${clock.now()} ms: ${what()}`);
   }
 
-  // Every request is answered by its deadline, which is looked at with every tick.
+  // Nodes check request deadlines on every tick, so every request ends.
   #mustBePunctual(node: KvNode, ms: number, what: () => string): void {
     if (ms <= TRY_MS + HEARTBEAT_MS || !this.#cluster.running.includes(node)) return;
     throw new Error(`Node ${node.id} answered ${what()} after ${ms} ms.`);
@@ -148,7 +146,7 @@ function firstValue(answer: KvAnswer): Option<string> {
   return pipe(answer.values[0], O.map((value) => decoder.decode(value)));
 }
 
-/** Those of `pairs`, which are in order, that begin with `prefix`, which the first one does not precede. */
+/** The leading `pairs` whose keys start with `prefix`. */
 function beginningWith(prefix: Uint8Array, pairs: readonly Pair[]): readonly Pair[] {
   const begins = ({ key }: Pair): boolean => prefix.every((byte, i) => key[i] === byte);
   const last = pairs.at(-1);

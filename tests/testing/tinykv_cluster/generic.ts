@@ -1,6 +1,5 @@
 /**
- * TinyKV's GenericTest: clients that each know what they have written, rounds in which the network fails, and what is there
- * afterwards.
+ * TinyKV's GenericTest: clients write their own keys through rounds of faults, then verify them.
  *
  * @module
  */
@@ -11,25 +10,24 @@ import { Client } from "./client.ts";
 import { ELECTION_MS, seeds, withCluster } from "./setup.ts";
 import { longTest } from "../../long.ts";
 
-/** What a test is. */
 export interface Scenario {
   /** How many clients. */
   readonly clients: number;
-  /** Whether the network loses messages; here they are doubled and overtaken, too. */
+  /** Whether the network drops messages. Unlike TinyKV's, it also duplicates and reorders them. */
   readonly unreliable?: boolean;
-  /** Whether the power goes off after every round. */
+  /** Whether all nodes crash after every round. */
   readonly crash?: boolean;
-  /** Whether the network is cut in two. */
+  /** Whether the network is partitioned. */
   readonly partitions?: boolean;
-  /** The log is cut with so many entries, and never twice as long in the end; undefined if that is not looked at. */
+  /** The compaction threshold. If set, logs must end up shorter than twice this. */
   readonly maxLog?: number;
 }
 
-/** What happened in the runs of a test, so that it can see that it has tested something. */
+/** Counters that show that a test exercised its scenario. */
 export interface Happened {
   /** Commands that were acknowledged. */
   readonly commands: number;
-  /** Elections that somebody has won. */
+  /** Elections won. */
   readonly leaders: number;
   /** Snapshots that replaced a state machine's state. */
   readonly snapshotsRestored: number;
@@ -41,10 +39,7 @@ const ROUNDS = 3;
 /** How probable it is that a message is lost, where the network is unreliable. */
 const LOSS = 101 / 1_000;
 
-/**
- * A test of `scenario`. With crashes it runs with stores of both kinds: those that are lost with them, and those that are
- * not.
- */
+/** Tests `scenario`. Scenarios with crashes run on both durable and volatile stores. */
 export function testGeneric(name: string, scenario: Scenario, expected: Partial<Happened> = {}): void {
   longTest(name, async () => {
     const kinds = scenario.crash === true ? [false, true] : [false];
@@ -90,7 +85,7 @@ async function genericTest(scenario: Scenario, seed: number, durable: boolean): 
   return { commands, leaders: tally.elections, snapshotsRestored: tally.snapshotsRestored };
 }
 
-/** A round of clients in which the network does what the scenario wants; resolves with how many puts of each had an answer. */
+/** Runs one round under the scenario's network faults and returns each client's number of acknowledged puts. */
 async function workedRound(
   cluster: SimulatedCluster,
   clients: readonly Client[],
@@ -141,7 +136,7 @@ async function disturb(
   network.set({ loss: 0, duplication: 0, reordering: 0, snapshotBreaks: 0 });
 }
 
-/** A client puts and scans its own keys, and knows what it must find. */
+/** Puts and scans one client's keys, checking each scan. */
 async function workOf(client: Client, id: number, random: Random, over: () => boolean): Promise<number> {
   let [count, expected] = [0, ""];
   while (!over()) {
@@ -153,14 +148,14 @@ async function workOf(client: Client, id: number, random: Random, over: () => bo
   return count;
 }
 
-/** Everything that was acknowledged is there, exactly once and in order; then it is removed. */
+/** Checks that all acknowledged writes are present once and in order, then deletes them. */
 async function checkWritten(client: Client, id: number, count: number): Promise<void> {
   const expected = Array.from({ length: count }, (_, i) => valueOf(id, i)).join("");
   assertEquals(await client.scan(`${id} `, Infinity), expected, `client ${id}`);
   await Promise.all(Array.from({ length: count }, (_, i) => client.delete(keyOf(id, i))));
 }
 
-/** The log of every node has been cut. */
+/** Checks that every node has compacted its log. */
 async function checkLogs(cluster: SimulatedCluster, maxLog: number): Promise<void> {
   await cluster.sleep(1_000);
   for (const node of cluster.running) {

@@ -1,5 +1,5 @@
 /**
- * TinyKV's cluster tests of part 2C, on simulated time: logs are cut, and snapshots take their place.
+ * TinyKV's cluster tests of part 2C (compaction and snapshots), on simulated time.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { oneSnapshot } from "./scripts.ts";
 import { seeds, withCluster } from "./setup.ts";
 import { times } from "../../long.ts";
 
-Deno.test("TestOneSnapshot2C: a node that was cut off gets a snapshot, which replaces what it had", async () => {
+Deno.test("TestOneSnapshot2C: a partitioned node installs a snapshot that replaces its state", async () => {
   for (const seed of seeds(times(3, 1))) {
     for (const durable of [false, true]) {
       const compaction = { entries: 10, keep: 1 };

@@ -1,5 +1,5 @@
 /**
- * A client of real processes, over HTTP, as TinyKV's tests have one: it tries again until it has its answer.
+ * An HTTP client for real processes that retries until it succeeds, like the one in TinyKV's tests.
  *
  * @module
  */
@@ -17,11 +17,10 @@ interface Answer {
   readonly body: string;
 }
 
-/** How often a request is tried, at most, and milliseconds between two tries. */
+/** The maximum number of attempts and the delay between them. */
 const TRIES = 1_200;
 const PAUSE_MS = 50;
 
-/** A client. */
 export class ProcessClient implements StoreClient {
   readonly #cluster: ProcessCluster;
   /** The node that has answered last. */
@@ -55,7 +54,7 @@ export class ProcessClient implements StoreClient {
     return JSON.parse(answer.body);
   }
 
-  /** Asks one node after the other until one answers with one of `wanted`. */
+  /** Tries the nodes in turn until one responds with a status in `wanted`. */
   async #insist(wanted: readonly number[], path: string, init?: RequestInit): Promise<Answer> {
     const { clock, ids } = this.#cluster;
     for (let tries = 0; tries < TRIES; tries++) {
@@ -72,7 +71,7 @@ export class ProcessClient implements StoreClient {
       const response = await fetch(`http://${this.#cluster.place(id).http}${path}`, init);
       return { status: response.status, body: await response.text() };
     } catch {
-      return undefined; // it does not run, or ends
+      return undefined; // the node is down or stopping
     }
   }
 }

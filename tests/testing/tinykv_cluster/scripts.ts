@@ -12,26 +12,26 @@ import type { Cluster } from "../../../effects/testing/trials/cluster.ts";
 import { wait } from "../../../effects/runtime/clock/wait.ts";
 import { right } from "../../either.ts";
 
-/** A client that tries again until it has its answer, and can also ask a node for what it has applied itself. */
+/** A retrying client that can also read a node's local state. */
 export interface StoreClient {
   put(key: string, value: string, cf?: ColumnFamily): Promise<void>;
   delete(key: string, cf?: ColumnFamily): Promise<void>;
   get(key: string, cf?: ColumnFamily): Promise<Option<string>>;
-  /** What a node's own store has; null if the key is not there, undefined if the node does not answer. */
+  /** A key's local value: null if it is missing, undefined if the node does not answer. */
   local(id: NodeId, key: string, cf?: ColumnFamily): Promise<string | null | undefined>;
   status(id: NodeId): Promise<LogStatus>;
 }
 
-/** What a node says of its log. */
+/** The log fields of a node's status. */
 export interface LogStatus {
-  /** The first entry that is still there. */
+  /** The first index that is not compacted. */
   readonly first: number;
   readonly applied: number;
   /** The newest snapshot; 0 if there is none. */
   readonly snapshot: number;
 }
 
-/** How often something is looked at, at most, and milliseconds between two looks. */
+/** The maximum number of polls and the delay between them. */
 const LOOKS = 1_200;
 const LOOK_MS = 50;
 
@@ -49,7 +49,7 @@ export async function onePartition(cluster: Cluster, client: StoreClient): Promi
   for (const id of majority) await mustHave(cluster, client, { id, key: "k1", value: "v1" });
   cluster.links.heal();
 
-  // Whoever leads now loses its majority.
+  // Put the current leader in the minority.
   const old = await leaderOf(cluster);
   const companion = majority.find((id) => id !== old) ?? leader;
   await mustHave(cluster, client, { id: old, key: "k1", value: "v1" });
@@ -74,7 +74,7 @@ export async function oneSnapshot(cluster: Cluster, client: StoreClient): Promis
   await client.put("k2", "v2", cf);
   await mustHave(cluster, client, { id: 1, key: "k1", value: "v1", cf });
   await mustHave(cluster, client, { id: 1, key: "k2", value: "v2", cf });
-  // TinyKV's logs begin behind index 5 of term 5, ours behind 0 of term 0: nothing was cut too early.
+  // Check that nothing was compacted too early. TinyKV's logs start after index 5, ours after index 0.
   for (const id of cluster.ids) {
     const { first, snapshot } = await client.status(id);
     assertEquals({ first, snapshot }, { first: 1, snapshot: 0 }, `node ${id}`);

@@ -18,10 +18,9 @@ import { budget } from "../../core/properties/run.ts";
 export const ELECTION_MS = 500;
 /** Milliseconds between two heartbeats. */
 export const HEARTBEAT_MS = 100;
-/** Milliseconds that a message is on its way, and that a sync takes, at the least and at the most. */
+/** The range of network and fsync latency in milliseconds. */
 export const DELAYS = { delayMs: [5, 35], syncMs: [5, 30] } as const;
 
-/** What a cluster is like. */
 export interface Setup {
   readonly nodes: number;
   readonly seed: number;
@@ -31,14 +30,14 @@ export interface Setup {
   readonly leaseReads?: boolean;
 }
 
-/** Runs a script on a cluster of RaftKV, and wants everything to be as it should. */
+/** Runs a script on a simulated RaftKV cluster and asserts that no check fails. */
 export async function withCluster(
   { durable, nodes, seed, compaction = { entries: 128_000, keep: 1_000 }, leaseReads = false }: Setup,
   script: (cluster: SimulatedCluster) => Promise<void>,
 ): Promise<RunOutcome> {
   const plan: Plan = {
     ...{ seed, nodes, compaction, leaseReads, electionMs: ELECTION_MS, heartbeatMs: HEARTBEAT_MS, ms: 0, events: [] },
-    clients: 100, // as many may have a request under way
+    clients: 100, // sizes the bound on requests in flight
     faults: { ...CALM, ...DELAYS },
   };
   const outcome = await runScript(plan, script, { durable });
@@ -52,7 +51,7 @@ export function assertGood({ failure, plan: { seed } }: RunOutcome): void {
   assert(failure === null, `seed ${seed} at ${at} ms: ${check}: ${sentence}\n${story.slice(-20).join("\n")}`);
 }
 
-/** Seeds of the runs of a test: always the same, but `RAFTFOLD_RUNS` times as many, from `RAFTFOLD_SEED` on. */
+/** A test's seeds. `RAFTFOLD_RUNS` multiplies their number and `RAFTFOLD_SEED` sets the first. */
 export function seeds(count: number): readonly number[] {
   const { seed, runs } = budget(1);
   return Array.from({ length: count * runs }, (_, i) => seed + i);

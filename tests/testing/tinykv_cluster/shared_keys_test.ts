@@ -47,7 +47,7 @@ longTest("clients that share keys have a linearizable history, whatever happens 
   );
 });
 
-Deno.test("a leader that was cut off answers no read that misses what was written after it, with a lease and without", async () => {
+Deno.test("a partitioned leader serves no stale read, with or without a lease", async () => {
   for (const seed of seeds(times(16, 1))) {
     for (const leaseReads of [false, true]) {
       await withCluster({ nodes: 5, seed, leaseReads }, async (cluster) => {
@@ -81,10 +81,7 @@ async function writeOn(nodes: readonly KvNode[]): Promise<void> {
   }
 }
 
-/**
- * Reads without a pause for a while after the key was written, and wants none of those that begin then to find the old
- * value.
- */
+/** Reads continuously and asserts that no read started after the write returns the old value. */
 async function readUntil(cluster: SimulatedCluster, node: KvNode, written: () => boolean): Promise<void> {
   const keys = [new TextEncoder().encode("k")];
   for (let left = 100; left > 0;) {

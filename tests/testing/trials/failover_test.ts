@@ -43,10 +43,13 @@ test("a cluster without a leader is an error, not a measurement", () =>
 
 test("a cluster that takes no writes is an error", () =>
   withCluster(["--bug", "refuse"], async (options) => {
-    assertEquals(await measureFailover({ ...options, boundMs: 100 }), E.left("The leader took no write."));
+    assertEquals(
+      await measureFailover({ ...options, boundMs: 100 }),
+      E.left("No write succeeded before the failover."),
+    );
   }));
 
-longTest("the command says how long it was, and that a promise is kept", async () => {
+longTest("failover prints the times and passes within the limit", async () => {
   const output = new CapturedOutput();
   assertEquals(await run({ times: "2" }, output), 0);
   assertMatch(output.lines[0], /^run +2 times the leader of 3 nodes was killed; election timeout 1000 ms$/);
@@ -64,11 +67,11 @@ longTest("a cluster that cannot be measured is a failure of the command", async 
   for (const flags of [["--fails", "always"], ["--bug", "refuse"]]) {
     const output = new CapturedOutput();
     assertEquals(await run({ times: "1", electionMs: "100" }, output, flags), 1);
-    assertMatch(output.errors.join("\n"), /^error: (Cannot start a node|The leader took no write)/);
+    assertMatch(output.errors.join("\n"), /^error: (Cannot start a node|No write succeeded before the failover)/);
   }
 });
 
-Deno.test("wrong use of the command is told", async () => {
+Deno.test("invalid options are a usage error", async () => {
   for (const flags of [{ times: "0" }, { nodes: "1" }, { electionMs: "x" }]) {
     const output = new CapturedOutput();
     assertEquals(await failoverCommand.run(flags, output), 2);
@@ -76,7 +79,7 @@ Deno.test("wrong use of the command is told", async () => {
   }
 });
 
-/** Runs the command on stand-ins for nodes. */
+/** Runs the command on fake nodes. */
 function run(
   given: Parameters<typeof failoverCommand.parse>[0],
   output: CapturedOutput,

@@ -1,9 +1,9 @@
-/** Faults of links hold together, and end one by one. */
+/** Link faults overlap and end independently. */
 import { assertEquals } from "@std/assert";
 import { type LinkFault, Links } from "../../../effects/testing/trials/links.ts";
 import { groupOf } from "../../../effects/testing/trials/describe_event.ts";
 
-/** Links, and a line for each that is not good now. */
+/** Creates links and a function that lists the faulty ones. */
 function linksOf(ids: number[]): { readonly links: Links; readonly wrong: () => readonly string[] } {
   const links = new Links(() => ids);
   const wrong = (): readonly string[] =>
@@ -34,7 +34,7 @@ Deno.test("cuts add up, and end one by one", () => {
   assertEquals(wrong(), []);
 });
 
-Deno.test("links are slow until the last of what makes them slow is over; the newest counts", () => {
+Deno.test("the newest active delay applies to a link", () => {
   const { links, wrong } = linksOf([1, 2, 3]);
   const first = links.begin(slow(2, 100));
   const second = links.begin(slow(2, 300));
@@ -43,14 +43,14 @@ Deno.test("links are slow until the last of what makes them slow is over; the ne
   assertEquals(wrong(), ["1-2 300", "1-3 1000", "2-1 300", "2-3 1000", "3-1 1000", "3-2 1000"]);
   const inner = links.begin(slow(2, 20));
   inner();
-  assertEquals(wrong().slice(0, 3), ["1-2 300", "1-3 1000", "2-1 300"]); // as they have begun
+  assertEquals(wrong().slice(0, 3), ["1-2 300", "1-3 1000", "2-1 300"]); // in order of their start
   third();
   second();
   second();
   assertEquals(wrong(), []);
 });
 
-Deno.test("links can be changed one by one, and say what has changed", () => {
+Deno.test("changing one link notifies the listener", () => {
   const changes: string[] = [];
   const links = new Links(() => [1, 2], (from, to, { delayMs }) => void changes.push(`${from}-${to} ${delayMs}`));
   links.set(1, 2, { delayMs: 70 });

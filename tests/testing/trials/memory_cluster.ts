@@ -1,6 +1,6 @@
 /**
- * A cluster in memory, on simulated time, that only pretends to replicate: all nodes apply one log. Mistakes can be planted in
- * it, and a trial finds them in the same way every time.
+ * A fake cluster on simulated time whose nodes share one log. Bugs can be planted in it for trials to find
+ * deterministically.
  *
  * @module
  */
@@ -19,7 +19,7 @@ import { wait } from "../../../effects/runtime/clock/wait.ts";
 import { poll } from "../../../effects/testing/trials/poll.ts";
 import { Store } from "../history/store.ts";
 
-/** What such a cluster does wrong. Those about writes happen with every 20th write of a node. */
+/** The bugs that can be planted. Write bugs affect every 20th write on a node. */
 export type Mistake =
   | "reads are stale"
   | "writes are lost"
@@ -43,7 +43,6 @@ interface Node {
 const FAILED: OperationOutcome = { ok: false, output: null };
 const UNKNOWN: OperationOutcome = { ok: null, output: null };
 
-/** A cluster. */
 export class MemoryCluster implements OwnedCluster {
   readonly clock: SimulatedClock;
   readonly ids: readonly NodeId[];

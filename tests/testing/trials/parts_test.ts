@@ -1,5 +1,5 @@
 /**
- * The parts of torture: what is drawn, what replies mean, what is missing, which options there are.
+ * The parts of `torture`: request generation, reply parsing, durability checks and options.
  *
  * @module
  */
@@ -20,7 +20,7 @@ import { isGood, noOperations, type TrialReport } from "../../../effects/testing
 import { outcomeOf, wordsOf } from "../../../effects/testing/processes/resp_connection.ts";
 import { RequestGenerator } from "../../../effects/testing/trials/request_generator.ts";
 
-Deno.test("clients share keys, but for one each, and never write a value twice", () => {
+Deno.test("clients have shared keys, one private key each, and unique values", () => {
   const workload = new RequestGenerator("r0-");
   const random = seededRandom(1);
   const requests = Array.from({ length: 4_000 }, (_, i) => ({ client: i % 2, ...workload.next(i % 2, random) }));
@@ -37,7 +37,7 @@ Deno.test("clients share keys, but for one each, and never write a value twice",
   assertEquals(new Set(own.map(({ op }) => op)), new Set(["append"]));
 });
 
-Deno.test("a cas expects what was seen last, and nothing where nothing was", () => {
+Deno.test("a cas expects the last value seen", () => {
   const draw = (learn: boolean): ReadonlySet<string | null> => {
     const workload = new RequestGenerator("");
     const random = seededRandom(1);
@@ -56,7 +56,7 @@ Deno.test("a cas expects what was seen last, and nothing where nothing was", () 
   assertGreater(expected.size, 50, "after a put or a cas its value is");
 });
 
-Deno.test("requests are words of Redis", () => {
+Deno.test("requests convert to Redis commands", () => {
   const request = (op: OperationName, value: string | null = null, expect: string | null = null): readonly string[] =>
     wordsOf({ op, key: "k", value, expect });
   assertEquals(request("get"), ["GET", "k"]);
@@ -68,7 +68,7 @@ Deno.test("requests are words of Redis", () => {
   assertEquals(request("incr", "1"), ["INCR", "k"]);
 });
 
-Deno.test("replies tell what was done", () => {
+Deno.test("replies convert to outputs", () => {
   const told = (op: OperationName, reply: Reply, expect: string | null = null): unknown =>
     outcomeOf({ op, key: "k", value: "v", expect }, { type: "Reply", reply });
   const done = (output: string | null): unknown => ({ ok: true, output });
@@ -84,7 +84,7 @@ Deno.test("replies tell what was done", () => {
   assertEquals(told("incr", -3), done("-3"));
 });
 
-Deno.test("errors tell whether something may have been done", () => {
+Deno.test("error codes distinguish failed from unknown outcomes", () => {
   const kindOf = (message: string): boolean | null =>
     outcomeOf(GET, { type: "Reply", reply: new ReplyError(message) }).ok;
   for (const certain of ["NOTLEADER 2 host:port", "REJECTED NoLeader", "OVERLOADED", "ERR no such command"]) {
@@ -101,7 +101,7 @@ Deno.test("errors tell whether something may have been done", () => {
   for (const [outcome, ok] of outcomes) assertEquals(outcomeOf(GET, outcome), { ok, output: null });
 });
 
-Deno.test("a reply that the request cannot have is an error", () => {
+Deno.test("a reply of the wrong type throws", () => {
   const wrong: readonly (readonly [OperationName, Reply])[] = [
     ["get", 1],
     ["put", null],
@@ -119,7 +119,7 @@ Deno.test("a reply that the request cannot have is an error", () => {
   }
 });
 
-Deno.test("acknowledged writes that are there, once and in order, are not missing", () => {
+Deno.test("acknowledged writes that appear once and in order pass", () => {
   assertEquals(missingWrites([], null), []);
   assertEquals(missingWrites([append("a;", true), append("b;", true)], "a;b;"), []);
   assertEquals(missingWrites([append("a;", null), append("b;", true)], "b;"), []);
@@ -131,18 +131,18 @@ Deno.test("acknowledged writes that are there, once and in order, are not missin
   assertEquals(missingWrites([append("a;", false)], null), []);
 });
 
-Deno.test("what is missing, doubled, out of order, or nobody's, is named", () => {
+Deno.test("missing, duplicated, reordered and unknown writes are reported", () => {
   const [a, b] = [append("a;", true), append("b;", true)];
-  assertEquals(missingWrites([a, b], "b;"), ["own: a; was acknowledged, and is missing."]);
-  assertEquals(missingWrites([a], null), ["own: a; was acknowledged, and is missing."]);
-  assertEquals(missingWrites([a, b], "b;a;"), ["own: what was acknowledged is not in order."]);
-  assertEquals(missingWrites([a], "a;a;"), ["own: a; is there 2 times."]);
-  assertEquals(missingWrites([append("a;", null)], "a;a;"), ["own: a; is there 2 times."]);
-  assertEquals(missingWrites([append("a;", false)], "a;"), ["own: a; certainly had no effect, and is there."]);
-  assertEquals(missingWrites([a], "a;x;"), ["own: x; is there, and nobody has written it."]);
+  assertEquals(missingWrites([a, b], "b;"), ["own: a; was acknowledged but is missing."]);
+  assertEquals(missingWrites([a], null), ["own: a; was acknowledged but is missing."]);
+  assertEquals(missingWrites([a, b], "b;a;"), ["own: acknowledged appends are out of order."]);
+  assertEquals(missingWrites([a], "a;a;"), ["own: a; appears 2 times."]);
+  assertEquals(missingWrites([append("a;", null)], "a;a;"), ["own: a; appears 2 times."]);
+  assertEquals(missingWrites([append("a;", false)], "a;"), ["own: a; was rejected but is present."]);
+  assertEquals(missingWrites([a], "a;x;"), ["own: x; is present but was never written."]);
 });
 
-Deno.test("options have usual values, and the command line to repeat has the seed that was drawn", () => {
+Deno.test("options have defaults, and the repeat command includes the random seed", () => {
   const options = optionsFrom({});
   const { seed, clients, faults, totalMs, recoveryMs } = trialSettings(options, seededRandom(1));
   const { nodes, electionMs, heartbeatMs } = clusterOptions(options);
@@ -151,7 +151,7 @@ Deno.test("options have usual values, and the command line to repeat has the see
   assertEquals(repeatLine(options, seed), `deno task torture --seed ${seed}`);
 });
 
-Deno.test("options are taken over", () => {
+Deno.test("options are passed to the trial and the nodes", () => {
   const given = { nodes: "5", minutes: "0.5", seed: "9", clients: "2", faults: "kill,slow", electionMs: "300" };
   const options = optionsFrom({ ...given, store: "memory", recoveryMs: "5000" });
   const { seed, faults, totalMs, recoveryMs } = trialSettings(options, seededRandom(1));
@@ -164,7 +164,7 @@ Deno.test("options are taken over", () => {
   assertEquals(repeatLine(options, seed), `deno task torture ${words} --store memory`);
 });
 
-Deno.test("with lease reads, the network is left alone unless it is asked for", () => {
+Deno.test("lease reads are tested under all faults, including partitions", () => {
   const faultsOf = (faults: string | undefined): readonly string[] => {
     const options = optionsFrom({ leaseReads: true, faults, seed: "1" });
     assertStringIncludes(clusterOptions(options).flags?.join(" ") ?? "", "--lease-reads");
@@ -188,7 +188,7 @@ for (
     [{ faults: "kill,rain" }, '--faults: "rain" is none of crashes, blackouts, freezes, partitions'],
   ] as const
 ) {
-  Deno.test(`wrong use: ${JSON.stringify(flags)}`, async () => {
+  Deno.test(`usage error: ${JSON.stringify(flags)}`, async () => {
     const output = new CapturedOutput();
     assertEquals(await tortureCommand.run(flags, output), 2);
     assertStringIncludes(output.errors.join("\n"), message);
@@ -202,7 +202,7 @@ Deno.test("a report is good only if the histories are linearizable and nothing e
   }
 });
 
-Deno.test("a report is told in a table that fits a terminal", () => {
+Deno.test("the report table fits a terminal", () => {
   const operations = { ...noOperations(), put: { ok: 12_345, failed: 6, unknown: 7 } };
   const faults = { ...noFaults(), crashes: 3, oneWayCuts: 1 };
   const lines = describeReport({ ...REPORT, operations, faults });

@@ -24,7 +24,7 @@ for (const [name, given] of Object.entries(RUNS)) {
       const usual = { minutes: "0.15", clients: "4", electionMs: "500", recoveryMs: "120000", data, json: true };
       await tortureCommand.run({ ...usual, ...given }, output);
       const { failures, verdict } = JSON.parse(output.lines[0]);
-      // How much is done in a few seconds depends on the machine; that it is right does not.
+      // Throughput depends on the machine, so assert only correctness.
       const broken = failures.filter((failure: string) => !failure.startsWith("Only "));
       assertEquals([broken, verdict], [[], "Linearizable"]);
     }));

@@ -1,5 +1,5 @@
 /**
- * The trial that `torture` makes of node processes, on simulated nodes: one seed is one run.
+ * The `torture` trial, run deterministically on simulated nodes.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { runScript } from "../../../effects/testing/sim/simulated_cluster.ts";
-import { CLUSTER_FAULTS, type ClusterFault, NODE_FAULTS } from "../../../effects/testing/trials/faults.ts";
+import { CLUSTER_FAULTS, CLUSTER_FAULTS, type ClusterFault } from "../../../effects/testing/trials/faults.ts";
 import type { TrialReport } from "../../../effects/testing/trials/report.ts";
 import { runTrial } from "../../../effects/testing/trials/trial.ts";
 import { times } from "../../long.ts";
@@ -23,16 +23,16 @@ async function tryNodes(seed: number, faults: readonly ClusterFault[], leaseRead
   return reports[0];
 }
 
-Deno.test("simulated nodes keep their promises under all faults of a trial, in the same way every time", async () => {
+Deno.test("simulated nodes pass a trial with all faults, deterministically", async () => {
   const report = await tryNodes(7, CLUSTER_FAULTS, false);
   assertEquals([report.failures, report.verdict, report.rounds], [[], "Linearizable", 2]);
   for (const kind of CLUSTER_FAULTS) assertGreater(report.faults[kind], 0, kind);
   assertEquals(await tryNodes(7, CLUSTER_FAULTS, false), report);
 });
 
-Deno.test("simulated nodes keep their promises with lease reads, while they are held and killed", async () => {
+Deno.test("simulated nodes pass a trial with lease reads and all faults", async () => {
   for (let seed = 1; seed <= times(5, 1); seed++) {
-    const { failures, verdict } = await tryNodes(seed, NODE_FAULTS, true);
+    const { failures, verdict } = await tryNodes(seed, CLUSTER_FAULTS, true);
     assertEquals([failures, verdict], [[], "Linearizable"]);
   }
 });

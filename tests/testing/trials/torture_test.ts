@@ -1,6 +1,6 @@
 /**
- * A trial finds what is broken, says how to repeat it, and finds nothing where nothing is. Most clusters here are in memory, on
- * simulated time, so that what happens does not depend on how busy the machine is.
+ * `torture` detects planted bugs and passes correct clusters. Most tests use simulated time, so machine load does not
+ * affect them.
  *
  * @module
  */
@@ -27,7 +27,7 @@ type Given = Parameters<typeof tortureCommand.run>[0];
 
 const GIVEN: Given = { minutes: "0.2", seed: "7", clients: "4", electionMs: "200" };
 
-test("nodes that keep their promises come through, and the table says so", () =>
+test("a correct cluster passes", () =>
   inFolder(async (data) => {
     const { code, text } = await run({ data });
     assertEquals(code, 0, text);
@@ -50,11 +50,11 @@ test("--json writes one object: faults, operations by outcome, the verdict", () 
 
 const FOUND: readonly (readonly [Mistake, RegExp])[] = [
   ["reads are stale", /is not linearizable/],
-  ["writes are lost", /was acknowledged, and is missing|is not linearizable/],
-  ["writes are applied twice", /is there 2 times|is not linearizable/],
+  ["writes are lost", /was acknowledged but is missing|is not linearizable/],
+  ["writes are applied twice", /appears 2 times|is not linearizable/],
 ];
 for (const [mistake, sentence] of FOUND) {
-  test(`it is found that ${mistake}, with a history and a command line to repeat it`, () =>
+  test(`detects that ${mistake}, and reports a history and a repeat command`, () =>
     inFolder(async (data) => {
       const text = await broken({ data }, mistake);
       assertMatch(text, /^promises +broken$/m);
@@ -71,7 +71,7 @@ test("nodes that do not start are a failure, not an empty success", () =>
   }));
 
 for (const faults of ["all", "none"]) {
-  test(`a node that ends by itself is a failure, however well the others go on; faults: ${faults}`, () =>
+  test(`an unexpected node exit is a failure; faults: ${faults}`, () =>
     inFolder(async (data) => {
       assertMatch(await broken({ data, faults }, "nodes end by themselves"), /Node \d ended by itself\./);
     }));
@@ -84,20 +84,20 @@ test("a node that does not start again after it was killed is a failure", () =>
     assertStringIncludes(text, "There was no leader 100 ms after the last fault.");
   }));
 
-test("nodes among which nobody leads when the faults are over are a failure", () =>
+test("having no leader after healing is a failure", () =>
   inFolder(async (data) => {
     const text = await broken({ data, faults: "none", recoveryMs: "100" }, "nobody leads");
     assertStringIncludes(text, "There was no leader 100 ms after the last fault.");
   }));
 
-test("nodes that refuse everything break a promise, too", () =>
+test("rejecting every request is a failure", () =>
   inFolder(async (data) => {
     const text = await broken({ data, faults: "none", recoveryMs: "100" }, "everything is refused");
     assertMatch(text, /Of \d+ keys 0 could be read in the 100 ms after there was a leader again\./);
-    assertMatch(text, /Only 0 operations were carried out in 12000 ms\./);
+    assertMatch(text, /Only 0 operations succeeded in 12000 ms\./);
   }));
 
-Deno.test("after the last round the cluster is asked once more for what all rounds have written", async () => {
+Deno.test("the writes of all rounds are verified after the last round", async () => {
   const clock = new SimulatedClock();
   const cluster = new MemoryCluster(clock, 3);
   const options = {
@@ -108,15 +108,15 @@ Deno.test("after the last round the cluster is asked once more for what all roun
   assertEquals([report.rounds, report.failures], [3, []]);
   const appends = [append("a;"), append("b;")];
   assertEquals(await clock.waitFor(missingInTheEnd(options, appends)), [
-    "never: a; was acknowledged, and is missing.",
-    "never: b; was acknowledged, and is missing.",
+    "never: a; was acknowledged but is missing.",
+    "never: b; was acknowledged but is missing.",
   ]);
   await cluster.kill(...cluster.ids);
   const later = await clock.waitFor(missingInTheEnd({ ...options, recoveryMs: 10 }, appends));
   assertEquals(later, ["never could not be read in the end."]);
 });
 
-test("what is stopped before it is over is no success", () =>
+test("an interrupted trial does not pass", () =>
   inFolder(async (folder) => {
     const stop = new AbortController();
     const cluster = new ProcessCluster({ ...fakeCluster(folder), proxied: true, identify: () => 0 });
@@ -125,13 +125,13 @@ test("what is stopped before it is over is no success", () =>
         ...{ cluster, electionMs: 500, totalMs: 600_000, roundMs: 600_000, seed: 1, clients: 2 },
         ...{ faults: CLUSTER_FAULTS, thinkMs: 1, recoveryMs: 1, signal: stop.signal },
       }, () => Promise.resolve(stop.abort()));
-      assertEquals([report.failures, report.verdict], [["It was stopped before it was over."], "GaveUp"]);
+      assertEquals([report.failures, report.verdict], [["The trial was interrupted."], "GaveUp"]);
     } finally {
       await cluster.close();
     }
   }));
 
-test("without a folder of its own, data is removed if all is good", async () => {
+test("a passing trial removes its temporary directory", async () => {
   const { code, text, folder } = await run({ faults: "none" });
   assertEquals(code, 0, text);
   assertMatch(text, /^faults +none$/m);
@@ -142,7 +142,7 @@ interface Ended {
   readonly code: number;
   readonly lines: readonly string[];
   readonly text: string;
-  /** Where the nodes would have had their data. */
+  /** The data directory given to the fake cluster. */
   readonly folder: string;
 }
 

@@ -1,5 +1,5 @@
 /**
- * How long clients wait after one fault of a leader, where a majority is left.
+ * Client-visible downtime after a single leader fault that leaves a majority.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { times } from "../../long.ts";
 
 const ELECTION_MS = 1_000;
 
-/** Does something to the leader, and returns how to undo it. */
+/** Injects a fault into the leader and returns a function that ends it. */
 type Fault = (cluster: SimulatedCluster, leader: NodeId) => () => unknown;
 
 const FAULTS: { readonly [name: string]: Fault } = {
@@ -26,7 +26,7 @@ const FAULTS: { readonly [name: string]: Fault } = {
   "is heard by nobody": ({ links }, leader) => links.begin((from) => ({ isCut: from === leader })),
 };
 
-/** Milliseconds until a client of `node`, which asks again and again, has its write. */
+/** The milliseconds until a retrying client's write succeeds on `node`. */
 async function waitOf(cluster: SimulatedCluster, node: NodeId, key: string): Promise<number> {
   const began = cluster.clock.now();
   for (let client = 0;; client++) {

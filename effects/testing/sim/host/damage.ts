@@ -7,7 +7,7 @@ import { contentOf } from "../../../runtime/disk/content_of.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { Disk } from "../../../runtime/disk/disk.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import { firstReplaced } from "../../invariants/logs.ts";
+import { firstReplaced } from "../../../replay/invariants/logs.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 import type { Found } from "../../../runtime/storage/storage.ts";
 import { FOLDER } from "./inspect.ts";

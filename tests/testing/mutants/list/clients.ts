@@ -1,12 +1,12 @@
 /**
- * Faults of the shell around clients: proposals, sessions, reads, leases.
+ * Mutants of the shell: clients: proposals, sessions, reads, leases.
  *
  * @module
  */
 import type { Mutant } from "../mutant.ts";
 import { CUT_OFF, CUT_OFF_LEASES, NETWORK, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
 
-/** Faults around clients. */
+/** Mutants of client handling. */
 export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-without-a-quorum",

@@ -1,5 +1,5 @@
 /**
- * Faults of the shell around disks, state machines and snapshots.
+ * Mutants of the shell: disks, state machines and snapshots.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import {
   TORN_WRITES,
 } from "../detectors.ts";
 
-/** Faults around disks. */
+/** Mutants of storage. */
 export const DURABILITY: readonly Mutant[] = [
   {
     name: "acknowledges-before-the-sync",
@@ -137,7 +137,8 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/machine/compaction.ts",
     find: "return this.#cutDurable(machine.durability.durable());",
     replace: "return this.#cutDurable(applied());",
-    story: "The log is cut up to the applied index, beyond what is durable in the state machine: after a crash, " +
+    story:
+      "The log is compacted up to the applied index, beyond what is durable in the state machine: after a crash, " +
       "entries are missing.",
     detector: DURABLE_MACHINES,
     expected: ["Nodes start"],
@@ -158,7 +159,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/storage/snapshots/snapshot_writer.ts",
     find: "    await file.sync();\n",
     replace: "",
-    story: "The log is cut behind a snapshot of this node that is not durable yet.",
+    story: "The log is compacted up to a snapshot of this node that is not durable yet.",
     detector: SNAPSHOTS,
     expected: ["A crash damages nothing", "Nodes start"],
   },

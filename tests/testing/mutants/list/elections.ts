@@ -1,5 +1,5 @@
 /**
- * Faults of elections: terms, votes, campaigns (§5.1, §5.2, §5.4.1, thesis §9.6).
+ * Mutants of elections: terms, votes, campaigns (§5.1, §5.2, §5.4.1, thesis §9.6).
  *
  * @module
  */
@@ -17,7 +17,7 @@ import {
   TWO_TERMS,
 } from "../detectors.ts";
 
-/** Faults of elections. */
+/** Mutants of elections. */
 export const ELECTIONS: readonly Mutant[] = [
   {
     name: "obeys-stale-leaders",
@@ -27,7 +27,7 @@ export const ELECTIONS: readonly Mutant[] = [
     replace: `  const obeyed = message.type === "Append" || message.type === "Heartbeat";
   if (message.term < node.term && !obeyed) return answerStale(node, message);`,
     story: "A node follows a leader of an earlier term, and goes back to that term: it can vote twice in a term. " +
-      "A much read solution of the TinyKV course does it, and passes all 75 of its tests.",
+      "A popular solution of the TinyKV course does it, and passes all 75 of its tests.",
     detector: TWO_TERMS,
     expected: ["Term, commit and applied never go back"],
   },
@@ -64,7 +64,7 @@ export const ELECTIONS: readonly Mutant[] = [
       replace: `    if (to === from) continue;
     waiting.push`,
     }],
-    story: "Votes of nodes that are not voters are counted. The much read solution of the TinyKV course counts " +
+    story: "Votes of nodes that are not voters are counted. A popular solution of the TinyKV course counts " +
       "even those of strangers; no test of the course notices.",
     detector: MEMBERS,
     expected: ["An election has a majority of votes"],
@@ -100,7 +100,7 @@ export const ELECTIONS: readonly Mutant[] = [
     find: "const lead = isFromLeader(message) ? idOrNone(message.from) : O.none;",
     replace: "const lead = idOrNone(message.from);",
     story: "A node takes the sender of any message with a higher term for the leader: no candidate gets a vote. " +
-      "From the same solution of the TinyKV course, where another fault hides it.",
+      "Seen in a solution of the TinyKV course, where another fault hides it.",
     detector: NETWORK_OF_THREE,
     expected: ["The cluster recovers"],
   },
@@ -130,7 +130,7 @@ export const ELECTIONS: readonly Mutant[] = [
       find: "  return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);",
       replace: "  return O.isNone(node.pendingSnapshot);",
     }],
-    story: "Learners and removed nodes campaign, and learners can lead. From the same solution of the TinyKV " +
+    story: "Learners and removed nodes campaign, and learners can lead. Seen in a solution of the TinyKV " +
       "course, where a node that knows of no members elects itself.",
     detector: MEMBERS,
     expected: ["Only voters campaign"],
@@ -142,7 +142,7 @@ export const ELECTIONS: readonly Mutant[] = [
     find: "  voter.electionElapsed = 0;\n",
     replace: "",
     story: "Granting a vote does not restart the election timer (Figure 2, Rules for Followers): needless " +
-      "elections. From the same solution of the TinyKV course.",
+      "elections. Seen in a solution of the TinyKV course.",
     detector: NETWORK,
     expected: ["A vote restarts the election timer"],
   },
@@ -153,7 +153,7 @@ export const ELECTIONS: readonly Mutant[] = [
     find: `    if (O.isSome(node.lead)) return E.left({ type: "LeaderKnown", lead: node.lead.value });\n`,
     replace: "",
     story: "A follower that has not voted in this term grants a vote although it knows the leader of the term. " +
-      "Not unsafe by itself, since the leader has a majority already; it disturbs. From the same solution " +
+      "Not unsafe by itself, since the leader has a majority already; it disturbs. Seen in a solution " +
       "of the TinyKV course, where leaders are forgotten.",
     detector: ELECTIONS_AND_READS,
     expected: ["No vote against a known leader"],
@@ -252,7 +252,7 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/timeout.ts",
     find: "  return electionTick + Math.floor(random * electionTick);",
     replace: "  return electionTick + Math.floor(Math.random() * electionTick) + 0 * random;",
-    story: "Election timeouts come from a global random source: a run cannot be repeated. From the same solution " +
+    story: "Election timeouts come from a global random source: a run cannot be repeated. Seen in a solution " +
       "of the TinyKV course.",
     detector: EACH_RUN_TWICE,
     expected: ["One seed is one run"],
@@ -267,7 +267,7 @@ export const ELECTIONS: readonly Mutant[] = [
   after.lead = O.none;
   after.vote = O.none;
   after.commit`,
-    story: "A follower resets its leader and its vote with each heartbeat. The same solution of the TinyKV " +
+    story: "A follower resets its leader and its vote with each heartbeat. A solution of the TinyKV " +
       "course has such a routine.",
     detector: NETWORK,
     expected: ["A node votes once in a term"],

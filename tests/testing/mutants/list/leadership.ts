@@ -1,5 +1,5 @@
 /**
- * Faults of what only leaders do: reads, transfers, changes of the configuration (§6, §8, thesis §3.10, §6.4).
+ * Mutants of leader-only features: reads, transfers, changes of the configuration (§6, §8, thesis §3.10, §6.4).
  *
  * @module
  */
@@ -17,7 +17,7 @@ import {
   UNHEARD_TRANSFERS,
 } from "../detectors.ts";
 
-/** Faults of leaders. */
+/** Mutants of leader-only features. */
 export const LEADERSHIP: readonly Mutant[] = [
   {
     name: "two-changes-at-a-time",

@@ -1,5 +1,5 @@
 /**
- * Faults of replication: logs, acknowledgements, commits (§5.3, §5.4, §7).
+ * Mutants of replication: logs, acknowledgements, commits (§5.3, §5.4, §7).
  *
  * @module
  */
@@ -19,7 +19,7 @@ import {
   THREE_TERMS,
 } from "../detectors.ts";
 
-/** Faults of replication. */
+/** Mutants of replication. */
 export const REPLICATION: readonly Mutant[] = [
   {
     name: "heartbeats-unanswered",
@@ -28,7 +28,7 @@ export const REPLICATION: readonly Mutant[] = [
     find:
       `  return saying(followed(follower, message), send(follower, { type: "HeartbeatResponse", from, to, term, read }));`,
     replace: "  void [from, to, term, read];\n  return [followed(follower, message), []];",
-    story: "Followers do not answer heartbeats: the leader cannot confirm that it still leads. A much read " +
+    story: "Followers do not answer heartbeats: the leader cannot confirm that it still leads. A popular " +
       "solution of the TinyKV course does it.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "The cluster recovers"],
@@ -40,7 +40,7 @@ export const REPLICATION: readonly Mutant[] = [
     find: "  return appendNoop(becomeLeader(candidate));",
     replace: "  return silently(becomeLeader(candidate));",
     story: "A new leader appends no empty entry: entries of earlier terms are not committed until a client " +
-      "writes (§8). From the same solution of the TinyKV course.",
+      "writes (§8). Seen in a solution of the TinyKV course.",
     detector: A_READ,
     expected: ["Goals are in reach"],
   },
@@ -50,7 +50,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/propose.ts",
     find: `  const replication = appendProposals(after, entries);`,
     replace: `  const replication = appendProposals(after, entries.slice(1));`,
-    story: "The leader does not append the first proposal of a batch. From the same solution of the TinyKV course.",
+    story: "The leader does not append the first proposal of a batch. Seen in a solution of the TinyKV course.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "Right Replies", "Lasting Writes", "Timely Answers"],
   },

@@ -1,5 +1,5 @@
 /**
- * RaftKV in simulations: its history, the second judge, and what other people's checkers are given.
+ * Converting, checking and exporting the histories of simulated RaftKV clients.
  *
  * @module
  */
@@ -36,7 +36,7 @@ function found(key: string, value: string | null, call = 20): Read<KvQuery, KvAn
 
 const WRITTEN: KvReply = { type: "Written", written: true, old: O.none };
 
-Deno.test("every write has its words in a history, and is the command that it was", () => {
+Deno.test("every write survives a round trip between operation and command", () => {
   const asked = { key: "k", value: null, expect: null };
   const known: readonly (readonly [Parameters<typeof commandOf>[0], KvReply, string | null])[] = [
     [{ ...asked, op: "put", value: "v" }, WRITTEN, null],
@@ -54,7 +54,7 @@ Deno.test("every write has its words in a history, and is the command that it wa
   assertThrows(() => kvHistory([wrote(commandOf(known[3][0]), { type: "Failed", reason: "Overflow" })]), TypeError);
 });
 
-Deno.test("reads have theirs, also those that nobody has answered, and so have writes of unknown outcome", () => {
+Deno.test("reads, failed reads and writes with an unknown outcome are converted", () => {
   const command = commandOf({ op: "put", key: "k", value: "v", expect: null });
   const open: KvOperation = { ...plain, command, call: 1, return: null, ok: null, replies: [] };
   const given = { client: 4, op: "get", key: "k", value: null, expect: null, call: 20, return: 25 } as const;
@@ -66,7 +66,7 @@ Deno.test("reads have theirs, also those that nobody has answered, and so have w
   ]);
 });
 
-Deno.test("what has no words is left out: other families, conditions, and whatever is about several keys", () => {
+Deno.test("other column families, conditional writes and multi-key commands are omitted", () => {
   const [key, value] = [bytes("k"), bytes("v")];
   const set = { type: "Set", cf: "default", key, value, condition: "always", returnOld: false } as const;
   const commands: readonly KvCommand[] = [
@@ -84,14 +84,14 @@ Deno.test("what has no words is left out: other families, conditions, and whatev
   assertEquals(kvHistory([...commands.map((command) => wrote(command, WRITTEN)), ...reads]), []);
 });
 
-Deno.test("the second judge objects to a history that is not linearizable", () => {
+Deno.test("the application check rejects a non-linearizable history", () => {
   const put = wrote(commandOf({ op: "put", key: "k", value: "v", expect: null }), WRITTEN);
   assertEquals(kvApp().judge?.([put, found("k", "v")]), null);
   const sentence = kvApp().judge?.([put, found("k", null)]);
   assertMatch(sentence ?? "", /^the history is not linearizable: /);
 });
 
-Deno.test("a history that is too hard to judge is no success", () => {
+Deno.test("an undecided linearizability check is a failure", () => {
   const puts = Array.from({ length: 6 }, (_, i) => {
     return {
       ...wrote(commandOf({ op: "append", key: "k", value: `${i}`, expect: null }), { type: "Count", count: 1 }),
@@ -99,10 +99,10 @@ Deno.test("a history that is too hard to judge is no success", () => {
     };
   });
   const sentence = kvApp({ stepLimit: 1 }).judge?.(puts);
-  assertEquals(sentence, "whether the history is linearizable was not clear after 1 steps (k)");
+  assertEquals(sentence, "the linearizability check gave up after 1 steps (k)");
 });
 
-longTest("histories of simulated clusters are linearizable, and others can read them", async () => {
+longTest("simulated histories are linearizable and can be exported", async () => {
   for (const durable of [false, true]) {
     const histories: (readonly Operation[])[] = [];
     for (const seed of [1, 2]) {

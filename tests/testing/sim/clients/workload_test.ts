@@ -1,5 +1,5 @@
 /**
- * Clients and their judge, in a cluster that only pretends to be one.
+ * The default workload and its checks, against a fake cluster with planted bugs.
  *
  * @module
  */
@@ -23,13 +23,13 @@ const FOUND_BY: Readonly<Record<Misdeed, Judgement>> = {
 };
 
 for (const misdeed of Object.keys(FOUND_BY).filter((name): name is Misdeed => name in FOUND_BY)) {
-  Deno.test(`a cluster that ${misdeed} is found out`, async () => {
+  Deno.test(`detects a cluster that ${misdeed}`, async () => {
     const { failure } = await PretendedCluster.of(misdeed);
     assert(failure?.startsWith(`${FOUND_BY[misdeed]}: `), failure ?? "nobody has objected");
   });
 }
 
-Deno.test("a cluster without a misdeed is not objected to", async () => {
+Deno.test("a correct cluster passes", async () => {
   const { failure, workload } = await PretendedCluster.of(null);
   const { operations } = workload;
   assertEquals(failure, null);
@@ -42,7 +42,7 @@ Deno.test("a cluster without a misdeed is not objected to", async () => {
   assertEquals(workload.told?.(), { answered: operations.length, rejected: 0, unknown: 0 });
 });
 
-Deno.test("the same seed makes clients ask for the same at the same time", async () => {
+Deno.test("a seed determines the requests and their timing", async () => {
   const [once, again] = [await PretendedCluster.of(null), await PretendedCluster.of(null)];
   assertEquals(once.workload.operations, again.workload.operations);
 });

@@ -1,12 +1,11 @@
 /**
- * Runs in which nothing happens at all, for the command `simulate` to object to.
+ * Empty runs, which `simulate` must reject for lack of coverage.
  *
  * @module
  */
 import type { Subject } from "../../../../effects/testing/sim/batch/subject.ts";
 import { emptyTally } from "../../../../effects/testing/sim/observe/tally.ts";
 
-/** What the command simulates in its tests. */
 export const subject: Subject = {
   run: (plan) =>
     Promise.resolve({

@@ -1,12 +1,11 @@
 /**
- * Runs in which happens what cannot happen, for the command `simulate` to object to.
+ * Runs that report an unreachable (message, role) pair, which `simulate` must reject.
  *
  * @module
  */
 import type { Subject } from "../../../../effects/testing/sim/batch/subject.ts";
 import { emptyTally } from "../../../../effects/testing/sim/observe/tally.ts";
 
-/** What the command simulates in its tests. */
 export const subject: Subject = {
   run: (plan) => {
     const tally = { ...emptyTally(), runs: 1, coverage: { "Beat leader": 3 } };

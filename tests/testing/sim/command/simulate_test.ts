@@ -1,4 +1,4 @@
-/** The command `simulate`: what it is told, what it writes, and how it ends. */
+/** The options, output and exit codes of `simulate`. */
 import { assert, assertEquals, assertGreater, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../../effects/cli.ts";
 import { decodeHistory } from "../../../../effects/testing/history/mod.ts";
@@ -23,7 +23,7 @@ type Given = Parameters<typeof simulateCommand.parse>[0];
 
 /** Runs that take little time. */
 const QUICK: Given = { seconds: "3", nodes: "3", clients: "4", profile: "crash", workers: "1" };
-/** What is simulated where something is to fail. */
+/** An application with a planted bug. */
 const PLANTED = { subject: new URL("./planted_subject.ts", import.meta.url).href };
 
 async function run(flags: Given, seam = {}): Promise<{ code: number; text: string; errors: string }> {
@@ -37,13 +37,13 @@ for (
   const [flags, message] of [
     [
       ["--seeds", "ten"],
-      'Cannot use --seeds: "ten" is no number and no range like 1..1000. Put commas between several.',
+      'Cannot use --seeds: expected comma-separated numbers or ranges such as 1..1000, got "ten".',
     ],
     [["--seeds", "9..3"], 'Cannot use --seeds: "9..3" ends before it begins. Write 3..9.'],
-    [["--seeds", "4294967296"], "Cannot use --seeds: 4294967296 is more than 4294967295, the greatest seed."],
+    [["--seeds", "4294967296"], "Cannot use --seeds: a seed must be at most 4294967295, got 4294967296."],
     [
       ["--seeds", "0..4294967295"],
-      "Cannot use --seeds: these are more than 100,000,000. Use --minutes for a long run.",
+      "Cannot use --seeds: at most 100,000,000 seeds are allowed. Use --minutes for a long run.",
     ],
     [["--minutes", "0"], 'Cannot use --minutes: "0" is not a number from 0.001 to 100000.'],
     [["--profile", "mild"], 'Cannot use --profile: "mild" is not one of calm, network, disk, crash, members, chaos.'],
@@ -51,18 +51,18 @@ for (
     [["--clients", "0"], 'Cannot use --clients: "0" is not an integer from 1 to 100.'],
     [["--seconds", "-1"], 'Cannot use --seconds: "-1" is not a number from 0.1 to 86400.'],
     [["--workers", "none"], 'Cannot use --workers: "none" is not an integer from 1 to 256.'],
-    [["--export", "edn"], 'Cannot use --export: "edn" is not porcupine.'],
+    [["--export", "edn"], 'Cannot use --export: expected porcupine, got "edn".'],
     [
       ["--history", "h"],
-      "Cannot use --history by itself: add --export porcupine, which says what is written there.",
+      "--history requires a format: add --export porcupine.",
     ],
     [
       ["--export", "porcupine"],
-      "Cannot write the histories of several runs as one: name a folder for them with --history.",
+      "Exporting several runs requires a directory: pass one with --history.",
     ],
     [
       ["--export", "porcupine", "--seeds", "1", "--minutes", "1"],
-      "Cannot write the histories of several runs as one: name a folder for them with --history.",
+      "Exporting several runs requires a directory: pass one with --history.",
     ],
     [
       ["--export", "porcupine", "--seeds", "1", "--json"],
@@ -70,7 +70,7 @@ for (
     ],
   ] as const
 ) {
-  Deno.test(`simulate ${flags.join(" ")} is wrong use, and what to do is said`, async () => {
+  Deno.test(`simulate ${flags.join(" ")} is a usage error`, async () => {
     const output = new CapturedOutput();
     assertEquals(await main(["simulate", ...flags], output), 2);
     assertEquals(output.errors, [`error: ${message}`]);
@@ -84,11 +84,11 @@ Deno.test("simulate --help shows examples", async () => {
   assertStringIncludes(output.lines.join("\n"), "deno task simulate --seeds 1..1000");
 });
 
-test("runs without a failure end with code 0 and a table of everything that was counted", async () => {
+test("passing runs exit with 0 and print their counters", async () => {
   const { code, text } = await run({ ...QUICK, seeds: "1..2,7", profile: "chaos", workers: "2" });
   assertEquals(code, 0, text);
   assertMatch(text, /^runs +3: seeds 1\.\.2,7, profile chaos, 2 at a time$/m);
-  assertMatch(text, /^simulated +0\.\d\d hours in [\d.]+ s: [\d,]+ hours an hour$/m);
+  assertMatch(text, /^simulated +0\.\d\d hours in [\d.]+ s: [\d,]+ times real time$/m);
   assertMatch(text, /^faults +loss: [1-9]/m);
   assertMatch(text, /^ +crashes: \d/m);
   assertMatch(text, /^elections +[1-9]/m);
@@ -98,7 +98,7 @@ test("runs without a failure end with code 0 and a table of everything that was 
   assertMatch(text, /^ReadIndex +\d+ +\d+ +- +\d/m);
   assertMatch(text, /^Not seen: .* at a .*\.$/m);
   assertMatch(text, /^Not seen, and rare: .*InstallSnapshot at a .*\.$/m);
-  assertMatch(text, /^That is no failure: fewer than 100 runs/m);
+  assertMatch(text, /^This is not a failure: fewer than 100 runs/m);
 });
 
 longTest(
@@ -108,38 +108,38 @@ longTest(
     const enough = await run({}, seam);
     assertEquals(enough.code, 1);
     assertMatch(enough.text, /^Not seen: Append at a follower, preCandidate, candidate, leader; AppendResponse at a /m);
-    assertMatch(enough.text, /^So many runs have to show all of this: something keeps it from happening\.$/m);
+    assertMatch(enough.text, /^This many runs must cover these pairs: something keeps it from happening\.$/m);
     assertEquals(JSON.parse((await run({ json: true }, seam)).text).good, false);
     for (const flags of [{ seeds: "1..99" }, { profile: "calm" }, { seconds: "30" }, { nodes: "3" }]) {
       const { code, text } = await run(flags, seam);
       assertEquals(code, 0, text);
-      assertMatch(text, /^That is no failure/m);
+      assertMatch(text, /^This is not a failure/m);
     }
   },
 );
 
-test("a pair of message and role that cannot be is a failure, and is named, however few runs there are", async () => {
+test("an unreachable (message, role) pair fails even a single run", async () => {
   const seam = { subject: new URL("./impossible_subject.ts", import.meta.url).href };
   const { code, text } = await run({ seeds: "1" }, seam);
   assertEquals(code, 1);
-  assertMatch(text, /^Seen, although it cannot be: Beat at a leader\. Either something is wrong/m);
+  assertMatch(text, /^Seen, but listed as unreachable: Beat at a leader\. This is a bug/m);
   assertMatch(text, /^Beat +- +- +- +3$/m);
   const lines = await run({ seeds: "1", export: "porcupine" }, seam);
   assertEquals(lines.code, 1);
-  assertMatch(lines.errors, /^Seen, although it cannot be: Beat at a leader\./m);
+  assertMatch(lines.errors, /^Seen, but listed as unreachable: Beat at a leader\./m);
   const { good, unexpected } = JSON.parse((await run({ seeds: "1", json: true }, seam)).text);
   assertEquals([good, unexpected], [false, ["Beat leader"]]);
 });
 
 longTest(
-  "a failure that does not repeat itself is told without a line that repeats it and without a schedule",
+  "a failure that is not reproducible is told without a line that repeats it and without a schedule",
   () =>
     inFolder(async (folder) => {
       const seam = { subject: new URL("./random_subject.ts", import.meta.url).href };
       const flags = { ...QUICK, profile: "calm", seeds: "1", shrink: true, record: folder };
       const { code, text } = await run(flags, seam);
       assertEquals(code, 1);
-      assertMatch(text, /^ +It does not repeat itself: /m);
+      assertMatch(text, /^ +The run is not reproducible: /m);
       assertEquals([text.includes("To repeat it"), text.includes("The smallest schedule")], [false, false]);
     }),
 );
@@ -157,7 +157,7 @@ longTest("however many workers there are, the result is the same", async () => {
   assertEquals(one.tally.runs, 6);
 });
 
-test("a failure is told with its seed, a line that repeats it, a recording that replays, and the smallest schedule", () =>
+test("a failure reports its seed, repeat command, recording and shrunk schedule", () =>
   inFolder(async (folder) => {
     const flags = { ...QUICK, seeds: "1,2", shrink: true, record: `${folder}/failures` };
     const { code, text } = await run(flags, PLANTED);
@@ -178,7 +178,7 @@ test("a failure is told with its seed, a line that repeats it, a recording that 
     assertMatch(replayed, /seed-\d+\/node-3: node 3, .* steps, as recorded/);
   }));
 
-longTest("the line that repeats a failure does so: the same check, the same instant, the same hash", async () => {
+longTest("the repeat command reproduces the same check, time and hash", async () => {
   const all = JSON.parse((await run({ ...QUICK, seeds: "1..8", json: true }, PLANTED)).text);
   const [first] = all.failures;
   const { code, text } = await run({ ...QUICK, seeds: String(first.seed), json: true }, PLANTED);
@@ -187,7 +187,7 @@ longTest("the line that repeats a failure does so: the same check, the same inst
   assertEquals([again.hash, again.failure], [first.hash, first.failure]);
 });
 
-longTest("a run is the same while it is recorded", () =>
+longTest("recording does not change a run", () =>
   inFolder(async (folder) => {
     const { run } = await loadSubject(null);
     const plan = makePlan(5, { faults: PROFILES.chaos, seconds: 10 });
@@ -201,7 +201,7 @@ longTest("a run is the same while it is recorded", () =>
     assertEquals([differences, total.steps], [0, recorded.outcome.tally.steps]);
   }));
 
-longTest("with --minutes seeds follow each other until the time is over", async () => {
+longTest("--minutes runs consecutive seeds until the time is up", async () => {
   let now = 0;
   const clock = { now: () => now += 100, after: () => () => {}, soon: () => {} };
   const { text } = await run({ ...QUICK, seeds: "5,6", seconds: "1", minutes: "0.02", json: true }, { clock });
@@ -210,7 +210,7 @@ longTest("with --minutes seeds follow each other until the time is over", async 
   assert(tally.runs > 2 && tally.runs < 12, seeds);
 });
 
-longTest("--export porcupine writes a history a line to the output in place of the table", async () => {
+longTest("--export porcupine prints the history instead of the table", async () => {
   const { code, text } = await run({ ...QUICK, seeds: "1", seconds: "8", export: "porcupine" });
   assertEquals(code, 0);
   const history = right(decodeHistory(text));
@@ -228,7 +228,7 @@ longTest("--history names the file for one run, and the folder for several", () 
     assertNotEquals(await Deno.readTextFile(`${folder}/some/seed-2.jsonl`), "");
   }));
 
-longTest("a folder that cannot be written is wrong use", () =>
+longTest("an unwritable directory is a usage error", () =>
   inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/file`, "");
     const flags = { ...QUICK, seeds: "1", seconds: "1", export: "porcupine", history: `${folder}/file/h` };
@@ -237,7 +237,7 @@ longTest("a folder that cannot be written is wrong use", () =>
     assertMatch(errors, /^error: Cannot write: .* Name another folder or file\.$/);
   }));
 
-test("a module that exports no subject breaks the run, and says so", async () => {
+test("a module without a subject export is an error", async () => {
   const subject = new URL("../../../permissions.ts", import.meta.url).href;
   let message = "";
   await run({ ...QUICK, seeds: "1" }, { subject }).catch((error) => message = String(error));

@@ -1,4 +1,4 @@
-/** The parts of the simulator: the border of a process, its clock, and chance. */
+/** The building blocks of a simulated host: gate, clock, random streams and disk inspection. */
 import { assertAlmostEquals, assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry } from "../../../../core/entry.ts";
@@ -19,7 +19,7 @@ function gate(): { readonly clock: SimulatedClock; readonly gate: Gate; readonly
   return { clock, gate: new Gate(clock, seededRandom(1)), done: [] };
 }
 
-Deno.test("what comes in while a process stands still waits, and comes in its order before what comes later", async () => {
+Deno.test("a paused process queues events and handles them in order on resuming", async () => {
   const { clock, gate: border, done } = gate();
   border.pass(() => done.push("before"));
   border.freeze();
@@ -34,7 +34,7 @@ Deno.test("what comes in while a process stands still waits, and comes in its or
   assertEquals(done, ["before", "first", "second", "third"]);
 });
 
-Deno.test("a process that is frozen again while it catches up stands still at once", async () => {
+Deno.test("a process can be paused again while it drains its queue", async () => {
   const { clock, gate: border, done } = gate();
   border.freeze();
   border.pass(() => {
@@ -50,7 +50,7 @@ Deno.test("a process that is frozen again while it catches up stands still at on
   assertEquals(done, ["first", "second"]);
 });
 
-Deno.test("in a slow process everything takes longer, and nothing is overtaken", async () => {
+Deno.test("a slow process delays events without reordering them", async () => {
   const { clock, gate: border, done } = gate();
   border.slow(50);
   for (let i = 0; i < 20; i++) border.pass(() => done.push(`${i}`));
@@ -62,7 +62,7 @@ Deno.test("in a slow process everything takes longer, and nothing is overtaken",
   assertEquals(done.at(-1), "at once");
 });
 
-Deno.test("the clock of a node has a rate of its own, and goes on while the node stands still", async () => {
+Deno.test("a node's clock has its own rate and runs during a pause", async () => {
   const { clock, gate: border, done } = gate();
   await clock.advance(5_000);
   const fast = new HostClock(clock, border, { machine: 1, rate: 1.25 });
@@ -84,7 +84,7 @@ Deno.test("the clock of a node has a rate of its own, and goes on while the node
   assertEquals(done, ["timer", "soon", "late"]);
 });
 
-Deno.test("the date of a machine is another one than elsewhere, and jumps in both directions", async () => {
+Deno.test("wall clocks differ between hosts and jump in both directions", async () => {
   const { clock, gate: border } = gate();
   const clocks = [1, 2].map((machine) => new HostClock(clock, border, { machine, rate: 1 }));
   const errors: number[][] = [];
@@ -98,7 +98,7 @@ Deno.test("the date of a machine is another one than elsewhere, and jumps in bot
   assertGreater(Math.max(...errors.map(([a, b]) => Math.abs(a - b))), 1_000);
 });
 
-Deno.test("a timer that is called off while its process stands still does not come", async () => {
+Deno.test("a timer cancelled during a pause does not fire", async () => {
   const { clock, gate: border, done } = gate();
   const cancel = new HostClock(clock, border, { machine: 1, rate: 1 }).after(10, () => done.push("never"));
   border.freeze();
@@ -109,7 +109,7 @@ Deno.test("a timer that is called off while its process stands still does not co
   assertEquals(done, []);
 });
 
-Deno.test("another name is another source of chance", () => {
+Deno.test("different names give independent random streams", () => {
   const numbers = (name: string, seed = 1): number[] => {
     const random = chanceOf(seed, name);
     return [random.next(), random.next()];
@@ -131,7 +131,7 @@ Deno.test("a trace keeps the last lines, and the hash of all", async () => {
   assertNotEquals(trace.hash, empty);
 });
 
-Deno.test("a byte of a disk is found by a number, and none on an empty disk", () => {
+Deno.test("a fraction selects a byte on a disk, and none on an empty disk", () => {
   const disk = memoryDisk();
   assertEquals(placeOf(disk, 0.5), null);
   for (const [name, size] of [["a", 10], ["b", 30]] as const) {
@@ -145,7 +145,7 @@ Deno.test("a byte of a disk is found by a number, and none on an empty disk", ()
   ]);
 });
 
-Deno.test("after damage a node may find less, but nothing else", () => {
+Deno.test("a shorter recovered log is distinguished from an altered one", () => {
   const entry = (index: number, byte: number): Entry => ({
     index,
     term: 1,
@@ -166,14 +166,14 @@ function found(entries: readonly Entry[]): Found {
   return { identity: O.none, hardState: O.none, log, snapshot: O.none, peers: new Map(), notices: [] };
 }
 
-Deno.test("a node has to know a member's data folder until it has applied that the member leaves", () => {
+Deno.test("a node must remember a member's data directory until it applies the member's removal", () => {
   const processEnded = (known: KnownMembers, applied: number, members: readonly number[]): void => {
     known.processEnded({ applied, configuration: { members } });
   };
   const node = new KnownMembers();
   processEnded(node, 10, [1, 2, 3]);
   assertEquals(node.forgotten([2, 3]), []);
-  processEnded(node, 4, [1, 2]); // the next process has not come so far
+  processEnded(node, 4, [1, 2]); // the restarted process has not caught up yet
   assertEquals(node.forgotten([2]), [3]);
   processEnded(node, 12, [1, 2, 3]);
   assertEquals(node.forgotten([2, 3]), []);

@@ -1,5 +1,5 @@
 /**
- * A leader whose process stands still for a while.
+ * A leader whose process is paused.
  *
  * @module
  */
@@ -29,7 +29,7 @@ async function startFreezable(seed: number): Promise<{ readonly cluster: Cluster
   return { cluster, gates };
 }
 
-Deno.test("a leader that stood still leads on, unless others have begun to elect another one", async () => {
+Deno.test("a paused leader keeps leading unless an election has started", async () => {
   let followed = 0;
   for (let seed = 1; seed <= 20; seed++) {
     const { cluster, gates } = await startFreezable(seed);

@@ -1,5 +1,5 @@
 /**
- * The judges of what clients were told, on histories that are written by hand.
+ * The client-visible checks, on fixed histories.
  *
  * @module
  */
@@ -17,7 +17,7 @@ type Span = readonly [call: number, end: number | null];
 
 const encode = counter().codec.reply.encode;
 
-/** Operation `number` adds itself; it was answered with `sum`, or never if that is null. */
+/** A write that adds `number` and returned `sum`, or no reply if `sum` is null. */
 function write(
   number: number,
   [call, end]: Span,
@@ -94,11 +94,11 @@ Deno.test("a command that was answered comes before those that were called later
   );
 });
 
-Deno.test("this also holds for commands whose reply nobody has heard", () => {
+Deno.test("real-time order also applies to commands with an unknown outcome", () => {
   assertEquals(order([write(1, [0, 10], 3), write(2, [20, null], null)], 2, 1)[0][0], "Real-Time Order");
 });
 
-Deno.test("a command without a reply pushes nothing behind it", () => {
+Deno.test("an unacknowledged command does not constrain later ones", () => {
   assertEquals(order([write(1, [0, null], null), write(2, [20, 30], 2)], 2, 1), []);
 });
 
@@ -113,37 +113,37 @@ Deno.test("a read sees what an earlier read has seen", () => {
   assertEquals(order(reads, 1)[0][0], "Real-Time Order");
 });
 
-Deno.test("a command comes behind everything that a read has seen before it was called", () => {
+Deno.test("a command is ordered after everything that an earlier read saw", () => {
   const operations = [write(1, [0, null], null), read(2, [10, 20], 1, 1), write(3, [30, 40], 3)];
   assertEquals(order(operations, 3, 1)[0][0], "Real-Time Order");
 });
 
-Deno.test("where a machine was at work when it answered, it may have seen the state before or after", () => {
+Deno.test("a read that overlaps an apply may see either state", () => {
   assertEquals(order([write(1, [0, 10], 1), read(2, [20, 30], 1, 0, 1)], 1), []);
   assertEquals(order([write(1, [0, 100], 1), read(2, [20, 30], 1, 0, 1), read(3, [40, 50], 0, 0)], 1), []);
 });
 
-Deno.test("the commands of a session are applied in the order of the calls, and those of others are not looked at", () => {
+Deno.test("order is checked within each session only", () => {
   const both = [write(1, [0, 40], 3, "a"), write(2, [10, 30], 2, "a")];
   assertEquals(order(both, 2, 1)[0][0], "Session Order");
   assertEquals(order([both[0], write(2, [10, 30], 2, "b")], 2, 1), []);
 });
 
-Deno.test("a reply is that of the command, however often it is told", () => {
+Deno.test("every reply to a retried command must match", () => {
   const [first] = [write(1, [0, 10], 1)];
   const again = { ...first, replies: [...first.replies, { node: 3, reply: 9, bytes: encode(9) }] };
   assertEquals(told([first], 1), []);
   assertEquals(told([again], 1), [[
     "Right Replies",
-    "node 3 has replied 9 to operation 1 (client 1: 1), the state machines another reply",
+    "node 3 has replied 9 to operation 1 (client 1: 1), but the state machine gave a different reply",
   ]]);
 });
 
-Deno.test("what was acknowledged is applied", () => {
+Deno.test("an acknowledged command must be applied", () => {
   assertEquals(told([write(1, [0, 10], 1)])[0][0], "Lasting Writes");
 });
 
-Deno.test("what was rejected is not applied, and what nobody knows may be", () => {
+Deno.test("a rejected command must not be applied, but one with an unknown outcome may", () => {
   const rejected = { ...write(1, [0, 10], null), ok: false };
   assertEquals(told([rejected], 1)[0][0], "Rejected Is Not Applied");
   assertEquals(told([rejected]), []);
@@ -151,7 +151,7 @@ Deno.test("what was rejected is not applied, and what nobody knows may be", () =
   assertEquals(told([write(1, [0, null], null)]), []);
 });
 
-Deno.test("a machine alone gives the same replies and answers", async () => {
+Deno.test("matching replies from the reference machine pass", async () => {
   const { sequence: { commands }, report, violations } = applied(1, 2);
   await judgeAlone(
     counter(),
@@ -162,7 +162,7 @@ Deno.test("a machine alone gives the same replies and answers", async () => {
   assertEquals(violations, []);
 });
 
-Deno.test("time passes for a machine alone as it did for the cluster", async () => {
+Deno.test("the reference machine sees the same log time as the cluster", async () => {
   const { report, sequence, violations } = applied(1);
   sequence.timePassed(1, 500);
   sequence.timePassed(0, 400); // a node that is behind the others
@@ -180,19 +180,19 @@ Deno.test("time passes for a machine alone as it did for the cluster", async () 
   assertEquals([violations, now], [[], 500]);
 });
 
-Deno.test("a reply or an answer that a machine alone does not give is objected to", async () => {
+Deno.test("a reply or answer that differs from the reference machine's fails", async () => {
   const { sequence: { commands }, report, violations } = applied(1, 2);
   await judgeAlone(counter(), [commands[0], { ...commands[1], reply: encode(4) }], [read(3, [0, 1], 2, 1)], report);
   assertEquals(violations, [
     [
       "Same as One Machine",
-      "operation 3 (client 3 reads null on node 2) was answered 2 behind 1 commands, a machine alone answers 1",
+      "operation 3 (client 3 reads null on node 2) returned 2 after 1 commands, but the reference machine answers 1",
     ],
-    ["Same as One Machine", 'node 1 replied "4" to command 2, 2, a machine alone "3"'],
+    ["Same as One Machine", 'node 1 replied "4" to command 2, 2, but the reference machine replied "3"'],
   ]);
 });
 
-Deno.test("an answer that is right at no moment of a time is objected to once", async () => {
+Deno.test("an answer that matches no state in its interval is reported once", async () => {
   const { sequence: { commands }, report, violations } = applied(1, 2);
   await judgeAlone(counter(), commands, [read(3, [0, 1], 7, 0, 2)], report);
   assertEquals(violations.map(([check]) => check), ["Same as One Machine"]);
@@ -213,7 +213,7 @@ Deno.test("all replicas apply the same commands with the same replies, and none 
   ]);
 });
 
-Deno.test("a command has the same time on every node, and none before that of the command before it", () => {
+Deno.test("log time is equal on all nodes and never decreases", () => {
   const { sequence, violations } = applied(1);
   const next = { operation: 2, command: 2, reply: encode(3), by: 1, time: 10 };
   sequence.apply(1, next);

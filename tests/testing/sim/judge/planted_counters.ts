@@ -1,6 +1,5 @@
 /**
- * The counter of the examples with a bug in it, of the kinds that replicated state machines have: each is right on one
- * machine, and wrong in a cluster.
+ * Counters with typical replication bugs: each is correct on one node and wrong in a cluster.
  *
  * @module
  */
@@ -8,7 +7,6 @@ import type { App, MachineContext } from "../../../../effects/testing/sim/app.ts
 import type { StateMachine } from "../../../../effects/runtime/node/state_machine.ts";
 import { counter } from "../../../examples/counter.ts";
 
-/** A counter. */
 export type Counter = StateMachine<number, number, null, number>;
 
 /** The counter as an application: clients add small numbers, and read the sum. */
@@ -18,7 +16,7 @@ export function counterApp(
   return { name: "counter", machine, command: (random) => 1 + Math.floor(random.next() * 9), query: () => null };
 }
 
-/** The bugs, by what is wrong. */
+/** The buggy counters, by description. */
 export const PLANTED = {
   "a snapshot is added to what is there": addingRestore,
   "a snapshot leaves out a part of the state": shortSnapshot,
@@ -30,7 +28,7 @@ export const PLANTED = {
   "a query changes the state": changingQuery,
 } as const;
 
-/** What is wrong with a counter. */
+/** The description of a bug. */
 export type Bug = keyof typeof PLANTED;
 
 const encoder = new TextEncoder();
@@ -42,7 +40,7 @@ async function numberIn(chunks: AsyncIterable<Uint8Array>): Promise<number> {
   return Number(text);
 }
 
-/** A node that restarts begins with nothing, and never notices. One that was behind has something already. */
+/** Restores a snapshot incorrectly, which shows on a node that already has state. */
 function addingRestore(): Counter {
   let value = 0;
   return {
@@ -56,7 +54,7 @@ function addingRestore(): Counter {
   };
 }
 
-/** Every tenth addition counts twice, and a snapshot does not tell how many there were. */
+/** Every tenth addition counts twice, but snapshots omit the number of additions. */
 function shortSnapshot(): Counter {
   let [value, additions] = [0, 0];
   return {
@@ -70,7 +68,7 @@ function shortSnapshot(): Counter {
   };
 }
 
-/** What is applied while the snapshot is made shows in it, and is applied again behind it. */
+/** Commands applied during a snapshot leak into it and are then applied again. */
 function lateSnapshot({ clock }: MachineContext): Counter {
   let value = 0;
   return {
@@ -93,7 +91,7 @@ function chancyReply({ random }: MachineContext): Counter {
   };
 }
 
-/** What is added in the first second of a minute counts for nothing. */
+/** Ignores additions depending on the local clock. */
 function timedState({ clock }: MachineContext): Counter {
   const machine = counter();
   return {

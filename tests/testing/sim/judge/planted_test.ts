@@ -12,10 +12,10 @@ import { runPlan } from "../../../../effects/testing/sim/run_plan.ts";
 import { type Bug, counterApp, PLANTED } from "./planted_counters.ts";
 import { longTest } from "../../../long.ts";
 
-/** After so many runs a bug counts as not found. */
+/** The maximum number of runs allowed to find a bug. */
 const RUNS = 12;
 
-/** Which checks may find it first. */
+/** The checks that may detect each bug first. */
 const FOUND_BY: Readonly<Record<Bug, readonly string[]>> = {
   "a snapshot is added to what is there": ["Equal Replicas"],
   "a snapshot leaves out a part of the state": ["Equal Replicas"],
@@ -23,7 +23,7 @@ const FOUND_BY: Readonly<Record<Bug, readonly string[]>> = {
   "replies depend on chance": ["Equal Replicas"],
   "the state depends on the time": ["Equal Replicas", "Same as One Machine"],
   "all nodes of a process share their state": ["Equal Replicas"],
-  // A machine alone does the same: it shows where a node has restored a snapshot and a machine alone has not.
+  // The reference machine has the same bug, but never restores a snapshot.
   "a query answers with what was there before": ["Equal Replicas", "Same as One Machine"],
   "a query changes the state": ["Equal Replicas"],
 };
@@ -38,7 +38,7 @@ async function firstFailure(app: ReturnType<typeof counterApp>, runs = RUNS): Pr
 }
 
 for (const bug of Object.keys(PLANTED).filter((name): name is Bug => name in PLANTED)) {
-  Deno.test(`it is found that ${bug}`, async () => {
+  Deno.test(`detects that ${bug}`, async () => {
     const failure = await firstFailure(counterApp(PLANTED[bug]));
     assert(failure !== null, `${bug}, and nobody has noticed in ${RUNS} runs`);
     assert(FOUND_BY[bug].includes(failure.check), `${failure.check}: ${failure.sentence}`);

@@ -1,6 +1,5 @@
 /**
- * A cluster that only pretends to be one: a log in memory that all nodes follow. So one kind of misdeed can be done to clients
- * while everything else is right.
+ * A fake cluster whose nodes share one in-memory log, so that a single client-visible bug can be planted.
  *
  * @module
  */
@@ -28,7 +27,7 @@ import type { SimHost, SimWorld } from "../../../../effects/testing/sim/workload
 import { right } from "../../../either.ts";
 import { counterApp } from "./planted_counters.ts";
 
-/** What such a cluster does wrong now and then. */
+/** The bugs that can be planted. */
 export type Misdeed =
   | "applies a command with a key twice"
   | "acknowledges what it does not apply"
@@ -45,7 +44,7 @@ export type Misdeed =
 
 const TURN_MS = 5;
 const MS = 20_000;
-/** Turns that node 2 is behind the others. */
+/** The number of event loop turns by which node 2 lags. */
 const LAG = 4;
 
 const PLAN: Plan = {
@@ -67,7 +66,6 @@ type Answered = Either<ProposeError, number>;
 
 const REJECTED: ProposalRejected = { type: "Rejected", reason: "NoLeader", leader: O.none };
 
-/** A cluster in which clients have worked. */
 export class PretendedCluster implements SimWorld<number, number, null, number> {
   readonly app = counterApp();
   readonly plan = PLAN;
@@ -75,20 +73,18 @@ export class PretendedCluster implements SimWorld<number, number, null, number> 
   readonly hosts: readonly Host[];
   readonly workload: ClientWorkload<number, number, null, number>;
   readonly leader = null;
-  /** The log. */
   readonly log: Bytes[] = [];
-  /** By key: where its command is in the log. */
+  /** Log positions by idempotency key. */
   readonly keys = new Map<string, number>();
-  /** What was wrong first. */
+  /** The first violation. */
   failure: string | null = null;
-  /** Whether nobody asks any more. */
+  /** Whether the clients have stopped. */
   over = false;
-  /** Whether everybody has his answers. */
+  /** Whether all requests have completed. */
   ended = false;
   readonly #misdeed: Misdeed | null;
   readonly #random: Random = chanceOf(1, "misdeeds");
 
-  /** Nobody has asked yet. */
   constructor(misdeed: Misdeed | null) {
     this.#misdeed = misdeed;
     this.workload = clientWorkload(this);
@@ -98,7 +94,7 @@ export class PretendedCluster implements SimWorld<number, number, null, number> 
     });
   }
 
-  /** Lets clients work, and judges them. */
+  /** Runs the clients and then the checks. */
   static async of(misdeed: Misdeed | null): Promise<PretendedCluster> {
     const cluster = new PretendedCluster(misdeed);
     let done = false;
@@ -135,12 +131,12 @@ export class PretendedCluster implements SimWorld<number, number, null, number> 
 
   countRetry(): void {}
 
-  /** Whether it is a cluster that does this. */
+  /** Whether this bug is planted. */
   is(misdeed: Misdeed): boolean {
     return this.#misdeed === misdeed;
   }
 
-  /** Whether it does this now. */
+  /** Whether this bug triggers now. */
   does(misdeed: Misdeed): boolean {
     return this.is(misdeed) && this.#random.next() < 0.25;
   }
@@ -152,7 +148,7 @@ export class PretendedCluster implements SimWorld<number, number, null, number> 
     this.over = true;
     await this.workload.settle();
     this.ended = true;
-    this.log.push(this.hosts[0].machine.codec.command.encode(1)); // one more, for which nobody waits
+    this.log.push(this.hosts[0].machine.codec.command.encode(1)); // an extra command that no client proposed
     await this.sleep(2 * LAG * TURN_MS);
     await this.workload.conclude();
   }
@@ -176,7 +172,7 @@ class Host implements SimHost<number, number, null, number> {
     return Log.after();
   }
 
-  /** Applies what is in the log, from now on. */
+  /** Starts applying the log. */
   follow(): void {
     const { clock, failed, log } = this.#cluster;
     const last = log.length;
@@ -185,7 +181,7 @@ class Host implements SimHost<number, number, null, number> {
     if (!failed) clock.after(TURN_MS, () => this.follow());
   }
 
-  /** The reply of its own machine to a command of the log, when it has applied that. */
+  /** Waits until this node has applied a command and returns its reply. */
   async applied(index: number): Promise<number> {
     while (this.#replies.length <= index) await this.#cluster.sleep(TURN_MS);
     return this.#replies[index];

@@ -1,5 +1,5 @@
 /**
- * Watching state machines.
+ * Instrumented state machines.
  *
  * @module
  */
@@ -37,7 +37,7 @@ Deno.test("the number of an operation travels with its command, on whatever node
   assertEquals([replicas.sequence.positionOf(17), violations], [1, []]);
 });
 
-Deno.test("commands that are alike are told apart, also where a node encodes them later", () => {
+Deno.test("equal commands are distinguished even if they are encoded later", () => {
   const { replicas } = watching();
   const machine = replicas.watch(1, counter());
   assert(replicas.propose(1, 5, 17), "the first operation");
@@ -50,12 +50,12 @@ Deno.test("commands that are alike are told apart, also where a node encodes the
   assert(replicas.propose(2, 5, 19), "the one before was withdrawn");
 });
 
-Deno.test("data without a number is no command", () => {
+Deno.test("a command without an operation number fails to decode", () => {
   const { replicas } = watching();
   left(replicas.watch(1, counter()).codec.command.decode(new Uint8Array(2)));
 });
 
-Deno.test("a read is what the machine of its node answers, behind so many commands", async () => {
+Deno.test("a read records its answer and the number of commands applied", async () => {
   const { replicas } = watching();
   const machine = replicas.watch(1, counter());
   const pending = replicas.expect(1, null);
@@ -67,7 +67,7 @@ Deno.test("a read is what the machine of its node answers, behind so many comman
   assert(!replicas.isAsked(1, null), "it has been answered");
 });
 
-Deno.test("a machine that is at work may have applied more than it has replied to", async () => {
+Deno.test("a read during an apply records a range of command counts", async () => {
   const { replicas } = watching();
   const clock = new SimulatedClock();
   const bare = counter();
@@ -90,7 +90,7 @@ Deno.test("a machine that is at work may have applied more than it has replied t
   assertEquals(pending.seen, { answer: 5, from: 0, to: 1 });
 });
 
-Deno.test("a snapshot tells how many commands are in it, and what is restored from it goes on behind them", async () => {
+Deno.test("a snapshot carries its command count to the restored machine", async () => {
   const { replicas, violations } = watching();
   const [one, two] = [replicas.watch(1, counter()), replicas.watch(2, counter())];
   const [first, second] = [one.codec.command.encode(5), one.codec.command.encode(6)];
@@ -101,18 +101,18 @@ Deno.test("a snapshot tells how many commands are in it, and what is restored fr
   assertEquals(violations, []);
 });
 
-Deno.test("a snapshot that holds more or less than its index says is objected to", async () => {
+Deno.test("a snapshot whose command count does not match its index fails", async () => {
   const { replicas, violations } = watching();
   const [one, two] = [replicas.watch(1, counter()), replicas.watch(2, counter())];
   await apply(one, 3, one.codec.command.encode(5));
   await apply(one, 7, one.codec.command.encode(6));
   await two.restore(one.snapshot(), { index: 4, records: [] });
   assertEquals(violations, [
-    ["Equal Replicas", "node 2 takes a snapshot up to index 4 that was made behind 2 commands, and up to there are 1"],
+    ["Equal Replicas", "node 2 restores a snapshot at index 4 that contains 2 commands, expected 1"],
   ]);
 });
 
-Deno.test("a snapshot is begun at once, and given up where it is not read to its end", async () => {
+Deno.test("a snapshot starts immediately and is released if abandoned", async () => {
   const { replicas } = watching();
   const happened: string[] = [];
   const machine = replicas.watch(1, {
@@ -136,7 +136,7 @@ Deno.test("a snapshot is begun at once, and given up where it is not read to its
   assertEquals(happened, ["copied", "over"]);
 });
 
-Deno.test("a machine with a disk of its own goes on where it was", async () => {
+Deno.test("a durable machine resumes at its stored index", async () => {
   const { replicas, violations } = watching();
   const bare = counter();
   const durability = { index: 4, records: [], durable: () => 4, sync: () => Promise.resolve(4) };

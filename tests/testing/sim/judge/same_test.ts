@@ -51,11 +51,11 @@ Deno.test("values with the same structure are the same", () => {
   for (const [a, b] of ALIKE) assert(isSame(a, b) && isSame(b, a), `${show(a)} is not the same as ${show(b)}`);
 });
 
-Deno.test("values with another structure are not", () => {
+Deno.test("values with different structures are not equal", () => {
   for (const [a, b] of UNLIKE) assert(!isSame(a, b) && !isSame(b, a), `${show(a)} is the same as ${show(b)}`);
 });
 
-Deno.test("a copy does not change with its original, and what cannot be copied is kept", () => {
+Deno.test("a copy is independent, and an uncloneable value is returned as is", () => {
   const answer = { values: new Map([["k", bytes(1)]]) };
   const copy = copyOf(answer);
   assertEquals(copy, answer);
@@ -64,7 +64,7 @@ Deno.test("a copy does not change with its original, and what cannot be copied i
   assertStrictEquals(copyOf(live), live);
 });
 
-Deno.test("values are shown as text, and cut where they are long", () => {
+Deno.test("long values are truncated for display", () => {
   assertEquals(
     show({ key: new TextEncoder().encode("k"), by: 5n, all: new Set([1]) }),
     '{"key":"k","by":"5","all":[1]}',

@@ -1,4 +1,4 @@
-/** What goes wrong in a simulation really does, and is made good. */
+/** Each simulated fault has its intended effect and is healed. */
 import { assert, assertEquals, assertExists, assertGreater, assertGreaterOrEqual, assertLess } from "@std/assert";
 import type { Check } from "../../../../effects/replay/check.ts";
 import { FAULT_NAMES, type FaultName } from "../../../../effects/testing/trials/faults.ts";
@@ -12,15 +12,15 @@ import type { SimWorld } from "../../../../effects/testing/sim/workload.ts";
 import { counterApp, planOf, proposals } from "../setup.ts";
 import { longTest } from "../../../long.ts";
 
-/** What was seen of a run. */
+/** Observations from a run. */
 interface Seen {
   readonly outcome: RunOutcome;
   readonly world: SimWorld<number, number, null, number>;
-  /** When which node took which message. */
+  /** The time, node and type of each handled message. */
   readonly steps: readonly { readonly at: number; readonly id: number; readonly type: string }[];
-  /** Which node sent something to which other one when. */
+  /** The time, sender and receiver of each sent message. */
   readonly sent: readonly { readonly at: number; readonly from: number; readonly to: number }[];
-  /** When which node started, and with which last entry. */
+  /** The time, node and last log index of each start. */
   readonly starts: readonly { readonly at: number; readonly id: number; readonly last: number }[];
   readonly crashes: readonly { readonly at: number; readonly id: number }[];
 }
@@ -52,7 +52,7 @@ function counted({ outcome: { tally } }: Seen, name: FaultName): number {
   return tally.faults[name];
 }
 
-longTest("every fault of the profile chaos occurs, and whatever happens, the cluster recovers", async () => {
+longTest("the chaos profile injects every fault, and the cluster recovers", async () => {
   let tally: Tally = emptyTally();
   for (let seed = 1; seed <= 12; seed++) {
     const plan = makePlan(seed, { faults: PROFILES.chaos, seconds: 30 });
@@ -65,7 +65,7 @@ longTest("every fault of the profile chaos occurs, and whatever happens, the clu
   assertGreater(tally.elections, 12);
 });
 
-Deno.test("a frozen node does nothing, then everything that it has missed, and its clock has gone on", async () => {
+Deno.test("a paused node handles nothing, then catches up", async () => {
   const seen = await see([{ type: "freezes", at: 3_000, node: 2, forMs: 1_600 }]);
   assertEquals(counted(seen, "freezes"), 1);
   const during = ({ at }: { readonly at: number }): boolean => at > 3_000 && at < 4_600;
@@ -82,7 +82,7 @@ Deno.test("a leader that is frozen is deposed", async () => {
   assertEquals(seen.outcome.tally.elections, 2);
 });
 
-Deno.test("clocks differ: a node with a fast one has more ticks", async () => {
+Deno.test("a node with a fast clock ticks more often", async () => {
   const { steps } = await see([], { clockDrift: 0.3 });
   const ticks = [1, 2, 3].map((id) => steps.filter((step) => step.id === id && step.type === "Tick").length);
   assert(Math.max(...ticks) > 1.05 * Math.min(...ticks), `${ticks}`);
@@ -93,7 +93,7 @@ Deno.test("clocks differ: a node with a fast one has more ticks", async () => {
   );
 });
 
-Deno.test("the power of a node goes off, and comes back", async () => {
+Deno.test("a crashed node restarts", async () => {
   const seen = await see([{ type: "crashes", at: 3_000, node: 2, forMs: 1_000 }]);
   const [crash] = seen.crashes;
   assertEquals([seen.crashes.length, crash.id, counted(seen, "crashes")], [1, 2, 1]);
@@ -105,7 +105,7 @@ Deno.test("the power of a node goes off, and comes back", async () => {
   assertEquals(seen.world.hosts.map(({ incarnation }) => incarnation), [1, 2, 1]);
 });
 
-Deno.test("the power of all nodes goes off together", async () => {
+Deno.test("a blackout crashes all nodes at once", async () => {
   const seen = await see([{ type: "blackouts", at: 3_000, forMs: 500 }]);
   assertEquals(seen.crashes.map(({ at, id }) => [at, id]), [[3_000, 1], [3_000, 2], [3_000, 3]]);
   assertEquals(seen.starts.length, 6);
@@ -119,7 +119,7 @@ for (const type of ["failedSyncs", "fullDisks"] as const) {
   });
 }
 
-Deno.test("a node that has lost its disk is refused under its old number, and another one takes its place", async () => {
+Deno.test("a wiped node is refused under its old ID and replaced", async () => {
   const seen = await see([{ type: "wipedDisks", at: 3_000, node: 2, forMs: 500 }]);
   assertEquals(counted(seen, "wipedDisks"), 1);
   const { hosts, leader } = seen.world;
@@ -155,7 +155,7 @@ Deno.test("members leave, become learners, come back and are exchanged", async (
   assertEquals(seen.world.hosts.filter(({ gone }) => gone).length, 2);
 });
 
-Deno.test("the leadership is handed over, and snapshots are made", async () => {
+Deno.test("leadership is transferred and snapshots are taken", async () => {
   const seen = await see([
     { type: "transfers", at: 3_000, to: 1 },
     { type: "transfers", at: 4_000, to: 2 },
@@ -167,7 +167,7 @@ Deno.test("the leadership is handed over, and snapshots are made", async () => {
   assertExists(seen.steps.find(({ type }) => type === "SnapshotAvailable"));
 });
 
-Deno.test("cuts hold for their time, also several at once", async () => {
+Deno.test("overlapping partitions each last for their duration", async () => {
   const seen = await see([
     { type: "partitions", at: 3_000, mask: 0b001, forMs: 2_000 },
     { type: "oneWayCuts", at: 3_500, from: 2, to: 3, forMs: 300 },
@@ -185,7 +185,7 @@ Deno.test("cuts hold for their time, also several at once", async () => {
   assertEquals(heard, []);
 });
 
-Deno.test("an event that names a node that is gone happens to another one, or not at all", async () => {
+Deno.test("an event for a removed node is redirected or skipped", async () => {
   const seen = await see([
     { type: "wipedDisks", at: 3_000, node: 2, forMs: 300 },
     { type: "crashes", at: 7_000, node: 2, forMs: 300 },
@@ -206,7 +206,7 @@ async function silenceOf(
   return Math.max(...within.slice(1).map((next, i) => next - within[i]));
 }
 
-Deno.test("a node is slow until the last of what makes it slow is over, or everything is made good", async () => {
+Deno.test("a node stays slow until its last slowdown ends or the cluster is healed", async () => {
   const slow = (at: number, delayMs: number, forMs: number): PlannedEvent => {
     return { type: "slowNodes", at, node: 2, delayMs, forMs };
   };

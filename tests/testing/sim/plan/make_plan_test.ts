@@ -1,4 +1,4 @@
-/** Plans: what a seed decides. */
+/** Generating plans from seeds. */
 import { assert, assertEquals, assertGreater, assertGreaterOrEqual, assertNotEquals } from "@std/assert";
 import { EVENTS } from "../../../../effects/testing/trials/events.ts";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";
@@ -9,7 +9,7 @@ import { addTallies, emptyTally } from "../../../../effects/testing/sim/observe/
 import { counterApp, proposals, shortPlan } from "../setup.ts";
 import { longTest } from "../../../long.ts";
 
-Deno.test("a plan depends on nothing but its seed and what is asked for", () => {
+Deno.test("a plan depends only on its seed and options", () => {
   const options = { faults: PROFILES.chaos };
   assertEquals(makePlan(5, options), makePlan(5, options));
   assertNotEquals(makePlan(5, options).events, makePlan(6, options).events);
@@ -50,14 +50,14 @@ Deno.test("the profile chaos has every fault", () => {
   for (const name of EVENTS) assert(PROFILES.chaos[name] > 0, name);
 });
 
-Deno.test("events are in order, and another rate of one kind leaves the others as they are", () => {
+Deno.test("events are sorted, and changing one rate does not move other events", () => {
   const { events } = makePlan(3, { faults: PROFILES.chaos });
   assertEquals(events, events.toSorted((a, b) => a.at - b.at));
   const fewer = makePlan(3, { faults: { ...PROFILES.chaos, crashes: 0 } }).events;
   assertEquals(fewer, events.filter(({ type }) => type !== "crashes"));
 });
 
-Deno.test("clocks differ no more than leases bear where leaders rely on them", () => {
+Deno.test("clock drift is capped when lease reads are enabled", () => {
   const drift = (leaseReads: boolean, seed: number): number => {
     return makePlan(seed, { faults: { ...CALM, clockDrift: 0.2 }, leaseReads }).faults.clockDrift;
   };
@@ -68,7 +68,7 @@ Deno.test("clocks differ no more than leases bear where leaders rely on them", (
   assertGreater(Math.max(...drifts), 0.5);
 });
 
-longTest("a plan from which events were taken is a plan", async () => {
+longTest("a plan still runs after events are removed", async () => {
   const plan = shortPlan(11, PROFILES.chaos, 15);
   assert(plan.events.length > 4, `there are only ${plan.events.length}`);
   const hashes = new Set<string>();

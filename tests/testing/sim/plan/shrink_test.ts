@@ -1,4 +1,4 @@
-/** The search for a smaller plan, with runs that are stand-ins. */
+/** Shrinking plans, with a predicate in place of real runs. */
 import { assert, assertEquals, assertLessOrEqual } from "@std/assert";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";
 import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
@@ -29,7 +29,7 @@ function crashesOf(plan: Plan, node: number): number {
   return plan.events.filter((event) => event.type === "crashes" && event.node === node).length;
 }
 
-Deno.test("of forty events only the two that are needed together are left, and nothing else", async () => {
+Deno.test("forty events shrink to the two that cause the failure", async () => {
   const fails = (plan: Plan) =>
     Promise.resolve([7_000, 29_000].every((at) => plan.events.some((event) => event.at === at)));
   const { plan, runs, minimal } = await shrinkPlan(large(), fails, { runs: 1_000 });
@@ -39,7 +39,7 @@ Deno.test("of forty events only the two that are needed together are left, and n
   assertLessOrEqual(runs, 100);
 });
 
-Deno.test("no event, node, client or fault that a smallest plan has can be taken away", async () => {
+Deno.test("a shrunk plan has no removable event, node, client or fault", async () => {
   const fails = (plan: Plan) =>
     Promise.resolve(
       crashesOf(plan, 2) >= 2 && crashesOf(plan, 3) >= 1 && plan.clients >= 2 && plan.faults.loss > 0 &&
@@ -53,14 +53,14 @@ Deno.test("no event, node, client or fault that a smallest plan has can be taken
   }
 });
 
-Deno.test("what lasts is halved as long as it still fails, and events of nodes that are gone go with them", async () => {
+Deno.test("durations are halved, and removing a node removes its events", async () => {
   const needed = (event: PlannedEvent) => event.type === "crashes" && event.node === 1 && event.forMs >= 300;
   const { plan } = await shrinkPlan(large(), (plan) => Promise.resolve(plan.events.some(needed)), { runs: 1_000 });
   assertEquals([plan.nodes, plan.events.length], [1, 1]);
   assertEquals(plan.events.map((event) => "forMs" in event && event.forMs), [400]);
 });
 
-Deno.test("the first thing that is tried ends the run soon after it failed", async () => {
+Deno.test("the first candidate ends just after the failure", async () => {
   const tried: Plan[] = [];
   const fails = (plan: Plan) => Promise.resolve(tried.push(plan) === 1);
   const { plan } = await shrinkPlan(large(), fails, { runs: 1_000, failedAt: 7_400 });
@@ -68,13 +68,13 @@ Deno.test("the first thing that is tried ends the run soon after it failed", asy
   assertEquals(tried[0], plan);
 });
 
-Deno.test("a run that failed only after its end is not cut to a longer one", async () => {
+Deno.test("a failure during recovery does not lengthen the plan", async () => {
   const tried: number[] = [];
   await shrinkPlan(large(), ({ ms }) => Promise.resolve(tried.push(ms) < 0), { runs: 1_000, failedAt: 61_000 });
   assertLessOrEqual(Math.max(...tried), 60_000);
 });
 
-Deno.test("a search ends with its budget, and says that it did", async () => {
+Deno.test("shrinking stops at its budget and reports that", async () => {
   let runs = 0;
   const fails = ({ events }: Plan) => Promise.resolve(++runs > 0 && events.length > 10);
   const shrunk = await shrinkPlan(large(), fails, { runs: 9 });
@@ -82,7 +82,7 @@ Deno.test("a search ends with its budget, and says that it did", async () => {
   assertLessOrEqual(shrunk.plan.events.length, 20);
 });
 
-Deno.test("no plan that does not fail is run twice", async () => {
+Deno.test("a passing plan is never run twice", async () => {
   const tried: string[] = [];
   const fails = (plan: Plan) => Promise.resolve(tried.push(JSON.stringify(plan)) > 0 && crashesOf(plan, 4) >= 3);
   await shrinkPlan(large(), fails, { runs: 1_000 });

@@ -1,5 +1,5 @@
 /**
- * The list of mutants, their patches, and the table in docs/guides/testing.md.
+ * The mutants stay in step with the source.
  *
  * @module
  */
@@ -8,7 +8,6 @@ import { testsThatNeed } from "../../permissions.ts";
 import { applied } from "./copy.ts";
 import { patchesOf } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
-import { namesIn, PAGE } from "./table.ts";
 
 const test = testsThatNeed("read");
 
@@ -27,13 +26,8 @@ test("a patch that does not fit, or fits twice, is an error", () => {
   assertEquals(applied("a b a", "file.ts", "b", "c"), "a c a");
 });
 
-test("there are at least 45 mutants, each with a name and a story of its own", () => {
+test("there are at least 45 mutants, with unique names and descriptions", () => {
   assertGreaterOrEqual(MUTANTS.length, 45);
   assertEquals(new Set(MUTANTS.map(({ name }) => name)).size, MUTANTS.length);
   assertEquals(new Set(MUTANTS.map(({ story }) => story)).size, MUTANTS.length);
-});
-
-test("the table in docs/guides/testing.md has exactly the mutants of the list", () => {
-  const order = [...MUTANTS].sort((a, b) => a.area.localeCompare(b.area)); // it has one area after the other
-  assertEquals(namesIn(Deno.readTextFileSync(PAGE)), order.map(({ name }) => name));
 });

@@ -1,1 +1,0 @@
-export * from "../../replay/invariants/entries.ts";

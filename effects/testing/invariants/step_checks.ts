@@ -1,1 +1,0 @@
-export * from "../../replay/invariants/step_checks.ts";
