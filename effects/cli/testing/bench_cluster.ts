@@ -46,7 +46,7 @@ async function measure(cluster: ProcessCluster, options: BenchClusterOptions, ou
   const leader = await cluster.leader({ timeoutMs: 30_000 });
   if (O.isNone(leader)) throw new Failure("Cannot measure: the nodes have not elected a leader within 30 s.");
   if (options.catchUp !== undefined || options.snapshot !== undefined) {
-    return await followerReturns(cluster, leader.value, options, output);
+    return await reportCatchUp(cluster, leader.value, options, output);
   }
   const { clients, json, operations, seconds, store } = options;
   const pids = cluster.ids.flatMap((id) => {
@@ -87,7 +87,7 @@ function tlsFlags({ tls }: BenchClusterOptions): readonly string[] {
   return ["--tls-ca", `${tls}/ca.pem`, "--tls-cert", `${tls}/{id}.pem`, "--tls-key", `${tls}/{id}.key`];
 }
 
-async function followerReturns(
+async function reportCatchUp(
   cluster: ProcessCluster,
   leader: number,
   { catchUp, snapshot, json }: BenchClusterOptions,

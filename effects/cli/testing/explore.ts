@@ -28,7 +28,7 @@ export function explore(options: ExploreOptions, output: Output): TaskEither<Pro
     exploreTask(task, options, output),
     TE.chainFirstTaskK((exploration) => () => record(exploration, options)),
     TE.map((exploration): ExitCode => {
-      const why = whyBad(exploration, task, options);
+      const why = failureMessage(exploration, task, options);
       if (options.json) output.out(JSON.stringify(reportJson(exploration, task.preset, why)));
       else reportLines(exploration, task.preset, why).forEach(output.out);
       if (options.record !== undefined && exploration.counterexample !== null && !options.json) {
@@ -65,7 +65,7 @@ async function record({ counterexample }: Exploration, { record: folder }: Explo
   await recordTrace(counterexample, systemDisk(folder));
 }
 
-function whyBad(exploration: Exploration, { preset }: Task, { maxStates }: ExploreOptions): string | null {
+function failureMessage(exploration: Exploration, { preset }: Task, { maxStates }: ExploreOptions): string | null {
   const why = failureOf(exploration, maxStates !== undefined);
   if (why !== null || preset === null || preset.changedBy.length > 0 || preset.states === exploration.states) {
     return why;

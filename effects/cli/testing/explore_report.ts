@@ -5,7 +5,7 @@
  */
 import type { Exploration } from "../../testing/explore/exploration.ts";
 import type { TaskPreset } from "./explore_task.ts";
-import { figure, table } from "./table.ts";
+import { formatCount, table } from "./table.ts";
 
 /** The report as a table. `why` is the failure message, or null on success. */
 export function reportLines(
@@ -15,18 +15,18 @@ export function reportLines(
 ): readonly string[] {
   const { states, transitions, depth, exhausted, computed, hosts, inputs, symmetries, ms } = exploration;
   const rows: readonly (readonly [string, string])[] = [
-    ["states", `${figure(states)} (${exhausted ? "complete" : "incomplete"})`],
+    ["states", `${formatCount(states)} (${exhausted ? "complete" : "incomplete"})`],
     ...(preset === null ? [] : [["recorded", recorded(preset)] as const]),
-    ["transitions", `${figure(transitions)}, of which ${figure(computed)} had to be computed`],
-    ["machines", `${figure(hosts)} distinct, and ${figure(inputs)} inputs`],
+    ["transitions", `${formatCount(transitions)}, of which ${formatCount(computed)} had to be computed`],
+    ["machines", `${formatCount(hosts)} distinct, and ${formatCount(inputs)} inputs`],
     ["symmetries", symmetries > 1 ? `${symmetries} permutations of node IDs count as one state` : "none"],
     ...(exploration.recoveries === 0
       ? []
-      : [["recoveries", `${figure(exploration.recoveries)} combinations of host states checked`] as const]),
+      : [["recoveries", `${formatCount(exploration.recoveries)} combinations of host states checked`] as const]),
     ["depth", `${depth} actions`],
     [
       "speed",
-      ms > 0 ? `${figure(Math.round(states * 1000 / ms))} states/s, ${(ms / 1000).toFixed(1)} s` : "unknown",
+      ms > 0 ? `${formatCount(Math.round(states * 1000 / ms))} states/s, ${(ms / 1000).toFixed(1)} s` : "unknown",
     ],
     ["memory", `${exploration.bytesPerState} bytes per state`],
     ["collision", `a state was missed with a probability of ${exploration.collisionProbability.toExponential(1)}`],
@@ -34,7 +34,7 @@ export function reportLines(
       "invariants",
       `${exploration.invariants.length} ${why === null ? `hold${whereOf(exploration)}` : "checked"}`,
     ],
-    ...(isPart(exploration)
+    ...(isPartial(exploration)
       ? [["proven", "nothing: the search stopped early, and the remaining states are unchecked"] as const]
       : []),
     ...exploration.goals.map(({ name, trace }, i): readonly [string, string] => [
@@ -66,15 +66,15 @@ export function reportJson(exploration: Exploration, preset: TaskPreset | null, 
 
 function recorded({ name, states, changedBy }: TaskPreset): string {
   return changedBy.length === 0
-    ? `${figure(states)} states for the preset ${name}`
+    ? `${formatCount(states)} states for the preset ${name}`
     : `not compared: ${changedBy.join(", ")} changes the preset ${name}`;
 }
 
 // Whether the search stopped at a limit, without a counterexample.
-function isPart({ exhausted, counterexample }: Exploration): boolean {
+function isPartial({ exhausted, counterexample }: Exploration): boolean {
   return !exhausted && counterexample === null;
 }
 
 function whereOf(exploration: Exploration): string {
-  return isPart(exploration) ? " in the visited states" : "";
+  return isPartial(exploration) ? " in the visited states" : "";
 }

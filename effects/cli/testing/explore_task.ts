@@ -43,12 +43,12 @@ export function taskOf(options: ExploreOptions): Task {
   const { bounds, states } = PRESETS[options.preset];
   return {
     bounds: { ...bounds, ...others },
-    preset: { name: options.preset, states, changedBy: changersIn(options) },
+    preset: { name: options.preset, states, changedBy: overridesIn(options) },
   };
 }
 
 // A flag at its default value does not count as an override.
-function changersIn(options: ExploreOptions): readonly string[] {
+function overridesIn(options: ExploreOptions): readonly string[] {
   return Object.entries(options)
     .filter(([name, value]) => !WITHOUT_EFFECT.includes(name) && value !== undefined && value !== (name === "symmetry"))
     .map(([name]) => name === "symmetry" ? "--no-symmetry" : `--${dashed(name)}`);

@@ -20,10 +20,10 @@ import { table } from "./table.ts";
 import type { MakeCluster } from "./torture.ts";
 
 /** The highest acceptable median failover time, in election timeouts. */
-const PROMISED = 2;
-const HEARTBEATS = 10;
+const MAX_MEDIAN_TIMEOUTS = 2;
+const HEARTBEATS_PER_TIMEOUT = 10;
 /** The timeout of each step, in election timeouts. */
-const LONGEST_WAIT = 30;
+const STEP_TIMEOUTS = 30;
 
 /** Runs the measurement. Exits with 1 if the median exceeds two election timeouts. */
 export function failover(
@@ -35,10 +35,10 @@ export function failover(
     withProgress(output, settings.times, (bar) => () => measure(settings, makeCluster, bar)),
     TE.mapLeft((why) => new Failure(why)),
     TE.map((measured): ExitCode => {
-      const isKept = measured.median <= PROMISED;
-      if (json) output.out(JSON.stringify({ good: isKept, ...settings, ...measured }));
+      const passed = measured.median <= MAX_MEDIAN_TIMEOUTS;
+      if (json) output.out(JSON.stringify({ good: passed, ...settings, ...measured }));
       else describe(measured, settings).forEach(output.out);
-      return isKept ? 0 : 1;
+      return passed ? 0 : 1;
     }),
   );
 }
@@ -51,11 +51,16 @@ async function measure(
   bar: Progress,
 ): Promise<Either<string, Failover>> {
   const folder = await Deno.makeTempDir({ prefix: "raftfold-failover-" });
-  const cluster = makeCluster({ nodes, folder, electionMs, heartbeatMs: Math.floor(electionMs / HEARTBEATS) });
+  const cluster = makeCluster({
+    nodes,
+    folder,
+    electionMs,
+    heartbeatMs: Math.floor(electionMs / HEARTBEATS_PER_TIMEOUT),
+  });
   try {
     const started = await startAll(cluster);
     if (E.isLeft(started)) return started;
-    const boundMs = LONGEST_WAIT * electionMs;
+    const boundMs = STEP_TIMEOUTS * electionMs;
     return await measureFailover({ cluster, electionMs, times, boundMs, watch: (done) => bar.update(done, done) });
   } finally {
     await cluster.close();
@@ -67,6 +72,6 @@ function describe({ waits, medianMs, median }: Failover, { times, nodes, electio
   return table([
     ["run", `killed the leader of ${nodes} nodes ${times} times; election timeout ${electionMs} ms`],
     ["waits", `${waits.map((wait) => wait.toFixed(0)).join(", ")} ms until a write was acknowledged`],
-    ["median", `${medianMs.toFixed(0)} ms: ${median.toFixed(2)} election timeouts (limit: ${PROMISED})`],
+    ["median", `${medianMs.toFixed(0)} ms: ${median.toFixed(2)} election timeouts (limit: ${MAX_MEDIAN_TIMEOUTS})`],
   ], 10);
 }

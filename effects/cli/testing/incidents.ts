@@ -34,7 +34,7 @@ export interface Explained {
 export type Witness = (incident: Incident, options: RunOptions) => TaskEither<Problem, Explained>;
 
 /** An incident, the first screen of its explanation, and the errors in that screen. */
-interface Judged {
+interface CheckedIncident {
   readonly name: string;
   readonly truth: readonly Truth[];
   readonly screen: string;
@@ -55,10 +55,10 @@ export function incidents(
         chosen.map((incident, i) =>
           pipe(
             witness(incident, { folder: `${folder}/${incident.name}`, seed }),
-            TE.map((explained) => judge(incident, explained)),
-            TE.tapTask((judged) => async () => {
+            TE.map((explained) => checkIncident(incident, explained)),
+            TE.tapTask((checked) => async () => {
               bar.makeRoom();
-              if (!json) describe(judged).forEach(output.out);
+              if (!json) describe(checked).forEach(output.out);
               await bar.update(i + 1, i + 1);
             }),
           )
@@ -91,17 +91,17 @@ function explain(recordings: string): TaskEither<Problem, string> {
     const [program, ...args] = ownProgram();
     const command = new Deno.Command(program, { args: [...args, "explain", recordings], env: { NO_COLOR: "1" } });
     const { code, stderr, stdout } = await command.output();
-    const [said, complaint] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
-    return code === 0 ? E.right(said) : E.left(new Failure(`Cannot explain ${recordings}: ${complaint.trim()}`));
+    const [text, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
+    return code === 0 ? E.right(text) : E.left(new Failure(`Cannot explain ${recordings}: ${errors.trim()}`));
   };
 }
 
-function judge({ name }: Incident, { explanation, truth }: Explained): Judged {
+function checkIncident({ name }: Incident, { explanation, truth }: Explained): CheckedIncident {
   const screen = firstScreen(explanation);
   return { name, truth, screen, problems: judgeScreen(screen, truth) };
 }
 
-function describe({ name, problems, screen, truth }: Judged): readonly string[] {
+function describe({ name, problems, screen, truth }: CheckedIncident): readonly string[] {
   const rows = [
     ...(truth.length === 0 ? ["nothing"] : truth.map(describeTruth)).map((text) => ["happened", text] as const),
     ...screen.split("\n").map((line) => ["explain", line.trim()] as const),

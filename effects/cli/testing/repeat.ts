@@ -18,6 +18,6 @@ export function commandLine(
 }
 
 /** Returns `value`, or undefined if it equals the default. */
-export function unless<A>(usual: A, value: A): A | undefined {
+export function unlessDefault<A>(usual: A, value: A): A | undefined {
   return value === usual ? undefined : value;
 }

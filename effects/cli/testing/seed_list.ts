@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { countSeeds, MOST_SEED, type SeedRange } from "../../testing/sim/plan/seeds.ts";
 import type { Parser } from "../option_parsers.ts";
 
-const MOST_SEEDS = 100_000_000;
+const MAX_SEEDS = 100_000_000;
 
 /** Reads seeds like 17, 1..1000 or 1..10,17. */
 export const seedList: Parser<readonly SeedRange[]> = (text) => {
@@ -22,7 +22,7 @@ export const seedList: Parser<readonly SeedRange[]> = (text) => {
     if (to > MOST_SEED) return E.left(`a seed must be at most ${MOST_SEED}, got ${to}`);
     ranges.push({ from, to });
   }
-  return countSeeds(ranges) <= MOST_SEEDS
+  return countSeeds(ranges) <= MAX_SEEDS
     ? E.right(ranges)
-    : E.left(`at most ${MOST_SEEDS.toLocaleString("en")} seeds are allowed. Use --minutes for a long run`);
+    : E.left(`at most ${MAX_SEEDS.toLocaleString("en")} seeds are allowed. Use --minutes for a long run`);
 };

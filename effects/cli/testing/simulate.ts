@@ -11,7 +11,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { loadSubject } from "../../testing/sim/batch/run_seed.ts";
 import { runSeeds } from "../../testing/sim/batch/pool.ts";
-import { Sums } from "../../testing/sim/batch/sums.ts";
+import { BatchTotals } from "../../testing/sim/batch/totals.ts";
 import { missingPairs, unexpectedPairs } from "../../testing/sim/observe/coverage.ts";
 import type { PlanOptions } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILES } from "../../testing/sim/plan/profiles.ts";
@@ -32,7 +32,7 @@ import {
 } from "./simulate_report.ts";
 
 /** Dependencies that tests replace. */
-export interface Seam {
+export interface Overrides {
   /** The module that exports the application to simulate. Default: RaftKV. */
   readonly subject?: string;
   readonly clock?: Clock;
@@ -47,17 +47,17 @@ interface Batch extends SimulateCommandOptions {
 }
 
 /** The number of chaos runs from which full message and role coverage is required. */
-const ENOUGH = 100;
+const FULL_COVERAGE_RUNS = 100;
 
 /** Runs the seeds and prints a table, one JSON object or the histories. */
 export function simulate(
   options: SimulateCommandOptions,
   output: Output,
-  seam: Seam = {},
+  overrides: Overrides = {},
 ): TaskEither<Problem, ExitCode> {
   return pipe(
     TE.fromEither(historiesOf(options)),
-    TE.flatMap((histories) => TE.tryCatch(() => run(batchOf(options, histories), output, seam), cannotWrite)),
+    TE.flatMap((histories) => TE.tryCatch(() => run(batchOf(options, histories), output, overrides), cannotWrite)),
   );
 }
 
@@ -77,13 +77,13 @@ function batchOf(options: SimulateCommandOptions, histories: Histories): Batch {
   };
 }
 
-async function run(batch: Batch, output: Output, seam: Seam): Promise<ExitCode> {
-  const { clock = systemClock } = seam;
+async function run(batch: Batch, output: Output, overrides: Overrides): Promise<ExitCode> {
+  const { clock = systemClock } = overrides;
   const began = clock.now();
-  const sums = await runAll(batch, output, seam);
+  const sums = await runAll(batch, output, overrides);
   const elapsedMs = clock.now() - began;
   const failures = sums.failed.length === 0 ? [] : await examineAll(sums.failed, {
-    subject: await loadSubject(seam.subject ?? null),
+    subject: await loadSubject(overrides.subject ?? null),
     options: batch,
     folder: batch.record ?? await Deno.makeTempDir({ prefix: "raftfold-simulate-" }),
     output,
@@ -98,7 +98,7 @@ async function run(batch: Batch, output: Output, seam: Seam): Promise<ExitCode> 
     failures,
     ...missingPairs(sums.tally.coverage),
     unexpected: unexpectedPairs(sums.tally.coverage),
-    complete: profile === "chaos" && sums.tally.runs >= ENOUGH && isUsual(plan),
+    complete: profile === "chaos" && sums.tally.runs >= FULL_COVERAGE_RUNS && hasDefaultSize(plan),
   };
   if (json) output.out(JSON.stringify(reportToJson(report)));
   else if (histories.type === "Lines") {
@@ -108,16 +108,16 @@ async function run(batch: Batch, output: Output, seam: Seam): Promise<ExitCode> 
 }
 
 /** Whether the runs have the default size. */
-function isUsual({ nodes, clients, seconds }: PlanOptions): boolean {
+function hasDefaultSize({ nodes, clients, seconds }: PlanOptions): boolean {
   return nodes === undefined && clients === undefined && seconds === undefined;
 }
 
 async function runAll(
   { seeds, forMs, workers, plan, histories }: Batch,
   output: Output,
-  { subject, clock = systemClock }: Seam,
-): Promise<Sums> {
-  const sums = new Sums();
+  { subject, clock = systemClock }: Overrides,
+): Promise<BatchTotals> {
+  const sums = new BatchTotals();
   const progress = new Progress(output, forMs ?? countSeeds(seeds));
   const began = clock.now();
   let stopped = false;
@@ -128,7 +128,7 @@ async function runAll(
       workers: forMs === undefined ? Math.min(workers, countSeeds(seeds)) : workers,
       job: { subject: subject ?? null, plan, histories: histories.type !== "Nowhere" },
       seeds: forMs === undefined ? seedsIn(seeds) : seedsFrom(seeds),
-      goesOn: () => !stopped && (forMs === undefined || clock.now() - began < forMs),
+      shouldContinue: () => !stopped && (forMs === undefined || clock.now() - began < forMs),
       async take(result) {
         sums.add(result);
         await writeHistory(histories, result, output);

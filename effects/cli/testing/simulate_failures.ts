@@ -13,7 +13,7 @@ import { commandLine } from "./repeat.ts";
 import type { SimulateCommandOptions } from "./simulate_options.ts";
 
 /** The number of failures that are recorded, shrunk and reported in full. The rest get a summary. */
-const DETAILED = 3;
+const MAX_DETAILED_FAILURES = 3;
 /** The maximum number of runs spent shrinking one failure. */
 const SHRINK_RUNS = 400;
 
@@ -31,14 +31,14 @@ export async function examineAll(
   for (const outcome of failed) {
     const { failure, plan: { seed } } = outcome;
     const repeat = repeatLine(options, seed);
-    if (runs.length >= DETAILED) {
+    if (runs.length >= MAX_DETAILED_FAILURES) {
       runs.push({ seed, failure: { ...failure, story: [] }, repeat, smallest: null });
       continue;
     }
     const progress = new Progress(output, SHRINK_RUNS);
-    let tried = 0;
+    let attempted = 0;
     const run = async (...[plan, recording]: Parameters<Subject["run"]>) => {
-      await progress.update(++tried, tried);
+      await progress.update(++attempted, attempted);
       return (await subject.run(plan, recording)).outcome;
     };
     const shrinkRuns = options.shrink ? SHRINK_RUNS : 0;

@@ -7,7 +7,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES, ROLES, whyUnreachable } from "../../testing/sim/observe/coverage.ts";
 import type { Pair, Tally } from "../../testing/sim/observe/outcome.ts";
 import { type FailedRun, tellFailure } from "../../testing/sim/observe/describe.ts";
-import { faultRows, figure, table } from "./table.ts";
+import { faultRows, formatCount, table } from "./table.ts";
 
 /** The results of many runs. */
 export interface SimulationReport {
@@ -62,19 +62,22 @@ function summary(report: SimulationReport): readonly string[] {
   const { tally, seeds, profile, workers, elapsedMs, failures } = report;
   const { answered, rejected, unknown } = tally.requests;
   const rows: readonly (readonly [string, string])[] = [
-    ["runs", `${figure(tally.runs)}: seeds ${seeds}, profile ${profile}, ${workers} at a time`],
+    ["runs", `${formatCount(tally.runs)}: seeds ${seeds}, profile ${profile}, ${workers} at a time`],
     [
       "simulated",
       `${(tally.simulatedMs / 3_600_000).toFixed(2)} hours in ${(elapsedMs / 1000).toFixed(1)} s: ` +
-      `${figure(hoursAnHour(report))} times real time`,
+      `${formatCount(hoursAnHour(report))} times real time`,
     ],
-    ["steps", `${figure(tally.steps)} of the reducer`],
+    ["steps", `${formatCount(tally.steps)} of the reducer`],
     ...faultRows(tally.faults),
-    ["elections", figure(tally.elections)],
-    ["commits", `${figure(tally.commits)} entries`],
-    ["snapshots", `${figure(tally.snapshotsRestored)} installed`],
-    ["requests", `${figure(answered)} answered, ${figure(rejected)} rejected, ${figure(unknown)} unknown`],
-    ["failures", failures.length === 0 ? "none" : `${figure(failures.length)} of ${figure(tally.runs)} runs`],
+    ["elections", formatCount(tally.elections)],
+    ["commits", `${formatCount(tally.commits)} entries`],
+    ["snapshots", `${formatCount(tally.snapshotsRestored)} installed`],
+    [
+      "requests",
+      `${formatCount(answered)} answered, ${formatCount(rejected)} rejected, ${formatCount(unknown)} unknown`,
+    ],
+    ["failures", failures.length === 0 ? "none" : `${formatCount(failures.length)} of ${formatCount(tally.runs)} runs`],
   ];
   return table(rows, 11);
 }
@@ -84,7 +87,7 @@ function matrix({ coverage }: Tally): readonly string[] {
   const rows = MESSAGE_TYPES.map((type) =>
     ROLES.map((role) => {
       const count = coverage[`${type} ${role}`] ?? 0;
-      return count === 0 && whyUnreachable(type, role) !== null ? "-" : figure(count);
+      return count === 0 && whyUnreachable(type, role) !== null ? "-" : formatCount(count);
     })
   );
   const width = 15;

@@ -19,7 +19,7 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { commandLine, unless } from "./repeat.ts";
+import { commandLine, unlessDefault } from "./repeat.ts";
 import { describeReport } from "./torture_report.ts";
 import { OLD_NAMES, type TortureOptions } from "./torture_options.ts";
 
@@ -40,33 +40,33 @@ export function torture(
   output: Output,
   makeCluster: MakeCluster = (options) => new ProcessCluster(options),
 ): TaskEither<Problem, ExitCode> {
-  const { data, history, json, ...tried } = options;
-  const settings = trialSettings(tried, systemRandom);
+  const { data, history, json, ...flags } = options;
+  const settings = trialSettings(flags, systemRandom);
   return pipe(
     withProgress(output, settings.totalMs, (bar) =>
       TE.fromTask(async () => {
         const folder = data ?? await Deno.makeTempDir({ prefix: "raftfold-torture-" });
         await Deno.mkdir(folder, { recursive: true });
-        const cluster = makeCluster({ ...clusterOptions(tried), folder });
-        const report = await tryCluster({ ...settings, cluster }, cluster, (doneMs, requests) =>
+        const cluster = makeCluster({ ...clusterOptions(flags), folder });
+        const report = await runAndClose({ ...settings, cluster }, cluster, (doneMs, requests) =>
           bar.update(doneMs, requests));
         return { folder, report };
       })),
     TE.map(({ folder, report }): ExitCode => {
-      const isKept = isGood(report);
-      const file = isKept && history === undefined ? undefined : history ?? `${folder}/history.jsonl`;
+      const passed = isGood(report);
+      const file = passed && history === undefined ? undefined : history ?? `${folder}/history.jsonl`;
       if (file !== undefined) Deno.writeTextFileSync(file, encodeHistory(report.history));
-      const repeat = repeatLine(tried, settings.seed);
-      if (json) output.out(JSON.stringify({ good: isKept, ...withOldNames(report), history: file ?? null, repeat }));
+      const repeat = repeatLine(flags, settings.seed);
+      if (json) output.out(JSON.stringify({ good: passed, ...withOldNames(report), history: file ?? null, repeat }));
       else describe(report, { folder, file, repeat }).forEach(output.out);
-      if (data === undefined && isKept) Deno.removeSync(folder, { recursive: true });
-      return isKept ? 0 : 1;
+      if (data === undefined && passed) Deno.removeSync(folder, { recursive: true });
+      return passed ? 0 : 1;
     }),
   );
 }
 
 /** Runs the trial and stops all nodes afterwards, even after Ctrl-C. */
-async function tryCluster(
+async function runAndClose(
   options: TrialOptions,
   cluster: OwnedCluster,
   watch: (doneMs: number, requests: number) => Promise<void>,
@@ -82,11 +82,11 @@ async function tryCluster(
   }
 }
 
-type TriedOptions = Omit<TortureOptions, "data" | "history" | "json">;
+type TrialFlags = Omit<TortureOptions, "data" | "history" | "json">;
 
 /** Converts command-line options to trial options. */
 export function trialSettings(
-  { minutes, seed, clients, faults, electionMs, recoveryMs }: TriedOptions,
+  { minutes, seed, clients, faults, electionMs, recoveryMs }: TrialFlags,
   random: Random,
 ): Omit<TrialOptions, "cluster"> {
   return {
@@ -103,7 +103,7 @@ export function trialSettings(
 
 /** Servers time requests out before clients do, and compact often so that snapshots are sent. */
 export function clusterOptions(
-  { nodes, electionMs, leaseReads, store }: TriedOptions,
+  { nodes, electionMs, leaseReads, store }: TrialFlags,
 ): Omit<ProcessClusterOptions, "folder"> {
   const flags = [
     ...["--timeout-ms", String(2 * electionMs), "--compact-entries", "2000", "--keep-entries", "200"],
@@ -115,16 +115,16 @@ export function clusterOptions(
 
 /** The command line that repeats this trial with the same seed. */
 export function repeatLine(
-  { minutes, nodes, clients, faults, electionMs, recoveryMs, store, leaseReads }: TriedOptions,
+  { minutes, nodes, clients, faults, electionMs, recoveryMs, store, leaseReads }: TrialFlags,
   seed: number,
 ): string {
   return commandLine("torture", {
-    minutes: unless(1, minutes),
+    minutes: unlessDefault(1, minutes),
     seed,
-    nodes: unless(3, nodes),
-    clients: unless(8, clients),
+    nodes: unlessDefault(3, nodes),
+    clients: unlessDefault(8, clients),
     faults: faults === undefined ? undefined : faults.join(",") || "none",
-    electionMs: unless(1_000, electionMs),
+    electionMs: unlessDefault(1_000, electionMs),
     recoveryMs,
     store,
     leaseReads,

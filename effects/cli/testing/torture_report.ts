@@ -6,7 +6,7 @@
 import type { Verdict } from "../../testing/history/linearizable.ts";
 import { OPERATION_NAMES } from "../../testing/history/operation.ts";
 import type { OutcomeCounts, TrialReport } from "../../testing/trials/report.ts";
-import { faultRows, figure, table } from "./table.ts";
+import { faultRows, formatCount, table } from "./table.ts";
 
 export function describeReport(report: TrialReport): readonly string[] {
   const { seed, nodes, clients, rounds, elapsedMs, verdict, failures } = report;
@@ -16,10 +16,10 @@ export function describeReport(report: TrialReport): readonly string[] {
     ["run", `seed ${seed}, ${nodes} nodes, ${clients} clients, ${rounds} rounds in ${seconds.toFixed(0)} s`],
     ...faultRows(report.faults),
     ...OPERATION_NAMES.map((name) => [name, describeOutcomes(report.operations[name])] as const),
-    ["rate", `${figure(total / Math.max(seconds, 0.001))} successful operations/s`],
-    ["leader", `elected within ${figure(report.leaderAfterMs)} ms of healing`],
-    ["linearizable", `${ANSWERS[verdict]}: ${figure(report.keys)} single-key histories`],
-    ["acknowledged", `${figure(report.acknowledged)} writes checked for durability`],
+    ["rate", `${formatCount(total / Math.max(seconds, 0.001))} successful operations/s`],
+    ["leader", `elected within ${formatCount(report.leaderAfterMs)} ms of healing`],
+    ["linearizable", `${ANSWERS[verdict]}: ${formatCount(report.keys)} single-key histories`],
+    ["acknowledged", `${formatCount(report.acknowledged)} writes checked for durability`],
     ["result", failures.length === 0 && verdict === "Linearizable" ? "passed" : "failed"],
   ];
   return table(rows, 14);
@@ -32,5 +32,5 @@ const ANSWERS: Readonly<Record<Verdict["type"], string>> = {
 };
 
 function describeOutcomes({ ok, failed, unknown }: OutcomeCounts): string {
-  return `${figure(ok)} answered, ${figure(failed)} rejected, ${figure(unknown)} unknown`;
+  return `${formatCount(ok)} answered, ${formatCount(failed)} rejected, ${formatCount(unknown)} unknown`;
 }

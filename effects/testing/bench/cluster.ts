@@ -76,7 +76,7 @@ export class Cluster {
     return member;
   }
 
-  hand(id: NodeId, message: Message): void {
+  deliver(id: NodeId, message: Message): void {
     this.steps++;
     this.member(id).step(message, this.#mail);
   }
@@ -179,7 +179,7 @@ export class Member {
           break;
         case "Refused":
         case "Fault":
-          throw objection(this.id, effect);
+          throw unexpectedEffect(this.id, effect);
       }
     }
   }
@@ -222,7 +222,7 @@ export class Member {
   }
 }
 
-function objection(id: NodeId, { type, reason }: Refused | Fault): Error {
+function unexpectedEffect(id: NodeId, { type, reason }: Refused | Fault): Error {
   return new Error(`Node ${id} answers with ${type}: ${JSON.stringify(reason)}.`);
 }
 

@@ -129,13 +129,13 @@ class Client {
       const read = await this.#connection.read(this.#buffer.subarray(length));
       if (read === null) throw new Error("The server has closed the connection.");
       length += read;
-      if (isWhole(this.#buffer, length)) return this.#buffer[0] === 0x2d;
+      if (isCompleteReply(this.#buffer, length)) return this.#buffer[0] === 0x2d;
     }
   }
 }
 
 /** Whether the first `length` bytes hold a complete RESP reply: a single line or a bulk string. */
-function isWhole(bytes: Uint8Array, length: number): boolean {
+function isCompleteReply(bytes: Uint8Array, length: number): boolean {
   const end = bytes.indexOf(0x0a);
   if (end < 0 || end >= length) return false;
   if (bytes[0] !== 0x24 || bytes[1] === 0x2d) return true;

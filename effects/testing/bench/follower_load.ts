@@ -39,11 +39,11 @@ export async function measureCatchUp(cluster: ProcessCluster, leader: NodeId, ba
   if (E.isLeft(started)) throw new Error(started.left);
   const began = performance.now();
   const followerRss = rss(cluster, follower);
-  let [mostLeader, mostFollower] = [leaderRss, followerRss];
+  let [peakLeader, peakFollower] = [leaderRss, followerRss];
   for (;;) {
     const now = await status(cluster, follower).catch(() => null);
-    mostLeader = greater(mostLeader, rss(cluster, leader));
-    mostFollower = greater(mostFollower, rss(cluster, follower));
+    peakLeader = greater(peakLeader, rss(cluster, leader));
+    peakFollower = greater(peakFollower, rss(cluster, follower));
     if (now !== null && now.applied >= before.commit) break;
     if (performance.now() - began > 300_000) throw new Error("The follower has not caught up within five minutes.");
     await new Promise((resolve) => setTimeout(resolve, 10));
@@ -53,8 +53,8 @@ export async function measureCatchUp(cluster: ProcessCluster, leader: NodeId, ba
   return {
     seconds,
     elections: after.term - before.term,
-    leaderMiB: difference(mostLeader, leaderRss),
-    followerMiB: difference(mostFollower, followerRss),
+    leaderMiB: difference(peakLeader, leaderRss),
+    followerMiB: difference(peakFollower, followerRss),
   };
 }
 

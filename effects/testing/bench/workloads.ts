@@ -12,7 +12,7 @@ const BATCH = 64;
 const WARM_UP = 50_000;
 
 /** The measurements of one run. */
-export interface Figures {
+export interface Measurement {
   readonly workload: string;
   /** Operations in the timed part. */
   readonly ops: number;
@@ -63,7 +63,7 @@ export function measure(
   clock: Stopwatch,
   before = WARM_UP,
   afterWarmUp?: () => void,
-): Figures {
+): Measurement {
   const workload = WORKLOADS[name];
   const whole = (n: number): number => workload.batched ? n - (n % BATCH) : n;
   const settings = (compacts: boolean): ClusterSettings => ({
@@ -127,32 +127,32 @@ function warmUp(workload: Workload, cluster: Cluster, count: number): void {
 
 function replicate(cluster: Cluster, from: number, to: number): void {
   for (let i = from; i < to; i++) {
-    cluster.hand(1, singles[i % PAYLOADS]);
+    cluster.deliver(1, singles[i % PAYLOADS]);
     cluster.drain();
-    demandApplied(cluster, i + 2);
+    assertApplied(cluster, i + 2);
   }
 }
 
 function pipeline(cluster: Cluster, from: number, to: number): void {
   for (let i = from; i < to; i += BATCH) {
-    for (let j = i; j < i + BATCH; j++) cluster.hand(1, singles[j % PAYLOADS]);
+    for (let j = i; j < i + BATCH; j++) cluster.deliver(1, singles[j % PAYLOADS]);
     cluster.drain();
-    demandApplied(cluster, i + BATCH + 1);
+    assertApplied(cluster, i + BATCH + 1);
   }
 }
 
 function batch(cluster: Cluster, from: number, to: number): void {
   for (let i = from; i < to; i += BATCH) {
-    cluster.hand(1, batches[Math.floor((i % PAYLOADS) / BATCH)]);
+    cluster.deliver(1, batches[Math.floor((i % PAYLOADS) / BATCH)]);
     cluster.drain();
-    demandApplied(cluster, i + BATCH + 1);
+    assertApplied(cluster, i + BATCH + 1);
   }
 }
 
 function elections(cluster: Cluster, from: number, to: number): void {
   for (let i = from; i < to; i++) {
     elect(cluster, ((i + 1) % 3) + 1);
-    demandApplied(cluster, i + 2);
+    assertApplied(cluster, i + 2);
   }
 }
 
@@ -161,7 +161,7 @@ const tick: Message = { type: "Tick", random: 0.5 };
 
 function heartbeats(cluster: Cluster, from: number, to: number): void {
   for (let i = from; i < to; i++) {
-    cluster.hand(1, tick);
+    cluster.deliver(1, tick);
     cluster.drain();
   }
 }
@@ -171,7 +171,7 @@ function idle(cluster: Cluster, from: number, to: number): void {
   const messagesBefore = (operation: number): number => operation + Math.ceil(operation / 5);
   const end = messagesBefore(to);
   for (let i = messagesBefore(from); i < end; i++) {
-    cluster.hand(2, i % 6 === 0 ? heartbeat : tick);
+    cluster.deliver(2, i % 6 === 0 ? heartbeat : tick);
     cluster.drain();
   }
 }
@@ -182,20 +182,20 @@ function elected(settings: ClusterSettings): Cluster {
   const cluster = new Cluster(settings);
   if (settings.only !== 0) return cluster;
   elect(cluster, 1);
-  demandApplied(cluster, 1);
+  assertApplied(cluster, 1);
   return cluster;
 }
 
 function elect(cluster: Cluster, id: NodeId): void {
   for (let attempt = 0; attempt < 10; attempt++) {
-    cluster.hand(id, { type: "Campaign" });
+    cluster.deliver(id, { type: "Campaign" });
     cluster.drain();
     if (cluster.member(id).node.role === "leader") return;
   }
   throw new Error(`Node ${id} did not win an election in ten campaigns.`);
 }
 
-function demandApplied(cluster: Cluster, index: number): void {
+function assertApplied(cluster: Cluster, index: number): void {
   const { members } = cluster;
   for (let i = 0; i < members.length; i++) {
     const member = members[i];

@@ -28,10 +28,10 @@ export interface Divergence {
   /** A description of the difference. */
   readonly sentence: string;
   /** The two paths, one line each. */
-  readonly ways: readonly string[];
+  readonly paths: readonly string[];
 }
 
-const MOST_WAYS = 20_000;
+const MAX_PATHS = 20_000;
 
 /** The batches and snapshot restores seen in an exploration. */
 export class Applications {
@@ -54,40 +54,40 @@ export class Applications {
   }
 
   /** All maximal paths from the empty log, shortest first. */
-  ways(): readonly (readonly Step[])[] {
-    const ways: (readonly Step[])[] = [];
+  paths(): readonly (readonly Step[])[] {
+    const paths: (readonly Step[])[] = [];
     let open: { readonly at: string; readonly steps: readonly Step[] }[] = [{ at: "0/0", steps: [] }];
-    while (open.length > 0 && ways.length < MOST_WAYS) {
+    while (open.length > 0 && paths.length < MAX_PATHS) {
       const next: typeof open = [];
       for (const { at, steps } of open) {
         const batches = this.#batches.get(at);
         const again = this.#snapshots.has(at) && steps.at(-1)?.type === "batch";
         if (again) next.push({ at, steps: [...steps, { type: "restored" }] });
         for (const [to, entries] of batches ?? []) next.push({ at: to, steps: [...steps, { type: "batch", entries }] });
-        if (batches === undefined && !again) ways.push(steps);
+        if (batches === undefined && !again) paths.push(steps);
       }
       open = next;
     }
-    return ways;
+    return paths;
   }
 
   /** Finds two paths on which `app` replies differently. Returns null if there are none. */
   async divergence<Command, Reply, Query, Answer>(
     app: App<Command, Reply, Query, Answer>,
   ): Promise<Divergence | null> {
-    const known = new Map<string, { readonly reply: string; readonly way: readonly Step[] }>();
-    for (const way of this.ways()) {
-      for (const { place, reply, steps } of await replies(app, way)) {
+    const known = new Map<string, { readonly reply: string; readonly path: readonly Step[] }>();
+    for (const path of this.paths()) {
+      for (const { place, reply, steps } of await replies(app, path)) {
         const before = known.get(place);
-        if (before === undefined) known.set(place, { reply, way: way.slice(0, steps) });
+        if (before === undefined) known.set(place, { reply, path: path.slice(0, steps) });
         else if (before.reply !== reply) {
           const [index, term] = place.split("/");
           return {
             sentence:
               `the reply to entry ${index} of term ${term} is ${before.reply} on one node and ${reply} on another`,
-            ways: [
-              `One has applied ${wayInWords(before.way)}.`,
-              `The other one has applied ${wayInWords(way.slice(0, steps))}.`,
+            paths: [
+              `One has applied ${describePath(before.path)}.`,
+              `The other one has applied ${describePath(path.slice(0, steps))}.`,
             ],
           };
         }
@@ -108,14 +108,14 @@ interface Given {
 
 async function replies<Command, Reply, Query, Answer>(
   app: App<Command, Reply, Query, Answer>,
-  way: readonly Step[],
+  path: readonly Step[],
 ): Promise<readonly Given[]> {
   const machineContext: MachineContext = { clock: new SimulatedClock(), random: seededRandom(1) };
   const replies: Given[] = [];
   let machine = app.machine(machineContext);
   let index = 0;
-  for (let i = 0; i < way.length; i++) {
-    const step = way[i];
+  for (let i = 0; i < path.length; i++) {
+    const step = path[i];
     if (step.type === "restored") {
       const chunks = await copied(machine.snapshot());
       machine = app.machine(machineContext);
@@ -140,7 +140,7 @@ async function applied<Command, Reply, Query, Answer>(
   });
   const { index } = entries[entries.length - 1];
   const made = commands.length === 0 ? [] : await machine.apply({ commands, index, records: () => [] });
-  return given.map((entry, i) => [position(entry), bytesInWords(machine.codec.reply.encode(made[i]))]);
+  return given.map((entry, i) => [position(entry), describeBytes(machine.codec.reply.encode(made[i]))]);
 }
 
 // A state machine may write each chunk into the same memory.
@@ -152,14 +152,14 @@ async function copied(chunks: AsyncIterable<Bytes>): Promise<AsyncIterable<Bytes
   })();
 }
 
-function wayInWords(way: readonly Step[]): string {
-  const words = way.map((step) =>
+function describePath(path: readonly Step[]): string {
+  const words = path.map((step) =>
     step.type === "restored" ? "a snapshot of that" : `[${step.entries.map(position).join(" ")}]`
   );
   return words.join(", then ");
 }
 
-function bytesInWords(bytes: Bytes): string {
+function describeBytes(bytes: Bytes): string {
   const text = new TextDecoder().decode(bytes);
   return /^[\x20-\x7e]*$/.test(text) ? text : `the bytes ${bytes}`;
 }

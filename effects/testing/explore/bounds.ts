@@ -91,8 +91,8 @@ export function limitsOf(bounds: Bounds): Either<string, Limits> {
   const { options, optionsOf = {}, ...given } = bounds;
   const nodes = given.nodes ?? 3;
   const spares = given.spares ?? 0;
-  if (!isCount(nodes, 1) || !isCount(spares, 0) || nodes + spares > MOST_NODES) {
-    return E.left(`Cannot explore ${nodes + spares} nodes: choose 1 to ${MOST_NODES}.`);
+  if (!isCount(nodes, 1) || !isCount(spares, 0) || nodes + spares > MAX_NODES) {
+    return E.left(`Cannot explore ${nodes + spares} nodes: choose 1 to ${MAX_NODES}.`);
   }
   const settings: Options[] = [];
   for (let id = 1; id <= nodes + spares; id++) {
@@ -141,7 +141,7 @@ export function limitsOf(bounds: Bounds): Either<string, Limits> {
 export const UNLIMITED = 99;
 
 /** An encoded action has four bits for the node. */
-const MOST_NODES = 9;
+const MAX_NODES = 9;
 
 function isCount(n: number, least: number): boolean {
   return Number.isInteger(n) && n >= least && n < 100;

@@ -25,8 +25,8 @@ export async function explore<Command, Reply, Query, Answer>(
   if (E.isLeft(limits)) throw new RangeError(limits.left);
   const { app, ...others } = options;
   for (const name of ["maxStates", "maxBytes"] as const) {
-    const most = options[name] ?? 1;
-    if (!(most >= 1)) throw new RangeError(`Cannot use ${name} ${most}: choose at least 1.`);
+    const max = options[name] ?? 1;
+    if (!(max >= 1)) throw new RangeError(`Cannot use ${name} ${max}: choose at least 1.`);
   }
   const search = new Search(limits.right, {
     proposals: app === undefined ? [] : commandsOf(app, limits.right),
@@ -41,8 +41,8 @@ export async function explore<Command, Reply, Query, Answer>(
   if (app === undefined) return exploration;
   const invariants = [...exploration.invariants, SAME_REPLIES];
   if (divergence === null) return { ...exploration, invariants };
-  const { sentence, ways } = divergence;
-  return { ...exploration, invariants, counterexample: { check: SAME_REPLIES, sentence, story: ways, runs: [] } };
+  const { sentence, paths } = divergence;
+  return { ...exploration, invariants, counterexample: { check: SAME_REPLIES, sentence, story: paths, runs: [] } };
 }
 
 function commandsOf<Command, Reply, Query, Answer>(

@@ -36,10 +36,10 @@ export interface Ghost {
 }
 
 /** The empty history. */
-export const NO_PAST: Ghost = { elected: [], committed: [], reads: [] };
+export const EMPTY_HISTORY: Ghost = { elected: [], committed: [], reads: [] };
 
 /** The key under which a history is interned. */
-export function ghostText({ elected, committed, reads }: Ghost): string {
+export function ghostKey({ elected, committed, reads }: Ghost): string {
   const entries = committed.map(({ entry, term }) => `${canonicalOnce(entry)}@${term}`).join(";");
   return `${elected} ${entries} ${reads}`;
 }

@@ -6,7 +6,7 @@
 import type { Limits } from "./bounds.ts";
 import { canonical } from "./canonical.ts";
 import type { CommittedEntry } from "./ghost.ts";
-import { firstConfiguration } from "./host_text.ts";
+import { firstConfiguration } from "./host_key.ts";
 import type { WorldView } from "./view.ts";
 
 /** A kind of state that should be reachable. */

@@ -36,7 +36,7 @@ export interface HostRules extends Reducer {
   /** Committed entries wait for an `apply` input. */
   readonly delayedApplies: boolean;
   /** Keeps tick counters instead of normalizing them. Used for traces, where states are not compared. */
-  readonly untouched?: boolean;
+  readonly keepsCounters?: boolean;
 }
 
 /** A read that was answered. */
@@ -74,7 +74,7 @@ export interface HostOutcome {
   readonly reads: readonly ReadAnswer[];
   readonly applied: readonly Applied[];
   /** The invariant violation, if any. */
-  readonly objection: Violation | null;
+  readonly violation: Violation | null;
 }
 
 /** Called after every reducer step. */

@@ -39,6 +39,6 @@ export type Input =
   | { readonly type: "unreachable"; readonly peer: NodeId };
 
 /** The key under which an input is interned. */
-export function inputText(input: Input): string {
+export function inputKey(input: Input): string {
   return canonical(input);
 }

@@ -15,7 +15,7 @@ import type { HostRules } from "./host_outcome.ts";
 import { Transitions } from "./transitions.ts";
 
 /** The maximum number of messages delivered between two campaigns. */
-const MOST_MESSAGES = 1_000;
+const MAX_MESSAGES = 1_000;
 
 export class Recovery {
   readonly #transitions: Transitions;
@@ -44,8 +44,8 @@ export class Recovery {
     for (let attempt = 0; attempt < 2 * positions.length; attempt++) {
       positions.sort((a, b) => this.#rank(b) - this.#rank(a) || a - b);
       const node = positions[attempt % positions.length];
-      this.#silence();
-      this.#give(node, { type: "timeout" });
+      this.#expireLeases();
+      this.#stepAndSettle(node, { type: "timeout" });
       this.#deliver();
       if (this.#serves()) return true;
     }
@@ -53,13 +53,13 @@ export class Recovery {
   }
 
   // Expires leases and makes leaders fail their quorum check.
-  #silence(): void {
+  #expireLeases(): void {
     this.#hosts.forEach((_, node) => {
       const { options } = this.#host(node).node;
       if (!options.checkQuorum) return;
-      this.#give(node, { type: "checkQuorum" });
-      this.#give(node, { type: "checkQuorum" });
-      this.#give(node, { type: "idle" });
+      this.#stepAndSettle(node, { type: "checkQuorum" });
+      this.#stepAndSettle(node, { type: "checkQuorum" });
+      this.#stepAndSettle(node, { type: "idle" });
     });
     this.#inFlight = [];
   }
@@ -68,10 +68,10 @@ export class Recovery {
   #serves(): boolean {
     const leader = this.#leader();
     if (leader < 0) return false;
-    this.#give(leader, { type: "propose", number: 99, proposal: proposal(Uint8Array.of(99)) });
+    this.#stepAndSettle(leader, { type: "propose", number: 99, proposal: proposal(Uint8Array.of(99)) });
     this.#deliver();
     for (let beat = 0; beat < 3; beat++) {
-      this.#give(leader, { type: "beat" });
+      this.#stepAndSettle(leader, { type: "beat" });
       this.#deliver();
     }
     const { node } = this.#host(leader);
@@ -102,14 +102,14 @@ export class Recovery {
 
   #deliver(): void {
     const { inputs, to } = this.#transitions;
-    for (let count = 0; count < MOST_MESSAGES && this.#inFlight.length > 0; count++) {
+    for (let count = 0; count < MAX_MESSAGES && this.#inFlight.length > 0; count++) {
       const [message] = this.#inFlight.splice(0, 1);
       const node = to.items[message];
-      if (node >= 0 && node < this.#hosts.length) this.#give(node, inputs.at(message));
+      if (node >= 0 && node < this.#hosts.length) this.#stepAndSettle(node, inputs.at(message));
     }
   }
 
-  #give(node: number, input: Input): void {
+  #stepAndSettle(node: number, input: Input): void {
     this.#take(node, input);
     this.#settle(node);
   }
@@ -128,8 +128,8 @@ export class Recovery {
   #take(node: number, input: Input): boolean {
     const transitions = this.#transitions;
     const transition = transitions.of(this.#hosts[node], transitions.inputNumber(input), false);
-    const objection = transitions.special[transition]?.objection ?? null;
-    if (objection !== null) throw objection;
+    const violation = transitions.special[transition]?.violation ?? null;
+    if (violation !== null) throw violation;
     const { sent, sentFrom, next } = transitions;
     for (let at = sentFrom.items[transition]; at < sentFrom.items[transition + 1]; at++) {
       this.#inFlight.push(sent.items[at]);

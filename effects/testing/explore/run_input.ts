@@ -12,7 +12,7 @@ import { type ClusterView, Violation } from "../../replay/check.ts";
 import { apply, flush, type Host, type HostStep, isForPeer, runEffects } from "../../runtime/host/host.ts";
 import { makeSnapshot } from "../../runtime/host/start_host.ts";
 import { type Machine, machineOf } from "../../runtime/host/applied_state.ts";
-import { firstConfiguration, timeless } from "./host_text.ts";
+import { firstConfiguration, normalizeCounters } from "./host_key.ts";
 import type { Input } from "./input.ts";
 import { demandDurableLog, demandDurablePromise, demandSoundWrite } from "../../replay/invariants/disks.ts";
 import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
@@ -30,12 +30,12 @@ export function runInput(host: Host, input: Input, rules: HostRules, more: {
 } = {}): HostOutcome {
   const run = new Run(host, rules, more.listener, more.restarted);
   try {
-    run.happen(input);
+    run.handle(input);
     if (more.interrupted) run.interrupt();
     else run.settle();
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
-    run.objection = error;
+    run.violation = error;
   }
   return run.outcome();
 }
@@ -51,7 +51,7 @@ class Run {
   readonly #reads: ReadAnswer[] = [];
   readonly #applied: Applied[] = [];
   #elected = 0;
-  objection: Violation | null = null;
+  violation: Violation | null = null;
 
   constructor(
     host: Host,
@@ -62,10 +62,10 @@ class Run {
     this.#host = host;
   }
 
-  happen(input: Input): void {
+  handle(input: Input): void {
     switch (input.type) {
       case "deliver":
-        return this.#tell(input.message);
+        return this.#step(input.message);
       case "timeout":
         return this.#timeout();
       case "idle":
@@ -77,21 +77,21 @@ class Run {
       case "apply":
         return this.#apply(1);
       case "beat":
-        return this.#tell({ type: "Beat" });
+        return this.#step({ type: "Beat" });
       case "checkQuorum":
-        return this.#tell({ type: "CheckQuorum" });
+        return this.#step({ type: "CheckQuorum" });
       case "propose":
-        return this.#tell({ type: "Propose", ticket: input.number, entries: [input.proposal] });
+        return this.#step({ type: "Propose", ticket: input.number, entries: [input.proposal] });
       case "change":
-        return this.#tell({ type: "Propose", ticket: input.number, entries: [proposeConfChange(input.change)] });
+        return this.#step({ type: "Propose", ticket: input.number, entries: [proposeConfChange(input.change)] });
       case "snapshot":
         return this.#snapshot();
       case "read":
-        return this.#tell({ type: "ReadIndex", ticket: input.number, context: Uint8Array.of(input.number) });
+        return this.#step({ type: "ReadIndex", ticket: input.number, context: Uint8Array.of(input.number) });
       case "transfer":
-        return this.#tell({ type: "TransferLeader", ticket: 0, transferee: input.to });
+        return this.#step({ type: "TransferLeader", ticket: 0, transferee: input.to });
       case "unreachable":
-        return this.#tell({ type: "Unreachable", peer: input.peer });
+        return this.#step({ type: "Unreachable", peer: input.peer });
     }
   }
 
@@ -110,7 +110,7 @@ class Run {
   }
 
   outcome(): HostOutcome {
-    const host = this.rules.untouched ? this.#host : { ...this.#host, node: timeless(this.#host.node) };
+    const host = this.rules.keepsCounters ? this.#host : { ...this.#host, node: normalizeCounters(this.#host.node) };
     return {
       host,
       sent: this.#sent,
@@ -118,11 +118,11 @@ class Run {
       committed: this.#committed,
       reads: this.#reads,
       applied: this.#applied,
-      objection: this.objection,
+      violation: this.violation,
     };
   }
 
-  #tell(message: Message): void {
+  #step(message: Message): void {
     const { node: before, disk } = this.#host;
     const [after, outbox] = this.rules.step(before, message);
     this.#host = { ...this.#host, node: after };
@@ -133,16 +133,16 @@ class Run {
     demandDurableLog(before, after, disk);
     if (after.commit > before.commit) this.#noteCommits(before, after);
     if (after.role === "leader" && (before.role !== "leader" || before.term !== after.term)) this.#elected = after.term;
-    this.#go(runEffects(this.#host, outbox));
+    this.#route(runEffects(this.#host, outbox));
   }
 
   /** Adopts the new host state and routes its messages to peers or back to its own node. */
-  #go([host, messages, notices]: HostStep): void {
+  #route([host, messages, notices]: HostStep): void {
     this.#host = host;
     for (const message of messages) {
       if ("to" in message) demandDurablePromise(message, host.disk);
       if (isForPeer(message, host.id)) this.#sent.push(message);
-      else this.#tell(message);
+      else this.#step(message);
     }
     for (const notice of notices) {
       if (notice.type === "ReadReady") this.#reads.push({ number: notice.ticket, index: notice.index });
@@ -163,7 +163,7 @@ class Run {
     const { options: { electionTick }, term, role } = this.#host.node;
     if (role === "leader") return; // the `beat` and `checkQuorum` inputs cover a leader's ticks
     for (let tick = 0; tick < 2 * electionTick; tick++) {
-      this.#tell({ type: "Tick", random: 0 });
+      this.#step({ type: "Tick", random: 0 });
       const node: Node = this.#host.node;
       // Stop ticking as soon as the node campaigns.
       if (node.term !== term || node.role !== role || node.electionElapsed === 0) return;
@@ -175,7 +175,7 @@ class Run {
     if (!checkQuorum || role === "leader") return;
     while (this.#host.node.electionElapsed < electionTick) {
       const { electionElapsed } = this.#host.node;
-      this.#tell({ type: "Tick", random: 1 - 1 / (2 * electionTick) });
+      this.#step({ type: "Tick", random: 1 - 1 / (2 * electionTick) });
       if (this.#host.node.electionElapsed <= electionElapsed) return;
     }
   }
@@ -189,7 +189,7 @@ class Run {
     const [host, outbox] = started(id, disk, machine, this.rules);
     if (snapshot !== null) this.#applied.push({ type: "restore", at: { index: snapshot.index, term: snapshot.term } });
     this.restarted?.(host.node, outbox);
-    this.#go(runEffects(host, outbox));
+    this.#route(runEffects(host, outbox));
     this.settle();
   }
 
@@ -197,7 +197,7 @@ class Run {
     const { disk, queue: [persist], id } = this.#host;
     if (persist === undefined) return;
     demandSoundWrite(id, disk, persist);
-    this.#go(flush(this.#host));
+    this.#route(flush(this.#host));
   }
 
   #apply(count: number): void {
@@ -208,11 +208,11 @@ class Run {
       else this.#applied.push({ type: "restore", at: { index: work.snapshot.index, term: work.snapshot.term } });
     }
     if (entries.length > 0) this.#applied.push({ type: "apply", after: { index, term }, entries });
-    this.#go(apply(this.#host, count));
+    this.#route(apply(this.#host, count));
   }
 
   #snapshot(): void {
     const { machine, disk: { snapshot } } = this.#host;
-    if (snapshot === null || machine.index > snapshot.index) this.#go(makeSnapshot(this.#host));
+    if (snapshot === null || machine.index > snapshot.index) this.#route(makeSnapshot(this.#host));
   }
 }

@@ -14,10 +14,10 @@ import { Fingerprints } from "./fingerprints.ts";
 import { builtInGoals, type Goal } from "./goals.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import { EXPLORED_INVARIANTS } from "./invariants.ts";
-import { Numbers } from "./numbers.ts";
+import { IntList } from "./int_list.ts";
 import { type HostRules, PRODUCTION } from "./host_outcome.ts";
 import { firstHost } from "./start_host.ts";
-import { whyNotSymmetric, whyNotUseless } from "./soundness.ts";
+import { whyDiscardIsUnsound, whyNotSymmetric } from "./soundness.ts";
 import { Recovery } from "./recovery.ts";
 import { Space } from "./space.ts";
 import { renamedInput, type Renaming } from "./permute.ts";
@@ -33,7 +33,7 @@ const OWN_INVARIANT = "The given invariant";
 const RECOVERY = "The cluster can always go on";
 
 /** The number of states between progress reports and memory checks. */
-const BREATH = 1 << 15;
+const PROGRESS_INTERVAL = 1 << 15;
 
 export class Search {
   readonly #rules: HostRules;
@@ -42,27 +42,27 @@ export class Search {
   readonly #first: readonly Host[];
   readonly #symmetry: Symmetry;
   readonly applications = new Applications();
-  readonly #mostStates: number;
-  readonly #mostBytes: number;
+  readonly #maxStates: number;
+  readonly #maxBytes: number;
   readonly #seen = new Fingerprints();
-  readonly #parents = new Numbers();
-  readonly #actions = new Numbers();
+  readonly #parents = new IntList();
+  readonly #actions = new IntList();
   readonly #goals: Goal[];
   readonly #reached = new Map<string, number>();
   readonly #recovery: Recovery | null;
   readonly #recovered = new Fingerprints();
-  #level = new Numbers();
-  #coming = new Numbers();
+  #level = new IntList();
+  #nextLevel = new IntList();
   #count = 0;
   #depth = 0;
-  #ways = 0;
+  #transitionCount = 0;
   #full = false;
-  #found: { readonly state: number; readonly action: number; readonly objection: Violation } | null = null;
+  #found: { readonly state: number; readonly action: number; readonly violation: Violation } | null = null;
 
   constructor(readonly limits: Limits, readonly options: ExploreOptions) {
     const { nodes, spares, settings, delayedWrites, delayedApplies } = limits;
-    this.#mostStates = options.maxStates ?? 50_000_000;
-    this.#mostBytes = options.maxBytes ?? 2 ** 32;
+    this.#maxStates = options.maxStates ?? 50_000_000;
+    this.#maxBytes = options.maxBytes ?? 2 ** 32;
     this.#rules = {
       step: options.step ?? PRODUCTION.step,
       start: options.start ?? PRODUCTION.start,
@@ -94,20 +94,20 @@ export class Search {
   async run(): Promise<Exploration> {
     const began = this.options.now?.() ?? 0;
     this.#space.begin(this.#first);
-    this.#meet(-1, 0);
-    let told = 0;
-    while (this.#coming.length > 0 && !this.#isOver()) {
-      [this.#level, this.#coming] = [this.#coming, this.#level];
-      this.#coming.clear();
+    this.#visit(-1, 0);
+    let previous = 0;
+    while (this.#nextLevel.length > 0 && !this.#isOver()) {
+      [this.#level, this.#nextLevel] = [this.#nextLevel, this.#level];
+      this.#nextLevel.clear();
       const { length } = this.#level;
       for (let at = 0, state = this.#firstOfLevel(); at < length && !this.#isOver(); state++) {
         at = this.#expand(at, state);
-        if (this.#count - told < BREATH) continue;
-        told = this.#count;
+        if (this.#count - previous < PROGRESS_INTERVAL) continue;
+        previous = this.#count;
         await this.options.progress?.({ states: this.#count, frontier: this.#count - state, depth: this.#depth });
-        this.#full ||= this.#bytes() >= this.#mostBytes;
+        this.#full ||= this.#bytes() >= this.#maxBytes;
       }
-      if (this.#coming.length > 0) this.#depth++;
+      if (this.#nextLevel.length > 0) this.#depth++;
     }
     return this.#exploration(!this.#isOver(), (this.options.now?.() ?? 0) - began);
   }
@@ -115,7 +115,7 @@ export class Search {
   /** The options to explore with again because the reducer breaks what the reductions rely on; null if it does not. */
   unsound(): Partial<ExploreOptions> | null {
     const { keepUseless = false, symmetry = true } = this.options;
-    if (!keepUseless && whyNotUseless(this.#transitions) !== null) return { keepUseless: true };
+    if (!keepUseless && whyDiscardIsUnsound(this.#transitions) !== null) return { keepUseless: true };
     if (symmetry && whyNotSymmetric(this.#transitions, this.#symmetry.renamings) !== null) return { symmetry: false };
     return null;
   }
@@ -135,35 +135,35 @@ export class Search {
     const words = items.subarray(at + 1, at + 1 + length);
     this.#space.expand(words, length, (action) => {
       if (this.#isOver()) return;
-      this.#ways++;
-      this.#meet(state, action);
+      this.#transitionCount++;
+      this.#visit(state, action);
     });
     return at + 1 + length;
   }
 
   // `space.next` is a state that was reached from `parent` by `action`.
-  #meet(parent: number, action: number): void {
+  #visit(parent: number, action: number): void {
     const space = this.#space;
-    if (space.objection === null) {
+    if (space.violation === null) {
       const renaming = this.#symmetry.choose(space.next, space.length);
       if (!this.#seen.add(space.next, space.length)) return;
-      if (this.#count === this.#mostStates) {
+      if (this.#count === this.#maxStates) {
         this.#full = true; // the state space exceeds the limit
         return;
       }
       this.#parents.push(parent);
       this.#actions.push(action);
       const number = this.#count++;
-      this.#coming.push(space.length);
-      this.#coming.append(space.next, space.length);
+      this.#nextLevel.push(space.length);
+      this.#nextLevel.append(space.next, space.length);
       space.checkLogs(this.#symmetry.renamings[renaming]);
-      this.#look(number);
+      this.#checkGoalsAndInvariant(number);
       this.#recover();
     }
-    if (space.objection !== null) this.#found ??= { state: parent, action, objection: space.objection };
+    if (space.violation !== null) this.#found ??= { state: parent, action, violation: space.violation };
   }
 
-  #look(number: number): void {
+  #checkGoalsAndInvariant(number: number): void {
     const { invariant } = this.options;
     if (invariant === undefined && this.#goals.length === this.#reached.size) return;
     const view = viewOf(this.#space, this.#space.next, this.#space.length);
@@ -171,7 +171,7 @@ export class Search {
       if (!this.#reached.has(name) && holds(view)) this.#reached.set(name, number);
     }
     const sentence = invariant === undefined ? null : invariant(view);
-    if (sentence !== null) this.#space.objection ??= new Violation(OWN_INVARIANT, sentence);
+    if (sentence !== null) this.#space.violation ??= new Violation(OWN_INVARIANT, sentence);
   }
 
   // Recovery depends only on the hosts, so one check covers many states.
@@ -179,7 +179,7 @@ export class Search {
     const { next, nodes, transitions } = this.#space;
     if (this.#recovery === null || !this.#recovered.add(next, nodes)) return;
     const why = this.#recovery.failureOf(Array.from({ length: nodes }, (_, i) => transitions.hosts.at(next[i])));
-    if (why !== null) this.#space.objection ??= new Violation(RECOVERY, why);
+    if (why !== null) this.#space.violation ??= new Violation(RECOVERY, why);
   }
 
   #isOver(): boolean {
@@ -187,7 +187,7 @@ export class Search {
   }
 
   #bytes(): number {
-    return this.#seen.bytes + this.#parents.bytes + this.#actions.bytes + this.#level.bytes + this.#coming.bytes;
+    return this.#seen.bytes + this.#parents.bytes + this.#actions.bytes + this.#level.bytes + this.#nextLevel.bytes;
   }
 
   #exploration(exhausted: boolean, ms: number): Exploration {
@@ -198,7 +198,7 @@ export class Search {
     return {
       limits: this.limits,
       states: this.#count,
-      transitions: this.#ways,
+      transitions: this.#transitionCount,
       depth: this.#depth,
       exhausted,
       computed: this.#transitions.size,
@@ -221,19 +221,19 @@ export class Search {
 
   #counterexample(): Counterexample | null {
     if (this.#found === null) return null;
-    const { state, action, objection } = this.#found;
+    const { state, action, violation } = this.#found;
     const trace = this.#trace(state, action);
     // Symmetry reduction permuted the node IDs, so describe the violation again with the trace's IDs.
-    const { check, sentence } = this.#objectionNow() ?? objection;
+    const { check, sentence } = this.#currentViolation() ?? violation;
     return { check, sentence, story: [...trace.story, `Then ${check}: ${sentence}.`], runs: trace.runs };
   }
 
   // The violation in the state `space.next`, or null.
-  #objectionNow(): Violation | null {
+  #currentViolation(): Violation | null {
     const space = this.#space;
     space.checkLogs(this.#symmetry.renamings[0]);
-    const found = space.objection;
-    space.objection = null;
+    const found = space.violation;
+    space.violation = null;
     const sentence = this.options.invariant?.(viewOf(space, space.next, space.length)) ?? null;
     return found ?? (sentence === null ? null : new Violation(OWN_INVARIANT, sentence));
   }
@@ -247,7 +247,7 @@ export class Search {
     const [space, symmetry] = [this.#space, this.#symmetry];
     space.begin(this.#first);
     let chosen = space.next.slice(0, space.length);
-    let told = chosen;
+    let previous = chosen;
     let names = symmetry.renamings[0]; // maps IDs in the canonical state to IDs in the trace
     const traced = actions.reverse().map((action): TracedAction => {
       const { node, input, mode } = decodeAction(action);
@@ -259,8 +259,8 @@ export class Search {
       this.#follow(chosen, action);
       names = composed(names, symmetry.renamings[symmetry.choose(space.next, space.length)]);
       chosen = space.next.slice(0, space.length);
-      this.#follow(told, renamedAction(happening, this.#transitions.inputNumber(happening.input)));
-      told = space.next.slice(0, space.length);
+      this.#follow(previous, renamedAction(happening, this.#transitions.inputNumber(happening.input)));
+      previous = space.next.slice(0, space.length);
       return happening;
     });
     return traceOf(this.#first, traced, this.#rules);
@@ -269,23 +269,23 @@ export class Search {
   // Makes `space.next` the successor of the state `words` by one action.
   #follow(words: Int32Array, action: number): void {
     const space = this.#space;
-    space.objection = null;
-    let after: { readonly words: Int32Array; readonly objection: Violation | null; readonly changed: number } | null =
+    space.violation = null;
+    let after: { readonly words: Int32Array; readonly violation: Violation | null; readonly changed: number } | null =
       null;
     space.expand(words, words.length, (other) => {
       if (other === action && after === null) {
-        after = { words: space.next.slice(0, space.length), objection: space.objection, changed: space.changed };
+        after = { words: space.next.slice(0, space.length), violation: space.violation, changed: space.changed };
       }
-      space.objection = null;
+      space.violation = null;
     });
     if (after === null) {
       throw new Error("Cannot replay the path that the search found: the reducer is not deterministic.");
     }
-    const { words: state, objection, changed }: { words: Int32Array; objection: Violation | null; changed: number } =
+    const { words: state, violation, changed }: { words: Int32Array; violation: Violation | null; changed: number } =
       after;
     space.next.set(state);
     space.length = state.length;
-    space.objection = objection;
+    space.violation = violation;
     space.changed = changed;
   }
 }

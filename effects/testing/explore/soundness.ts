@@ -6,13 +6,13 @@
  */
 import type { PeerMessage } from "../../../core/message.ts";
 import { canonical } from "./canonical.ts";
-import { hostText } from "./host_text.ts";
+import { hostKey } from "./host_key.ts";
 import { renamedHost, renamedInput, renamedMessage, type Renaming } from "./permute.ts";
 import { runInput } from "./run_input.ts";
 import type { Transitions } from "./transitions.ts";
 
 /** Returns why discarding stale messages is unsound, or null if it is sound. */
-export function whyNotUseless(transitions: Transitions): string | null {
+export function whyDiscardIsUnsound(transitions: Transitions): string | null {
   const { term, campaigns, from, next } = transitions;
   for (let i = 0; i < transitions.size; i++) {
     const [before, after] = [from.items[i], next.items[i]];
@@ -20,11 +20,11 @@ export function whyNotUseless(transitions: Transitions): string | null {
     const again = term.items[after] === term.items[before] && campaigns.items[after] > campaigns.items[before];
     if (back || again) return "a node returns to an earlier term or a finished campaign";
   }
-  return usedAfterAll(transitions);
+  return findReactionToStale(transitions);
 }
 
 // A discarded message must have no effect on its receiver.
-function usedAfterAll(transitions: Transitions): string | null {
+function findReactionToStale(transitions: Transitions): string | null {
   const { hosts, inputs, rules, to } = transitions;
   const byNode: number[][] = [];
   for (let input = 0; input < inputs.size; input++) {
@@ -34,13 +34,13 @@ function usedAfterAll(transitions: Transitions): string | null {
   for (let number = 0; number < size; number++) {
     const host = hosts.at(number);
     for (const message of byNode[host.id - 1] ?? []) {
-      if (!transitions.isUseless(message, number)) continue;
+      if (!transitions.isStale(message, number)) continue;
       const input = inputs.at(message);
       if (input.type !== "deliver") continue;
       const [after, outbox] = rules.step(host.node, input.message);
       if (after === host.node && outbox.length === 0) continue;
       const { host: outcome, sent } = runInput(host, input, rules);
-      if (sent.length > 0 || hostText(outcome) !== hostText(host)) {
+      if (sent.length > 0 || hostKey(outcome) !== hostKey(host)) {
         return `node ${host.id} reacts to a ${input.message.type} of term ${input.message.term} in term ${host.node.term}`;
       }
     }
@@ -60,7 +60,7 @@ export function whyNotSymmetric(transitions: Transitions, renamings: readonly Re
       interrupted,
     });
     const sent = sentBy(transitions, i).map((message) => canonical(renamedMessage(names, message))).sort();
-    const same = hostText(outcome.host) === hostText(renamedHost(names, hosts.at(next.items[i]))) &&
+    const same = hostKey(outcome.host) === hostKey(renamedHost(names, hosts.at(next.items[i]))) &&
       `${outcome.sent.map(canonical).sort()}` === `${sent}`;
     if (!same) return `the effect of ${input.type} on node ${outcome.host.id} depends on node IDs`;
   }

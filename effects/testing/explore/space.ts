@@ -11,11 +11,11 @@ import { Violation } from "../../replay/check.ts";
 import { demandMatch } from "../../replay/invariants/whole_logs.ts";
 import { encodeAction } from "./action.ts";
 import type { Limits } from "./bounds.ts";
-import { type Ghost, ghostText, NO_PAST, remember, withRead } from "./ghost.ts";
+import { EMPTY_HISTORY, type Ghost, ghostKey, remember, withRead } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 import { Interner } from "./interner.ts";
-import { type Offer, Offers } from "./offers.ts";
+import { Budgets, type EnabledInput } from "./budgets.ts";
 import { PairTable, UNKNOWN } from "./pair_table.ts";
 import type { Renaming } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
@@ -27,8 +27,8 @@ export type Visit = (action: number) => void;
 export class Space {
   /** The number of hosts. */
   readonly nodes: number;
-  readonly ghosts = new Interner<Ghost>(ghostText);
-  readonly offers: Offers;
+  readonly ghosts = new Interner<Ghost>(ghostKey);
+  readonly offers: Budgets;
   /** The successor that is being visited. */
   readonly next = new Int32Array(4096);
   /** The used length of `next`. */
@@ -36,7 +36,7 @@ export class Space {
   /** The index of the host that changed. */
   changed = 0;
   /** The violation on the way to the successor, or null. */
-  objection: Violation | null = null;
+  violation: Violation | null = null;
   readonly #free: readonly number[];
   readonly #timeout: number;
   readonly #remembered = new PairTable();
@@ -45,7 +45,7 @@ export class Space {
 
   constructor(readonly limits: Limits, proposals: readonly Proposal[], readonly transitions: Transitions) {
     this.nodes = limits.nodes + limits.spares;
-    this.offers = new Offers(limits, proposals, (input) => transitions.inputNumber(input));
+    this.offers = new Budgets(limits, proposals, (input) => transitions.inputNumber(input));
     const free: Input[] = [{ type: "timeout" }];
     if (limits.settings.some(({ checkQuorum }) => checkQuorum)) free.push({ type: "idle" });
     if (limits.delayedWrites) free.push({ type: "flush" });
@@ -57,7 +57,7 @@ export class Space {
   /** Writes the initial state to `next`. */
   begin(hosts: readonly Host[]): void {
     hosts.forEach((host, i) => this.next[i] = this.transitions.hostNumber(host));
-    this.next[this.nodes] = this.ghosts.numberOf(NO_PAST);
+    this.next[this.nodes] = this.ghosts.numberOf(EMPTY_HISTORY);
     this.next[this.nodes + 1] = this.offers.first();
     this.length = this.nodes + 2;
   }
@@ -77,11 +77,11 @@ export class Space {
         this.#lose(words, length, at, dropped);
         visit(encodeAction(message, node, 3));
       }
-      if (this.#go(words, length, node, message, false, at, left)) {
+      if (this.#buildSuccessor(words, length, node, message, false, at, left)) {
         visit(encodeAction(message, node, 0));
-        if (this.objection !== null) return;
+        if (this.violation !== null) return;
         if (duplicated >= 0) {
-          this.#go(words, length, node, message, false, -1, duplicated);
+          this.#buildSuccessor(words, length, node, message, false, -1, duplicated);
           visit(encodeAction(message, node, 1));
         }
       }
@@ -90,14 +90,14 @@ export class Space {
       for (const input of this.#free) {
         const after = input === this.#timeout ? timedOut : left;
         if (after < 0) continue;
-        if (this.#go(words, length, node, input, false, -1, after)) visit(encodeAction(input, node, 0));
-        if (this.objection !== null) return;
+        if (this.#buildSuccessor(words, length, node, input, false, -1, after)) visit(encodeAction(input, node, 0));
+        if (this.violation !== null) return;
       }
       for (const offer of this.offers.of(left)) {
-        if (!this.#may(words[node], offer)) continue;
-        if (!this.#go(words, length, node, offer.input, false, -1, offer.left, offer.read)) continue;
+        if (!this.#isEnabled(words[node], offer)) continue;
+        if (!this.#buildSuccessor(words, length, node, offer.input, false, -1, offer.left, offer.read)) continue;
         visit(encodeAction(offer.input, node, 0));
-        if (this.objection !== null) return;
+        if (this.violation !== null) return;
       }
     }
     if (!this.limits.delayedWrites && this.offers.spend(left, "crashes") >= 0) this.#interrupt(words, length, visit);
@@ -112,32 +112,32 @@ export class Space {
       const message = words[at];
       if (at > this.nodes + 2 && words[at - 1] === message) continue;
       const node = this.transitions.to.items[message];
-      if (!this.#go(words, length, node, message, true, at, crashed)) continue;
+      if (!this.#buildSuccessor(words, length, node, message, true, at, crashed)) continue;
       visit(encodeAction(message, node, 2));
-      if (this.objection !== null) return;
+      if (this.violation !== null) return;
     }
     for (let node = 0; node < this.nodes; node++) {
       for (const input of this.#free) {
         const after = input === this.#timeout ? this.offers.spend(crashed, "timeouts") : crashed;
-        if (after < 0 || !this.#go(words, length, node, input, true, -1, after)) continue;
+        if (after < 0 || !this.#buildSuccessor(words, length, node, input, true, -1, after)) continue;
         visit(encodeAction(input, node, 2));
-        if (this.objection !== null) return;
+        if (this.violation !== null) return;
       }
       for (const offer of this.offers.of(crashed)) {
-        if (offer.read > 0 || !this.#may(words[node], offer)) continue;
-        if (!this.#go(words, length, node, offer.input, true, -1, offer.left)) continue;
+        if (offer.read > 0 || !this.#isEnabled(words[node], offer)) continue;
+        if (!this.#buildSuccessor(words, length, node, offer.input, true, -1, offer.left)) continue;
         visit(encodeAction(offer.input, node, 2));
-        if (this.objection !== null) return;
+        if (this.violation !== null) return;
       }
     }
   }
 
-  #may(host: number, { leadersOnly }: Offer): boolean {
+  #isEnabled(host: number, { leadersOnly }: EnabledInput): boolean {
     return !leadersOnly || this.transitions.leads.items[host] === 1;
   }
 
   // Makes `next` the successor; returns false if nothing changes or a bound is exceeded.
-  #go(
+  #buildSuccessor(
     words: Int32Array,
     length: number,
     node: number,
@@ -152,7 +152,7 @@ export class Space {
     const transition = transitions.of(host, input, interrupted);
     // With `inFlight`, the arrival of a message that changes nothing makes room for the next one.
     const makesRoom = without >= 0 && this.limits.inFlight !== Infinity;
-    if (!makesRoom && (transitions.isIdle(transition) || (interrupted && !transitions.saysAnything(transition)))) {
+    if (!makesRoom && (transitions.isIdle(transition) || (interrupted && !transitions.hasVisibleEffect(transition)))) {
       return false;
     }
     const after = transitions.next.items[transition];
@@ -185,12 +185,12 @@ export class Space {
     const until = transitions.sentFrom.items[transition + 1];
     const to = transitions.to.items;
     const moved = after !== words[node];
-    const way = this.limits.ordered && without >= 0 ? transitions.link.items[words[without]] : -1;
+    const link = this.limits.ordered && without >= 0 ? transitions.link.items[words[without]] : -1;
     let out = nodes + 2;
     for (let at = nodes + 2; at < length; at++) {
       const message = words[at];
-      if (at === without || (at < without && transitions.link.items[message] === way)) continue; // delivered or overtaken
-      if (moved && to[message] === node && transitions.isUseless(message, after)) continue;
+      if (at === without || (at < without && transitions.link.items[message] === link)) continue; // delivered or overtaken
+      if (moved && to[message] === node && transitions.isStale(message, after)) continue;
       next[out++] = message;
     }
     while (from < until) out = this.#put(out, sent[from++]);
@@ -201,10 +201,10 @@ export class Space {
   #put(out: number, message: number): number {
     const { transitions, next, nodes, limits: { inFlight } } = this;
     const to = transitions.to.items[message];
-    if (to < 0 || to >= nodes || transitions.isUseless(message, next[to])) return out;
+    if (to < 0 || to >= nodes || transitions.isStale(message, next[to])) return out;
     if (inFlight !== Infinity && this.#onLink(next, out, message) >= inFlight) return out;
     let at = out;
-    while (at > nodes + 2 && transitions.isBehind(next[at - 1], message)) {
+    while (at > nodes + 2 && transitions.sortsAfter(next[at - 1], message)) {
       next[at] = next[at - 1];
       at--;
     }
@@ -222,8 +222,8 @@ export class Space {
   #remember(transition: number): void {
     const outcome = this.transitions.special[transition];
     if (outcome === null) return;
-    if (outcome.objection !== null) {
-      this.objection = outcome.objection;
+    if (outcome.violation !== null) {
+      this.violation = outcome.violation;
       return;
     }
     const { next, nodes } = this;
@@ -242,7 +242,7 @@ export class Space {
       if (after.committed.length === before.committed.length) this.#remembered.set(ghost, transition, next[nodes]);
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
-      this.objection = error;
+      this.violation = error;
     }
   }
 
@@ -263,7 +263,7 @@ export class Space {
         demandMatch(one.id, one.node.log, another.id, another.node.log);
       } catch (error) {
         if (!(error instanceof Violation)) throw error;
-        this.objection = error;
+        this.violation = error;
         return;
       }
       this.#matching.set(log, other, 1);

@@ -11,7 +11,7 @@ import { type DurableState, EMPTY_DISK } from "../../runtime/host/durable_state.
 import type { Host } from "../../runtime/host/host.ts";
 import { startHost } from "../../runtime/host/start_host.ts";
 import type { Machine } from "../../runtime/host/applied_state.ts";
-import { firstConfiguration } from "./host_text.ts";
+import { firstConfiguration } from "./host_key.ts";
 import { DISK_INVARIANTS } from "../../replay/invariants/disks.ts";
 import type { HostRules } from "./host_outcome.ts";
 

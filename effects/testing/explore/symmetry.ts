@@ -7,7 +7,7 @@ import type { ConfChange } from "../../../core/conf_change.ts";
 import { canonical } from "./canonical.ts";
 import type { Ghost } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import { hostText } from "./host_text.ts";
+import { hostKey } from "./host_key.ts";
 import type { Interner } from "./interner.ts";
 import { renamedChange, renamedGhost, renamedHost, renamedMessage, type Renaming } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
@@ -119,7 +119,7 @@ export class Symmetry {
     for (let at = nodes + 2; at < length; at++) {
       const message = this.#messages.of(renaming, words[at]);
       let i = at;
-      while (i > nodes + 2 && this.transitions.isBehind(into[i - 1], message)) {
+      while (i > nodes + 2 && this.transitions.sortsAfter(into[i - 1], message)) {
         into[i] = into[i - 1];
         i--;
       }
@@ -136,14 +136,14 @@ function compared(a: Int32Array, b: Int32Array, from: number, to: number): numbe
 function symmetriesOf(first: readonly Host[], alphabet: readonly ConfChange[]): readonly Renaming[] {
   const changes = new Set(alphabet.map(canonical));
   const ids = first.map(({ id }) => id);
-  const texts = first.map((host) => settingsOf(host) + hostText(host));
+  const texts = first.map((host) => settingsOf(host) + hostKey(host));
   return permutations(ids).filter((names) =>
     alphabet.every((change) => changes.has(canonical(renamedChange(names, change)))) &&
-    first.every((host, i) => settingsOf(host) + hostText(renamedHost(names, host)) === texts[names[i] - 1])
+    first.every((host, i) => settingsOf(host) + hostKey(renamedHost(names, host)) === texts[names[i] - 1])
   );
 }
 
-// Options must be compared separately because `hostText` omits them.
+// Options must be compared separately because `hostKey` omits them.
 function settingsOf({ node: { options } }: Host): string {
   return JSON.stringify(options);
 }

@@ -12,7 +12,7 @@ import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 import type { HostOutcome, HostRules } from "./host_outcome.ts";
 import { runInput } from "./run_input.ts";
-import { sentenceOf } from "./story.ts";
+import { sentenceOf } from "./describe_action.ts";
 
 export interface TracedAction {
   /** The host's index. */
@@ -29,7 +29,7 @@ interface Run {
 
 /** Replays `actions`, starting from the hosts in `first`. */
 export function traceOf(first: readonly Host[], actions: readonly TracedAction[], rules: HostRules): Trace {
-  const real: HostRules = { ...rules, untouched: true };
+  const real: HostRules = { ...rules, keepsCounters: true };
   const hosts = [...first];
   const runs: Run[][] = hosts.map(({ node }) => [{ node, outbox: [], steps: [] }]);
   const story = actions.map(({ node, input, mode }) => {
@@ -48,7 +48,7 @@ export function traceOf(first: readonly Host[], actions: readonly TracedAction[]
 }
 
 function nothing(host: Host): HostOutcome {
-  return { host, sent: [], elected: 0, committed: [], reads: [], applied: [], objection: null };
+  return { host, sent: [], elected: 0, committed: [], reads: [], applied: [], violation: null };
 }
 
 function capitalized(line: string): string {

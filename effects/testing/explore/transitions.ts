@@ -6,63 +6,63 @@
 import type { PeerMessage } from "../../../core/message.ts";
 import { canonicalOnce } from "./canonical.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import { hostText } from "./host_text.ts";
-import { type Input, inputText } from "./input.ts";
+import { hostKey } from "./host_key.ts";
+import { type Input, inputKey } from "./input.ts";
 import { Interner } from "./interner.ts";
-import { Numbers } from "./numbers.ts";
+import { IntList } from "./int_list.ts";
 import { PairTable, UNKNOWN } from "./pair_table.ts";
 import type { HostOutcome, HostRules } from "./host_outcome.ts";
 import { runInput } from "./run_input.ts";
 
 /** All hosts, inputs and transitions encountered so far, each identified by an integer. */
 export class Transitions {
-  readonly hosts = new Interner<Host>(hostText);
-  readonly inputs = new Interner<Input>(inputText);
+  readonly hosts = new Interner<Host>(hostKey);
+  readonly inputs = new Interner<Input>(inputKey);
   /** For each transition, the host afterwards. */
-  readonly next = new Numbers();
+  readonly next = new IntList();
   /** For each transition, where its messages begin in `sent`; they end where those of the next one begin. */
-  readonly sentFrom = new Numbers();
+  readonly sentFrom = new IntList();
   /** The interned outgoing messages, in send order. */
-  readonly sent = new Numbers();
+  readonly sent = new IntList();
   /** For each transition, its outcome if it includes an election, commit, read or violation. */
   readonly special: (HostOutcome | null)[] = [];
   /** For each transition, the previous host and the input. An interrupted input `n` is stored as `-1 - n`. */
-  readonly from = new Numbers();
-  readonly by = new Numbers();
+  readonly from = new IntList();
+  readonly by = new IntList();
   /** For each host, the term on its disk. */
-  readonly term = new Numbers();
+  readonly term = new IntList();
   /** For each host, the term of its node. */
-  readonly nodeTerm = new Numbers();
+  readonly nodeTerm = new IntList();
   /** For each host, whether it is a candidate of that term (1), or not (0). */
-  readonly campaigns = new Numbers();
+  readonly campaigns = new IntList();
   /** For each host, whether it leads (1), or not (0). */
-  readonly leads = new Numbers();
+  readonly leads = new IntList();
   /** For each host, its interned log. */
-  readonly log = new Numbers();
+  readonly log = new IntList();
   /** For each input, the position of the receiver of a message; -1 for other inputs. */
-  readonly to = new Numbers();
+  readonly to = new IntList();
   /** For each message, its sender and receiver packed into one integer. */
-  readonly link = new Numbers();
+  readonly link = new IntList();
   /** For each message, its term if a node of a higher term ignores it; otherwise a term that no node exceeds. */
-  readonly useUntil = new Numbers();
+  readonly staleAfterTerm = new IntList();
   /** For each message, 1 if only candidates react to it, otherwise 0. */
-  readonly forCandidates = new Numbers();
+  readonly forCandidates = new IntList();
   readonly #logs = new Interner<string>((text) => text);
   readonly #whole = new PairTable();
   readonly #interrupted = new PairTable();
-  readonly #absorbs: boolean;
-  readonly #told: (outcome: HostOutcome) => void;
+  readonly #discardsStale: boolean;
+  readonly #onTransition: (outcome: HostOutcome) => void;
   readonly #ordered: boolean;
 
-  /** `absorbs` enables discarding stale messages. `told` is called once for each new transition. */
+  /** `discardsStale` enables discarding stale messages. `onTransition` is called once for each new transition. */
   constructor(
     readonly rules: HostRules,
-    absorbs: boolean,
-    told: (outcome: HostOutcome) => void = () => {},
+    discardsStale: boolean,
+    onTransition: (outcome: HostOutcome) => void = () => {},
     ordered: boolean = false,
   ) {
-    this.#absorbs = absorbs;
-    this.#told = told;
+    this.#discardsStale = discardsStale;
+    this.#onTransition = onTransition;
     this.#ordered = ordered;
     this.sentFrom.push(0);
   }
@@ -92,8 +92,10 @@ export class Transitions {
       const message = input.type === "deliver" ? input.message : null;
       this.to.push(message === null ? -1 : message.to - 1);
       this.link.push(message === null ? -1 : message.from * 16 + message.to);
-      this.useUntil.push(message === null ? NEVER : this.#useUntil(message));
-      this.forCandidates.push(this.#absorbs && message !== null && message.type === "RequestVoteResponse" ? 1 : 0);
+      this.staleAfterTerm.push(message === null ? NEVER : this.#staleAfterTerm(message));
+      this.forCandidates.push(
+        this.#discardsStale && message !== null && message.type === "RequestVoteResponse" ? 1 : 0,
+      );
     }
     return number;
   }
@@ -112,12 +114,12 @@ export class Transitions {
     for (const message of outcome.sent) this.sent.push(this.inputNumber({ type: "deliver", message }));
     this.sentFrom.push(this.sent.length);
     this.special.push(isSpecial(outcome) ? outcome : null);
-    this.#told(outcome);
+    this.#onTransition(outcome);
     return number;
   }
 
   /** Whether `message` sorts after `other`: by interned ID, or with FIFO links by link only. */
-  isBehind(message: number, other: number): boolean {
+  sortsAfter(message: number, other: number): boolean {
     const { items } = this.link;
     return this.#ordered ? items[message] > items[other] : message > other;
   }
@@ -129,7 +131,7 @@ export class Transitions {
   }
 
   /** Whether a transition sends a message or changes the history variables. */
-  saysAnything(transition: number): boolean {
+  hasVisibleEffect(transition: number): boolean {
     return this.special[transition] !== null ||
       this.sentFrom.items[transition] < this.sentFrom.items[transition + 1];
   }
@@ -138,16 +140,16 @@ export class Transitions {
    * Whether the host and all its successors ignore a message: it predates the durable term or answers a finished
    * campaign. `soundness.ts` verifies this after the search.
    */
-  isUseless(message: number, host: number): boolean {
+  isStale(message: number, host: number): boolean {
     const term = this.term.items[host];
-    const until = this.useUntil.items[message];
+    const until = this.staleAfterTerm.items[message];
     if (until < term) return true;
     return until === term && this.forCandidates.items[message] === 1 && this.campaigns.items[host] === 0;
   }
 
-  #useUntil(message: PeerMessage): number {
+  #staleAfterTerm(message: PeerMessage): number {
     const { checkQuorum, preVote } = this.rules.settings[message.to - 1] ?? this.rules.settings[0];
-    if (!this.#absorbs || message.term === 0 || message.type === "RequestPreVote") return NEVER;
+    if (!this.#discardsStale || message.term === 0 || message.type === "RequestPreVote") return NEVER;
     // The receiver answers a stale leader with the new term.
     if ((message.type === "Append" || message.type === "Heartbeat") && (checkQuorum || preVote)) return NEVER;
     return message.term;
@@ -156,6 +158,6 @@ export class Transitions {
 
 const NEVER = 0x7fffffff;
 
-function isSpecial({ elected, committed, reads, objection }: HostOutcome): boolean {
-  return elected > 0 || committed.length > 0 || reads.length > 0 || objection !== null;
+function isSpecial({ elected, committed, reads, violation }: HostOutcome): boolean {
+  return elected > 0 || committed.length > 0 || reads.length > 0 || violation !== null;
 }

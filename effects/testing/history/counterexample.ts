@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { demanded, isReadOnly, type Value, withoutAnswer } from "./model.ts";
+import { isReadOnly, observedValue, type Value, withoutAnswer } from "./model.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
 import { search } from "./search.ts";
 import { explainConflict } from "./explain_conflict.ts";
@@ -25,12 +25,12 @@ export interface Counterexample {
 }
 
 /** The step limit of each of the many searches during minimization. */
-const PATIENCE = 2_000;
+const SHRINK_STEP_LIMIT = 2_000;
 
 /** Minimizes `history`, which a search of at most `limit` steps has shown to be non-linearizable. */
 export function findCounterexample(history: readonly Operation[], limit: number): Counterexample {
   const last = firstImpossible(history, limit);
-  const shrinking = new Shrinking(until(history, last), last, Math.min(limit, PATIENCE));
+  const shrinking = new Shrinking(until(history, last), last, Math.min(limit, SHRINK_STEP_LIMIT));
   shrinking.run();
   const core = shrinking.core();
   const operations = [...core, ...witnesses(history, core)].sort((a, b) => a.call - b.call);
@@ -114,21 +114,21 @@ class Shrinking {
 
 /** The possible values of the key before `last`, or undefined if the search does not get that far. */
 function valuesBefore(operations: readonly Operation[], last: Operation): readonly Value[] | undefined {
-  const result = search(operations, { limit: PATIENCE, lookAhead: false });
+  const result = search(operations, { limit: SHRINK_STEP_LIMIT, lookAhead: false });
   return result.type === "Stuck" && result.operation === last ? result.values : undefined;
 }
 
 /** The writes outside `core` that produced the values which `core` observed. */
 function witnesses(history: readonly Operation[], core: readonly Operation[]): readonly Operation[] {
-  const told = core.flatMap((operation) => demanded(operation) ?? []);
+  const observed = core.flatMap((operation) => observedValue(operation) ?? []);
   const shown = new Set(core);
   return history.filter((operation) =>
     !shown.has(operation) && !isReadOnly(operation) && operation.ok !== false && operation.value !== null &&
-    told.some((value) => isPartOf(operation, value))
+    observed.some((value) => isPartOf(operation, value))
   );
 }
 
-function isPartOf({ op, value }: Operation, told: string): boolean {
-  if (op === "put" || op === "cas") return told === value;
-  return op === "append" && value !== null && told.includes(value);
+function isPartOf({ op, value }: Operation, observed: string): boolean {
+  if (op === "put" || op === "cas") return observed === value;
+  return op === "append" && value !== null && observed.includes(value);
 }

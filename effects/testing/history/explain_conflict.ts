@@ -20,9 +20,9 @@ export interface Conflict {
 }
 
 /** The maximum number of values listed. */
-const MANY = 6;
+const MAX_LISTED_VALUES = 6;
 /** Values are truncated to this many characters. */
-const LONG = 120;
+const MAX_VALUE_CHARS = 120;
 
 /** The explanation, line by line. */
 export function explainConflict({ key, operations, last, values, others }: Conflict): readonly string[] {
@@ -48,7 +48,7 @@ export function explainConflict({ key, operations, last, values, others }: Confl
 
 function describe(last: Operation, values: readonly Value[]): string {
   const who = `client ${last.client} received ${answer(last)}`;
-  if (values.length === 0 || values.length > MANY) return `No order explains that ${who}.`;
+  if (values.length === 0 || values.length > MAX_LISTED_VALUES) return `No order explains that ${who}.`;
   return `When ${who}, the key can only have been ${values.map(describeValue).join(" or ")}.`;
 }
 
@@ -84,7 +84,9 @@ function answer(operation: Operation): string {
 
 function quote(text: string): string {
   const whole = JSON.stringify(text);
-  return whole.length > LONG ? `${whole.slice(0, LONG / 2)}…${whole.slice(-LONG / 2)}` : whole;
+  return whole.length > MAX_VALUE_CHARS
+    ? `${whole.slice(0, MAX_VALUE_CHARS / 2)}…${whole.slice(-MAX_VALUE_CHARS / 2)}`
+    : whole;
 }
 
 /** Formats times relative to the earliest one, converting to milliseconds if they look like nanoseconds. */

@@ -123,7 +123,7 @@ function decodeLine(line: string): Either<string, Operation> {
   if (value == null && (op === "put" || op === "append" || op === "cas")) {
     return E.left(`Cannot read an operation: ${op} needs a value.`);
   }
-  if (op === "incr" && [value, output].some((text) => !isWhole(text))) {
+  if (op === "incr" && [value, output].some((text) => !isInteger(text))) {
     return E.left("Cannot read an operation: the value and output of incr must be integers.");
   }
   return E.right({
@@ -139,7 +139,7 @@ function decodeLine(line: string): Either<string, Operation> {
   });
 }
 
-function isWhole(scalar: t.TypeOf<typeof Scalar>): boolean {
+function isInteger(scalar: t.TypeOf<typeof Scalar>): boolean {
   return scalar == null || /^-?\d+$/.test(String(scalar));
 }
 

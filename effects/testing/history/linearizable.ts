@@ -56,16 +56,16 @@ const STEP_LIMIT = 1_000_000;
 export function checkLinearizable(operations: readonly Operation[], options: CheckOptions = {}): Verdict {
   const limit = options.stepLimit ?? STEP_LIMIT;
   const histories = groupBy(operations, ({ key }) => key);
-  const unclear: string[] = [];
+  const undecided: string[] = [];
   let steps = 0;
   for (const [key, history] of histories) {
     const result = search(history, { limit });
     steps += result.steps;
-    if (result.type === "GaveUp") unclear.push(key);
+    if (result.type === "GaveUp") undecided.push(key);
     if (result.type === "Stuck") {
       return { type: "NotLinearizable", counterexample: findCounterexample(history, limit), steps };
     }
   }
-  if (unclear.length > 0) return { type: "GaveUp", keys: unclear, steps };
+  if (undecided.length > 0) return { type: "GaveUp", keys: undecided, steps };
   return { type: "Linearizable", operations: operations.length, keys: histories.size, steps };
 }

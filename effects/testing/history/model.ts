@@ -44,7 +44,7 @@ export function isBlind({ op, output }: Operation): boolean {
 }
 
 /** The previous value that the response implies, or undefined if several are possible. */
-export function demanded(operation: Operation): Value | undefined {
+export function observedValue(operation: Operation): Value | undefined {
   const { op, output, expect } = operation;
   if (op === "get") return output;
   if (op === "cas" && output !== "0") return expect;

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { byteLength, demanded, isCounter, isReadOnly, type Value } from "./model.ts";
+import { byteLength, isCounter, isReadOnly, observedValue, type Value } from "./model.ts";
 import type { Operation } from "./operation.ts";
 
 /** Counts, per value, the remaining operations that observe it and those that can write it. */
@@ -19,7 +19,7 @@ export class Needs {
   /** Indexes the values that the completed `operations` observe. */
   constructor(operations: readonly Operation[]) {
     for (const operation of operations) {
-      const value = demanded(operation);
+      const value = observedValue(operation);
       if (value !== undefined) this.#needed[this.#number(value)]++;
     }
     for (const [number, value] of this.#values.entries()) {
@@ -33,7 +33,7 @@ export class Needs {
 
   /** The ID of the value that the operation observes, or −1. */
   needOf(operation: Operation): number {
-    return this.numberOf(demanded(operation));
+    return this.numberOf(observedValue(operation));
   }
 
   /** The ID of a value, or −1 if no operation observes it. */
@@ -46,7 +46,7 @@ export class Needs {
     const { op, value, output } = operation;
     if (isReadOnly(operation)) return [];
     if (op === "append") return this.#endingIn(value ?? "", output);
-    if (op === "incr" && output === null) return this.#all((told) => isCounter(told) && told !== null);
+    if (op === "incr" && output === null) return this.#all((observed) => isCounter(observed) && observed !== null);
     const number = this.numberOf(op === "delete" ? null : op === "incr" ? output : value);
     return number < 0 ? [] : [number];
   }
@@ -62,7 +62,7 @@ export class Needs {
   }
 
   /** For append-only keys: whether `value` is not a prefix of the longest value still to be observed. */
-  isAstray(value: Value): boolean {
+  isNotPrefixOfNeeded(value: Value): boolean {
     for (let at = this.#longest.length - 1; at >= 0; at--) {
       const number = this.#longest[at];
       if (this.#needed[number] > 0) return !(this.#values[number] ?? "").startsWith(value ?? "");

@@ -24,7 +24,7 @@ export interface OpenMove {
 }
 
 /** A class of operations with the same effect. They are used in invocation order. */
-interface Alike {
+interface OperationClass {
   readonly operation: Operation;
   readonly calls: number[];
   used: number;
@@ -32,7 +32,7 @@ interface Alike {
 
 /** Groups open operations by effect and tracks how many of each class the search has used. */
 export class OpenOperations {
-  readonly #classes: Alike[] = [];
+  readonly #classes: OperationClass[] = [];
   readonly #spent: number[] = [];
   readonly #blind: number[] = [];
   readonly #building: number[] = [];
@@ -42,7 +42,7 @@ export class OpenOperations {
   readonly #adds: boolean;
 
   constructor(operations: readonly Operation[]) {
-    const classes = new Map<string, Alike>();
+    const classes = new Map<string, OperationClass>();
     for (const operation of operations) {
       if (operation.op === "get") continue; // it has no effect
       const name = JSON.stringify([operation.op, operation.value, operation.expect]);
@@ -81,7 +81,7 @@ export class OpenOperations {
    * The open operations invoked by `deadline` that lead toward one of `goals`. Blind writes are skipped directly after
    * another open operation, because they would make it redundant.
    */
-  moves(value: Value, deadline: number, goals: Goals, behindOpen: boolean): readonly OpenMove[] {
+  moves(value: Value, deadline: number, goals: Goals, afterOpen: boolean): readonly OpenMove[] {
     if (this.#classes.length === 0) return [];
     const moves: OpenMove[] = [];
     const consider = (which: number): void => {
@@ -93,11 +93,11 @@ export class OpenOperations {
       }
     };
     this.#building.forEach(consider);
-    if (!behindOpen) this.#blindOnes(goals).forEach(consider);
+    if (!afterOpen) this.#blindOnes(goals).forEach(consider);
     return moves;
   }
 
-  #addClass(alike: Alike): void {
+  #addClass(alike: OperationClass): void {
     const which = this.#classes.push(alike) - 1;
     const { operation } = alike;
     alike.calls.sort((a, b) => a - b);
@@ -118,13 +118,13 @@ export class OpenOperations {
     const length = lengths.size === 0 ? 0 : byteLength(value ?? "");
     if (lengths.has(length)) return true;
     return this.#appends &&
-      (isBeginning(value, values) || isBeginning(value, this.#swapped) || isShorter(length, lengths));
+      (isPrefix(value, values) || isPrefix(value, this.#swapped) || isShorter(length, lengths));
   }
 }
 
 const NONE: readonly number[] = [];
 
-function isBeginning(value: Value, values: ReadonlySet<Value>): boolean {
+function isPrefix(value: Value, values: ReadonlySet<Value>): boolean {
   for (const whole of values) if (whole?.startsWith(value ?? "")) return true;
   return false;
 }

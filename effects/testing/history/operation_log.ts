@@ -11,7 +11,7 @@ import type { ClientOperation, ObservedAnswer, Read, ReceivedReply, Write, Write
 export interface WriteCall<Reply> {
   readonly number: number;
   /** Records a reply. */
-  answered(told: ReceivedReply<Reply>): void;
+  answered(observed: ReceivedReply<Reply>): void;
   /** Gives up: false if the command certainly had no effect, null if the outcome is unknown. */
   over(ok: false | null): void;
 }
@@ -66,8 +66,8 @@ export class OperationLog<Command, Reply, Query, Answer> {
     this.#listener.called(set(null, null));
     return {
       number,
-      answered: (told) => {
-        const first = replies.push(told) === 1;
+      answered: (observed) => {
+        const first = replies.push(observed) === 1;
         this.#listener.answered(first ? set(true, this.#now()) : this.#operations[number - 1], first);
       },
       over: (ok) => {
@@ -98,7 +98,7 @@ export function nanoseconds(clock: Clock): number {
 }
 
 /** A strictly increasing nanosecond clock, which keeps events at the same instant in order. */
-export function growingTime(clock: Clock): () => number {
+export function strictlyIncreasingTime(clock: Clock): () => number {
   let last = 0;
   return () => last = Math.max(last + 1, nanoseconds(clock));
 }

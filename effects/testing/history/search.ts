@@ -8,7 +8,7 @@
  *
  * @module
  */
-import { after, byteLength, demanded, isBlind, isReadOnly, type Value } from "./model.ts";
+import { after, byteLength, isBlind, isReadOnly, observedValue, type Value } from "./model.ts";
 import { Needs } from "./needs.ts";
 import { type Goals, OpenOperations } from "./open_operations.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
@@ -134,8 +134,8 @@ class Search {
     } else if (step !== undefined) this.#order(step.move.which, frame);
     this.#orderReads(frame);
     if (this.#isEmpty()) return frame;
-    const isHopeless = step !== undefined && this.#isLost(step.move, step.from, value);
-    if (isHopeless || !this.#visited.add(this.#combination(value), this.#open.used())) {
+    const isDeadEnd = step !== undefined && this.#isLost(step.move, step.from, value);
+    if (isDeadEnd || !this.#visited.add(this.#stateKey(value), this.#open.used())) {
       this.#leave(frame);
       return undefined;
     }
@@ -170,7 +170,7 @@ class Search {
   /** Whether the move makes a value unreachable that is still to be observed. */
   #isLost({ known, which }: Move, from: Value, to: Value): boolean {
     if (!this.#lookAhead) return false;
-    if (this.#onlyGrows && this.#needs.isAstray(to)) return true;
+    if (this.#onlyGrows && this.#needs.isNotPrefixOfNeeded(to)) return true;
     const here = this.#needs.numberOf(to);
     const before = this.#needs.numberOf(from);
     if (before !== here && this.#needs.isLost(before)) return true;
@@ -208,7 +208,7 @@ class Search {
   }
 
   /** The memoization key: the value, the highest linearized index and the few gaps below it. */
-  #combination(value: Value): string {
+  #stateKey(value: Value): string {
     let number = this.#numbers.get(value);
     if (number === undefined) this.#numbers.set(value, number = this.#numbers.size);
     let key = `${number} ${this.#furthest}`;
@@ -253,7 +253,7 @@ class Search {
 
 function addGoal(goals: Goals, operation: Operation, value: Value): void {
   if (isBlind(operation)) return; // a blind write has no precondition
-  const before = demanded(operation);
+  const before = observedValue(operation);
   if (before !== undefined) {
     if (before !== value) goals.values.add(before);
   } else if (operation.op === "append" && operation.output !== null) {

@@ -18,14 +18,14 @@ export class Visited {
       this.#least.set(key, [spent]);
       return true;
     }
-    if (before.some((less) => isPart(less, spent))) return false;
-    this.#least.set(key, [...before.filter((more) => !isPart(spent, more)), spent]);
+    if (before.some((less) => isSubset(less, spent))) return false;
+    this.#least.set(key, [...before.filter((more) => !isSubset(spent, more)), spent]);
     return true;
   }
 }
 
 /** Whether the sorted multiset `part` is contained in the sorted multiset `whole`. */
-function isPart(part: readonly number[], whole: readonly number[]): boolean {
+function isSubset(part: readonly number[], whole: readonly number[]): boolean {
   let at = 0;
   for (const number of part) {
     while (at < whole.length && whole[at] < number) at++;

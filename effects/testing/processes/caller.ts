@@ -14,11 +14,11 @@ import { decode, frameAt } from "../../runtime/wire/mod.ts";
 export type Identify = (bytes: Bytes) => NodeId | undefined;
 
 /** The maximum size of a handshake in bytes. */
-const LONGEST = 4_096;
+const MAX_HANDSHAKE_BYTES = 4_096;
 
 /** Reads the first frame of the transport over TCP without TLS. */
 export function identifyCaller(bytes: Bytes): NodeId | undefined {
-  const frame = frameAt(bytes, 0, LONGEST);
+  const frame = frameAt(bytes, 0, MAX_HANDSHAKE_BYTES);
   if (frame.type === "CutShort") return undefined;
   if (frame.type !== "Frame") return 0; // the receiving node reports the error
   const packet = decode(frame.payload, readPacket);

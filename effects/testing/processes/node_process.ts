@@ -5,7 +5,6 @@
  */
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import { TextLineStream } from "./lines.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */
 export interface Ready {
@@ -46,7 +45,7 @@ export class NodeProcess {
   readonly exited: Promise<Exit>;
   readonly #child: Deno.ChildProcess;
   #hasExited = false;
-  #wasTold = false;
+  #exitExpected = false;
 
   constructor({ command, log }: NodeProcessOptions) {
     const [program, ...args] = command;
@@ -56,11 +55,11 @@ export class NodeProcess {
     const ready = Promise.withResolvers<Either<string, Ready>>();
     const fail = (why: string): void => ready.resolve(E.left(`Cannot start a node: ${why}. Its output is in ${log}.`));
     const output = Promise.all([
-      keep(this.#child.stdout, file, (line) => {
+      copyToLog(this.#child.stdout, file, (line) => {
         const said = readReady(line);
         if (said !== undefined) ready.resolve(E.right(said));
       }),
-      keep(this.#child.stderr, file, () => {}),
+      copyToLog(this.#child.stderr, file, () => {}),
     ]);
     const timer = setTimeout(() => fail(`it was not ready after ${READY_MS / 1000} s`), READY_MS);
     this.ready = ready.promise.finally(() => clearTimeout(timer));
@@ -74,7 +73,7 @@ export class NodeProcess {
 
   /** Whether the process exited without a call to `kill` or `stop`. */
   get endedUnexpectedly(): boolean {
-    return this.#hasExited && !this.#wasTold;
+    return this.#hasExited && !this.#exitExpected;
   }
 
   /** Sends SIGKILL and waits for the exit. */
@@ -98,7 +97,7 @@ export class NodeProcess {
   }
 
   #end(signal: Deno.Signal): void {
-    if (!this.#hasExited) this.#wasTold = true;
+    if (!this.#hasExited) this.#exitExpected = true;
     this.#signal(signal);
   }
 
@@ -144,7 +143,7 @@ function send(signal: Deno.Signal, child: Deno.ChildProcess): void {
   }
 }
 
-async function keep(
+async function copyToLog(
   stream: ReadableStream<Uint8Array<ArrayBuffer>>,
   file: Deno.FsFile,
   seen: (line: string) => void,
@@ -163,5 +162,22 @@ function readReady(line: string): Ready | undefined {
     return ready === true ? { id, peer, resp, http } : undefined;
   } catch {
     return undefined;
+  }
+}
+
+/** Splits text into lines. The last line needs no newline. */
+class TextLineStream extends TransformStream<string, string> {
+  constructor() {
+    let rest = "";
+    super({
+      transform(chunk, controller) {
+        const lines = (rest + chunk).split("\n");
+        rest = lines.pop() ?? "";
+        for (const line of lines) controller.enqueue(line);
+      },
+      flush(controller) {
+        if (rest !== "") controller.enqueue(rest);
+      },
+    });
   }
 }

@@ -13,14 +13,14 @@ const COUNT = 20_000;
 export function freeAddresses(count: number): readonly Address[] {
   // Keep the listeners open until all are found, so that no port is returned twice.
   const listeners: Deno.TcpListener[] = [];
-  while (listeners.length < count) listeners.push(...listenedAt(FIRST + anyPort() % COUNT));
+  while (listeners.length < count) listeners.push(...tryListen(FIRST + anyPort() % COUNT));
   const addresses = listeners.map(({ addr }) => `127.0.0.1:${addr.port}`);
   for (const listener of listeners) listener.close();
   return addresses;
 }
 
 /** Listens on `port`. Returns an empty array if the port is in use. */
-function listenedAt(port: number): readonly Deno.TcpListener[] {
+function tryListen(port: number): readonly Deno.TcpListener[] {
   try {
     return [Deno.listen({ hostname: "127.0.0.1", port })];
   } catch (error) {

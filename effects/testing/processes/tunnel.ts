@@ -33,7 +33,7 @@ export class Tunnel {
   readonly #far: Deno.TcpConn;
   readonly #delayed = new Set<() => void>();
   // Directions that have dropped bytes. The receiver could not parse the rest of the stream.
-  readonly #holes = new Set<Direction>();
+  readonly #brokenDirections = new Set<Direction>();
   #from: NodeId = 0;
   #isClosed = false;
 
@@ -55,7 +55,7 @@ export class Tunnel {
 
   /** Closes a connection that has dropped bytes once its link has healed. */
   linkChanged(): void {
-    for (const direction of this.#holes) if (!this.#link(direction).isCut) this.close();
+    for (const direction of this.#brokenDirections) if (!this.#link(direction).isCut) this.close();
   }
 
   /** Ends the connection on both sides. */
@@ -64,7 +64,7 @@ export class Tunnel {
     this.#isClosed = true;
     this.#near.close();
     this.#far.close();
-    for (const goOn of this.#delayed) goOn();
+    for (const resume of this.#delayed) resume();
   }
 
   async #run(): Promise<void> {
@@ -82,14 +82,14 @@ export class Tunnel {
   }
 
   async #forth(): Promise<void> {
-    const first = await this.#introduction();
+    const first = await this.#readHandshake();
     if (first === undefined) return;
     await this.#pass(first, "forth");
     await this.#carry("forth");
   }
 
   /** Reads enough bytes to identify the sender. Returns undefined if the connection closes first. */
-  async #introduction(): Promise<Uint8Array | undefined> {
+  async #readHandshake(): Promise<Uint8Array | undefined> {
     const buffer = new Uint8Array(CHUNK);
     for (let filled = 0; filled < CHUNK;) {
       const count = await this.#near.read(buffer.subarray(filled));
@@ -115,8 +115,8 @@ export class Tunnel {
   async #pass(bytes: Uint8Array, direction: Direction): Promise<void> {
     const { delayMs } = this.#link(direction);
     if (delayMs > 0) await this.#delay(delayMs);
-    if (this.#link(direction).isCut) this.#holes.add(direction);
-    if (this.#holes.has(direction)) return this.#context.lost(bytes.length);
+    if (this.#link(direction).isCut) this.#brokenDirections.add(direction);
+    if (this.#brokenDirections.has(direction)) return this.#context.lost(bytes.length);
     const target = direction === "forth" ? this.#far : this.#near;
     for (let at = 0; at < bytes.length;) at += await target.write(bytes.subarray(at));
   }
@@ -129,11 +129,11 @@ export class Tunnel {
   #delay(ms: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const cancel = this.#context.clock.after(ms, resolve);
-    const goOn = (): void => {
+    const resume = (): void => {
       cancel();
       resolve();
     };
-    this.#delayed.add(goOn);
-    return promise.finally(() => this.#delayed.delete(goOn));
+    this.#delayed.add(resume);
+    return promise.finally(() => this.#delayed.delete(resume));
   }
 }

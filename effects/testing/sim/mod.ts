@@ -19,7 +19,7 @@ import type { RunOutcome } from "./observe/outcome.ts";
 import type { ObservedAnswer, OperationInfo, ReceivedReply, WriteMode } from "../history/client_operation.ts";
 
 export type { App, MachineContext } from "./app.ts";
-export { type Judgement, JUDGEMENTS } from "./judge/judgements.ts";
+export { type Judgement, JUDGEMENTS } from "./checks/guarantees.ts";
 export { kvHistory, withoutCounters } from "./clients/kv_history.ts";
 export type {
   ClientOperation,

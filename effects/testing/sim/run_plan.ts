@@ -14,10 +14,10 @@ import type { RunHooks, Workload } from "./workload.ts";
 import { World } from "./world.ts";
 
 /** The time allowed to elect a leader after healing, in election timeouts. */
-const ELECTIONS = 10;
+const LEADER_TIMEOUTS = 10;
 
 /** The time allowed for each later recovery step, in election timeouts. */
-const PATIENCE = 60;
+const STEP_TIMEOUTS = 60;
 
 /** Added to both limits. */
 const SLACK_MS = 2_000;
@@ -31,7 +31,7 @@ export function runPlan<Command, Reply, Query = unknown, Answer = unknown>(
   plan: Plan,
   hooks: RunHooks<Command, Reply, Query, Answer> = {},
 ): Promise<RunOutcome> {
-  const limitMs = plan.ms + 10 * PATIENCE * plan.electionMs + 10 * SLACK_MS;
+  const limitMs = plan.ms + 10 * STEP_TIMEOUTS * plan.electionMs + 10 * SLACK_MS;
   return runWorld(new World(app, plan, hooks), (world) => simulatePlan(world, hooks), limitMs);
 }
 
@@ -69,8 +69,8 @@ async function simulatePlan<Command, Reply, Query, Answer>(
   await world.sleep(world.plan.ms - world.clock.now());
   world.tell("The faults are over.");
   nemesis.heal();
-  await until(world, "a leader", ELECTIONS, () => world.leader !== null);
-  await until(world, "the operator's changes to finish", PATIENCE, () => nemesis.idle);
+  await until(world, "a leader", LEADER_TIMEOUTS, () => world.leader !== null);
+  await until(world, "the operator's changes to finish", STEP_TIMEOUTS, () => nemesis.idle);
   await conclude(world, workload);
 }
 
@@ -79,9 +79,9 @@ export async function conclude<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
   workload: Pick<Workload<Command, Reply, Query, Answer>, "settle" | "conclude">,
 ): Promise<void> {
-  await until(world, "every member to run", PATIENCE, () => everyMember(world).length > 0);
+  await until(world, "every member to run", STEP_TIMEOUTS, () => everyMember(world).length > 0);
   await limited(world, "every request to be answered", workload.settle());
-  await until(world, "the replicas to converge", PATIENCE, () => allEqual(world));
+  await until(world, "the replicas to converge", STEP_TIMEOUTS, () => allEqual(world));
   await workload.conclude();
 }
 
@@ -94,7 +94,7 @@ async function until<Command, Reply, Query, Answer>(
   const { electionMs } = world.plan;
   const deadline = world.clock.now() + elections * electionMs + SLACK_MS;
   while (!condition()) {
-    if (world.clock.now() > deadline) return neverSo(world, what);
+    if (world.clock.now() > deadline) return failRecovery(world, what);
     await world.sleep(electionMs / 10);
   }
 }
@@ -104,12 +104,12 @@ async function limited<Command, Reply, Query, Answer>(
   what: string,
   work: Promise<void>,
 ): Promise<void> {
-  const cancel = world.clock.after(PATIENCE * world.plan.electionMs + SLACK_MS, () => neverSo(world, what));
+  const cancel = world.clock.after(STEP_TIMEOUTS * world.plan.electionMs + SLACK_MS, () => failRecovery(world, what));
   await work;
   cancel();
 }
 
-function neverSo<Command, Reply, Query, Answer>(world: World<Command, Reply, Query, Answer>, what: string): void {
+function failRecovery<Command, Reply, Query, Answer>(world: World<Command, Reply, Query, Answer>, what: string): void {
   const nodes = world.up.map(({ id, node }) =>
     `${id} (${node?.role}, term ${node?.term}, last ${node?.log.last.index}, commit ${node?.commit}, applied ${node?.applied})`
   );
@@ -140,7 +140,7 @@ async function closeAll<Command, Reply, Query, Answer>(world: World<Command, Rep
     closed = true;
   };
   world.watch(close());
-  await world.clock.runUntil(() => closed, PATIENCE * world.plan.electionMs);
+  await world.clock.runUntil(() => closed, STEP_TIMEOUTS * world.plan.electionMs);
   if (!closed) world.fail("Every node can be closed", "close() did not resolve");
 }
 

@@ -23,7 +23,7 @@ import { CALM, type Faults } from "../trials/faults.ts";
 import { makePlan, type PlanOptions } from "./plan/make_plan.ts";
 import type { FailedOutcome, RunOutcome, Tally } from "./observe/outcome.ts";
 import type { Plan } from "./plan/plan.ts";
-import { checkWhole, refuse } from "./plan/plan_options.ts";
+import { checkInteger, refuse } from "./plan/plan_options.ts";
 import { PROFILE_NAMES, type ProfileName, PROFILES } from "./plan/profiles.ts";
 import { runPlan } from "./run_plan.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
@@ -80,7 +80,7 @@ export async function simulate<Command, Reply, Query = unknown, Answer = unknown
     return runPlan(app, plan, { ...hooks, checks: options.checks?.() ?? [] });
   };
   const faults = faultsOf(options.faults);
-  if (options.shrinkRuns !== undefined) checkWhole("shrinkRuns", options.shrinkRuns, { least: 0, most: 1_000_000 });
+  if (options.shrinkRuns !== undefined) checkInteger("shrinkRuns", options.shrinkRuns, { least: 0, most: 1_000_000 });
   let tally = emptyTally();
   for (const seed of seedsIn(seedRanges(options.seeds))) {
     const outcome = await run(makePlan(seed, { ...options, faults }));

@@ -18,7 +18,7 @@ import { Trace } from "./observe/trace.ts";
 import { type Link, Links } from "../trials/links.ts";
 import type { FaultName } from "../trials/faults.ts";
 import { Host } from "./host/host.ts";
-import { usual } from "./nemesis/conditions.ts";
+import { continuousFaults } from "./nemesis/conditions.ts";
 import type { Failure } from "./observe/outcome.ts";
 import type { FaultyWorld } from "./nemesis/faulty_world.ts";
 import type { Plan } from "./plan/plan.ts";
@@ -44,7 +44,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     readonly plan: Plan,
     hooks: RunHooks<Command, Reply, Query, Answer>,
   ) {
-    this.network = memoryNetwork(this.clock, this.chance("network"), usual(plan));
+    this.network = memoryNetwork(this.clock, this.chance("network"), continuousFaults(plan));
     this.trace = new Trace(this.clock, hooks.fullTrace === true);
     const fail = (check: string, sentence: string): void => this.fail(check, sentence);
     const checks = [...allChecks(boundsOf(plan)), ...hooks.checks ?? []];
@@ -142,7 +142,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     return host;
   }
 
-  async canDoWithout(id: NodeId, commit: number): Promise<boolean> {
+  async canDetectWipe(id: NodeId, commit: number): Promise<boolean> {
     for (const member of this.configuration?.members ?? []) {
       if (member !== id && !await this.hosts[member - 1].remembers(id, commit)) return false;
     }
@@ -172,8 +172,8 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     if (isCut) this.network.cut(from, to);
     else this.network.heal(from, to);
     if (delayMs === before.delayMs) return;
-    const [leastDelayMs, most] = this.plan.faults.delayMs;
-    this.network.set({ leastDelayMs, mostDelayMs: most + delayMs }, { from, to });
+    const [leastDelayMs, max] = this.plan.faults.delayMs;
+    this.network.set({ leastDelayMs, mostDelayMs: max + delayMs }, { from, to });
   }
 
   /** A host that reuses a member's ID with an empty disk. Its peers must refuse it. */

@@ -14,14 +14,14 @@ export interface Endpoint<Command, Query> {
 }
 
 /** Generates a client's requests. */
-export interface Demand<Command, Query> {
+export interface RequestSource<Command, Query> {
   command(random: Random): Command;
   /** If omitted, the client only writes. */
   query?(random: Random): Query;
 }
 
 export interface ClientOptions<Command, Query> {
-  readonly demand: Demand<Command, Query>;
+  readonly source: RequestSource<Command, Query>;
   readonly random: Random;
   /** Waits until the next request is due. */
   readonly pause: () => Promise<void>;
@@ -41,25 +41,25 @@ export class Client<Command, Query> {
 
   /** Sends requests sequentially until `over` returns true. */
   async work(over: () => boolean): Promise<void> {
-    const { anyNode, demand, pause, random } = this.#options;
+    const { anyNode, source, pause, random } = this.#options;
     while (!over()) {
       await pause();
       const node = await anyNode();
       if (O.isNone(node) || over()) continue;
-      if (demand.query !== undefined && random.next() < READS) await this.read(node.value);
+      if (source.query !== undefined && random.next() < READS) await this.read(node.value);
       else await this.write(node.value);
     }
   }
 
   /** Reads from `node` and returns whether the read succeeded. */
   async read(node: Endpoint<Command, Query>): Promise<boolean> {
-    const { demand, random } = this.#options;
-    return demand.query === undefined || await node.read(demand.query(random));
+    const { source, random } = this.#options;
+    return source.query === undefined || await node.read(source.query(random));
   }
 
   /** Writes, trying `node` first, and returns whether the write succeeded. */
   async write(node: Endpoint<Command, Query>): Promise<boolean> {
-    const { demand, random } = this.#options;
-    return await node.write(demand.command(random));
+    const { source, random } = this.#options;
+    return await node.write(source.command(random));
   }
 }

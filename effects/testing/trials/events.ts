@@ -40,7 +40,7 @@ export type PlannedEvent =
 export type EventName = PlannedEvent["type"];
 
 /** The parameters of a schedule. */
-export interface Frame {
+export interface ScheduleOptions {
   /** The length of the schedule in milliseconds. */
   readonly ms: number;
   /** The mean number of events of each kind per minute. */
@@ -51,10 +51,10 @@ export interface Frame {
 }
 
 /** No fault begins in the last tenth of a run, so that the effects of the earlier ones show. */
-const LAST = 0.9;
+const ACTIVE_FRACTION = 0.9;
 
 /** Faults that are continuous or a side effect of another fault. */
-const STEADY: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
+const CONTINUOUS: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
   "loss",
   "duplication",
   "reordering",
@@ -67,7 +67,7 @@ const STEADY: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
 export const EVENTS: readonly EventName[] = FAULT_NAMES.filter(isEvent);
 
 /** The events that `seed` determines, in order. */
-export function drawEvents(seed: number, frame: Frame): readonly PlannedEvent[] {
+export function drawEvents(seed: number, frame: ScheduleOptions): readonly PlannedEvent[] {
   // Each kind has its own random stream, so changing one rate does not move the other events.
   const all = EVENTS.flatMap((name) => {
     const random = chanceOf(seed, name);
@@ -82,15 +82,15 @@ function instants(random: Random, rate: number, ms: number): readonly number[] {
   if (rate <= 0) return found;
   for (let at = 0;;) {
     at += -Math.log(1 - random.next()) * 60_000 / rate;
-    if (at >= ms * LAST) return found;
+    if (at >= ms * ACTIVE_FRACTION) return found;
     found.push(Math.round(at));
   }
 }
 
-function eventOf(type: EventName, at: number, random: Random, { electionMs, nodes }: Frame): PlannedEvent {
+function eventOf(type: EventName, at: number, random: Random, { electionMs, nodes }: ScheduleOptions): PlannedEvent {
   const any = (): number => 1 + Math.floor(random.next() * nodes);
   const target = (leaders: number): Target => random.next() < leaders ? "leader" : any();
-  const ms = (least: number, most: number): number => Math.round(electionMs * (least + random.next() * (most - least)));
+  const ms = (min: number, max: number): number => Math.round(electionMs * (min + random.next() * (max - min)));
   switch (type) {
     case "slowLinks":
       return { type, at, node: target(0.5), delayMs: ms(0.05, 1.5), forMs: ms(2, 10) };
@@ -152,5 +152,5 @@ function changeOf(random: Random): "remove" | "demote" | "add" | "swap" {
 }
 
 function isEvent(name: FaultName): name is EventName {
-  return !STEADY.has(name);
+  return !CONTINUOUS.has(name);
 }

@@ -60,7 +60,7 @@ export function isClusterEvent(event: PlannedEvent): event is ClusterEvent {
 
 type LinkEvent = Exclude<ClusterEvent, { readonly type: "blackouts" | "freezes" | "crashes" }>;
 
-type Lasting = PlannedEvent & { readonly forMs: number };
+type TimedEvent = PlannedEvent & { readonly forMs: number };
 
 export class Nemesis<Host extends FaultyHost = FaultyHost> {
   readonly #cluster: FaultyCluster<Host>;
@@ -70,7 +70,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
   }
 
   /** Injects a fault and resolves when it ends. */
-  async happen(event: ClusterEvent): Promise<void> {
+  async inject(event: ClusterEvent): Promise<void> {
     switch (event.type) {
       case "blackouts":
         return await this.#blackout(event);
@@ -81,7 +81,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
         return await (event.type === "freezes" ? this.#freeze(host, event) : this.crash(host, event));
       }
       default:
-        return await this.#harmLinks(event);
+        return await this.#injectLinkFault(event);
     }
   }
 
@@ -101,14 +101,14 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
   }
 
   /** Crashes a node and restarts it after the event's duration. */
-  async crash(host: Host, event: Lasting): Promise<void> {
+  async crash(host: Host, event: TimedEvent): Promise<void> {
     if (!host.up) return;
     this.note({ type: "crashes", at: event.at, node: host.id, forMs: event.forMs });
     await host.crashSoon(this.chance(event));
-    await this.startAgain(host, event.forMs);
+    await this.restart(host, event.forMs);
   }
 
-  async startAgain(host: Host, afterMs: number): Promise<void> {
+  async restart(host: Host, afterMs: number): Promise<void> {
     await this.#cluster.sleep(afterMs);
     if (!host.startable) return;
     this.#cluster.tell(`Node ${host.id} restarts.`);
@@ -120,13 +120,13 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
     return this.#cluster.chance(`${type} ${at}`);
   }
 
-  async #blackout(event: Lasting): Promise<void> {
+  async #blackout(event: TimedEvent): Promise<void> {
     const { up } = this.#cluster;
     if (up.length === 0) return;
     const random = this.chance(event);
     this.note(event);
     for (const host of up) host.crash();
-    await Promise.all(up.map((host) => this.startAgain(host, event.forMs * (0.5 + random.next() / 2))));
+    await Promise.all(up.map((host) => this.restart(host, event.forMs * (0.5 + random.next() / 2))));
   }
 
   async #freeze(host: Host, event: Extract<ClusterEvent, { readonly type: "freezes" }>): Promise<void> {
@@ -140,8 +140,8 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
     host.thaw();
   }
 
-  async #harmLinks(planned: LinkEvent): Promise<void> {
-    const event = await this.#withNumbers(planned);
+  async #injectLinkFault(planned: LinkEvent): Promise<void> {
+    const event = await this.#resolveTargets(planned);
     if (event === null) return;
     this.note(event);
     const end = this.#cluster.links.begin(linkFault(event));
@@ -150,7 +150,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
   }
 
   /** Resolves the event's targets to node IDs. Returns null if there are no suitable nodes. */
-  async #withNumbers(event: LinkEvent): Promise<LinkEvent | null> {
+  async #resolveTargets(event: LinkEvent): Promise<LinkEvent | null> {
     switch (event.type) {
       case "partitions":
       case "partialCuts":

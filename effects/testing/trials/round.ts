@@ -59,7 +59,7 @@ export interface Round {
 /** Milliseconds between two reports of progress. */
 const PROGRESS_MS = 500;
 /** The minimum number of successful operations per second. A cluster that did nothing would pass every other check. */
-const LEAST_RATE = 1;
+const MIN_OPS_PER_SECOND = 1;
 /** The mean interval between faults, in election timeouts. */
 const FAULT_EVERY = 3;
 
@@ -110,7 +110,7 @@ async function injectFaults(
   await Promise.all(
     events.filter(isClusterEvent).map(async (event) => {
       await nodes.sleep(event.at);
-      if (!signal.aborted) await nemesis.happen(event);
+      if (!signal.aborted) await nemesis.inject(event);
     }),
   );
 }
@@ -165,5 +165,5 @@ function missingIn(history: readonly Operation[], values: ReadonlyMap<string, st
 
 function tooFew(history: readonly Operation[], lastsMs: number): readonly string[] {
   const done = history.filter(({ ok }) => ok === true).length;
-  return done >= LEAST_RATE * lastsMs / 1000 ? [] : [`Only ${done} operations succeeded in ${lastsMs} ms.`];
+  return done >= MIN_OPS_PER_SECOND * lastsMs / 1000 ? [] : [`Only ${done} operations succeeded in ${lastsMs} ms.`];
 }

@@ -69,7 +69,7 @@ class Trial {
       this.#add(round);
       if (round.failures.length > 0) return this.report(round.failures, round.history);
     }
-    return this.report(await missingInTheEnd(this.#options, this.#own));
+    return this.report(await findLostWrites(this.#options, this.#own));
   }
 
   report(failures: readonly string[], history: readonly Operation[] = []): TrialReport {
@@ -106,7 +106,7 @@ class Trial {
 }
 
 /** Rereads the keys of `appends` after the last round and reports lost writes. */
-export async function missingInTheEnd(
+export async function findLostWrites(
   options: RoundOptions,
   appends: readonly Operation[],
 ): Promise<readonly string[]> {
@@ -118,7 +118,7 @@ export async function missingInTheEnd(
   const { signal, clear } = deadline(clock, recoveryMs);
   const problems: string[] = [];
   for (const [key, own] of groupBy(appends, ({ key }) => key)) {
-    const outcome = await reader.askUntilDone({ op: "get", key, value: null, expect: null }, signal);
+    const outcome = await reader.retryUntilSuccess({ op: "get", key, value: null, expect: null }, signal);
     if (O.isNone(outcome)) problems.push(`${key} could not be read in the end.`);
     else problems.push(...missingWrites(own, outcome.value.output));
   }

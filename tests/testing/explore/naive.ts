@@ -5,7 +5,7 @@
  */
 import { type PeerMessage, proposal } from "../../../core/mod.ts";
 import { type Bounds, type Limits, limitsOf } from "../../../effects/testing/explore/bounds.ts";
-import { type Ghost, ghostText, NO_PAST, remember } from "../../../effects/testing/explore/ghost.ts";
+import { EMPTY_HISTORY, type Ghost, ghostKey, remember } from "../../../effects/testing/explore/ghost.ts";
 import type { Host } from "../../../effects/runtime/host/host.ts";
 import type { Input } from "../../../effects/testing/explore/input.ts";
 import { renamedGhost, renamedHost, renamedMessage } from "../../../effects/testing/explore/permute.ts";
@@ -33,7 +33,7 @@ export function naiveStates(bounds: Bounds, idleToo = false): ReadonlyMap<string
 /** The distinct hosts and histories, ignoring messages and budgets. */
 export function withoutMessages(states: Iterable<NaiveState>): ReadonlySet<string> {
   const texts = new Set<string>();
-  for (const { hosts, ghost } of states) texts.add(`${hosts.map(textOnce)} ${ghostText(ghost)}`);
+  for (const { hosts, ghost } of states) texts.add(`${hosts.map(textOnce)} ${ghostKey(ghost)}`);
   return texts;
 }
 
@@ -50,7 +50,7 @@ export function orbits(
     return ({ hosts, ghost, messages, left }: NaiveState): string => {
       const machines = new Array<string>(hosts.length);
       hosts.forEach((before, i) => machines[names[i] - 1] = host(before));
-      return stateText(machines, ghostText(renamedGhost(names, ghost)), inOrder(messages.map(renamed), ordered), left);
+      return stateText(machines, ghostKey(renamedGhost(names, ghost)), inOrder(messages.map(renamed), ordered), left);
     };
   });
   for (const state of states) least.add(texts.map((text) => text(state)).sort()[0]);
@@ -70,7 +70,7 @@ class Naive {
   run(): void {
     const { nodes, proposals, duplicates, crashes } = this.limits;
     const hosts = Array.from({ length: nodes }, (_, i) => firstHost(i + 1, this.#rules));
-    this.#meet({ hosts, ghost: NO_PAST, messages: [], left: { proposals, duplicates, crashes } });
+    this.#visit({ hosts, ghost: EMPTY_HISTORY, messages: [], left: { proposals, duplicates, crashes } });
     while (this.#queue.length > 0) {
       const some = this.#queue;
       this.#queue = [];
@@ -78,7 +78,7 @@ class Naive {
     }
   }
 
-  #meet(state: NaiveState): void {
+  #visit(state: NaiveState): void {
     const text = textOf(state, this.limits.ordered);
     if (this.states.has(text)) return;
     this.states.set(text, state);
@@ -145,7 +145,7 @@ class Naive {
     left: NaiveState["left"],
   ): boolean {
     const outcome: HostOutcome = runInput(hosts[node], input, this.#rules, { interrupted });
-    if (outcome.objection !== null) throw outcome.objection;
+    if (outcome.violation !== null) throw outcome.violation;
     const same = textOnce(outcome.host) === textOnce(hosts[node]) && outcome.sent.length === 0 &&
       outcome.elected === 0 && outcome.committed.length === 0;
     const silent = outcome.sent.length === 0 && outcome.elected === 0 && outcome.committed.length === 0;
@@ -155,7 +155,7 @@ class Naive {
       return false;
     }
     const after = hosts.map((host, i) => i === node ? outcome.host : host);
-    this.#meet({
+    this.#visit({
       hosts: after,
       ghost: remember(ghost, outcome, after),
       messages: this.#sent(messages, outcome.sent),
@@ -170,7 +170,7 @@ function isOnWay(a: PeerMessage, b: PeerMessage): boolean {
 }
 
 function textOf({ hosts, ghost, messages, left }: NaiveState, ordered: boolean): string {
-  return stateText(hosts.map(textOnce), ghostText(ghost), inOrder(messages, ordered), left);
+  return stateText(hosts.map(textOnce), ghostKey(ghost), inOrder(messages, ordered), left);
 }
 
 /** The keys of in-flight messages: sorted, or in send order per link if links are FIFO. */

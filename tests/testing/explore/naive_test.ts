@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater } from "@std/assert";
 import { type Bounds, explore, type ExploreOptions, type WorldView } from "../../../effects/testing/explore/mod.ts";
-import { ghostText } from "../../../effects/testing/explore/ghost.ts";
+import { ghostKey } from "../../../effects/testing/explore/ghost.ts";
 import { naiveStates, orbits, textOnce, withoutMessages } from "./naive.ts";
 import { longTest } from "../../long.ts";
 
@@ -50,7 +50,7 @@ longTest("three nodes have the reference checker's state count, with and without
 async function machinesOf(bounds: Bounds, options: ExploreOptions): Promise<ReadonlySet<string>> {
   const texts = new Set<string>();
   const invariant = ({ hosts, past }: WorldView): null => {
-    texts.add(`${hosts.map(textOnce)} ${ghostText(past)}`);
+    texts.add(`${hosts.map(textOnce)} ${ghostKey(past)}`);
     return null;
   };
   await explore(bounds, { ...options, invariant });

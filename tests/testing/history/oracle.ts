@@ -8,17 +8,17 @@ import { Store } from "./store.ts";
 
 /** Whether `operations`, on any keys, can be put into an order. */
 export function canBeOrdered(operations: readonly Operation[]): boolean {
-  return goesOn(operations.filter(({ ok }) => ok !== false), new Store());
+  return shouldContinue(operations.filter(({ ok }) => ok !== false), new Store());
 }
 
-function goesOn(left: readonly Operation[], store: Store): boolean {
+function shouldContinue(left: readonly Operation[], store: Store): boolean {
   if (left.every(({ ok }) => ok === null)) return true; // operations with an unknown outcome may never take effect
   return left.some((next) => {
     const rest = left.filter((operation) => operation !== next);
     if (rest.some((other) => other.return !== null && other.return < next.call)) return false;
     const after = store.copy();
     const output = after.apply(next);
-    return (next.ok === null || agree(next, output)) && goesOn(rest, after);
+    return (next.ok === null || agree(next, output)) && shouldContinue(rest, after);
   });
 }
 

@@ -30,7 +30,7 @@ export interface Simulation {
   /** Whether each seed runs twice to check determinism. */
   readonly twice?: boolean;
   /** The maximum number of seeds, starting at 1. */
-  readonly most: number;
+  readonly limit: number;
 }
 
 /** All states within bounds, breadth first. */
@@ -40,7 +40,7 @@ export interface Exploration {
   /** Whether to keep stale messages, which a correct reducer ignores. */
   readonly keepUseless?: boolean;
   /** The maximum number of states. */
-  readonly most: number;
+  readonly limit: number;
 }
 
 export type Detector = Simulation | Exploration;

@@ -13,7 +13,7 @@ export const MUCH_TOO_LATE: Simulation = {
   profile: "network",
   faults: { reordering: 0.3, delayMs: [1, 200], partitions: 40, transfers: 40 },
   plan: { seconds: 20, clients: 12, nodes: 5, electionMs: 500 },
-  most: 150,
+  limit: 150,
 };
 
 /** Duplicated, delayed and reordered messages, with partitions, crashes and transfers. */
@@ -31,7 +31,7 @@ export const NETWORK: Simulation = {
     syncMs: [20, 100],
   },
   plan: { seconds: 10, clients: 10, nodes: 5, electionMs: 500 },
-  most: 40,
+  limit: 40,
 };
 
 /** Network faults with the Redis workload. */
@@ -55,7 +55,7 @@ export const NETWORK_OF_THREE: Simulation = {
     syncMs: [5, 60],
   },
   plan: { seconds: 10, clients: 10, nodes: 3, electionMs: 500 },
-  most: 40,
+  limit: 40,
 };
 
 /** Elections all the time: messages take as long as an election timeout. */
@@ -64,7 +64,7 @@ export const ELECTIONS_ALL_THE_TIME: Simulation = {
   profile: "network",
   faults: { loss: 0.1, duplication: 0.3, reordering: 0.3, delayMs: [1, 400], crashes: 20, syncMs: [20, 200] },
   plan: { seconds: 20, clients: 3, nodes: 3, electionMs: 500 },
-  most: 40,
+  limit: 40,
 };
 
 /** Constant elections on five nodes, where vote requests arrive after others have voted. */
@@ -79,7 +79,7 @@ export const TWO_NODES: Simulation = {
   profile: "network",
   faults: { partitions: 20, blackouts: 10, crashes: 10 },
   plan: { seconds: 20, clients: 5, nodes: 2, electionMs: 500 },
-  most: 40,
+  limit: 40,
 };
 
 /** Heavy load while leaders are partitioned. */
@@ -88,17 +88,17 @@ export const BUSY: Simulation = {
   profile: "calm",
   faults: { partitions: 30, freezes: 10, transfers: 10, crashes: 10, delayMs: [1, 20] },
   plan: { seconds: 15, clients: 30, leaseReads: true, nodes: 3, electionMs: 1_000 },
-  most: 40,
+  limit: 40,
 };
 
 /** No clients, so that later writes cannot mask a lost message. */
-export const NOBODY_ASKS: Simulation = {
+export const NO_CLIENTS: Simulation = {
   by: "simulator",
   profile: "calm",
   faults: { loss: 0.3, partitions: 10 },
   plan: { seconds: 10, nodes: 3, electionMs: 500 },
   idle: true,
-  most: 40,
+  limit: 40,
 };
 
 /** The membership changes all the time. */
@@ -108,7 +108,7 @@ export const MEMBERS: Simulation = {
   faults: { memberChanges: 60, crashes: 15, partitions: 10, transfers: 20, loss: 0.02 },
   plan: { seconds: 15, clients: 10 },
   compaction: { entries: 20, keep: 5 },
-  most: 40,
+  limit: 40,
 };
 
 /** Membership changes with a durable state machine. */
@@ -120,14 +120,14 @@ export const SLOW_DISKS: Simulation = {
   profile: "crash",
   faults: { crashes: 30, syncMs: [20, 100] },
   plan: { seconds: 10, clients: 20 },
-  most: 40,
+  limit: 40,
 };
 
 /** Crashes during disk writes that take up to an election timeout. */
 export const SLOWER_DISKS: Simulation = { ...SLOW_DISKS, faults: { crashes: 40, syncMs: [50, 400] } };
 
 /** All faults. */
-export const CHAOS: Simulation = { by: "simulator", profile: "chaos", plan: { seconds: 20 }, most: 40 };
+export const CHAOS: Simulation = { by: "simulator", profile: "chaos", plan: { seconds: 20 }, limit: 40 };
 
 /** Frequent snapshots with crashes, slow nodes and partitions. */
 export const SNAPSHOTS: Simulation = {
@@ -136,7 +136,7 @@ export const SNAPSHOTS: Simulation = {
   faults: { partitions: 20, crashes: 20, slowNodes: 20, syncMs: [5, 80] },
   plan: { seconds: 15, clients: 40, nodes: 3, electionMs: 500 },
   compaction: { entries: 5, keep: 1 },
-  most: 40,
+  limit: 40,
 };
 
 /** Crashes while lagging nodes receive snapshots. */
@@ -146,7 +146,7 @@ export const SNAPSHOTS_FOR_OTHERS: Simulation = {
   faults: { partitions: 20, crashes: 80, syncMs: [20, 150] },
   plan: { seconds: 20, clients: 40, nodes: 5, electionMs: 500 },
   compaction: { entries: 60, keep: 0 },
-  most: 40,
+  limit: 40,
 };
 
 /** Durable state machines with frequent blackouts. */
@@ -157,7 +157,7 @@ export const DURABLE_MACHINES: Simulation = {
   plan: { seconds: 15, clients: 40, nodes: 3, electionMs: 500 },
   compaction: { entries: 5, keep: 0 },
   durable: true,
-  most: 40,
+  limit: 40,
 };
 
 /** One of three nodes after the other is cut off, for about three election timeouts each. */
@@ -166,7 +166,7 @@ const CUTS: readonly PlannedEvent[] = [1, 2, 4, 2, 1, 4, 4, 1, 2, 1, 4, 2, 1, 2]
 });
 
 /** Leadership transfers whose target is partitioned for half an election timeout. */
-export const UNHEARD_TRANSFERS: Simulation = {
+export const FAILED_TRANSFERS: Simulation = {
   by: "simulator",
   profile: "calm",
   plan: { seconds: 15, clients: 10, nodes: 3, electionMs: 500 },
@@ -174,25 +174,28 @@ export const UNHEARD_TRANSFERS: Simulation = {
     { type: "partitions", at: 2_000 + 2_000 * i, mask: 1 << (node - 1), forMs: 250 },
     { type: "transfers", at: 2_020 + 2_000 * i, to: node },
   ]),
-  most: 10,
+  limit: 10,
 };
 
 /** Partitioned leaders that still receive client requests. */
-export const CUT_OFF: Simulation = {
+export const PARTITIONS: Simulation = {
   by: "simulator",
   profile: "calm",
   plan: { seconds: 30, clients: 30, nodes: 3, electionMs: 500 },
   events: CUTS,
-  most: 40,
+  limit: 40,
 };
 
 /** Partitioned leaders with lease reads. */
-export const CUT_OFF_LEASES: Simulation = { ...CUT_OFF, plan: { ...CUT_OFF.plan, clients: 60, leaseReads: true } };
+export const PARTITIONS_WITH_LEASES: Simulation = {
+  ...PARTITIONS,
+  plan: { ...PARTITIONS.plan, clients: 60, leaseReads: true },
+};
 
 /** Each node in turn is partitioned shortly after the leader slows down. */
 export const SLOW_LEADERS: Simulation = {
-  ...CUT_OFF,
-  plan: { ...CUT_OFF.plan, clients: 40, leaseReads: true },
+  ...PARTITIONS,
+  plan: { ...PARTITIONS.plan, clients: 40, leaseReads: true },
   events: CUTS.flatMap((cut): readonly PlannedEvent[] => [
     { type: "slowNodes", at: cut.at - 300, node: "leader", delayMs: 450, forMs: 1_500 },
     { ...cut, at: cut.at + 100 },
@@ -204,7 +207,7 @@ export const ELECTIONS_AND_READS: Simulation = {
   ...ELECTIONS_ALL_THE_TIME,
   faults: { ...ELECTIONS_ALL_THE_TIME.faults, partitions: 10, crashes: 10, syncMs: [5, 50] },
   plan: { seconds: 20, clients: 10, nodes: 3, electionMs: 500 },
-  most: 200,
+  limit: 200,
 };
 
 /** Crashes during writes. */
@@ -213,7 +216,7 @@ export const TORN_WRITES: Simulation = {
   profile: "calm",
   faults: { crashes: 90, syncMs: [50, 200] },
   plan: { seconds: 20, clients: 20, nodes: 5 },
-  most: 40,
+  limit: 40,
 };
 
 /** The membership and the leaders change all the time, on slow disks. */
@@ -222,7 +225,7 @@ export const MEMBERS_WHILE_LEADERS_CHANGE: Simulation = {
   profile: "members",
   faults: { memberChanges: 120, crashes: 40, transfers: 120, syncMs: [100, 500] },
   plan: { seconds: 20, clients: 5, electionMs: 1_000 },
-  most: 40,
+  limit: 40,
 };
 
 /** The membership changes all the time, and messages are lost. */
@@ -231,7 +234,7 @@ export const MEMBERS_ON_A_BAD_NETWORK: Simulation = {
   profile: "members",
   faults: { memberChanges: 120, crashes: 60, transfers: 100, syncMs: [50, 300], loss: 0.1, partitions: 20 },
   plan: { seconds: 20, clients: 5, electionMs: 500 },
-  most: 40,
+  limit: 40,
 };
 
 /** Two elections. */
@@ -239,17 +242,17 @@ export const TWO_TERMS: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0 },
   keepUseless: true,
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 /** Three elections. */
-export const THREE_TERMS: Exploration = { by: "model checker", bounds: { terms: 3, proposals: 0 }, most: 1_000_000 };
+export const THREE_TERMS: Exploration = { by: "model checker", bounds: { terms: 3, proposals: 0 }, limit: 1_000_000 };
 
 /** A read, and two elections. */
 export const A_READ: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, reads: 1 },
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 /** A read and a restart: the re-elected leader may receive responses to its earlier heartbeats. */
@@ -257,7 +260,7 @@ export const A_READ_AND_A_RESTART: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, reads: 1, timeouts: 2, crashes: 1, inFlight: 2 },
   keepUseless: true,
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 /** Two reads, and two elections. */
@@ -267,35 +270,35 @@ export const TWO_READS: Exploration = { ...A_READ, bounds: { ...A_READ.bounds, r
 export const SHORT_MESSAGES: Exploration = {
   by: "model checker",
   bounds: { terms: 1, proposals: 1, beats: 1, options: { maxSizePerMsg: 0 } },
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 /** Asynchronous writes and duplicated messages. */
 export const DELAYED_WRITES: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, delayedWrites: true, duplicates: 1, inFlight: 2 },
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 /** Asynchronous writes, which expose a wrong stable index. */
 export const DISKS_BEHIND: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, delayedWrites: true, inFlight: 1 },
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 /** Two nodes leave one after the other, and a proposal. */
 export const TWO_LEAVE: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 1, changes: 2, inFlight: 1, alphabet: [removing(2), removing(3)] },
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 /** Two of three nodes leave together. */
 export const TWO_LEAVE_TOGETHER: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, changes: 1, alphabet: [removing(2, 3)] },
-  most: 1_000_000,
+  limit: 1_000_000,
 };
 
 function removing(...ids: readonly number[]): ConfChange {

@@ -7,9 +7,9 @@ import { explore } from "../../../effects/testing/explore/explore.ts";
 import type { Exploration, Found } from "./detector.ts";
 
 /** Explores until an invariant is violated or a goal proves unreachable. */
-export async function hunt({ bounds, keepUseless, most }: Exploration): Promise<Found> {
+export async function runDetector({ bounds, keepUseless, limit }: Exploration): Promise<Found> {
   const { counterexample, exhausted, goals, states: count } = await explore(bounds, {
-    maxStates: most,
+    maxStates: limit,
     keepUseless,
   });
   if (counterexample !== null) return { check: counterexample.check, sentence: counterexample.sentence, count };

@@ -16,11 +16,11 @@ import type { Found, Simulation } from "./detector.ts";
 const nobody = { start: () => {}, settle: () => Promise.resolve(), conclude: () => Promise.resolve() };
 
 /** Runs consecutive seeds until a check fails. */
-export async function hunt(simulation: Simulation): Promise<Found> {
-  const { compaction, durable, events, faults, idle, most, plan, profile, scripts, twice } = simulation;
+export async function runDetector(simulation: Simulation): Promise<Found> {
+  const { compaction, durable, events, faults, idle, limit, plan, profile, scripts, twice } = simulation;
   const workload = idle === true ? () => nobody : scripts === true ? scriptWorkload : clientWorkload;
   const run = (plan: Plan): Promise<RunOutcome> => runPlan(kvApp({ durable }), plan, { workload });
-  for (let seed = 1; seed <= most; seed++) {
+  for (let seed = 1; seed <= limit; seed++) {
     const drawn = makePlan(seed, { ...plan, faults: { ...PROFILES[profile], ...faults } });
     const made = { ...drawn, compaction: compaction ?? drawn.compaction, events: events ?? drawn.events };
     const { failure, hash } = await run(made);
@@ -30,5 +30,5 @@ export async function hunt(simulation: Simulation): Promise<Found> {
     if (again.hash === hash) continue;
     return { check: "One seed is one run", sentence: `it was ${hash}, and then ${again.hash}`, count: seed };
   }
-  return { check: null, sentence: "", count: most };
+  return { check: null, sentence: "", count: limit };
 }

@@ -8,20 +8,20 @@ import type { Detector, Found } from "./detector.ts";
 import { type Mutant, patchesOf } from "./mutant.ts";
 
 /** Runs the mutant's detector with the mutant applied. */
-export function huntFor(mutant: Mutant, copy: SourceCopy): Promise<Found> {
-  return copy.whilePatched(patchesOf(mutant), () => hunt(mutant.detector, copy));
+export function detectMutant(mutant: Mutant, copy: SourceCopy): Promise<Found> {
+  return copy.whilePatched(patchesOf(mutant), () => runDetector(mutant.detector, copy));
 }
 
-/** The control: runs the detector without the mutant for `most` seeds or states. */
-export function huntForNothing(
-  { circumstances = [], detector }: Mutant,
-  most: number,
+/** The control: runs the detector without the mutant for `limit` seeds or states. */
+export function runControl(
+  { preconditions = [], detector }: Mutant,
+  limit: number,
   copy: SourceCopy,
 ): Promise<Found> {
-  return copy.whilePatched(circumstances, () => hunt({ ...detector, most }, copy));
+  return copy.whilePatched(preconditions, () => runDetector({ ...detector, limit }, copy));
 }
 
-async function hunt(detector: Detector, copy: SourceCopy): Promise<Found> {
+async function runDetector(detector: Detector, copy: SourceCopy): Promise<Found> {
   const { code, signal, success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
       "run",

@@ -19,17 +19,17 @@ export interface Mutant extends Patch {
   /** Whether the bug is in the reducer or the shell. */
   readonly area: "protocol" | "shell";
   /** The bug, and any known real occurrence. */
-  readonly story: string;
+  readonly description: string;
   /** Further patches, for a bug that several guards prevent. */
   readonly also?: readonly Patch[];
   /** Harmless patches needed to expose the bug. The control run has them too. */
-  readonly circumstances?: readonly Patch[];
+  readonly preconditions?: readonly Patch[];
   readonly detector: Detector;
   /** Name prefixes of the checks that may catch the bug. */
   readonly expected: readonly string[];
 }
 
 /** All places that a mutant changes. */
-export function patchesOf({ also = [], circumstances = [], file, find, replace }: Mutant): readonly Patch[] {
-  return [{ file, find, replace }, ...also, ...circumstances];
+export function patchesOf({ also = [], preconditions = [], file, find, replace }: Mutant): readonly Patch[] {
+  return [{ file, find, replace }, ...also, ...preconditions];
 }

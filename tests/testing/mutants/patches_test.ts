@@ -29,5 +29,5 @@ test("a patch that does not fit, or fits twice, is an error", () => {
 test("there are at least 45 mutants, with unique names and descriptions", () => {
   assertGreaterOrEqual(MUTANTS.length, 45);
   assertEquals(new Set(MUTANTS.map(({ name }) => name)).size, MUTANTS.length);
-  assertEquals(new Set(MUTANTS.map(({ story }) => story)).size, MUTANTS.length);
+  assertEquals(new Set(MUTANTS.map(({ description }) => description)).size, MUTANTS.length);
 });

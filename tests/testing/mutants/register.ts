@@ -7,7 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import { isGranted, testsThatNeed } from "../../permissions.ts";
 import { SourceCopy } from "./copy.ts";
 import type { Found } from "./detector.ts";
-import { huntFor, huntForNothing } from "./hunts.ts";
+import { detectMutant, runControl } from "./hunts.ts";
 import type { Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 import { isThorough } from "../../long.ts";
@@ -28,20 +28,20 @@ export function registerTests(area: Mutant["area"]): void {
   for (const mutant of mutants) {
     test(`the mutant ${mutant.name} is caught`, async () => {
       copy ??= SourceCopy.make();
-      const found = await huntFor(mutant, copy);
-      assert(found.check !== null, `${mutant.name} was not caught: ${mutant.story}`);
+      const found = await detectMutant(mutant, copy);
+      assert(found.check !== null, `${mutant.name} was not caught: ${mutant.description}`);
       assert(
         isExpected(mutant, found),
         `${mutant.name} was caught by another check. ${found.check}: ${found.sentence}`,
       );
-      const key = JSON.stringify([mutant.detector, mutant.circumstances]);
+      const key = JSON.stringify([mutant.detector, mutant.preconditions]);
       needed.set(key, [mutant, Math.max(needed.get(key)?.[1] ?? 0, found.count)]);
     });
   }
   test(`the detectors pass on the unmodified source (${area})`, async () => {
     copy ??= SourceCopy.make();
-    for (const [mutant, most] of needed.values()) {
-      const { check, sentence } = await huntForNothing(mutant, most, copy);
+    for (const [mutant, limit] of needed.values()) {
+      const { check, sentence } = await runControl(mutant, limit, copy);
       assertEquals(check, null, `${check}: ${sentence}`);
     }
     copy.remove();

@@ -73,7 +73,7 @@ test("a cut link drops the handshake", () =>
   withNetwork(async (network, nodes) => {
     partition(network, [1], [2]);
     const near = await Side.dial(network.addressOf(2));
-    nodes.keep(near);
+    nodes.copyToLog(near);
     await near.say("1");
     const far = await nodes.accept(2);
     await lost(network, 1);
@@ -138,7 +138,7 @@ test("a node that does not run cannot be reached through its proxy either", () =
   withNetwork(async (network, nodes) => {
     nodes.stop(2);
     const near = await Side.dial(network.addressOf(2));
-    nodes.keep(near);
+    nodes.copyToLog(near);
     assertEquals(await near.hear(1), "");
   }));
 
@@ -238,7 +238,7 @@ class Nodes {
   readonly #sides: Side[] = [];
   readonly targets = new Map([...this.#listeners].map(([id, { addr }]) => [id, `127.0.0.1:${addr.port}`]));
 
-  keep(side: Side): void {
+  copyToLog(side: Side): void {
     this.#sides.push(side);
   }
 
@@ -272,7 +272,7 @@ async function connect(
   [from, to]: readonly [number, number],
 ): Promise<readonly [Side, Side]> {
   const near = await Side.dial(network.addressOf(to));
-  nodes.keep(near);
+  nodes.copyToLog(near);
   await near.say(String(from));
   const far = await nodes.accept(to);
   assertEquals(await far.hear(1), String(from));

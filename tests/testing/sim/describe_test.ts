@@ -92,13 +92,13 @@ Deno.test("every generated event has a description", () => {
 Deno.test("a report shows the end of the trace, and the shrunk failure only if it differs", () => {
   const story = Array.from({ length: 100 }, (_, i) => `line ${i}`);
   const failure = { check: "Log Matching", sentence: "they differ", at: 3_210, story };
-  const alone = tellFailure({ seed: 17, failure, repeat: "do it", smallest: null });
-  assertEquals(alone.slice(0, 3), [
+  const reference = tellFailure({ seed: 17, failure, repeat: "do it", smallest: null });
+  assertEquals(reference.slice(0, 3), [
     'Seed 17: At 3.21 s "Log Matching" was violated: they differ.',
     "To repeat it: do it",
     "What happened last:",
   ]);
-  assertEquals([alone.length, alone.at(-1)], [28, "  line 99"]);
+  assertEquals([reference.length, reference.at(-1)], [28, "  line 99"]);
   const smaller = { ...failure, sentence: "they still differ", at: 100, story: [] };
   const told = tellFailure({
     seed: 17,

@@ -13,7 +13,7 @@ import type { ColumnFamily, KvAnswer, KvCommand, KvQuery, KvReply, Pair } from "
 import type { Status } from "../../../effects/runtime/node/raft_node.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { NoAnswer } from "../../../effects/testing/sim/clients/requests.ts";
-import type { KvNode, SimulatedCluster } from "../../../effects/testing/sim/simulated_cluster.ts";
+import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import type { StoreClient } from "./scripts.ts";
 import { HEARTBEAT_MS } from "./setup.ts";
 

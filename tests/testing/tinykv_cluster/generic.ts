@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
-import type { SimulatedCluster } from "../../../effects/testing/sim/simulated_cluster.ts";
+import type { SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { Client } from "./client.ts";
 import { ELECTION_MS, seeds, withCluster } from "./setup.ts";
 import { longTest } from "../../long.ts";

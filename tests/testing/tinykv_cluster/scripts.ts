@@ -32,8 +32,8 @@ export interface LogStatus {
 }
 
 /** The maximum number of polls and the delay between them. */
-const LOOKS = 1_200;
-const LOOK_MS = 50;
+const MAX_POLLS = 1_200;
+const POLL_MS = 50;
 
 /** TestOnePartition2B, with five nodes: a minority neither writes nor reads, and catches up when the partition heals. */
 export async function onePartition(cluster: Cluster, client: StoreClient): Promise<void> {
@@ -107,7 +107,7 @@ export async function oneSnapshot(cluster: Cluster, client: StoreClient): Promis
 }
 
 async function leaderOf(cluster: Cluster): Promise<NodeId> {
-  const leader = await cluster.leader({ timeoutMs: LOOKS * LOOK_MS });
+  const leader = await cluster.leader({ timeoutMs: MAX_POLLS * POLL_MS });
   assert(O.isSome(leader), "there is a leader");
   return leader.value;
 }
@@ -137,9 +137,9 @@ async function mustHave(
 }
 
 async function until({ clock }: Cluster, what: string, test: () => Promise<boolean>): Promise<void> {
-  for (let look = 0; look < LOOKS; look++) {
+  for (let look = 0; look < MAX_POLLS; look++) {
     if (await test()) return;
-    await wait(LOOK_MS, clock);
+    await wait(POLL_MS, clock);
   }
   assert(false, `Waited in vain until ${what}.`);
 }

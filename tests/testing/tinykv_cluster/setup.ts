@@ -11,7 +11,7 @@ import { assert } from "@std/assert";
 import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import type { Plan } from "../../../effects/testing/sim/plan/plan.ts";
-import { runScript, type SimulatedCluster } from "../../../effects/testing/sim/simulated_cluster.ts";
+import { runScript, type SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { budget } from "../../core/properties/run.ts";
 
 /** Milliseconds of the shortest election timeout. */

@@ -12,7 +12,7 @@ import { addTallies, emptyTally } from "../../../effects/testing/sim/observe/tal
 import { CALM, type Faults } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
-import type { KvNode, SimulatedCluster } from "../../../effects/testing/sim/simulated_cluster.ts";
+import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { some } from "../../either.ts";
 import { Client } from "./client.ts";
 import { assertGood, DELAYS, ELECTION_MS, seeds, withCluster } from "./setup.ts";

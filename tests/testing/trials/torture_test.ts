@@ -15,7 +15,7 @@ import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.t
 import { decodeHistory, type Operation } from "../../../effects/testing/history/mod.ts";
 import { ProcessCluster } from "../../../effects/testing/processes/cluster.ts";
 import { CLUSTER_FAULTS } from "../../../effects/testing/trials/faults.ts";
-import { missingInTheEnd, runTrial } from "../../../effects/testing/trials/trial.ts";
+import { findLostWrites, runTrial } from "../../../effects/testing/trials/trial.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { fakeCluster, inFolder } from "../processes/fake.ts";
@@ -107,12 +107,12 @@ Deno.test("the writes of all rounds are verified after the last round", async ()
   const report = await clock.waitFor(runTrial(options));
   assertEquals([report.rounds, report.failures], [3, []]);
   const appends = [append("a;"), append("b;")];
-  assertEquals(await clock.waitFor(missingInTheEnd(options, appends)), [
+  assertEquals(await clock.waitFor(findLostWrites(options, appends)), [
     "never: a; was acknowledged but is missing.",
     "never: b; was acknowledged but is missing.",
   ]);
   await cluster.kill(...cluster.ids);
-  const later = await clock.waitFor(missingInTheEnd({ ...options, recoveryMs: 10 }, appends));
+  const later = await clock.waitFor(findLostWrites({ ...options, recoveryMs: 10 }, appends));
   assertEquals(later, ["never could not be read in the end."]);
 });
 

@@ -7,7 +7,7 @@ import { assertLess } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/mod.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
-import { runScript, type SimulatedCluster } from "../../../effects/testing/sim/simulated_cluster.ts";
+import { runScript, type SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { times } from "../../long.ts";
 

@@ -12,7 +12,7 @@ import type { Random } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { sessionName } from "../session_name.ts";
 import type { Transport } from "../transport.ts";
-import type { MemoryNetwork, MemoryWires } from "./memory_parts.ts";
+import type { MemoryNetwork, NetworkInternals } from "./memory_parts.ts";
 import { OpenMemoryTransport } from "./memory_transport.ts";
 import {
   Conditions,
@@ -24,7 +24,7 @@ import {
   type Where,
 } from "./network_conditions.ts";
 
-export class MemoryFabric implements MemoryNetwork, MemoryWires {
+export class MemoryFabric implements MemoryNetwork, NetworkInternals {
   readonly conditions: Conditions;
   readonly faults: NetworkFaults = { lost: 0, doubled: 0, overtaken: 0 };
   readonly #open = new Map<Address, OpenMemoryTransport>();

@@ -17,7 +17,7 @@ import { DEFAULT_LIMITS } from "../limits.ts";
 import { identity, match } from "../tcp/handshake.ts";
 import { PendingRequests } from "../tcp/pending_requests.ts";
 import type { WhyUnsent } from "../transport.ts";
-import type { MemoryPeer, MemoryWires } from "./memory_parts.ts";
+import type { MemoryPeer, NetworkInternals } from "./memory_parts.ts";
 import { MemoryPath } from "./memory_path.ts";
 import type { Parcel } from "./network_conditions.ts";
 
@@ -33,7 +33,7 @@ interface Queued {
 }
 
 export class MemoryLink implements LinkState {
-  readonly #network: MemoryWires;
+  readonly #network: NetworkInternals;
   readonly #from: MemoryPeer;
   readonly #peer: { readonly id: NodeId; readonly address: Address };
   #target: Option<MemoryPeer> = O.none;
@@ -43,21 +43,21 @@ export class MemoryLink implements LinkState {
   #endAttempt: () => void = () => {};
   #retry: Option<Cancel> = O.none;
   /** Cancels the delivery of each message in flight. */
-  readonly #onTheWay = new Set<Cancel>();
+  readonly #inFlight = new Set<Cancel>();
   #queue: Queued[] = [];
   #bytes = 0;
   #isClosed = false;
   readonly #writer = new Writer();
-  readonly #there: MemoryPath;
-  readonly #back: MemoryPath;
+  readonly #outbound: MemoryPath;
+  readonly #inbound: MemoryPath;
 
   /** Connects `from` to `peer` and reconnects whenever the connection breaks. */
-  constructor(network: MemoryWires, from: MemoryPeer, peer: { readonly id: NodeId; readonly address: Address }) {
+  constructor(network: NetworkInternals, from: MemoryPeer, peer: { readonly id: NodeId; readonly address: Address }) {
     this.#network = network;
     this.#from = from;
     this.#peer = peer;
-    this.#there = new MemoryPath(network, from.id, peer.id);
-    this.#back = new MemoryPath(network, peer.id, from.id);
+    this.#outbound = new MemoryPath(network, from.id, peer.id);
+    this.#inbound = new MemoryPath(network, peer.id, from.id);
     from.count.of(peer.id);
     this.#connect();
   }
@@ -104,14 +104,14 @@ export class MemoryLink implements LinkState {
     this.#bytes = 0;
     this.#from.count.of(this.id).sent += queue.length;
     this.#from.reachability.restored(this.id);
-    const together: Bytes[] = [];
+    const batch: Bytes[] = [];
     for (const { bytes, parcel } of queue) {
-      this.#there.fate(parcel, (late) => {
-        if (late) this.#travel(this.#there, true, () => this.#deliver([bytes]));
-        else together.push(bytes);
+      this.#outbound.forEachCopy(parcel, (late) => {
+        if (late) this.#transmit(this.#outbound, true, () => this.#deliver([bytes]));
+        else batch.push(bytes);
       });
     }
-    if (together.length > 0) this.#travel(this.#there, false, () => this.#deliver(together));
+    if (batch.length > 0) this.#transmit(this.#outbound, false, () => this.#deliver(batch));
   }
 
   async request(payload: Bytes, signal: AbortSignal, unsent?: (why: WhyUnsent) => void): Promise<Option<Bytes>> {
@@ -123,8 +123,8 @@ export class MemoryLink implements LinkState {
     }
     return await requests.add(signal, (id) => {
       const copy = payload.slice();
-      this.#there.fate({ type: "Request" }, (late) => {
-        this.#travel(this.#there, late, () => this.#ask(id, copy.slice(), requests));
+      this.#outbound.forEachCopy({ type: "Request" }, (late) => {
+        this.#transmit(this.#outbound, late, () => this.#deliverRequest(id, copy.slice(), requests));
       });
       return true;
     });
@@ -137,21 +137,21 @@ export class MemoryLink implements LinkState {
 
   hangUp(): void {
     const connection = this.#connection;
-    if (this.#back.isCut) return;
-    this.#network.clock.soon(() => connection === this.#connection && this.#broke());
+    if (this.#inbound.isCut) return;
+    this.#network.clock.soon(() => connection === this.#connection && this.#disconnect());
   }
 
   close(): void {
     this.#isClosed = true;
     this.#endAttempt();
-    this.#broke();
+    this.#disconnect();
   }
 
   #connect(): void {
     this.#cancelRetry();
     this.#attempt = O.some(
       new Promise((resolve) => {
-        const cancel = this.#network.clock.after(this.#there.delay() + this.#back.delay(), () => {
+        const cancel = this.#network.clock.after(this.#outbound.delay() + this.#inbound.delay(), () => {
           this.#endAttempt();
           this.#tryToConnect();
         });
@@ -168,16 +168,16 @@ export class MemoryLink implements LinkState {
     const { id, address } = this;
     const from = this.#from;
     const target = this.#network.at(address);
-    if (O.isNone(target) || this.#there.isCut || this.#back.isCut) return this.#later(RETRY_MS);
-    const refusal = introduceEachOther(from, id, target.value);
-    if (E.isLeft(refusal)) return this.#later(REFUSED_RETRY_MS);
+    if (O.isNone(target) || this.#outbound.isCut || this.#inbound.isCut) return this.#retryAfter(RETRY_MS);
+    const refusal = handshake(from, id, target.value);
+    if (E.isLeft(refusal)) return this.#retryAfter(REFUSED_RETRY_MS);
     this.#target = target;
     this.#requests = new PendingRequests();
     from.reachability.restored(id);
     target.value.called(from.introduce(id, "messages"), this);
   }
 
-  #later(ms: number): void {
+  #retryAfter(ms: number): void {
     this.#retry = O.some(this.#network.clock.after(ms, () => this.#connect()));
   }
 
@@ -186,12 +186,12 @@ export class MemoryLink implements LinkState {
     this.#retry = O.none;
   }
 
-  #broke(): void {
+  #disconnect(): void {
     this.#cancelRetry();
     const wasConnected = this.connected;
     this.#connection++;
-    for (const cancel of this.#onTheWay) cancel();
-    this.#onTheWay.clear();
+    for (const cancel of this.#inFlight) cancel();
+    this.#inFlight.clear();
     this.#target = O.none;
     this.#from.count.of(this.id).dropped += this.#queue.length;
     this.#queue = [];
@@ -199,21 +199,21 @@ export class MemoryLink implements LinkState {
     this.#requests.end();
     if (this.#isClosed) return;
     if (wasConnected) this.#from.reachability.lost(this.id);
-    this.#later(RETRY_MS);
+    this.#retryAfter(RETRY_MS);
   }
 
   // Messages in flight are lost when the connection breaks.
-  #travel(way: MemoryPath, late: boolean, arrive: () => void): void {
+  #transmit(path: MemoryPath, late: boolean, arrive: () => void): void {
     if (this.#isClosed) return;
-    const cancel = way.travel(late, () => {
-      this.#onTheWay.delete(cancel);
-      if (!way.isCut) arrive();
+    const cancel = path.transmit(late, () => {
+      this.#inFlight.delete(cancel);
+      if (!path.isCut) arrive();
     });
-    this.#onTheWay.add(cancel);
+    this.#inFlight.add(cancel);
   }
 
   #deliver(batch: readonly Bytes[]): void {
-    const target = this.#present();
+    const target = this.#liveTarget();
     if (target === null) return;
     const messages: PeerMessage[] = [];
     for (const bytes of batch) {
@@ -226,20 +226,20 @@ export class MemoryLink implements LinkState {
     target.handler.receive(this.#from.id, messages, () => this.#violate(target));
   }
 
-  #ask(id: number, payload: Bytes, requests: PendingRequests): void {
-    const target = this.#present();
+  #deliverRequest(id: number, payload: Bytes, requests: PendingRequests): void {
+    const target = this.#liveTarget();
     if (target === null) return;
     const respond = (answer: Option<Bytes>) => {
       if (target.closed) return;
-      this.#back.fate({ type: "Response" }, (late) => {
-        this.#travel(this.#back, late, () => void requests.settle(id, answer));
+      this.#inbound.forEachCopy({ type: "Response" }, (late) => {
+        this.#transmit(this.#inbound, late, () => void requests.settle(id, answer));
       });
     };
     const asked = new Promise<Bytes>((resolve) => resolve(target.handler.request(this.#from.id, payload)));
     asked.then((answer) => respond(O.some(answer.slice())), () => respond(O.none));
   }
 
-  #present(): MemoryPeer | null {
+  #liveTarget(): MemoryPeer | null {
     const target = this.#target;
     if (O.isNone(target)) return null;
     if (!target.value.closed) return target.value;
@@ -254,7 +254,7 @@ export class MemoryLink implements LinkState {
 }
 
 /** Runs the handshake in both directions. A refusal counts as a violation on the node that refuses. */
-function introduceEachOther(
+function handshake(
   from: MemoryPeer,
   to: NodeId,
   target: MemoryPeer,
@@ -263,17 +263,17 @@ function introduceEachOther(
   target.greetedBy(theirs);
   const answer = target.introduce(from.id, "messages");
   return firstLeft(
-    () => judged(target, match(answer, theirs)),
-    () => judged(target, target.handler.admit(identity(theirs))),
-    () => judged(from, match(theirs, answer)),
-    () => judged(from, from.handler.admit(identity(answer))),
+    () => countRefusal(target, match(answer, theirs)),
+    () => countRefusal(target, target.handler.admit(identity(theirs))),
+    () => countRefusal(from, match(theirs, answer)),
+    () => countRefusal(from, from.handler.admit(identity(answer))),
   );
 }
 
-function judged(judge: MemoryPeer, judgement: E.Either<string, unknown>): E.Either<string, void> {
-  if (E.isRight(judgement)) return E.right(undefined);
-  judge.count.violations++;
-  return judgement;
+function countRefusal(node: MemoryPeer, result: E.Either<string, unknown>): E.Either<string, void> {
+  if (E.isRight(result)) return E.right(undefined);
+  node.count.violations++;
+  return result;
 }
 
 function firstLeft(...steps: readonly (() => E.Either<string, void>)[]): E.Either<string, void> {

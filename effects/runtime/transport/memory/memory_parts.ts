@@ -37,7 +37,7 @@ export interface MemoryNetwork {
 }
 
 /** The network as its transports and links use it. */
-export interface MemoryWires {
+export interface NetworkInternals {
   readonly clock: Clock;
   readonly random: Pick<Random, "next">;
   readonly conditions: Conditions;
@@ -64,11 +64,11 @@ export interface MemoryPeer {
   /** Reports an incoming handshake, even if the connection is then refused. */
   greetedBy(caller: Introduction): void;
   /** A peer has connected over `link`. */
-  called(introduction: Introduction, link: MemoryCaller): void;
+  called(introduction: Introduction, link: InboundLink): void;
 }
 
 /** A link, as the node at its other end sees it. */
-export interface MemoryCaller {
+export interface InboundLink {
   /** Closes the connection from the remote end. Goes unnoticed if the return path is cut. */
   hangUp(): void;
 }

@@ -5,18 +5,18 @@
  */
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Cancel } from "../../clock/clock.ts";
-import type { MemoryWires } from "./memory_parts.ts";
+import type { NetworkInternals } from "./memory_parts.ts";
 import type { Parcel } from "./network_conditions.ts";
 
 export class MemoryPath {
-  readonly #fabric: MemoryWires;
+  readonly #fabric: NetworkInternals;
   readonly #from: NodeId;
   readonly #to: NodeId;
   // Keeps delivery in FIFO order, except for messages chosen for reordering.
   #lastArrival = 0;
 
   constructor(
-    fabric: MemoryWires,
+    fabric: NetworkInternals,
     from: NodeId,
     to: NodeId,
   ) {
@@ -36,7 +36,7 @@ export class MemoryPath {
   }
 
   /** Applies loss and duplication: calls `go` once per surviving copy, with `late` set if that copy is reordered. */
-  fate(parcel: Parcel, go: (late: boolean) => void): void {
+  forEachCopy(parcel: Parcel, go: (late: boolean) => void): void {
     const { conditions, faults, random } = this.#fabric;
     if (!this.#fabric.passes(this.#from, this.#to, parcel)) return;
     const { loss, duplication, reordering } = conditions.of(this.#from, this.#to);
@@ -51,7 +51,7 @@ export class MemoryPath {
   }
 
   /** Calls `arrive` after the link's latency. The caller checks whether the link was cut meanwhile. */
-  travel(late: boolean, arrive: () => void): Cancel {
+  transmit(late: boolean, arrive: () => void): Cancel {
     const { clock, random, conditions } = this.#fabric;
     let at = clock.now() + this.delay();
     if (late) at += random.next() * conditions.of(this.#from, this.#to).lateMs;

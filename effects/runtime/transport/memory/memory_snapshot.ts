@@ -11,10 +11,10 @@ import type { SnapshotFile, SnapshotReceiver } from "../../storage/storage.ts";
 import { decode, encode, readPeerMessage, writeMessage } from "../../wire/mod.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import type { MemoryLink } from "./memory_link.ts";
-import type { MemoryPeer, MemoryWires } from "./memory_parts.ts";
+import type { MemoryPeer, NetworkInternals } from "./memory_parts.ts";
 
 /** A snapshot to send, with its sender and link. */
-export interface MemoryShipment {
+export interface SnapshotTransfer {
   readonly from: MemoryPeer;
   readonly link: MemoryLink;
   readonly message: InstallSnapshot;
@@ -28,12 +28,12 @@ type Outcome = { readonly type: "Arrived" | "Declined" } | { readonly type: "Bro
 
 /** Sends a snapshot; resolves with whether all of it arrived. */
 export async function sendSnapshotInMemory(
-  network: MemoryWires,
-  shipment: MemoryShipment,
+  network: NetworkInternals,
+  transfer: SnapshotTransfer,
   signal: AbortSignal,
 ): Promise<boolean> {
   for (let failures = 0, furthest = -1; !signal.aborted && failures < DEFAULT_LIMITS.snapshotAttempts;) {
-    const outcome = await send(network, shipment, signal);
+    const outcome = await send(network, transfer, signal);
     if (outcome.type !== "Broken") return outcome.type === "Arrived";
     failures = outcome.offset > furthest ? 1 : failures + 1;
     furthest = Math.max(furthest, outcome.offset);
@@ -42,12 +42,12 @@ export async function sendSnapshotInMemory(
   return false;
 }
 
-async function send(network: MemoryWires, shipment: MemoryShipment, signal: AbortSignal): Promise<Outcome> {
-  const { from, link, message, file } = shipment;
+async function send(network: NetworkInternals, transfer: SnapshotTransfer, signal: AbortSignal): Promise<Outcome> {
+  const { from, link, message, file } = transfer;
   const target = O.toNullable(link.other);
-  if (target === null || !passes(network, shipment, 0)) return { type: "Broken", offset: -1 };
+  if (target === null || !passes(network, transfer, 0)) return { type: "Broken", offset: -1 };
   await target.finishing.get(from.id);
-  await travel(network, shipment, signal);
+  await transmit(network, transfer, signal);
   const copy = decode(encode(message, writeMessage), readPeerMessage);
   if (E.isLeft(copy) || copy.right.type !== "InstallSnapshot") return { type: "Declined" };
   const received = copy.right;
@@ -57,14 +57,14 @@ async function send(network: MemoryWires, shipment: MemoryShipment, signal: Abor
   if (E.isLeft(accepted)) return { type: "Declined" };
   const receiver = accepted.right;
   const { offset } = receiver;
-  if (!await stream(network, shipment, { target, receiver }, signal)) {
+  if (!await stream(network, transfer, { target, receiver }, signal)) {
     receiver.pause();
     return { type: "Broken", offset };
   }
-  const isComplete = await finish(target, shipment, receiver, received);
-  await travel(network, shipment, signal);
-  const isHeard = !network.conditions.isCut(link.id, from.id) && !signal.aborted;
-  return isComplete && isHeard ? { type: "Arrived" } : { type: "Broken", offset };
+  const isComplete = await finish(target, transfer, receiver, received);
+  await transmit(network, transfer, signal);
+  const isAcknowledged = !network.conditions.isCut(link.id, from.id) && !signal.aborted;
+  return isComplete && isAcknowledged ? { type: "Arrived" } : { type: "Broken", offset };
 }
 
 /** The sender sees an exception in the receiver as a broken connection, as it would over TCP. */
@@ -83,20 +83,20 @@ interface Receiving {
 
 // Returns false if the connection broke.
 async function stream(
-  network: MemoryWires,
-  shipment: MemoryShipment,
+  network: NetworkInternals,
+  transfer: SnapshotTransfer,
   { target, receiver }: Receiving,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { from, link, file } = shipment;
+  const { from, link, file } = transfer;
   const buffer = new Uint8Array(DEFAULT_LIMITS.chunkBytes);
   for (let at = receiver.offset; at < file.size;) {
     const length = file.read(buffer.subarray(0, Math.min(buffer.length, file.size - at)), at);
     const { snapshotBytesPerMs, snapshotBreaks } = network.conditions.of(from.id, link.id);
     await wait(length / snapshotBytesPerMs, network.clock, signal);
     const breaks = snapshotBreaks > 0 && network.random.next() < snapshotBreaks;
-    const isThere = O.toNullable(link.other) === target && !target.closed && passes(network, shipment, at);
-    if (length === 0 || breaks || signal.aborted || !isThere) return false;
+    const isConnected = O.toNullable(link.other) === target && !target.closed && passes(network, transfer, at);
+    if (length === 0 || breaks || signal.aborted || !isConnected) return false;
     if (attempt(() => (receiver.write(buffer.slice(0, length)), true)) === null) return false;
     at += length;
   }
@@ -105,7 +105,7 @@ async function stream(
 
 async function finish(
   target: MemoryPeer,
-  { from }: MemoryShipment,
+  { from }: SnapshotTransfer,
   receiver: SnapshotReceiver,
   message: InstallSnapshot,
 ): Promise<boolean> {
@@ -123,11 +123,11 @@ async function finish(
   }
 }
 
-function passes(network: MemoryWires, { from, link }: MemoryShipment, offset: number): boolean {
+function passes(network: NetworkInternals, { from, link }: SnapshotTransfer, offset: number): boolean {
   return network.passes(from.id, link.id, { type: "SnapshotChunk", offset }) &&
     !network.conditions.isCut(link.id, from.id);
 }
 
-function travel(network: MemoryWires, { from, link }: MemoryShipment, signal: AbortSignal): Promise<void> {
+function transmit(network: NetworkInternals, { from, link }: SnapshotTransfer, signal: AbortSignal): Promise<void> {
   return wait(network.conditions.of(from.id, link.id).mostDelayMs, network.clock, signal);
 }

@@ -16,7 +16,7 @@ import { Reachability } from "../reachability.ts";
 import { type ConnectionKind, greeted, type Introduction } from "../tcp/handshake.ts";
 import type { LocalNode, OpenTransport, PeerCounters, TransportHandler, WhyUnsent } from "../transport.ts";
 import { MemoryLink } from "./memory_link.ts";
-import type { MemoryCaller, MemoryPeer, MemoryWires } from "./memory_parts.ts";
+import type { InboundLink, MemoryPeer, NetworkInternals } from "./memory_parts.ts";
 import { sendSnapshotInMemory } from "./memory_snapshot.ts";
 
 export interface MemoryMember {
@@ -27,19 +27,19 @@ export interface MemoryMember {
 }
 
 export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
-  readonly #network: MemoryWires;
+  readonly #network: NetworkInternals;
   readonly #member: MemoryMember;
   readonly count = new Counters();
   readonly reachability: Reachability;
   readonly finishing = new Map<NodeId, Promise<void>>();
   readonly #links = new Map<NodeId, MemoryLink>();
   // Inbound connections, by peer.
-  readonly #inbound = new Map<NodeId, MemoryCaller>();
-  readonly #shipments = new InOrder();
+  readonly #inbound = new Map<NodeId, InboundLink>();
+  readonly #transfers = new InOrder();
   #peers: ReadonlyMap<NodeId, Address> = new Map();
   readonly #closing = new AbortController();
 
-  constructor(network: MemoryWires, member: MemoryMember) {
+  constructor(network: NetworkInternals, member: MemoryMember) {
     this.#network = network;
     this.#member = member;
     this.reachability = new Reachability(network.clock, DEFAULT_LIMITS.unreachableEveryMs, (peer) => {
@@ -68,7 +68,7 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
     if (this.closed) return;
     for (const id of this.#peers.keys()) if (!addresses.has(id)) this.#drop(id);
     this.#peers = new Map(addresses);
-    for (const [id, address] of addresses) this.#reach(id, address);
+    for (const [id, address] of addresses) this.#connectTo(id, address);
   }
 
   send(message: PeerMessage): void {
@@ -99,7 +99,7 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
     const link = this.#links.get(message.to);
     if (link === undefined) return Promise.resolve(false);
     const both = AbortSignal.any([signal, this.#closing.signal]);
-    return this.#shipments.run(message.to, () => {
+    return this.#transfers.run(message.to, () => {
       return sendSnapshotInMemory(this.#network, { from: this, link, message, file }, both);
     });
   }
@@ -135,13 +135,13 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
   }
 
   /** Accepts an inbound connection. An unlisted peer is dialed back at the address it advertises. */
-  called({ from, address }: Introduction, link: MemoryCaller): void {
+  called({ from, address }: Introduction, link: InboundLink): void {
     this.#inbound.set(from, link);
-    if (!this.#peers.has(from) && O.isSome(address)) this.#reach(from, address.value);
+    if (!this.#peers.has(from) && O.isSome(address)) this.#connectTo(from, address.value);
     this.#links.get(from)?.wake();
   }
 
-  #reach(id: NodeId, address: Address): void {
+  #connectTo(id: NodeId, address: Address): void {
     if (id === this.id) return;
     const link = this.#links.get(id);
     if (link?.address === address) return;

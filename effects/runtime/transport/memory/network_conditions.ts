@@ -97,12 +97,12 @@ export class Conditions {
   }
 
   of(from: NodeId, to: NodeId): LinkConditions {
-    const way = `${from} ${to}`;
-    let conditions = this.#known.get(way);
+    const path = `${from} ${to}`;
+    let conditions = this.#known.get(path);
     if (conditions === undefined) {
       const holding = this.#rules.filter(({ where }) => (where.from ?? from) === from && (where.to ?? to) === to);
       conditions = holding.reduce((sum, rule): LinkConditions => ({ ...sum, ...rule.conditions }), this.#base);
-      this.#known.set(way, conditions);
+      this.#known.set(path, conditions);
     }
     return conditions;
   }

@@ -23,6 +23,6 @@ export interface SeedResult {
 }
 
 /** A worker's answer to a seed. */
-export type Ran =
+export type WorkerReply =
   | { readonly type: "Ran"; readonly result: SeedResult }
   | { readonly type: "Broken"; readonly message: string };

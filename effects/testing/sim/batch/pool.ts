@@ -4,7 +4,7 @@
  * @module
  */
 import { existsSync } from "node:fs";
-import type { Job, Ran, SeedResult } from "./job.ts";
+import type { Job, SeedResult, WorkerReply } from "./job.ts";
 import { runSeed } from "./run_seed.ts";
 
 const WORKER = new URL("./seed_worker.ts", import.meta.url);
@@ -18,11 +18,11 @@ export interface Work {
   /** Receives the results in seed order, regardless of which worker finishes first. */
   readonly take: (result: SeedResult) => Promise<void>;
   /** Whether another seed may begin. */
-  readonly goesOn: () => boolean;
+  readonly shouldContinue: () => boolean;
 }
 
 /** Runs the seeds, and resolves when every started seed has been passed to `take`. */
-export async function runSeeds({ workers, job, seeds, take, goesOn }: Work): Promise<void> {
+export async function runSeeds({ workers, job, seeds, take, shouldContinue }: Work): Promise<void> {
   // Bundles and compiled executables may lack the worker's file. Seeds then run on this thread, one at a time.
   const hasWorker = WORKER.protocol !== "file:" || existsSync(WORKER);
   const done = new Map<number, SeedResult>();
@@ -38,7 +38,7 @@ export async function runSeeds({ workers, job, seeds, take, goesOn }: Work): Pro
   const work = async (): Promise<void> => {
     const worker = hasWorker ? new SeedWorker(job) : null;
     try {
-      while (!broken && goesOn()) {
+      while (!broken && shouldContinue()) {
         const next = seeds.next();
         if (next.done) return;
         const number = begun++;
@@ -67,7 +67,7 @@ class SeedWorker {
   /** Runs a seed; rejects if the worker fails. */
   run(seed: number): Promise<SeedResult> {
     const { promise, resolve, reject } = Promise.withResolvers<SeedResult>();
-    this.#worker.onmessage = ({ data }: MessageEvent<Ran>) =>
+    this.#worker.onmessage = ({ data }: MessageEvent<WorkerReply>) =>
       data.type === "Ran" ? resolve(data.result) : reject(new Error(`Cannot run seed ${seed}: ${data.message}`));
     this.#worker.onerror = (event) => {
       event.preventDefault();

@@ -3,13 +3,13 @@
  *
  * @module
  */
-import type { Job, Ran } from "./job.ts";
+import type { Job, WorkerReply } from "./job.ts";
 import { runSeed } from "./run_seed.ts";
 
 /** The worker's global scope, which the project's `lib` setting does not declare. */
 interface WorkerPort {
   onmessage: ((event: MessageEvent<Job | number>) => void) | null;
-  postMessage(message: Ran): void;
+  postMessage(message: WorkerReply): void;
 }
 
 function isWorkerPort(scope: object): scope is WorkerPort {
@@ -27,7 +27,7 @@ function serveAt(port: object): void {
   };
 }
 
-async function attempt(job: Job, seed: number): Promise<Ran> {
+async function attempt(job: Job, seed: number): Promise<WorkerReply> {
   try {
     return { type: "Ran", result: await runSeed(job, seed) };
   } catch (error) {

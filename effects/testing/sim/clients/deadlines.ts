@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";
-import type { ReportViolation } from "../judge/judgements.ts";
+import type { ReportViolation } from "../checks/guarantees.ts";
 import type { SimWorld } from "../workload.ts";
 
 /** A request to a node. */
@@ -19,9 +19,9 @@ export interface TimedRequest<Node, A> {
 }
 
 /** The interval between deadline checks. */
-const LOOK_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 /** A request fails after this many consecutive checks find it overdue on a node that is not paused. */
-const LOOKS = 3;
+const MAX_OVERDUE_CHECKS = 3;
 
 interface Waiting<Node> {
   readonly node: Node;
@@ -32,7 +32,7 @@ interface Waiting<Node> {
   /** Whether the node has been paused ever since the request was sent, and so has not received it. */
   unreceived: boolean;
   readonly giveUp: () => void;
-  looks: number;
+  overdueChecks: number;
 }
 
 export class Deadlines<Command, Reply, Query, Answer> {
@@ -50,7 +50,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
     const { events, heartbeatMs } = world.plan;
     const delays = events.map((event) => event.type === "slowNodes" ? event.delayMs : 0);
     this.#slackMs = 2 * heartbeatMs + 2 * Math.max(0, ...delays);
-    this.#look();
+    this.#checkAll();
   }
 
   /** Sends a request. Returns none if the node crashes or is removed before it answers. */
@@ -65,7 +65,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
         resolve(answer);
       };
       const giveUp = (): void => end(O.none);
-      const waiting = { node, what, called, allowedMs, due: called + allowedMs, unreceived, giveUp, looks: 0 };
+      const waiting = { node, what, called, allowedMs, due: called + allowedMs, unreceived, giveUp, overdueChecks: 0 };
       this.#waiting.add(waiting);
       ask().then(
         // A response from a host that has just crashed never reaches the client.
@@ -83,19 +83,19 @@ export class Deadlines<Command, Reply, Query, Answer> {
     this.#closed = true;
   }
 
-  #look(): void {
-    for (const request of this.#waiting) this.#lookAt(request);
-    if (!this.#closed && !this.#world.failed) this.#world.clock.after(LOOK_MS, () => this.#look());
+  #checkAll(): void {
+    for (const request of this.#waiting) this.#check(request);
+    if (!this.#closed && !this.#world.failed) this.#world.clock.after(CHECK_INTERVAL_MS, () => this.#checkAll());
   }
 
-  #lookAt(request: Waiting<RaftNode<Command, Reply, Query, Answer>>): void {
+  #check(request: Waiting<RaftNode<Command, Reply, Query, Answer>>): void {
     const host = this.#hostOf(request.node);
     if (host === undefined) return request.giveUp();
     const now = this.#world.clock.now();
     request.unreceived &&= host.frozen;
     if (request.unreceived) request.due = now + request.allowedMs;
-    request.looks = now < request.due || host.frozen ? 0 : request.looks + 1;
-    if (request.looks < LOOKS) return;
+    request.overdueChecks = now < request.due || host.frozen ? 0 : request.overdueChecks + 1;
+    if (request.overdueChecks < MAX_OVERDUE_CHECKS) return;
     const ms = Math.round(now - request.called);
     this.#report("Timely Answers", `node ${request.node.id} has not answered ${request.what()} for ${ms} ms`);
     request.giveUp();

@@ -13,7 +13,7 @@ import { type Draft, keysOf } from "../../../kv/redis/draft.ts";
 import { OK, type RespReply } from "../../../kv/redis/reply.ts";
 import { type Job, runTogether } from "../../../kv/redis/run_together.ts";
 import type { Random } from "../../../runtime/random/random.ts";
-import { growingTime, OperationLog } from "../../history/operation_log.ts";
+import { OperationLog, strictlyIncreasingTime } from "../../history/operation_log.ts";
 import { Client, type Endpoint } from "../../trials/client.ts";
 import type { SimWorld } from "../workload.ts";
 import type { NoAnswer } from "./requests.ts";
@@ -41,7 +41,7 @@ class Scripts implements ClientWorkload<KvCommand, KvReply, KvQuery, KvAnswer> {
 
   constructor(world: KvWorld) {
     this.#world = world;
-    this.#log = new OperationLog(growingTime(world.clock));
+    this.#log = new OperationLog(strictlyIncreasingTime(world.clock));
   }
 
   get operations(): OperationLog<KvCommand, KvReply, KvQuery, KvAnswer>["operations"] {
@@ -53,7 +53,7 @@ class Scripts implements ClientWorkload<KvCommand, KvReply, KvQuery, KvAnswer> {
     this.#working = Array.from({ length: world.plan.clients }, (_, i) => {
       const random = world.chance(`script client ${i}`);
       const pause = (): Promise<void> => world.sleep(random.next() * PAUSE_MS);
-      const client = new Client({ demand: world.app, random, pause, anyNode: () => this.#anyNode(i, random) });
+      const client = new Client({ source: world.app, random, pause, anyNode: () => this.#anyNode(i, random) });
       const work = client.work(() => this.#over || world.failed);
       world.watch(work);
       return work;

@@ -24,7 +24,7 @@ export interface ClientContext<Command, Reply, Query, Answer> {
 }
 
 /** The probability of a short pause between requests instead of a long one. */
-const GOES_ON = 0.85;
+const BURST_PROBABILITY = 0.85;
 const SHORT_PAUSE_MS = 40;
 const LONG_PAUSE_MS = 8_000;
 /** The maximum number of attempts with one idempotency key. */
@@ -52,8 +52,8 @@ export function simulatedClient<Command, Reply, Query, Answer>(
   const { world } = context;
   const random = world.chance(`client ${id}`);
   const nodes = new SimulatedNodes(id, mode, context, random);
-  const pause = () => world.sleep(random.next() * (random.next() < GOES_ON ? SHORT_PAUSE_MS : LONG_PAUSE_MS));
-  return { client: new Client({ demand: world.app, random, pause, anyNode: () => nodes.any() }), nodes };
+  const pause = () => world.sleep(random.next() * (random.next() < BURST_PROBABILITY ? SHORT_PAUSE_MS : LONG_PAUSE_MS));
+  return { client: new Client({ source: world.app, random, pause, anyNode: () => nodes.any() }), nodes };
 }
 
 class SimulatedNodes<Command, Reply, Query, Answer> {
@@ -104,7 +104,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     await this.#repeatAnswered(first);
     const call = log.write({ client: this.#id, manner: "keyed", session: null }, command);
     const keyed = { command, call, key: `${this.#id}.${call.number}`, timeoutMs: this.#timeoutMs() };
-    let perhaps = false;
+    let mayBeApplied = false;
     let node = O.some(first);
     for (let tries = 0; tries < TRIES; tries++) {
       const asked = [node];
@@ -115,11 +115,11 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
         if (this.#isRepeated(REPEATS)) this.#answered = O.some(keyed);
         return true;
       }
-      perhaps ||= results.some((result) => E.isLeft(result) && result.left === null);
+      mayBeApplied ||= results.some((result) => E.isLeft(result) && result.left === null);
       await world.sleep(world.plan.heartbeatMs);
       node = this.#anyNode();
     }
-    call.over(perhaps ? null : false);
+    call.over(mayBeApplied ? null : false);
     return false;
   }
 

@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../../core/entry.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
-import { Judge } from "../judge/judge.ts";
+import { Checker } from "../checks/checker.ts";
 import type { Tally } from "../observe/outcome.ts";
 import type { SimWorld, Workload } from "../workload.ts";
 import { type ClientContext, simulatedClient } from "./simulated_nodes.ts";
@@ -27,29 +27,29 @@ export function clientWorkload<Command, Reply, Query, Answer>(
 
 class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Command, Reply, Query, Answer> {
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
-  readonly #judge: Judge<Command, Reply, Query, Answer>;
+  readonly #checker: Checker<Command, Reply, Query, Answer>;
   #context: ClientContext<Command, Reply, Query, Answer> | null = null;
   #working: readonly Promise<void>[] = [];
   #over = false;
 
   constructor(world: SimWorld<Command, Reply, Query, Answer>) {
     this.#world = world;
-    this.#judge = new Judge(world);
+    this.#checker = new Checker(world);
   }
 
   get operations(): readonly ClientOperation<Command, Reply, Query, Answer>[] {
-    return this.#judge.log.operations;
+    return this.#checker.log.operations;
   }
 
   machine(
     id: NodeId,
     machine: StateMachine<Command, Reply, Query, Answer>,
   ): StateMachine<Command, Reply, Query, Answer> {
-    return this.#judge.machine(id, machine);
+    return this.#checker.machine(id, machine);
   }
 
   start(): void {
-    const context = this.#judge.openRequests();
+    const context = this.#checker.openRequests();
     this.#context = context;
     this.#working = Array.from({ length: this.#world.plan.clients }, (_, i) => {
       const work = simulatedClient(i + 1, WRITE_MODES[i % WRITE_MODES.length], context).client
@@ -62,14 +62,14 @@ class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Command, 
   async settle(): Promise<void> {
     this.#over = true;
     await Promise.all(this.#working);
-    if (this.#context !== null && !this.#world.failed) await this.#judge.judgeRecovery(this.#context);
+    if (this.#context !== null && !this.#world.failed) await this.#checker.checkRecovery(this.#context);
   }
 
   async conclude(): Promise<void> {
-    await this.#judge.conclude();
+    await this.#checker.conclude();
   }
 
   told(): Tally["requests"] {
-    return this.#judge.log.counts();
+    return this.#checker.log.counts();
   }
 }

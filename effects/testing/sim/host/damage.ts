@@ -33,12 +33,12 @@ export function placeOf(disk: MemoryDisk, where: number): Place | null {
 }
 
 /** Whether the recovered state has changed. */
-export function hasLess(before: Found, after: Found): boolean {
+export function hasLostState(before: Found, after: Found): boolean {
   return known(before) !== known(after);
 }
 
 /** The index of the first entry that differs between the logs, or null. */
-export function firstOther(before: Log, after: Log): number | null {
+export function firstAlteredIndex(before: Log, after: Log): number | null {
   const index = firstReplaced(before, after);
   return index > 0 && index <= after.last.index ? index : null;
 }
@@ -48,7 +48,7 @@ function known({ hardState, log, peers, snapshot }: Found): string {
 }
 
 /** Whether both disks have identical data directories. */
-export function holdTheSame(a: Disk, b: Disk): boolean {
+export function haveSameFiles(a: Disk, b: Disk): boolean {
   const names = a.list(FOLDER);
   if (names.join() !== b.list(FOLDER).join()) return false;
   return names.every((name) =>

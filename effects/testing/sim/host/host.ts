@@ -17,7 +17,7 @@ import type { Found } from "../../../runtime/storage/storage.ts";
 import { wait } from "../../../runtime/clock/wait.ts";
 import { Gate } from "./gate.ts";
 import { KnownMembers } from "./known_members.ts";
-import { firstOther, hasLess, holdTheSame, placeOf } from "./damage.ts";
+import { firstAlteredIndex, hasLostState, haveSameFiles, placeOf } from "./damage.ts";
 import { inspect } from "./inspect.ts";
 import { HostClock } from "./host_clock.ts";
 import { Process } from "./process.ts";
@@ -131,7 +131,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.diskFaults.delete("fullDisks");
     const gate = new Gate(this.#environment.clock, this.#random);
     const left = this.#disk.crash(this.#random, this.#diskOptions(gate));
-    if (!holdTheSame(this.#disk, left)) this.#environment.observer.fault("lostWrites");
+    if (!haveSameFiles(this.#disk, left)) this.#environment.observer.fault("lostWrites");
     const ended = process.kill();
     this.#bare = this.#machineAfterCrash();
     this.#gate = gate;
@@ -196,8 +196,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.diskFaults.add("flippedBits");
     const after = await inspect(this.#disk, this.#environment.clock);
     if (E.isLeft(before) || E.isLeft(after)) return true;
-    this.lost = hasLess(before.right, after.right);
-    const index = firstOther(before.right.log, after.right.log);
+    this.lost = hasLostState(before.right, after.right);
+    const index = firstAlteredIndex(before.right.log, after.right.log);
     if (index === null) return true;
     this.#environment.fail("Damage is noticed", `node ${this.id} recovers a corrupt entry ${index} after a bit flip`);
     return true;
@@ -208,7 +208,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     const found = await inspect(this.#disk, this.#environment.clock);
     if (E.isLeft(found)) return false;
     if (this.node !== null) this.#knownMembers.processEnded(this.node);
-    this.#judgeMemory(found.right);
+    this.#checkKnownMembers(found.right);
     const { hardState, log, peers } = found.right;
     const known = O.isSome(hardState) ? hardState.value.commit : 0;
     return peers.has(peer) && Math.max(known, log.snapshot.index) >= commit;
@@ -236,13 +236,13 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
       if (this.node === null) this.#log = found.right.log;
       if (this.gone) return;
       this.#environment.observer.audited(found.right, this);
-      this.#judgeMemory(found.right);
+      this.#checkKnownMembers(found.right);
     } else if (!this.diskFaults.has("flippedBits")) {
       this.#environment.fail("A crash damages nothing that was durable", `node ${this.id}: ${found.left.message}`);
     }
   }
 
-  #judgeMemory({ peers }: Found): void {
+  #checkKnownMembers({ peers }: Found): void {
     const [forgotten] = this.#knownMembers.forgotten(peers.keys());
     if (forgotten === undefined || this.diskFaults.has("flippedBits")) return;
     this.#environment.fail(
@@ -253,8 +253,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
 
   #stopped(reason: StopReason): void {
     if (reason.type === "Closed") return;
-    const harmed = this.diskFaults.size > 0;
-    if (reason.type !== "StorageFailed" || !harmed) {
+    const hasDiskFault = this.diskFaults.size > 0;
+    if (reason.type !== "StorageFailed" || !hasDiskFault) {
       const why = reason.type === "Fault" ? reason.reason.type : reason.message;
       return this.#environment.fail(
         "Nodes do not stop by themselves",
@@ -262,7 +262,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
       );
     }
     this.#environment.tell(`Node ${this.id} stopped: ${reason.message}`);
-    this.#harmed();
+    this.#stoppedByDiskFault();
   }
 
   #notStarted(error: unknown): void {
@@ -271,11 +271,11 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
       return this.#environment.fail("Nodes start from what they have made durable", `node ${this.id}: ${message}`);
     }
     this.#environment.tell(`Node ${this.id} does not start: ${error.message}`);
-    this.#harmed();
+    this.#stoppedByDiskFault();
   }
 
   /** A disk fault has stopped the node. */
-  #harmed(): void {
+  #stoppedByDiskFault(): void {
     for (const diskFaults of ["failedSyncs", "fullDisks"] as const) {
       if (this.diskFaults.has(diskFaults)) this.#environment.observer.fault(diskFaults);
     }
@@ -292,11 +292,11 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
 
   #diskOptions(gate: Gate): MemoryDiskOptions {
     const { clock, plan } = this.#environment;
-    const [least, most] = plan.faults.syncMs;
+    const [min, max] = plan.faults.syncMs;
     return {
       onSync: () =>
         new Promise((resolve) => {
-          clock.after(least + this.#random.next() * (most - least), () => gate.pass(resolve));
+          clock.after(min + this.#random.next() * (max - min), () => gate.pass(resolve));
         }),
       onOperation: () => {
         if (gate === this.#gate && this.#operationsLeft >= 0 && this.#operationsLeft-- === 0) this.crash();

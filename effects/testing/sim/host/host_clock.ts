@@ -7,11 +7,11 @@ import type { Cancel, Clock } from "../../../runtime/clock/clock.ts";
 import type { Gate } from "./gate.ts";
 
 /** The Unix time in milliseconds at which every simulation starts. */
-const BEGINNING = 1_700_000_000_000;
+const START_DATE = 1_700_000_000_000;
 
 /** The wall clock jumps to a new offset at this interval, as after an NTP step. */
 const CORRECTED_EVERY_MS = 4_000;
-const MOST_WRONG_MS = 3_000;
+const MAX_OFFSET_MS = 3_000;
 
 /** A clock whose monotonic time starts at 0 with its process. */
 export class HostClock implements Clock {
@@ -39,7 +39,7 @@ export class HostClock implements Clock {
   /** Wall time, with a per-host error that jumps forward and backward. */
   date(): number {
     const corrections = Math.floor(this.#world.now() / CORRECTED_EVERY_MS);
-    return BEGINNING + this.#world.now() + MOST_WRONG_MS * Math.sin(this.#machine * 7 + corrections * 5);
+    return START_DATE + this.#world.now() + MAX_OFFSET_MS * Math.sin(this.#machine * 7 + corrections * 5);
   }
 
   after(ms: number, callback: () => void): Cancel {

@@ -7,7 +7,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 
 /** The last state of a node before its process ended. */
-export interface Life {
+export interface FinalState {
   /** The last entry that was applied. */
   readonly applied: number;
   /** The configuration at that index. */
@@ -21,7 +21,7 @@ export class KnownMembers {
   #members: readonly NodeId[] = [];
 
   /** Keeps the configuration with the highest applied index, because a restarted node replays older ones. */
-  processEnded({ applied, configuration: { members } }: Life): void {
+  processEnded({ applied, configuration: { members } }: FinalState): void {
     if (applied < this.#applied) return;
     const before = this.#members;
     this.#members = applied === this.#applied ? members.filter((id) => before.includes(id)) : members;

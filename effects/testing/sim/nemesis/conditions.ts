@@ -7,7 +7,7 @@ import type { LinkConditions } from "../../../runtime/transport/memory/network_c
 import type { Plan } from "../plan/plan.ts";
 
 /** The network without faults. */
-export const GOOD_AGAIN: Partial<LinkConditions> = {
+export const HEALED_NETWORK: Partial<LinkConditions> = {
   leastDelayMs: 1,
   mostDelayMs: 5,
   loss: 0,
@@ -17,7 +17,7 @@ export const GOOD_AGAIN: Partial<LinkConditions> = {
 };
 
 /** The network conditions during the fault phase. */
-export function usual({ faults }: Plan): Partial<LinkConditions> {
+export function continuousFaults({ faults }: Plan): Partial<LinkConditions> {
   const [leastDelayMs, mostDelayMs] = faults.delayMs;
   const { loss, duplication, reordering } = faults;
   const lateMs = 10 * Math.max(mostDelayMs, 10);

@@ -52,7 +52,7 @@ export interface FaultyWorld extends FaultyCluster<SimulatedHost> {
    * Whether every other member has durably recorded this node's data directory ID, and so would detect a wiped disk,
    * and a commit index of at least `commit`.
    */
-  canDoWithout(id: NodeId, commit: number): Promise<boolean>;
+  canDetectWipe(id: NodeId, commit: number): Promise<boolean>;
   /** Wipes a host's disk. After `afterMs`, the node runs with the empty disk for `ms`. */
   lose(id: NodeId, afterMs: number, ms: number): Promise<void>;
   /** Shuts a host down permanently. */

@@ -35,7 +35,7 @@ export class Membership {
 
   /** Whether the cluster can survive losing this host's disk, and would refuse the node if it returned empty. */
   async canLose(host: SimulatedHost): Promise<boolean> {
-    return this.#canSpare(host) && await this.#cluster.canDoWithout(host.id, this.#operator.changedAt) &&
+    return this.#canSpare(host) && await this.#cluster.canDetectWipe(host.id, this.#operator.changedAt) &&
       this.#canSpare(host);
   }
 

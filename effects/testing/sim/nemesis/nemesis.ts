@@ -5,14 +5,14 @@
  */
 import type { PlannedEvent, Target } from "../../trials/events.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
-import { GOOD_AGAIN, usual } from "./conditions.ts";
+import { continuousFaults, HEALED_NETWORK } from "./conditions.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { Membership } from "./membership_faults.ts";
 
 /** Election timeouts after which a disk on which a bit has flipped is replaced. */
-const TRUST = 10;
+const REPLACE_AFTER_TIMEOUTS = 10;
 
-type Lasting = PlannedEvent & { readonly forMs: number };
+type TimedEvent = PlannedEvent & { readonly forMs: number };
 
 /** A slowdown, which ends early if the process exits. */
 interface Slowness {
@@ -43,8 +43,8 @@ export class SimulatedNemesis {
   /** Schedules all events. */
   start(): void {
     const { clock, network, plan, watch } = this.#cluster;
-    network.set(usual(plan));
-    for (const event of plan.events) clock.after(event.at, () => this.#over || watch(this.#happen(event)));
+    network.set(continuousFaults(plan));
+    for (const event of plan.events) clock.after(event.at, () => this.#over || watch(this.#inject(event)));
   }
 
   /** Ends all faults and keeps restarting stopped nodes, including those that an earlier fault stops later. */
@@ -52,7 +52,7 @@ export class SimulatedNemesis {
     this.#over = true;
     const { hosts, links, network, watch } = this.#cluster;
     links.heal();
-    network.set(GOOD_AGAIN);
+    network.set(HEALED_NETWORK);
     for (const host of hosts) {
       host.slow(0);
       host.thaw();
@@ -72,8 +72,8 @@ export class SimulatedNemesis {
     }
   }
 
-  async #happen(event: PlannedEvent): Promise<void> {
-    if (isClusterEvent(event)) return await this.#nemesis.happen(event);
+  async #inject(event: PlannedEvent): Promise<void> {
+    if (isClusterEvent(event)) return await this.#nemesis.inject(event);
     if (event.type === "transfers") return await this.#transfer(event.to);
     const host = await this.#nemesis.find(event.node);
     if (host === null || host.gone) return;
@@ -118,21 +118,21 @@ export class SimulatedNemesis {
     this.#cluster.tell(`The next fsync of node ${host.id} will fail.`);
     host.failSync();
     await this.#cluster.sleep(forMs);
-    await this.#nemesis.startAgain(host, 0);
+    await this.#nemesis.restart(host, 0);
   }
 
   // A full disk is noticed only when a log segment or snapshot is created, so force a snapshot.
-  async #fill(host: SimulatedHost, event: Lasting): Promise<void> {
+  async #fill(host: SimulatedHost, event: TimedEvent): Promise<void> {
     if (!host.up || host.diskFaults.size > 0) return;
     this.#cluster.tell(`The disk of node ${host.id} becomes full.`);
     host.fill(Math.floor(this.#nemesis.chance(event).next() * 64));
-    this.#cutLog(host);
+    this.#forceSnapshot(host);
     const { clock, plan: { electionMs } } = this.#cluster;
     while (host.diskFaults.has("fullDisks") && clock.now() < event.at + event.forMs) {
       await this.#cluster.sleep(electionMs / 2);
     }
     host.makeRoom();
-    await this.#nemesis.startAgain(host, 0);
+    await this.#nemesis.restart(host, 0);
   }
 
   // Damage may be noticed at once, later or never. In any case the disk is replaced after a while.
@@ -144,14 +144,14 @@ export class SimulatedNemesis {
     const flipped = await host.flip(event.where);
     if (flipped) this.#nemesis.note({ ...event, node: host.id });
     else this.#membership.keep(host);
-    await this.#nemesis.startAgain(host, flipped ? event.forMs : 0);
+    await this.#nemesis.restart(host, flipped ? event.forMs : 0);
     if (!flipped) return;
-    if (!host.lost) await this.#cluster.sleep(TRUST * electionMs);
+    if (!host.lost) await this.#cluster.sleep(REPLACE_AFTER_TIMEOUTS * electionMs);
     this.#membership.replace(host, electionMs);
   }
 
   // Half of the time another node restarts meanwhile, to check that it still refuses the wiped node.
-  async #wipe(host: SimulatedHost, event: Lasting): Promise<void> {
+  async #wipe(host: SimulatedHost, event: TimedEvent): Promise<void> {
     if (!await this.#membership.canLose(host)) return;
     this.#nemesis.note({ type: "wipedDisks", at: event.at, node: host.id, forMs: event.forMs });
     this.#membership.replace(host, event.forMs);
@@ -173,11 +173,11 @@ export class SimulatedNemesis {
   #compact(host: SimulatedHost): void {
     if (host.raft === null) return;
     this.#nemesis.note({ type: "snapshots", at: this.#cluster.clock.now(), node: host.id });
-    this.#cutLog(host);
+    this.#forceSnapshot(host);
   }
 
   // Compaction may fail only if the node stops or has a disk fault.
-  #cutLog(host: SimulatedHost): void {
+  #forceSnapshot(host: SimulatedHost): void {
     const { raft } = host;
     if (raft === null) return;
     let stopped = false;

@@ -95,8 +95,8 @@ function describeConstant({ faults, seed }: Plan): readonly string[] {
   ];
 }
 
-function span([least, most]: readonly [number, number]): string {
-  return least === most ? `${least} ms` : `${least} to ${most} ms`;
+function span([min, max]: readonly [number, number]): string {
+  return min === max ? `${min} ms` : `${min} to ${max} ms`;
 }
 
 function many(count: number, one: string): string {

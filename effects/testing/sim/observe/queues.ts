@@ -15,7 +15,7 @@ interface Cluster {
 }
 
 /** The extra log length allowed, in compaction intervals, because compaction waits while a snapshot is being sent. */
-const UNCUT = 10;
+const COMPACTION_SLACK = 10;
 
 /**
  * Each client has at most two requests in flight. The bounds allow twice that, plus the clients of the recovery check.
@@ -25,7 +25,7 @@ export function boundsOf({ clients, compaction: { entries, keep } }: Plan): Boun
   // Abandoned requests may still be waiting to be committed or applied.
   const uncommitted = 5 * requests;
   // A restarted node reapplies its whole log.
-  const logLength = (1 + UNCUT) * entries + keep + uncommitted;
+  const logLength = (1 + COMPACTION_SLACK) * entries + keep + uncommitted;
   return { logLength, unapplied: logLength, uncommitted, reads: requests, waiting: requests };
 }
 

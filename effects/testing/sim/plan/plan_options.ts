@@ -41,14 +41,14 @@ const PROBABILITY: Limits = { least: 0, most: 1 };
 const RATE: Limits = { least: 0, most: 1_000 };
 /** Plans may quadruple the drift, and every clock's rate must stay positive. */
 const DRIFT: Limits = { least: 0, most: 0.2 };
-const MOST_DELAY_MS = 600_000;
+const MAX_DELAY_MS = 600_000;
 
 /** Throws a `RangeError` for the first invalid option. */
 export function checkPlanOptions(seed: number, options: PlanOptions): void {
   const { clients, electionMs, faults, leaseReads, nodes, seconds } = options;
-  checkWhole("seed", seed, { least: 0, most: MOST_SEED });
-  if (nodes !== undefined) checkWhole("nodes", nodes, PLAN_LIMITS.nodes);
-  if (clients !== undefined) checkWhole("clients", clients, PLAN_LIMITS.clients);
+  checkInteger("seed", seed, { least: 0, most: MOST_SEED });
+  if (nodes !== undefined) checkInteger("nodes", nodes, PLAN_LIMITS.nodes);
+  if (clients !== undefined) checkInteger("clients", clients, PLAN_LIMITS.clients);
   if (seconds !== undefined) checkNumber("seconds", seconds, PLAN_LIMITS.seconds);
   if (electionMs !== undefined) checkNumber("electionMs", electionMs, PLAN_LIMITS.electionMs);
   if (leaseReads !== undefined && typeof leaseReads !== "boolean") refuse("leaseReads", leaseReads, "true or false");
@@ -56,7 +56,7 @@ export function checkPlanOptions(seed: number, options: PlanOptions): void {
 }
 
 /** Throws a `RangeError` unless `value` is an integer within `limits`. */
-export function checkWhole(option: string, value: unknown, limits: Limits): void {
+export function checkInteger(option: string, value: unknown, limits: Limits): void {
   if (isWithin(value, limits) && Number.isInteger(value)) return;
   refuse(option, value, `an integer from ${limits.least} to ${limits.most}`);
 }
@@ -98,8 +98,8 @@ function checkNumber(option: string, value: unknown, limits: Limits): void {
 
 function checkSpan(option: string, value: unknown): void {
   const [least, most] = Array.isArray(value) && value.length === 2 ? value : [];
-  if (isWithin(least, { least: 0, most: MOST_DELAY_MS }) && isWithin(most, { least, most: MOST_DELAY_MS })) return;
-  refuse(option, value, `two numbers from 0 to ${MOST_DELAY_MS}, the smaller one first`);
+  if (isWithin(least, { least: 0, most: MAX_DELAY_MS }) && isWithin(most, { least, most: MAX_DELAY_MS })) return;
+  refuse(option, value, `two numbers from 0 to ${MAX_DELAY_MS}, the smaller one first`);
 }
 
 function isWithin(value: unknown, { least, most }: Limits): value is number {

@@ -31,29 +31,29 @@ export interface Shrunk {
 }
 
 /** Run lengths are rounded to this many milliseconds, which is also the shortest event duration. */
-const GRAIN = 50;
+const GRANULARITY_MS = 50;
 
 /**
  * The number of extra seeds tried per candidate. Any change to a plan shifts later random choices, so a candidate can
  * pass by luck.
  */
-const CHANCES = 3;
+const EXTRA_SEEDS = 3;
 
 /** Shrinks a failing plan to the smallest one found for which `fails` is still true. */
 export async function shrinkPlan(plan: Plan, fails: Fails, budget: ShrinkBudget): Promise<Shrunk> {
   const search = new Search(plan, fails, budget.runs);
   if (budget.failedAt !== undefined && budget.failedAt < plan.ms) {
-    await search.take(endedAt(plan, Math.ceil((budget.failedAt + 1) / GRAIN) * GRAIN));
+    await search.take(endedAt(plan, Math.ceil((budget.failedAt + 1) / GRANULARITY_MS) * GRANULARITY_MS));
   }
   for (let before: Plan | null = null; before !== search.plan && !search.spent;) {
     const isFirst = before === null;
     before = search.plan;
-    await search.repeat(quieter, CHANCES); // try this first, while the remaining events make a failure likely
-    await dropEvents(search, isFirst ? 0 : CHANCES);
+    await search.repeat(withoutContinuousFaults, EXTRA_SEEDS); // try this first, while the remaining events make a failure likely
+    await dropEvents(search, isFirst ? 0 : EXTRA_SEEDS);
     await shorten(search);
-    for (const simpler of SIMPLER) await search.repeat(simpler, CHANCES);
+    for (const simpler of SIMPLER) await search.repeat(simpler, EXTRA_SEEDS);
     for (let i = 0; i < search.plan.events.length; i++) {
-      await search.repeat((plan) => overAtTheEnd(plan, i));
+      await search.repeat((plan) => clampDuration(plan, i));
       await search.repeat((plan) => halved(plan, i));
     }
   }
@@ -66,33 +66,33 @@ class Search {
   /** Whether something was not tried because the budget was used up. */
   spent = false;
   readonly #fails: Fails;
-  readonly #most: number;
+  readonly #maxRuns: number;
   /** Serialized plans that passed, which later rounds need not rerun. */
   readonly #good = new Set<string>();
 
-  constructor(plan: Plan, fails: Fails, most: number) {
+  constructor(plan: Plan, fails: Fails, max: number) {
     this.plan = plan;
     this.#fails = fails;
-    this.#most = most;
+    this.#maxRuns = max;
   }
 
-  /** Adopts `candidate` if it fails with its own seed or one of `chances` others. Returns whether it was adopted. */
-  async take(candidate: Plan, chances = 0): Promise<boolean> {
-    for (let more = 0; more <= chances; more++) {
+  /** Adopts `candidate` if it fails with its own seed or one of `extraSeeds` others. Returns whether it was adopted. */
+  async take(candidate: Plan, extraSeeds = 0): Promise<boolean> {
+    for (let more = 0; more <= extraSeeds; more++) {
       if (await this.#take({ ...candidate, seed: (candidate.seed + more) >>> 0 })) return true;
     }
     return false;
   }
 
   /** Applies one simplification for as long as the plan still fails. */
-  async repeat(simpler: Simpler, chances = 0): Promise<void> {
-    for (let next = simpler(this.plan); next !== null && await this.take(next, chances);) next = simpler(this.plan);
+  async repeat(simpler: Simpler, extraSeeds = 0): Promise<void> {
+    for (let next = simpler(this.plan); next !== null && await this.take(next, extraSeeds);) next = simpler(this.plan);
   }
 
   async #take(candidate: Plan): Promise<boolean> {
     const text = JSON.stringify(candidate);
     if (this.#good.has(text)) return false;
-    this.spent ||= this.runs >= this.#most;
+    this.spent ||= this.runs >= this.#maxRuns;
     if (this.spent) return false;
     this.runs++;
     const failed = await this.#fails(candidate);
@@ -103,18 +103,18 @@ class Search {
 }
 
 /** Removes events until every remaining one is needed. */
-async function dropEvents(search: Search, chances: number): Promise<void> {
+async function dropEvents(search: Search, extraSeeds: number): Promise<void> {
   const parts = partsOf(search.plan.events);
   for (let next = parts.next(); !next.done;) {
     const events = next.value;
-    next = parts.next(await search.take({ ...search.plan, events }, chances) ? events : null);
+    next = parts.next(await search.take({ ...search.plan, events }, extraSeeds) ? events : null);
   }
 }
 
 /** Shortens the run in halving steps. */
 async function shorten(search: Search): Promise<void> {
-  for (let ms = search.plan.ms / 2; ms >= GRAIN; ms /= 2) {
-    const end = Math.floor((search.plan.ms - ms) / GRAIN) * GRAIN;
+  for (let ms = search.plan.ms / 2; ms >= GRANULARITY_MS; ms /= 2) {
+    const end = Math.floor((search.plan.ms - ms) / GRANULARITY_MS) * GRANULARITY_MS;
     if (end > 0) await search.take(endedAt(search.plan, end));
   }
 }
@@ -123,8 +123,8 @@ async function shorten(search: Search): Promise<void> {
 type Simpler = (plan: Plan) => Plan | null;
 
 /** The continuous faults. */
-const SHARES = ["loss", "duplication", "reordering", "clientRetries", "clockDrift"] as const;
-const NO_SHARES = { loss: 0, duplication: 0, reordering: 0, clientRetries: 0, clockDrift: 0 };
+const CONTINUOUS_FAULTS = ["loss", "duplication", "reordering", "clientRetries", "clockDrift"] as const;
+const NO_CONTINUOUS_FAULTS = { loss: 0, duplication: 0, reordering: 0, clientRetries: 0, clockDrift: 0 };
 
 /** Further simplifications, the greatest gain first. */
 const SIMPLER: readonly Simpler[] = [
@@ -133,24 +133,24 @@ const SIMPLER: readonly Simpler[] = [
   (plan) => plan.nodes > 3 ? withNodes(plan, Math.ceil(plan.nodes / 2)) : null,
   (plan) => plan.nodes > 1 ? withNodes(plan, plan.nodes - 1) : null,
   (plan) => plan.leaseReads ? { ...plan, leaseReads: false } : null,
-  ...SHARES.map(without),
+  ...CONTINUOUS_FAULTS.map(without),
   constant("delayMs"),
   constant("syncMs"),
 ];
 
 /** Disables all continuous faults. */
-function quieter(plan: Plan): Plan | null {
-  return SHARES.some((name) => plan.faults[name] > 0) ? withFaults(plan, NO_SHARES) : null;
+function withoutContinuousFaults(plan: Plan): Plan | null {
+  return CONTINUOUS_FAULTS.some((name) => plan.faults[name] > 0) ? withFaults(plan, NO_CONTINUOUS_FAULTS) : null;
 }
 
-function without(name: (typeof SHARES)[number]): Simpler {
+function without(name: (typeof CONTINUOUS_FAULTS)[number]): Simpler {
   return (plan) => plan.faults[name] > 0 ? withFaults(plan, { [name]: 0 }) : null;
 }
 
 function constant(name: "delayMs" | "syncMs"): Simpler {
   return (plan) => {
-    const [least, most] = plan.faults[name];
-    return least < most ? withFaults(plan, { [name]: [least, least] }) : null;
+    const [min, max] = plan.faults[name];
+    return min < max ? withFaults(plan, { [name]: [min, min] }) : null;
   };
 }
 
@@ -163,11 +163,15 @@ function endedAt(plan: Plan, ms: number): Plan {
 }
 
 function withNodes(plan: Plan, nodes: number): Plan {
-  return { ...plan, nodes, events: plan.events.filter((event) => concerned(event).every((node) => node <= nodes)) };
+  return {
+    ...plan,
+    nodes,
+    events: plan.events.filter((event) => referencedNodes(event).every((node) => node <= nodes)),
+  };
 }
 
 /** The node IDs that an event refers to. Masks are valid for any cluster size. */
-function concerned(event: PlannedEvent): readonly number[] {
+function referencedNodes(event: PlannedEvent): readonly number[] {
   switch (event.type) {
     case "oneWayCuts":
       return numbers(event.from, event.to);
@@ -199,7 +203,7 @@ function numbers(...targets: readonly (number | "leader")[]): readonly number[] 
 }
 
 /** Clamps an event's duration to the end of the fault phase. */
-function overAtTheEnd(plan: Plan, index: number): Plan | null {
+function clampDuration(plan: Plan, index: number): Plan | null {
   const event = plan.events[index];
   const left = plan.ms - event.at;
   return "forMs" in event && event.forMs > left ? withEvent(plan, index, { ...event, forMs: left }) : null;
@@ -207,7 +211,7 @@ function overAtTheEnd(plan: Plan, index: number): Plan | null {
 
 function halved(plan: Plan, index: number): Plan | null {
   const event = plan.events[index];
-  if (!("forMs" in event) || event.forMs < 2 * GRAIN) return null;
+  if (!("forMs" in event) || event.forMs < 2 * GRANULARITY_MS) return null;
   return withEvent(plan, index, { ...event, forMs: Math.floor(event.forMs / 2) });
 }
 

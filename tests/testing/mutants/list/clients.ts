@@ -4,7 +4,7 @@
  * @module
  */
 import type { Mutant } from "../mutant.ts";
-import { CUT_OFF, CUT_OFF_LEASES, NETWORK, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
+import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
 
 /** Mutants of client handling. */
 export const CLIENTS: readonly Mutant[] = [
@@ -14,9 +14,10 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/clients/reads.ts",
     find: "    if (!mayServeReads(node)) return;\n",
     replace: "    if (!mayServeReads(node)) return;\n    lease.renew(lease.now(), node.term);\n",
-    story: "The lease is renewed when a heartbeat is sent, not when a quorum has answered: a leader that was cut " +
+    description:
+      "The lease is renewed when a heartbeat is sent, not when a quorum has answered: a leader that was cut " +
       "off goes on answering.",
-    detector: CUT_OFF_LEASES,
+    detector: PARTITIONS_WITH_LEASES,
     expected: ["Real-Time Order", "Reads are linearizable"],
   },
   {
@@ -25,8 +26,8 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/clients/reads.ts",
     find: "    if (this.#parts.applied() < index) this.#applying.push({ index, waiters });\n    else for",
     replace: "    for",
-    story: "A read is answered before the state machine has applied the log up to the read index.",
-    detector: CUT_OFF,
+    description: "A read is answered before the state machine has applied the log up to the read index.",
+    detector: PARTITIONS,
     expected: ["Real-Time Order"],
   },
   {
@@ -35,9 +36,9 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/clients/reads.ts",
     find: "    for (const waiter of waiters) waiter.startAgain();\n",
     replace: "",
-    story:
+    description:
       "A leader that was deposed looks up what is read, and answers that although another leader has confirmed the read.",
-    detector: CUT_OFF,
+    detector: PARTITIONS,
     expected: ["Real-Time Order"],
   },
   {
@@ -51,8 +52,8 @@ export const CLIENTS: readonly Mutant[] = [
       find: "      if (index < first.index) continue;",
       replace: "      if (index < Infinity) continue;",
     }],
-    story: "A client gets the reply to the entry that has replaced its own: its write is acknowledged, and lost.",
-    detector: CUT_OFF,
+    description: "A client gets the reply to the entry that has replaced its own: its write is acknowledged, and lost.",
+    detector: PARTITIONS,
     expected: ["Lasting Writes", "Right Replies"],
   },
   {
@@ -62,8 +63,8 @@ export const CLIENTS: readonly Mutant[] = [
     find: "      for (let i = 0; i < batch.length; i++) this.#landed.add(batch[i], index + i, term);",
     replace:
       "      for (let i = 0; i < batch.length; i++) this.#landed.add(batch[i], index + batch.length - 1 - i, term);",
-    story: "Clients whose proposals were sent in one batch get each other's replies.",
-    detector: CUT_OFF,
+    description: "Clients whose proposals were sent in one batch get each other's replies.",
+    detector: PARTITIONS,
     expected: ["Right Replies"],
   },
   {
@@ -72,8 +73,8 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/machine/apply_batch.ts",
     find: "        const position = this.#commands.push(decoded.right) - 1;",
     replace: "        const position = this.#commands.unshift(decoded.right) - 1;",
-    story: "Commands of one batch are applied in another order than in the log: replicas differ.",
-    detector: CUT_OFF,
+    description: "Commands of one batch are applied in another order than in the log: replicas differ.",
+    detector: PARTITIONS,
     expected: ["Equal Replicas"],
   },
   {
@@ -82,7 +83,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/leader/seen_requests.ts",
     find: "    if (counter <= window.highest - WINDOW || window.seen.has(counter)) return false;",
     replace: "    if (counter <= window.highest - WINDOW) return false;",
-    story: "A request to the leader that the network duplicates is executed twice.",
+    description: "A request to the leader that the network duplicates is executed twice.",
     detector: NETWORK,
     expected: ["Exactly Once"],
   },
@@ -93,7 +94,7 @@ export const CLIENTS: readonly Mutant[] = [
     find: "    return pipe(response,",
     replace: `    if (O.isNone(response)) return O.some(E.left("NoLeader"));
     return pipe(response,`,
-    story: "A request to the leader that got no response counts as rejected and is sent again: it can be " +
+    description: "A request to the leader that got no response counts as rejected and is sent again: it can be " +
       "executed twice.",
     detector: NETWORK,
     expected: ["Rejected Is Not Applied", "Exactly Once"],
@@ -104,7 +105,8 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/clients/landed_proposals.ts",
     find: `{ type: "Unknown", message: "A snapshot took the place of the entry.", index: at }`,
     replace: `{ type: "Rejected", reason: "Replaced", leader: { _tag: "None" } }`,
-    story: "A client is told that its command has no effect when a snapshot has replaced the entry, although the " +
+    description:
+      "A client is told that its command has no effect when a snapshot has replaced the entry, although the " +
       "outcome is unknown.",
     detector: SNAPSHOTS,
     expected: ["Rejected Is Not Applied"],
@@ -115,7 +117,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/session/sessions.ts",
     find: '    if (known !== undefined) return { type: "Repeat", kept: known };\n',
     replace: "    void known;\n",
-    story: "A command that a client sends again is applied again (thesis §6.3).",
+    description: "A command that a client sends again is applied again (thesis §6.3).",
     detector: NETWORK,
     expected: ["Exactly Once"],
   },
@@ -134,8 +136,8 @@ export const CLIENTS: readonly Mutant[] = [
       find: "    if (now < this.#highest + RESOLUTION_MS) return entries;\n",
       replace: "",
     }],
-    story: "The time of the log is the clock of whoever leads: it goes back with that clock.",
-    detector: CUT_OFF,
+    description: "The time of the log is the clock of whoever leads: it goes back with that clock.",
+    detector: PARTITIONS,
     expected: ["Equal Replicas"],
   },
   {
@@ -144,7 +146,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/kv/machine/lifetimes.ts",
     find: "      return O.some(space.time + lifetime.ms);",
     replace: "      return O.some(Math.floor(space.time + performance.now() * 1_000 % lifetime.ms));",
-    story: "The deadline of a key depends on the clock of the node that applies the command.",
+    description: "The deadline of a key depends on the clock of the node that applies the command.",
     detector: NETWORK,
     expected: ["Equal Replicas", "Same as One Machine"],
   },
@@ -154,7 +156,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/kv/machine/transaction.ts",
     find: "  if (unexpected >= 0) return",
     replace: "  if (unexpected >= 0 && transaction.steps.length === 0) return",
-    story: "A transaction is executed although a watched key has changed.",
+    description: "A transaction is executed although a watched key has changed.",
     detector: NETWORK,
     expected: ["Application"],
   },
@@ -164,7 +166,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/kv/redis/change_from.ts",
     find: "  return result.right.executed ? O.some(reply) : O.none;",
     replace: "  return O.some(reply);",
-    story: "A script is answered as if it had written, although its keys have changed since it read them.",
+    description: "A script is answered as if it had written, although its keys have changed since it read them.",
     detector: SCRIPTS,
     expected: ["Application"],
   },
@@ -174,7 +176,8 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/kv/redis/change_from.ts",
     find: "looks.length > (keys.length > 0 ? 1 : 0)",
     replace: "looks.length > 1",
-    story: "Scripts that have not named their keys share an entry, although they use the same ones: a change is lost.",
+    description:
+      "Scripts that have not named their keys share an entry, although they use the same ones: a change is lost.",
     detector: SCRIPTS,
     expected: ["Application"],
   },
@@ -184,7 +187,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/kv/redis/propose_together.ts",
     find: "  if (!executed) return await proposeAlone(server, change);",
     replace: "  if (!executed) return E.right({ ...all.right, executed: true });",
-    story:
+    description:
       "One of several scripts that share an entry was outdated, so that none was carried out, and all are told that they were.",
     detector: SCRIPTS,
     expected: ["Application"],
@@ -195,7 +198,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/kv/redis/change_from.ts",
     find: ' && consistency === "linearizable") return',
     replace: ") return",
-    story: "What a script that only reads has found on its node is not compared with what the cluster has.",
+    description: "What a script that only reads has found on its node is not compared with what the cluster has.",
     detector: SCRIPTS,
     expected: ["Application"],
   },
@@ -205,7 +208,8 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/clients/reads.ts",
     find: "this.#parts.lease.renew(round.began, round.term);",
     replace: "this.#parts.lease.renew(this.#parts.clock.now(), round.term);",
-    story: "The lease counts from the response, not from the request: after a pause in between, another node may " +
+    description:
+      "The lease counts from the response, not from the request: after a pause in between, another node may " +
       "lead already.",
     detector: SLOW_LEADERS,
     expected: ["Real-Time Order"],

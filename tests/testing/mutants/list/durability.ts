@@ -22,7 +22,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/persistence.ts",
     find: "      await storage.sync();",
     replace: "      storage.sync().catch(() => {});\n      await null;",
-    story: "Messages that depend on a write are sent before the sync: a crash loses acknowledged entries. A " +
+    description: "Messages that depend on a write are sent before the sync: a crash loses acknowledged entries. A " +
       "usual default of databases that want to be fast.",
     detector: SLOW_DISKS,
     expected: ["Promises are kept"],
@@ -38,7 +38,7 @@ export const DURABILITY: readonly Mutant[] = [
       find: "message: reasonOf(error) });\n      return;",
       replace: "message: reasonOf(error) });",
     }],
-    story: "After a failed sync, the next successful one counts for both: the data of the first is lost. " +
+    description: "After a failed sync, the next successful one counts for both: the data of the first is lost. " +
       "PostgreSQL did so until 2018.",
     detector: CHAOS,
     expected: ["Promises are kept"],
@@ -54,7 +54,8 @@ export const DURABILITY: readonly Mutant[] = [
       find: "const to = Math.min(after.commit, after.stable);",
       replace: "const to = after.commit;",
     }],
-    story: "Committed entries are applied to a state machine on disk before they are durable in the log: after a " +
+    description:
+      "Committed entries are applied to a state machine on disk before they are durable in the log: after a " +
       "crash, it is ahead of its log.",
     detector: DURABLE_MACHINES,
     expected: ["Only what is durable is applied"],
@@ -65,7 +66,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/persistence.ts",
     find: "        this.#wantsSync ||= persist.sync;",
     replace: "        this.#wantsSync ||= persist.sync && persist.entries.length > 0;",
-    story: "Term and vote are written but not synced before the vote is sent.",
+    description: "Term and vote are written but not synced before the vote is sent.",
     detector: CHAOS,
     expected: ["Promises are kept"],
   },
@@ -75,7 +76,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/kv/store/memory_store.ts",
     find: "    const families = noFamilies();",
     replace: "    const families = copyOf(this.families);",
-    story: "A snapshot is merged into the state instead of replacing it: deleted keys come back.",
+    description: "A snapshot is merged into the state instead of replacing it: deleted keys come back.",
     detector: SNAPSHOTS,
     expected: ["Equal Replicas"],
   },
@@ -85,7 +86,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/kv/store/memory_store.ts",
     find: "family < STORED_FAMILIES.length; family++",
     replace: "family < 3; family++",
-    story: "Snapshots do not contain the deadlines of keys: on a restored node, they live for ever.",
+    description: "Snapshots do not contain the deadlines of keys: on a restored node, they live for ever.",
     detector: SNAPSHOTS,
     expected: ["Equal Replicas", "Same as One Machine"],
   },
@@ -95,7 +96,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/machine/system_state.ts",
     find: "    return inOrder([this.#members(), ...this.time.records()], this.sessions.copy());",
     replace: "    return inOrder([this.#members(), ...this.time.records()]);",
-    story: "Snapshots do not contain the client sessions: a restored node applies a repeated command twice.",
+    description: "Snapshots do not contain the client sessions: a restored node applies a repeated command twice.",
     detector: SLOW_DISKS,
     expected: ["Equal Replicas", "Exactly Once"],
   },
@@ -110,7 +111,7 @@ export const DURABILITY: readonly Mutant[] = [
       find: "    if (known !== undefined && this.#written(() => this.#starts.hasGoneBack(id, session, last))) {",
       replace: "    if (known !== undefined && id < 0 && this.#starts.hasGoneBack(id, session, last)) {",
     }],
-    story: "A node that has lost its disk comes back under its old id and votes again.",
+    description: "A node that has lost its disk comes back under its old id and votes again.",
     detector: CHAOS,
     expected: ["A node that has lost its disk is refused"],
   },
@@ -120,7 +121,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/machine/applier.ts",
     find: "        records: () => system.changes(),",
     replace: "        records: () => [],",
-    story: "The applied index is stored without the configuration: after a restart, the node counts the " +
+    description: "The applied index is stored without the configuration: after a restart, the node counts the " +
       "majorities of the old one.",
     detector: DURABLE_MEMBERS,
     expected: [
@@ -137,7 +138,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/machine/compaction.ts",
     find: "return this.#cutDurable(machine.durability.durable());",
     replace: "return this.#cutDurable(applied());",
-    story:
+    description:
       "The log is compacted up to the applied index, beyond what is durable in the state machine: after a crash, " +
       "entries are missing.",
     detector: DURABLE_MACHINES,
@@ -149,7 +150,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/storage/snapshots/snapshot_receiver.ts",
     find: "    await file.sync();\n",
     replace: "",
-    story: "A received snapshot replaces the log before it is durable: a crash can lose both.",
+    description: "A received snapshot replaces the log before it is durable: a crash can lose both.",
     detector: SNAPSHOTS_FOR_OTHERS,
     expected: ["A crash damages nothing", "Nodes start"],
   },
@@ -159,7 +160,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/storage/snapshots/snapshot_writer.ts",
     find: "    await file.sync();\n",
     replace: "",
-    story: "The log is compacted up to a snapshot of this node that is not durable yet.",
+    description: "The log is compacted up to a snapshot of this node that is not durable yet.",
     detector: SNAPSHOTS,
     expected: ["A crash damages nothing", "Nodes start"],
   },
@@ -169,7 +170,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/storage/snapshots/stored_snapshots.ts",
     find: "      this.folder.rename(file.name, name);\n      this.folder.sync();",
     replace: "      this.folder.rename(file.name, name);",
-    story: "A complete snapshot is renamed, but the folder is not synced: after a crash, the file is missing.",
+    description: "A complete snapshot is renamed, but the folder is not synced: after a crash, the file is missing.",
     detector: SNAPSHOTS,
     expected: ["A crash damages nothing", "Nodes start"],
   },
@@ -179,7 +180,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/machine/recover_machine.ts",
     find: "    return E.right(durability.index);",
     replace: "    return E.right(Math.max(log.snapshot.index, durability.index - 3));",
-    story: "After a restart, a state machine on disk gets entries that it has already applied.",
+    description: "After a restart, a state machine on disk gets entries that it has already applied.",
     detector: DURABLE_MACHINES,
     expected: ["Exactly Once", "Equal Replicas"],
   },
@@ -195,7 +196,7 @@ export const DURABILITY: readonly Mutant[] = [
         "  return record !== null && record.position === header.start + at && record.previous === chain ? record : null;",
       replace: "  void [header, chain];\n  return record;",
     }],
-    story: "A record that was written only in part before a crash is read as if it were complete.",
+    description: "A record that was written only in part before a crash is read as if it were complete.",
     detector: TORN_WRITES,
     expected: [
       "Log Matching",

@@ -26,7 +26,8 @@ export const ELECTIONS: readonly Mutant[] = [
     find: "  if (message.term < node.term) return answerStale(node, message);",
     replace: `  const obeyed = message.type === "Append" || message.type === "Heartbeat";
   if (message.term < node.term && !obeyed) return answerStale(node, message);`,
-    story: "A node follows a leader of an earlier term, and goes back to that term: it can vote twice in a term. " +
+    description:
+      "A node follows a leader of an earlier term, and goes back to that term: it can vote twice in a term. " +
       "A popular solution of the TinyKV course does it, and passes all 75 of its tests.",
     detector: TWO_TERMS,
     expected: ["Term, commit and applied never go back"],
@@ -39,7 +40,7 @@ export const ELECTIONS: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "RequestVoteResponse" ? stepRole(node, message) : answerStale(node, message);
   }`,
-    story: "A vote from an earlier term counts in the current one: a leader without a majority. The same " +
+    description: "A vote from an earlier term counts in the current one: a leader without a majority. The same " +
       "solution of the TinyKV course does it; no test of the course notices.",
     detector: TWO_TERMS,
     expected: ["Election Safety"],
@@ -64,7 +65,7 @@ export const ELECTIONS: readonly Mutant[] = [
       replace: `    if (to === from) continue;
     waiting.push`,
     }],
-    story: "Votes of nodes that are not voters are counted. A popular solution of the TinyKV course counts " +
+    description: "Votes of nodes that are not voters are counted. A popular solution of the TinyKV course counts " +
       "even those of strangers; no test of the course notices.",
     detector: MEMBERS,
     expected: ["An election has a majority of votes"],
@@ -77,7 +78,7 @@ export const ELECTIONS: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "RequestVote" ? stepRequestVote(node, message) : answerStale(node, message);
   }`,
-    story: "A candidate of an earlier term gets a vote for the current term: two leaders in one term. From the " +
+    description: "A candidate of an earlier term gets a vote for the current term: two leaders in one term. From the " +
       "same solution of the TinyKV course.",
     detector: ELECTIONS_OF_FIVE,
     expected: ["A node votes once in a term"],
@@ -88,7 +89,7 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/append.ts",
     find: "if (O.isNone(follower.lead) || follower.lead.value !== leader) after.lead = idOrNone(leader);",
     replace: "after.lead = O.none; void leader;",
-    story: "A follower does not remember who its leader is, so it cannot forward requests. From the same " +
+    description: "A follower does not remember who its leader is, so it cannot forward requests. From the same " +
       "solution of the TinyKV course.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery"],
@@ -99,7 +100,8 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/term.ts",
     find: "const lead = isFromLeader(message) ? idOrNone(message.from) : O.none;",
     replace: "const lead = idOrNone(message.from);",
-    story: "A node takes the sender of any message with a higher term for the leader: no candidate gets a vote. " +
+    description:
+      "A node takes the sender of any message with a higher term for the leader: no candidate gets a vote. " +
       "Seen in a solution of the TinyKV course, where another fault hides it.",
     detector: NETWORK_OF_THREE,
     expected: ["The cluster recovers"],
@@ -115,7 +117,7 @@ export const ELECTIONS: readonly Mutant[] = [
       find: "const position = positionOf(configuration, votes[i].from); // strangers have none",
       replace: "const position = positionOf(configuration, votes[i].from) < 0 ? -1 : i;",
     }],
-    story: "Responses are counted instead of voters: a duplicated vote counts twice.",
+    description: "Responses are counted instead of voters: a duplicated vote counts twice.",
     detector: NETWORK,
     expected: ["An election has a majority of votes", "Election Safety", "Leader Completeness"],
   },
@@ -130,7 +132,7 @@ export const ELECTIONS: readonly Mutant[] = [
       find: "  return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);",
       replace: "  return O.isNone(node.pendingSnapshot);",
     }],
-    story: "Learners and removed nodes campaign, and learners can lead. Seen in a solution of the TinyKV " +
+    description: "Learners and removed nodes campaign, and learners can lead. Seen in a solution of the TinyKV " +
       "course, where a node that knows of no members elects itself.",
     detector: MEMBERS,
     expected: ["Only voters campaign"],
@@ -141,7 +143,7 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/vote.ts",
     find: "  voter.electionElapsed = 0;\n",
     replace: "",
-    story: "Granting a vote does not restart the election timer (Figure 2, Rules for Followers): needless " +
+    description: "Granting a vote does not restart the election timer (Figure 2, Rules for Followers): needless " +
       "elections. Seen in a solution of the TinyKV course.",
     detector: NETWORK,
     expected: ["A vote restarts the election timer"],
@@ -152,7 +154,7 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/vote.ts",
     find: `    if (O.isSome(node.lead)) return E.left({ type: "LeaderKnown", lead: node.lead.value });\n`,
     replace: "",
-    story: "A follower that has not voted in this term grants a vote although it knows the leader of the term. " +
+    description: "A follower that has not voted in this term grants a vote although it knows the leader of the term. " +
       "Not unsafe by itself, since the leader has a majority already; it disturbs. Seen in a solution " +
       "of the TinyKV course, where leaders are forgotten.",
     detector: ELECTIONS_AND_READS,
@@ -164,7 +166,7 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/roles.ts",
     find: "  if (term !== node.term) follower.vote = O.none;",
     replace: "  follower.vote = O.none;",
-    story: "A candidate that steps down forgets its vote and votes again in the same term: two leaders in one " +
+    description: "A candidate that steps down forgets its vote and votes again in the same term: two leaders in one " +
       "term.",
     detector: NETWORK_OF_THREE,
     expected: ["A node votes once in a term", "Promises are kept"],
@@ -176,7 +178,7 @@ export const ELECTIONS: readonly Mutant[] = [
     find: "  if (moved) persist.hardState = hardState(after);",
     replace:
       "  if (moved) persist.hardState = hardState(after.term === before.term ? after : { ...after, vote: O.none });",
-    story: "The new term is written first and the vote with the next write: after a crash in between, the node " +
+    description: "The new term is written first and the vote with the next write: after a crash in between, the node " +
       "votes twice.",
     detector: NETWORK_OF_THREE,
     expected: ["Promises are kept"],
@@ -202,7 +204,7 @@ export const ELECTIONS: readonly Mutant[] = [
       find: '  const waiting: Persist["then"][number][] = [];',
       replace: '  const waiting: Persist["then"][number][] = [];\n  const early: Effect[] = [];',
     }],
-    story: "A candidate asks for votes before its own vote is durable: after a crash it can vote for another, " +
+    description: "A candidate asks for votes before its own vote is durable: after a crash it can vote for another, " +
       "and still be elected (thesis §3.8).",
     detector: SLOWER_DISKS,
     expected: ["Promises are kept"],
@@ -213,7 +215,7 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/vote.ts",
     find: `  return node.log.isUpToDate(request.last) ? E.right(null) : E.left({ type: "LogBehind" });`,
     replace: "  return E.right(null);",
-    story: "Voters do not compare logs: a leader can lack committed entries (§5.4.1).",
+    description: "Voters do not compare logs: a leader can lack committed entries (§5.4.1).",
     detector: NETWORK_OF_THREE,
     expected: ["Leader Completeness", "What is committed stays"],
   },
@@ -224,7 +226,7 @@ export const ELECTIONS: readonly Mutant[] = [
     find:
       "    return theirs.term > this.last.term || (theirs.term === this.last.term && theirs.index >= this.last.index);",
     replace: "    return theirs.index >= this.last.index;",
-    story: "The longer log wins, whatever the term of its last entry: a leader can lack committed entries " +
+    description: "The longer log wins, whatever the term of its last entry: a leader can lack committed entries " +
       "(§5.4.1).",
     detector: THREE_TERMS,
     expected: ["Leader Completeness"],
@@ -236,12 +238,12 @@ export const ELECTIONS: readonly Mutant[] = [
     find:
       `return acknowledging(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });`,
     replace: "return silently(node);",
-    circumstances: [{
+    preconditions: [{
       file: "effects/runtime/node/start_node.ts",
       find: "    start({ id, options }, {",
       replace: "    start({ id, options: { ...options, preVote: O.isSome(hardState) } }, {",
     }],
-    story: "A pre-candidate of an earlier term gets no response, so it never learns the current term: if nodes " +
+    description: "A pre-candidate of an earlier term gets no response, so it never learns the current term: if nodes " +
       "enable pre-vote one by one, no leader is elected. etcd had it.",
     detector: TWO_NODES,
     expected: ["The cluster recovers"],
@@ -252,7 +254,7 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/timeout.ts",
     find: "  return electionTick + Math.floor(random * electionTick);",
     replace: "  return electionTick + Math.floor(Math.random() * electionTick) + 0 * random;",
-    story: "Election timeouts come from a global random source: a run cannot be repeated. Seen in a solution " +
+    description: "Election timeouts come from a global random source: a run cannot be repeated. Seen in a solution " +
       "of the TinyKV course.",
     detector: EACH_RUN_TWICE,
     expected: ["One seed is one run"],
@@ -267,7 +269,7 @@ export const ELECTIONS: readonly Mutant[] = [
   after.lead = O.none;
   after.vote = O.none;
   after.commit`,
-    story: "A follower resets its leader and its vote with each heartbeat. A solution of the TinyKV " +
+    description: "A follower resets its leader and its vote with each heartbeat. A solution of the TinyKV " +
       "course has such a routine.",
     detector: NETWORK,
     expected: ["A node votes once in a term"],

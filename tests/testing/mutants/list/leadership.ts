@@ -7,6 +7,7 @@ import type { Mutant } from "../mutant.ts";
 import {
   A_READ,
   A_READ_AND_A_RESTART,
+  FAILED_TRANSFERS,
   MEMBERS,
   MEMBERS_ON_A_BAD_NETWORK,
   MEMBERS_WHILE_LEADERS_CHANGE,
@@ -14,7 +15,6 @@ import {
   TWO_LEAVE,
   TWO_LEAVE_TOGETHER,
   TWO_READS,
-  UNHEARD_TRANSFERS,
 } from "../detectors.ts";
 
 /** Mutants of leader-only features. */
@@ -25,7 +25,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/propose.ts",
     find: `  if (pendingConfIndex > leader.applied) return "ConfChangePending";\n`,
     replace: "  void pendingConfIndex;\n",
-    story: "A configuration change is proposed while another one is in progress. The tests of TinyKV's reducer " +
+    description: "A configuration change is proposed while another one is in progress. The tests of TinyKV's reducer " +
       "do not look for it.",
     detector: TWO_LEAVE,
     expected: ["One configuration change at a time"],
@@ -38,7 +38,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     ? incoming
     : Math.min(incoming, majorityMatch(configuration.outgoing, reached, least));`,
     replace: "  return incoming;",
-    story: "In a joint configuration, only the new majority has to acknowledge an entry (§6).",
+    description: "In a joint configuration, only the new majority has to acknowledge an entry (§6).",
     detector: TWO_LEAVE_TOGETHER,
     expected: ["A commit has a majority of durable"],
   },
@@ -48,7 +48,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/propose.ts",
     find: "  if (!configuration.autoLeave || applied < own.pendingConfIndex) return silently(leader);",
     replace: "  if (applied >= 0 || configuration.autoLeave || own.pendingConfIndex < 0) return silently(leader);",
-    story: "Nobody proposes to leave a joint configuration: no further change is possible.",
+    description: "Nobody proposes to leave a joint configuration: no further change is possible.",
     detector: MEMBERS,
     expected: ["The cluster recovers"],
   },
@@ -58,9 +58,9 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/leader.ts",
     find: "    own.transfer = O.none;\n",
     replace: "",
-    story: "A leadership transfer to a node that is gone never times out, and blocks all proposals (thesis " +
+    description: "A leadership transfer to a node that is gone never times out, and blocks all proposals (thesis " +
       "§3.10). From the list of faults that the tests of the TinyKV course do not find.",
-    detector: UNHEARD_TRANSFERS,
+    detector: FAILED_TRANSFERS,
     expected: ["Recovery", "The cluster recovers"],
   },
   {
@@ -69,7 +69,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/read_index.ts",
     find: "  if (!hasCommittedInTerm(leader)) {",
     replace: "  if (leader.term < 0) {",
-    story: "A new leader answers reads before it has committed an entry of its term (§8): they can miss " +
+    description: "A new leader answers reads before it has committed an entry of its term (§8): they can miss " +
       "acknowledged writes. etcd had it.",
     detector: A_READ,
     expected: ["Reads are linearizable"],
@@ -85,7 +85,8 @@ export const LEADERSHIP: readonly Mutant[] = [
       find: '    case "leaseBased": // thesis',
       replace: '    case "safe": // thesis',
     }],
-    story: "A leader answers reads without confirming that it still leads: a leader that was cut off returns old " +
+    description:
+      "A leader answers reads without confirming that it still leads: a leader that was cut off returns old " +
       "values. etcd and Consul did so by default for years, and Jepsen found it.",
     detector: A_READ,
     expected: ["Reads are linearizable"],
@@ -96,7 +97,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/heartbeat.ts",
     find: "!confirmReads(after, from, read.value, replication)",
     replace: "!confirmReads(after, from, leader.own.reads.confirmed + leader.own.reads.pending.length, replication)",
-    story: "The response to an earlier heartbeat confirms a read that was asked later.",
+    description: "The response to an earlier heartbeat confirms a read that was asked later.",
     detector: TWO_READS,
     expected: ["Reads are linearizable"],
   },
@@ -106,7 +107,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/read_index.ts",
     find: "        pending: [...pending, { index: leader.commit, request }],",
     replace: "        pending: [...pending, { index: leader.applied, request }],",
-    story: "A read waits for the applied index of the leader instead of its commit index.",
+    description: "A read waits for the applied index of the leader instead of its commit index.",
     detector: NETWORK_OF_THREE,
     expected: ["Reads are linearizable"],
   },
@@ -118,7 +119,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "HeartbeatResponse" && node.role === "leader" ? stepRole(node, message) : answerStale(node, message);
   }`,
-    story: "After a restart, a leader numbers its reads from 1 again, and takes responses to earlier reads for " +
+    description: "After a restart, a leader numbers its reads from 1 again, and takes responses to earlier reads for " +
       "confirmations. In etcd it was a read that was tried again under the same name (issue 20418).",
     detector: A_READ_AND_A_RESTART,
     expected: ["The reducer refuses nothing", "Reads are linearizable"],
@@ -130,7 +131,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/roles.ts",
     find: "    pendingConfIndex: lastIndex,",
     replace: "    pendingConfIndex: 0,",
-    story: "A new leader changes the configuration before it has committed an entry of its term: two majorities " +
+    description:
+      "A new leader changes the configuration before it has committed an entry of its term: two majorities " +
       "may not overlap. Found in Raft's changes of one server in 2015.",
     detector: MEMBERS_WHILE_LEADERS_CHANGE,
     expected: ["One configuration change at a time"],
@@ -142,7 +144,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/quorum.ts",
     find: "  const outgoing = majorityVote(configuration.outgoing, votes);",
     replace: "  const outgoing = incoming;",
-    story: "In a joint configuration, a candidate is elected by the new majority alone (§6).",
+    description: "In a joint configuration, a candidate is elected by the new majority alone (§6).",
     detector: MEMBERS_ON_A_BAD_NETWORK,
     expected: ["An election has a majority"],
   },

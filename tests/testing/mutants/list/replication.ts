@@ -13,7 +13,7 @@ import {
   MUCH_TOO_LATE,
   NETWORK,
   NETWORK_OF_THREE,
-  NOBODY_ASKS,
+  NO_CLIENTS,
   SHORT_MESSAGES,
   SNAPSHOTS,
   THREE_TERMS,
@@ -28,7 +28,7 @@ export const REPLICATION: readonly Mutant[] = [
     find:
       `  return saying(followed(follower, message), send(follower, { type: "HeartbeatResponse", from, to, term, read }));`,
     replace: "  void [from, to, term, read];\n  return [followed(follower, message), []];",
-    story: "Followers do not answer heartbeats: the leader cannot confirm that it still leads. A popular " +
+    description: "Followers do not answer heartbeats: the leader cannot confirm that it still leads. A popular " +
       "solution of the TinyKV course does it.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "The cluster recovers"],
@@ -39,7 +39,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/candidate.ts",
     find: "  return appendNoop(becomeLeader(candidate));",
     replace: "  return silently(becomeLeader(candidate));",
-    story: "A new leader appends no empty entry: entries of earlier terms are not committed until a client " +
+    description: "A new leader appends no empty entry: entries of earlier terms are not committed until a client " +
       "writes (§8). Seen in a solution of the TinyKV course.",
     detector: A_READ,
     expected: ["Goals are in reach"],
@@ -50,7 +50,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/propose.ts",
     find: `  const replication = appendProposals(after, entries);`,
     replace: `  const replication = appendProposals(after, entries.slice(1));`,
-    story: "The leader does not append the first proposal of a batch. Seen in a solution of the TinyKV course.",
+    description: "The leader does not append the first proposal of a batch. Seen in a solution of the TinyKV course.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "Right Replies", "Lasting Writes", "Timely Answers"],
   },
@@ -60,7 +60,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/propose.ts",
     find: `  return saying(node, rejection(request, "NoLeader"));`,
     replace: "  void request;\n  return silently(node);",
-    story: "A proposal is dropped silently while there is no leader: its client never gets an answer. From the " +
+    description: "A proposal is dropped silently while there is no leader: its client never gets an answer. From the " +
       "same solution of the TinyKV course.",
     detector: BUSY,
     expected: ["Timely Answers"],
@@ -71,7 +71,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "  if (!log.matches(prev.index, prev.term)) return",
     replace: "  if (!log.knows(prev.index)) return",
-    story: "A follower appends without comparing the term of the previous entry (§5.3).",
+    description: "A follower appends without comparing the term of the previous entry (§5.3).",
     detector: THREE_TERMS,
     expected: ["Whole logs match"],
   },
@@ -81,7 +81,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/commit.ts",
     find: "index > commit && term !== 0 && log.matches(index, term) ?",
     replace: "index > commit && term !== 0 && log.matches(index, log.termAt(index)) ?",
-    story: "An entry of an earlier term is committed as soon as a majority has it, and can still be replaced " +
+    description: "An entry of an earlier term is committed as soon as a majority has it, and can still be replaced " +
       "(Figure 8).",
     detector: NETWORK_OF_THREE,
     expected: ["A commit has a majority", "A leader counts only"],
@@ -92,7 +92,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "  return acknowledging(after, accepted(follower, from, last));",
     replace: "  return acknowledging(after, accepted(follower, from, after.log.last.index));",
-    story: "A follower acknowledges its log up to the end, where it may have entries that the leader never had. " +
+    description:
+      "A follower acknowledges its log up to the end, where it may have entries that the leader never had. " +
       "No test of the TinyKV course notices.",
     detector: NETWORK_OF_THREE,
     expected: ["An acknowledgement covers"],
@@ -103,7 +104,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/progress.ts",
     find: `  return index > progress.match || (index === progress.match && progress.state === "probe");`,
     replace: "  void [progress, index];\n  return true;",
-    story: "A late acknowledgement lowers the match index of a follower. No test of the TinyKV course notices.",
+    description: "A late acknowledgement lowers the match index of a follower. No test of the TinyKV course notices.",
     detector: NETWORK,
     expected: ["What a leader knows"],
   },
@@ -113,7 +114,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "  const held = log.agreement(entries);",
     replace: "  const held = 0;",
-    story: "A late Append truncates entries that the follower has acknowledged since; Figure 2 says to delete " +
+    description: "A late Append truncates entries that the follower has acknowledged since; Figure 2 says to delete " +
       "only what conflicts.",
     detector: NETWORK_OF_THREE,
     expected: ["The reducer refuses nothing", "Promises are kept", "A commit has a majority", "Leader Completeness"],
@@ -124,7 +125,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "  after.commit = Math.max(commit, Math.min(message.commit, last));",
     replace: "  after.commit = Math.max(commit, message.commit);",
-    story: "The commit index of a message is accepted beyond the last entry that the message has verified " +
+    description: "The commit index of a message is accepted beyond the last entry that the message has verified " +
       "(Figure 2).",
     detector: SHORT_MESSAGES,
     expected: ["The reducer refuses nothing"],
@@ -135,9 +136,9 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/replicate.ts",
     find: "      const commit = Math.min(progress[i].match, committed);",
     replace: "      const commit = Math.min(progress[i].match, committed, 0);",
-    story: "Heartbeats carry no commit index: if the last Append is lost, a follower learns of the commit only " +
+    description: "Heartbeats carry no commit index: if the last Append is lost, a follower learns of the commit only " +
       "with the next write. An implementation that passes all 75 tests of the TinyKV course can have it.",
-    detector: NOBODY_ASKS,
+    detector: NO_CLIENTS,
     expected: ["The cluster recovers"],
   },
   {
@@ -146,7 +147,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/replicate.ts",
     find: "      const commit = Math.min(progress[i].match, committed);",
     replace: "      const commit = committed;",
-    story: "Heartbeats carry the commit index of the leader even to followers whose logs may differ there.",
+    description: "Heartbeats carry the commit index of the leader even to followers whose logs may differ there.",
     detector: NETWORK_OF_THREE,
     expected: ["The reducer refuses nothing", "What is committed stays"],
   },
@@ -156,7 +157,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/progress.ts",
     find: `  return live.state !== "snapshot" && live.paused ? { ...live, paused: false } : live;`,
     replace: "  return live;",
-    story: "A follower that is being probed gets one message: if that is lost, it never gets another.",
+    description: "A follower that is being probed gets one message: if that is lost, it never gets another.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "The cluster recovers"],
   },
@@ -167,7 +168,7 @@ export const REPLICATION: readonly Mutant[] = [
     find: "  const index = quorumMatch(configuration, progress, commit);",
     replace: `  const own = configuration.members.indexOf(leader.id);
   const index = quorumMatch(configuration, progress.map((peer, i) => i === own ? { match: log.last.index } : peer));`,
-    story: "A leader counts itself for the majority before its own write is durable (thesis §10.2.1).",
+    description: "A leader counts itself for the majority before its own write is durable (thesis §10.2.1).",
     detector: NETWORK_OF_THREE,
     expected: ["A commit has a majority"],
   },
@@ -179,7 +180,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace:
       `  if (held === entries.length) return [after, [{ type: "Send", message: accepted(follower, from, last) }]];
   return acknowledging(after, accepted(follower, from, last));`,
-    story: "An Append that repeats known entries is acknowledged although these entries are not durable yet. " +
+    description: "An Append that repeats known entries is acknowledged although these entries are not durable yet. " +
       "Whoever writes in the background has to rule it out.",
     detector: DELAYED_WRITES,
     expected: ["Promises are durable"],
@@ -190,7 +191,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/install_snapshot.ts",
     find: "  after.configuration = restored.right;\n",
     replace: "",
-    story: "Installing a snapshot does not replace the configuration: the node counts the majorities of the old " +
+    description:
+      "Installing a snapshot does not replace the configuration: the node counts the majorities of the old " +
       "one.",
     detector: MEMBERS,
     expected: ["The cluster recovers", "An election has", "A commit has", "One configuration"],
@@ -201,7 +203,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/durable.ts",
     find: "  const stored = term === node.term && last.index > node.stable && node.log.matches(last.index, last.term);",
     replace: "  const stored = last.index > node.stable && last.index <= node.log.last.index;",
-    story: "A write is reported as durable after its entries were replaced by others that are not. Even ones " +
+    description: "A write is reported as durable after its entries were replaced by others that are not. Even ones " +
       "with the same index and term may have taken their place (ABA), which etcd had to rule out when it " +
       "began to write in the background.",
     detector: DISKS_BEHIND,
@@ -214,7 +216,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "      after.stable = Math.min(follower.stable, first - 1);",
     replace: "      after.stable = follower.stable;",
-    story: "Entries that replace durable ones count as durable before they are written.",
+    description: "Entries that replace durable ones count as durable before they are written.",
     detector: DISKS_BEHIND,
     expected: ["What a node takes to be durable"],
   },
@@ -226,7 +228,7 @@ export const REPLICATION: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "AppendResponse" && node.role === "leader" ? stepRole(node, message) : answerStale(node, message);
   }`,
-    story: "An acknowledgement from an earlier term counts in the current one: commits without a majority. No " +
+    description: "An acknowledgement from an earlier term counts in the current one: commits without a majority. No " +
       "test of the TinyKV course notices.",
     detector: MUCH_TOO_LATE,
     expected: ["A commit has", "Leader Completeness", "What is committed stays"],
@@ -237,7 +239,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/compact.ts",
     find: "  after.log = node.log.compact(index);",
     replace: "  after.log = node.log;",
-    story: "Compaction keeps the entries in memory: the log grows without limit. No test of the reducer of " +
+    description: "Compaction keeps the entries in memory: the log grows without limit. No test of the reducer of " +
       "TinyKV notices.",
     detector: SNAPSHOTS,
     expected: ["Every queue has an end"],

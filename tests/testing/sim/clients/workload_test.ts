@@ -4,10 +4,10 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import type { Judgement } from "../../../../effects/testing/sim/judge/judgements.ts";
-import { type Misdeed, PretendedCluster } from "../judge/pretended_cluster.ts";
+import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
+import { FakeCluster, type PlantedBug } from "../checks/fake_cluster.ts";
 
-const FOUND_BY: Readonly<Record<Misdeed, Judgement>> = {
+const FOUND_BY: Readonly<Record<PlantedBug, Judgement>> = {
   "applies a command with a key twice": "Exactly Once",
   "acknowledges what it does not apply": "Lasting Writes",
   "rejects what it applies": "Rejected Is Not Applied",
@@ -22,15 +22,15 @@ const FOUND_BY: Readonly<Record<Misdeed, Judgement>> = {
   "lets the commands of a session overtake each other": "Session Order",
 };
 
-for (const misdeed of Object.keys(FOUND_BY).filter((name): name is Misdeed => name in FOUND_BY)) {
-  Deno.test(`detects a cluster that ${misdeed}`, async () => {
-    const { failure } = await PretendedCluster.of(misdeed);
-    assert(failure?.startsWith(`${FOUND_BY[misdeed]}: `), failure ?? "nobody has objected");
+for (const bug of Object.keys(FOUND_BY).filter((name): name is PlantedBug => name in FOUND_BY)) {
+  Deno.test(`detects a cluster that ${bug}`, async () => {
+    const { failure } = await FakeCluster.of(bug);
+    assert(failure?.startsWith(`${FOUND_BY[bug]}: `), failure ?? "nobody has objected");
   });
 }
 
 Deno.test("a correct cluster passes", async () => {
-  const { failure, workload } = await PretendedCluster.of(null);
+  const { failure, workload } = await FakeCluster.of(null);
   const { operations } = workload;
   assertEquals(failure, null);
   const manners = new Set(operations.map((operation) => operation.type === "Write" ? operation.manner : "read"));
@@ -43,6 +43,6 @@ Deno.test("a correct cluster passes", async () => {
 });
 
 Deno.test("a seed determines the requests and their timing", async () => {
-  const [once, again] = [await PretendedCluster.of(null), await PretendedCluster.of(null)];
+  const [once, again] = [await FakeCluster.of(null), await FakeCluster.of(null)];
   assertEquals(once.workload.operations, again.workload.operations);
 });

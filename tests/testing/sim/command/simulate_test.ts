@@ -26,10 +26,10 @@ const QUICK: Given = { seconds: "3", nodes: "3", clients: "4", profile: "crash",
 /** An application with a planted bug. */
 const PLANTED = { subject: new URL("./planted_subject.ts", import.meta.url).href };
 
-async function run(flags: Given, seam = {}): Promise<{ code: number; text: string; errors: string }> {
+async function run(flags: Given, overrides = {}): Promise<{ code: number; text: string; errors: string }> {
   const output = new CapturedOutput();
   const options = TE.fromEither(simulateCommand.parse(flags));
-  const code = await exitCode(output)(pipe(options, TE.flatMap((options) => simulate(options, output, seam))));
+  const code = await exitCode(output)(pipe(options, TE.flatMap((options) => simulate(options, output, overrides))));
   return { code, text: output.lines.join("\n"), errors: output.errors.join("\n") };
 }
 
@@ -104,14 +104,14 @@ test("passing runs exit with 0 and print their counters", async () => {
 longTest(
   "a hundred runs of the usual size that do not show what they have to show are a failure, fewer are not",
   async () => {
-    const seam = { subject: new URL("./blind_subject.ts", import.meta.url).href };
-    const enough = await run({}, seam);
+    const overrides = { subject: new URL("./blind_subject.ts", import.meta.url).href };
+    const enough = await run({}, overrides);
     assertEquals(enough.code, 1);
     assertMatch(enough.text, /^Not seen: Append at a follower, preCandidate, candidate, leader; AppendResponse at a /m);
     assertMatch(enough.text, /^This many runs must cover these pairs: something keeps it from happening\.$/m);
-    assertEquals(JSON.parse((await run({ json: true }, seam)).text).good, false);
+    assertEquals(JSON.parse((await run({ json: true }, overrides)).text).good, false);
     for (const flags of [{ seeds: "1..99" }, { profile: "calm" }, { seconds: "30" }, { nodes: "3" }]) {
-      const { code, text } = await run(flags, seam);
+      const { code, text } = await run(flags, overrides);
       assertEquals(code, 0, text);
       assertMatch(text, /^This is not a failure/m);
     }
@@ -119,15 +119,15 @@ longTest(
 );
 
 test("an unreachable (message, role) pair fails even a single run", async () => {
-  const seam = { subject: new URL("./impossible_subject.ts", import.meta.url).href };
-  const { code, text } = await run({ seeds: "1" }, seam);
+  const overrides = { subject: new URL("./impossible_subject.ts", import.meta.url).href };
+  const { code, text } = await run({ seeds: "1" }, overrides);
   assertEquals(code, 1);
   assertMatch(text, /^Seen, but listed as unreachable: Beat at a leader\. This is a bug/m);
   assertMatch(text, /^Beat +- +- +- +3$/m);
-  const lines = await run({ seeds: "1", export: "porcupine" }, seam);
+  const lines = await run({ seeds: "1", export: "porcupine" }, overrides);
   assertEquals(lines.code, 1);
   assertMatch(lines.errors, /^Seen, but listed as unreachable: Beat at a leader\./m);
-  const { good, unexpected } = JSON.parse((await run({ seeds: "1", json: true }, seam)).text);
+  const { good, unexpected } = JSON.parse((await run({ seeds: "1", json: true }, overrides)).text);
   assertEquals([good, unexpected], [false, ["Beat leader"]]);
 });
 
@@ -135,9 +135,9 @@ longTest(
   "a failure that is not reproducible is told without a line that repeats it and without a schedule",
   () =>
     inFolder(async (folder) => {
-      const seam = { subject: new URL("./random_subject.ts", import.meta.url).href };
+      const overrides = { subject: new URL("./random_subject.ts", import.meta.url).href };
       const flags = { ...QUICK, profile: "calm", seeds: "1", shrink: true, record: folder };
-      const { code, text } = await run(flags, seam);
+      const { code, text } = await run(flags, overrides);
       assertEquals(code, 1);
       assertMatch(text, /^ +The run is not reproducible: /m);
       assertEquals([text.includes("To repeat it"), text.includes("The smallest schedule")], [false, false]);

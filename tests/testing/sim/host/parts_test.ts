@@ -9,7 +9,7 @@ import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { KnownMembers } from "../../../../effects/testing/sim/host/known_members.ts";
 import { chanceOf } from "../../../../effects/testing/trials/chance.ts";
 import { Trace } from "../../../../effects/testing/sim/observe/trace.ts";
-import { firstOther, hasLess, placeOf } from "../../../../effects/testing/sim/host/damage.ts";
+import { firstAlteredIndex, hasLostState, placeOf } from "../../../../effects/testing/sim/host/damage.ts";
 import { Gate } from "../../../../effects/testing/sim/host/gate.ts";
 import { HostClock } from "../../../../effects/testing/sim/host/host_clock.ts";
 import type { Found } from "../../../../effects/runtime/storage/storage.ts";
@@ -154,11 +154,11 @@ Deno.test("a shorter recovered log is distinguished from an altered one", () => 
     data: Uint8Array.of(byte),
   });
   const before = found([entry(1, 1), entry(2, 2), entry(3, 3)]);
-  assertEquals([hasLess(before, before), firstOther(before.log, before.log)], [false, null]);
+  assertEquals([hasLostState(before, before), firstAlteredIndex(before.log, before.log)], [false, null]);
   const less = found([entry(1, 1)]);
-  assertEquals([hasLess(before, less), firstOther(before.log, less.log)], [true, null]);
-  assertEquals(firstOther(before.log, found([entry(1, 1), entry(2, 9)]).log), 2);
-  assertEquals(firstOther(before.log, found([]).log), null);
+  assertEquals([hasLostState(before, less), firstAlteredIndex(before.log, less.log)], [true, null]);
+  assertEquals(firstAlteredIndex(before.log, found([entry(1, 1), entry(2, 9)]).log), 2);
+  assertEquals(firstAlteredIndex(before.log, found([]).log), null);
 });
 
 function found(entries: readonly Entry[]): Found {

@@ -4,8 +4,8 @@
  * @module
  */
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import type { ReportViolation } from "./judgements.ts";
-import { show } from "./same.ts";
+import type { ReportViolation } from "./guarantees.ts";
+import { show } from "./values.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** A command that was applied. */

@@ -6,20 +6,20 @@
  */
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { SimWorld } from "../workload.ts";
-import { applyAlone } from "./single_machine.ts";
-import type { ReportViolation } from "./judgements.ts";
+import { applySingle } from "./reference_machine.ts";
+import type { ReportViolation } from "./guarantees.ts";
 import type { Replicas } from "./replicas.ts";
-import { isSame, show } from "./same.ts";
+import { isSame, show } from "./values.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** The number of random commands and queries used to compare two states. */
 const PROBES = 5;
 
 /** Compares each replica with the reference machine, which has applied all commands. Mutates the reference machine. */
-export async function judgeStates<C, R, Q, A>(
+export async function checkFinalStates<C, R, Q, A>(
   world: SimWorld<C, R, Q, A>,
   replicas: Replicas<C, R, Q, A>,
-  alone: StateMachine<C, R, Q, A>,
+  reference: StateMachine<C, R, Q, A>,
   report: ReportViolation,
 ): Promise<void> {
   const { app, clock } = world;
@@ -42,16 +42,16 @@ export async function judgeStates<C, R, Q, A>(
       machine: restored,
     });
   }
-  for (let probe = 0; probe < PROBES; probe++) await compareAnswers(app.query?.bind(app), alone, copies);
+  for (let probe = 0; probe < PROBES; probe++) await compareAnswers(app.query?.bind(app), reference, copies);
   const restored = copies.filter((_, i) => i % 2 === 1); // the live state machines must not be mutated
   for (let probe = 1; probe <= PROBES; probe++) {
     await compareReplies(app.command(random), 2 * count + probe);
-    await compareAnswers(app.query?.bind(app), alone, restored);
+    await compareAnswers(app.query?.bind(app), reference, restored);
   }
 
   async function compareAnswers(
     ask: ((from: typeof random) => Q) | undefined,
-    machine: typeof alone,
+    machine: typeof reference,
     others: readonly Copy<C, R, Q, A>[],
   ): Promise<void> {
     if (ask === undefined) return;
@@ -68,9 +68,9 @@ export async function judgeStates<C, R, Q, A>(
   }
 
   async function compareReplies(command: C, index: number): Promise<void> {
-    const reply = await applyAlone(alone, command, { index, time });
+    const reply = await applySingle(reference, command, { index, time });
     for (const { name, machine } of restored) {
-      const theirs = await applyAlone(machine, command, { index, time });
+      const theirs = await applySingle(machine, command, { index, time });
       if (equalBytes(reply, theirs)) continue;
       const sentence = `in the end ${name} replies ${show(theirs)} to ${show(command)}, expected ${show(reply)}`;
       report("Equal Replicas", sentence);

@@ -4,12 +4,12 @@
  * @module
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { judgeAlone } from "../../../../effects/testing/sim/judge/single_machine.ts";
-import { Order } from "../../../../effects/testing/sim/judge/order.ts";
-import type { Judgement } from "../../../../effects/testing/sim/judge/judgements.ts";
-import { judgeTold } from "../../../../effects/testing/sim/judge/replies.ts";
+import { checkAgainstReference } from "../../../../effects/testing/sim/checks/reference_machine.ts";
+import { Order } from "../../../../effects/testing/sim/checks/order.ts";
+import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
+import { checkAllReplies } from "../../../../effects/testing/sim/checks/replies.ts";
 import type { ClientOperation, Read, Write } from "../../../../effects/testing/history/client_operation.ts";
-import { Sequence } from "../../../../effects/testing/sim/judge/sequence.ts";
+import { Sequence } from "../../../../effects/testing/sim/checks/sequence.ts";
 import { counter } from "../../../examples/counter.ts";
 
 type Operation = ClientOperation<number, number, null, number>;
@@ -76,7 +76,7 @@ function order(operations: readonly Operation[], ...numbers: readonly number[]):
 
 function told(operations: readonly Operation[], ...numbers: readonly number[]): readonly [Judgement, string][] {
   const { sequence, violations, report } = applied(...numbers);
-  judgeTold(operations, sequence, report);
+  checkAllReplies(operations, sequence, report);
   return violations;
 }
 
@@ -153,7 +153,7 @@ Deno.test("a rejected command must not be applied, but one with an unknown outco
 
 Deno.test("matching replies from the reference machine pass", async () => {
   const { sequence: { commands }, report, violations } = applied(1, 2);
-  await judgeAlone(
+  await checkAgainstReference(
     counter(),
     commands,
     [read(3, [0, 1], 0, 0), read(4, [2, 3], 3, 2), read(5, [4, 5], 3, 1, 2)],
@@ -176,13 +176,24 @@ Deno.test("the reference machine sees the same log time as the cluster", async (
     },
     query: () => now,
   };
-  await judgeAlone(clock, sequence.commands, [read(2, [0, 1], 0, 1), read(3, [2, 3], 500, 1)], report, sequence.passed);
+  await checkAgainstReference(
+    clock,
+    sequence.commands,
+    [read(2, [0, 1], 0, 1), read(3, [2, 3], 500, 1)],
+    report,
+    sequence.passed,
+  );
   assertEquals([violations, now], [[], 500]);
 });
 
 Deno.test("a reply or answer that differs from the reference machine's fails", async () => {
   const { sequence: { commands }, report, violations } = applied(1, 2);
-  await judgeAlone(counter(), [commands[0], { ...commands[1], reply: encode(4) }], [read(3, [0, 1], 2, 1)], report);
+  await checkAgainstReference(
+    counter(),
+    [commands[0], { ...commands[1], reply: encode(4) }],
+    [read(3, [0, 1], 2, 1)],
+    report,
+  );
   assertEquals(violations, [
     [
       "Same as One Machine",
@@ -194,7 +205,7 @@ Deno.test("a reply or answer that differs from the reference machine's fails", a
 
 Deno.test("an answer that matches no state in its interval is reported once", async () => {
   const { sequence: { commands }, report, violations } = applied(1, 2);
-  await judgeAlone(counter(), commands, [read(3, [0, 1], 7, 0, 2)], report);
+  await checkAgainstReference(counter(), commands, [read(3, [0, 1], 7, 0, 2)], report);
   assertEquals(violations.map(([check]) => check), ["Same as One Machine"]);
 });
 

@@ -17,7 +17,7 @@ import type { HostOutcome } from "./host_outcome.ts";
 
 /** Describes one action and its consequences. */
 export function sentenceOf(host: Host, input: Input, mode: Mode, outcome: HostOutcome): string {
-  if (mode === "drop" && input.type === "deliver") return `${messageInWords(input.message)} is lost.`;
+  if (mode === "drop" && input.type === "deliver") return `${describeMessage(input.message)} is lost.`;
   const copy = mode === "duplicate" ? " (a copy of it stays in flight)" : "";
   const { term } = outcome.host.node;
   const consequences = mode === "interrupted"
@@ -30,7 +30,7 @@ export function sentenceOf(host: Host, input: Input, mode: Mode, outcome: HostOu
 function causeOf(id: number, input: Input): string {
   switch (input.type) {
     case "deliver":
-      return `${messageInWords(input.message)} reaches node ${id}`;
+      return `${describeMessage(input.message)} reaches node ${id}`;
     case "timeout":
       return `the election timeout of node ${id} fires`;
     case "idle":
@@ -48,7 +48,7 @@ function causeOf(id: number, input: Input): string {
     case "propose":
       return `a client proposes command ${input.number} to node ${id}`;
     case "change":
-      return `a change is proposed to node ${id} (${changeInWords(input.change)})`;
+      return `a change is proposed to node ${id} (${describeChange(input.change)})`;
     case "snapshot":
       return `node ${id} takes a snapshot and compacts its log`;
     case "read":
@@ -61,12 +61,12 @@ function causeOf(id: number, input: Input): string {
 }
 
 /** A message in a few words. */
-export function messageInWords(message: PeerMessage): string {
+export function describeMessage(message: PeerMessage): string {
   const { from, term } = message;
   switch (message.type) {
     case "Append":
       return `the Append of node ${from} in term ${term} (${
-        entriesInWords(message.entries)
+        describeEntries(message.entries)
       } after ${message.prev.index}, ` +
         `commit ${message.commit})`;
     case "AppendResponse":
@@ -99,20 +99,20 @@ export function messageInWords(message: PeerMessage): string {
   return `the ${message.type} of node ${from} in term ${term}`;
 }
 
-function entriesInWords(entries: readonly Entry[]): string {
+function describeEntries(entries: readonly Entry[]): string {
   if (entries.length === 0) return "nothing";
-  return entries.map((entry) => `${entry.index}/${entry.term}${contentInWords(entry)}`).join(", ");
+  return entries.map((entry) => `${entry.index}/${entry.term}${describeContent(entry)}`).join(", ");
 }
 
-function contentInWords(entry: Entry): string {
+function describeContent(entry: Entry): string {
   if (isConfChange(entry)) {
     const change = decodeConfChange(entry);
-    return ` ${E.isRight(change) ? changeInWords(change.right) : "?"}`;
+    return ` ${E.isRight(change) ? describeChange(change.right) : "?"}`;
   }
   return entry.data.length === 0 ? "" : ` [${entry.data}]`;
 }
 
-function changeInWords({ changes, transition }: ConfChange): string {
+function describeChange({ changes, transition }: ConfChange): string {
   const words = changes.length === 0 ? "leave the joint configuration" : changes.map(({ type, id }) => `${type} ${id}`);
   return `${words}${transition === "auto" ? "" : ` through a joint configuration`}`;
 }

@@ -20,19 +20,19 @@ export function firstConfiguration(nodes: number): ConfigurationIds {
 }
 
 /** A key that is equal for hosts with the same future behavior. */
-export function hostText({ id, node, disk, queue, machine, pending }: Host): string {
-  const writes = queue.map((persist) => persistText(id, persist));
-  return `${id} ${nodeText(node)} ${canonical(disk)} ${writes} ${canonical(machine)} ${canonical(pending)}`;
+export function hostKey({ id, node, disk, queue, machine, pending }: Host): string {
+  const writes = queue.map((persist) => persistKey(id, persist));
+  return `${id} ${nodeKey(node)} ${canonical(disk)} ${writes} ${canonical(machine)} ${canonical(pending)}`;
 }
 
 // Messages to peers are released together after the write, so their order is irrelevant.
-function persistText(id: NodeId, { then, ...rest }: Persist): string {
+function persistKey(id: NodeId, { then, ...rest }: Persist): string {
   const own = then.filter((message) => message.type === "Persisted" || message.to === id);
   const others = then.filter((message) => !own.includes(message)).map(canonical).sort();
   return `${canonical(rest)} then ${canonical(own)} ${others}`;
 }
 
-function nodeText(node: Node): string {
+function nodeKey(node: Node): string {
   const { options: _, configuration, ...rest } = node; // options never change
   return canonicalOnce(configuration) + canonical(rest);
 }
@@ -41,17 +41,17 @@ function nodeText(node: Node): string {
  * Resets tick counters and counters without a limit. This is sound because timeouts are explicit actions and an
  * unlimited counter never affects a decision.
  */
-export function timeless(node: Node): Node {
+export function normalizeCounters(node: Node): Node {
   const { options } = node;
   const expired = options.checkQuorum && node.electionElapsed >= options.electionTick;
   const electionElapsed = node.role !== "leader" && expired ? options.electionTick : 0;
   const timeout = electionElapsed > 0 ? node.timeout : O.none;
   return node.role === "leader"
-    ? { ...node, electionElapsed, timeout, own: timelessLeadership(node.own, options) }
+    ? { ...node, electionElapsed, timeout, own: normalizeLeadership(node.own, options) }
     : { ...node, electionElapsed, timeout };
 }
 
-function timelessLeadership(own: Leadership, options: Options): Leadership {
+function normalizeLeadership(own: Leadership, options: Options): Leadership {
   const { progress, uncommittedSize } = own;
   return {
     ...own,

@@ -5,10 +5,10 @@
  */
 import { groupBy } from "../../../runtime/group_by.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
-import type { ReportViolation } from "./judgements.ts";
+import type { ReportViolation } from "./guarantees.ts";
 import { nameOf } from "./order.ts";
 import type { ClientOperation, ObservedAnswer, Read } from "../../history/client_operation.ts";
-import { isSame, show } from "./same.ts";
+import { isSame, show } from "./values.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 import type { Applied, TimePassed } from "./sequence.ts";
 
@@ -16,7 +16,7 @@ import type { Applied, TimePassed } from "./sequence.ts";
  * Replays `commands` and the time advances in `passed` on an empty reference machine, comparing its replies and answers
  * with the cluster's.
  */
-export async function judgeAlone<C, R, Q, A>(
+export async function checkAgainstReference<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   commands: readonly Applied<C>[],
   operations: readonly ClientOperation<C, R, Q, A>[],
@@ -30,7 +30,7 @@ export async function judgeAlone<C, R, Q, A>(
     if (count > 0) await applyOne(machine, commands[count - 1], count, report);
     waiting = [...waiting, ...reads.get(count) ?? []];
     for (const { time } of times.get(count) ?? []) {
-      waiting = await answeredOtherwise(machine, waiting);
+      waiting = await mismatchedReads(machine, waiting);
       await machine.apply({ commands: [], index: count, time, records: () => [] });
     }
     waiting = await compare(machine, waiting, count, report);
@@ -38,7 +38,7 @@ export async function judgeAlone<C, R, Q, A>(
 }
 
 /** Applies one command as its own batch and returns the encoded reply. */
-export async function applyAlone<C, R, Q, A>(
+export async function applySingle<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   command: C,
   { index, time }: { readonly index: number; readonly time: number },
@@ -61,11 +61,11 @@ async function applyOne<C, R, Q, A>(
   count: number,
   report: ReportViolation,
 ): Promise<void> {
-  const alone = await applyAlone(machine, command, { index: count, time });
-  if (equalBytes(alone, reply)) return;
+  const reference = await applySingle(machine, command, { index: count, time });
+  if (equalBytes(reference, reply)) return;
   const sentence = `node ${by} replied ${show(reply)} to command ${count}, ${
     show(command)
-  }, but the reference machine replied ${show(alone)}`;
+  }, but the reference machine replied ${show(reference)}`;
   report("Same as One Machine", sentence);
 }
 
@@ -76,7 +76,7 @@ async function compare<C, R, Q, A>(
   count: number,
   report: ReportViolation,
 ): Promise<readonly Answered<Q, A>[]> {
-  const others = await answeredOtherwise(machine, reads);
+  const others = await mismatchedReads(machine, reads);
   for (const read of others.filter(({ seen }) => seen.to <= count)) {
     const sentence = `${nameOf(read)} returned ${show(read.seen.answer)} after ${count} commands`;
     report(
@@ -88,7 +88,7 @@ async function compare<C, R, Q, A>(
 }
 
 /** The reads that `machine` answers differently. */
-async function answeredOtherwise<C, R, Q, A>(
+async function mismatchedReads<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   reads: readonly Answered<Q, A>[],
 ): Promise<readonly Answered<Q, A>[]> {

@@ -9,7 +9,7 @@ import type { Input } from "./input.ts";
 import { Interner } from "./interner.ts";
 
 /** An enabled input. */
-export interface Offer {
+export interface EnabledInput {
   /** The interned input. */
   readonly input: number;
   /** The interned budgets that remain after the input. */
@@ -21,9 +21,9 @@ export interface Offer {
 }
 
 /** Interns vectors of remaining budgets. A `left` parameter is the ID of such a vector. */
-export class Offers {
+export class Budgets {
   readonly #left = new Interner<readonly number[]>((left) => left.join());
-  readonly #offers: (readonly Offer[] | undefined)[] = [];
+  readonly #offers: (readonly EnabledInput[] | undefined)[] = [];
   readonly #spent: (number | undefined)[][] = [];
   readonly #limits: Limits;
   readonly #proposals: readonly Proposal[];
@@ -80,13 +80,13 @@ export class Offers {
   }
 
   /** The inputs that these budgets allow. */
-  of(left: number): readonly Offer[] {
+  of(left: number): readonly EnabledInput[] {
     return this.#offers[left] ??= this.#make(left);
   }
 
-  #make(left: number): readonly Offer[] {
+  #make(left: number): readonly EnabledInput[] {
     const limits = this.#limits;
-    const offers: Offer[] = [];
+    const offers: EnabledInput[] = [];
     const offer = (budget: Budget, input: Input, leadersOnly: boolean, read = 0): void => {
       offers.push({ input: this.#numberOf(input), left: this.spend(left, budget), leadersOnly, read });
     };

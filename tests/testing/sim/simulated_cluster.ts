@@ -9,23 +9,23 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../kv/mod.ts";
-import type { Clock } from "../../runtime/clock/clock.ts";
-import type { RaftNode } from "../../runtime/node/raft_node.ts";
-import type { MemoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
-import type { OperationOutcome, OperationRequest } from "../history/operation.ts";
-import { type Cluster, type Connection, startAll } from "../trials/cluster.ts";
-import type { Links } from "../trials/links.ts";
-import { poll } from "../trials/poll.ts";
-import { commandOf, outputOf, queryOf, valueIn } from "./clients/kv_history.ts";
-import type { Requests } from "./clients/requests.ts";
-import { Judge } from "./judge/judge.ts";
-import { kvApp, type KvAppOptions } from "./kv_app.ts";
-import { GOOD_AGAIN } from "./nemesis/conditions.ts";
-import type { RunOutcome } from "./observe/outcome.ts";
-import type { Plan } from "./plan/plan.ts";
-import { conclude, runWorld } from "./run_plan.ts";
-import { World } from "./world.ts";
+import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../effects/kv/mod.ts";
+import type { Clock } from "../../../effects/runtime/clock/clock.ts";
+import type { RaftNode } from "../../../effects/runtime/node/raft_node.ts";
+import type { MemoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
+import type { OperationOutcome, OperationRequest } from "../../../effects/testing/history/operation.ts";
+import { type Cluster, type Connection, startAll } from "../../../effects/testing/trials/cluster.ts";
+import type { Links } from "../../../effects/testing/trials/links.ts";
+import { poll } from "../../../effects/testing/trials/poll.ts";
+import { commandOf, outputOf, queryOf, valueIn } from "../../../effects/testing/sim/clients/kv_history.ts";
+import type { Requests } from "../../../effects/testing/sim/clients/requests.ts";
+import { Checker } from "../../../effects/testing/sim/checks/checker.ts";
+import { kvApp, type KvAppOptions } from "../../../effects/testing/sim/kv_app.ts";
+import { HEALED_NETWORK } from "../../../effects/testing/sim/nemesis/conditions.ts";
+import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";
+import type { Plan } from "../../../effects/testing/sim/plan/plan.ts";
+import { conclude, runWorld } from "../../../effects/testing/sim/run_plan.ts";
+import { World } from "../../../effects/testing/sim/world.ts";
 
 /** A node of RaftKV. */
 export type KvNode = RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>;
@@ -45,25 +45,25 @@ export function runScript(
   options: KvAppOptions = {},
 ): Promise<RunOutcome> {
   const world: KvWorld = new World(kvApp(options), plan, {});
-  const judge = new Judge(world);
+  const checker = new Checker(world);
   world.workload = {
     start: () => {},
     settle: () => Promise.resolve(),
-    conclude: () => judge.conclude(),
-    machine: (id, machine) => judge.machine(id, machine),
-    told: () => judge.log.counts(),
+    conclude: () => checker.conclude(),
+    machine: (id, machine) => checker.machine(id, machine),
+    told: () => checker.log.counts(),
   };
   return runWorld(world, async () => {
     await Promise.all(world.hosts.map((host) => host.start()));
-    const context = judge.openRequests();
+    const context = checker.openRequests();
     const cluster = new SimulatedCluster(world, context.requests);
     await script(cluster);
     world.links.heal();
     world.network.healAll();
-    world.network.set(GOOD_AGAIN);
+    world.network.set(HEALED_NETWORK);
     cluster.resume(...cluster.ids);
     await startAll(cluster);
-    await conclude(world, { settle: () => judge.judgeRecovery(context), conclude: () => judge.conclude() });
+    await conclude(world, { settle: () => checker.checkRecovery(context), conclude: () => checker.conclude() });
   }, LIMIT_MS);
 }
 

@@ -6,18 +6,18 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { ClientContext } from "../clients/simulated_nodes.ts";
-import { growingTime, OperationLog } from "../../history/operation_log.ts";
+import { OperationLog, strictlyIncreasingTime } from "../../history/operation_log.ts";
 import { Requests } from "../clients/requests.ts";
 import type { SimWorld } from "../workload.ts";
-import type { ReportViolation } from "./judgements.ts";
+import type { ReportViolation } from "./guarantees.ts";
 import { Order } from "./order.ts";
-import { judgeRecovery } from "./recovery.ts";
+import { checkRecovery } from "./recovery.ts";
 import { Replicas } from "./replicas.ts";
-import { judgeReplies, judgeTold } from "./replies.ts";
-import { judgeAlone } from "./single_machine.ts";
-import { judgeStates } from "./states.ts";
+import { checkAllReplies, checkReplies } from "./replies.ts";
+import { checkAgainstReference } from "./reference_machine.ts";
+import { checkFinalStates } from "./states.ts";
 
-export class Judge<Command, Reply, Query, Answer> {
+export class Checker<Command, Reply, Query, Answer> {
   /** The client history. */
   readonly log: OperationLog<Command, Reply, Query, Answer>;
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
@@ -31,10 +31,10 @@ export class Judge<Command, Reply, Query, Answer> {
     this.#replicas = new Replicas(this.#report);
     const { sequence } = this.#replicas;
     this.#order = new Order(sequence, this.#report);
-    this.log = new OperationLog(growingTime(world.clock), {
+    this.log = new OperationLog(strictlyIncreasingTime(world.clock), {
       called: (operation) => this.#order.called(operation),
       answered: (operation, first) => {
-        if (operation.type === "Write") judgeReplies(operation, sequence, this.#report);
+        if (operation.type === "Write") checkReplies(operation, sequence, this.#report);
         if (first) this.#order.answered(operation);
       },
     });
@@ -56,8 +56,8 @@ export class Judge<Command, Reply, Query, Answer> {
   }
 
   /** Checks that every node serves every kind of client after healing. No requests may follow. */
-  async judgeRecovery(context: ClientContext<Command, Reply, Query, Answer>): Promise<void> {
-    await judgeRecovery(context, this.#report);
+  async checkRecovery(context: ClientContext<Command, Reply, Query, Answer>): Promise<void> {
+    await checkRecovery(context, this.#report);
     context.requests.close();
   }
 
@@ -65,11 +65,11 @@ export class Judge<Command, Reply, Query, Answer> {
   async conclude(): Promise<void> {
     const { app, clock } = this.#world;
     const [{ operations }, { sequence }, report] = [this.log, this.#replicas, this.#report];
-    judgeTold(operations, sequence, report);
+    checkAllReplies(operations, sequence, report);
     this.#order.end(operations);
-    const alone = app.machine({ clock, random: this.#world.chance("a machine alone") });
-    await judgeAlone(alone, sequence.commands, operations, report, sequence.passed);
-    await judgeStates(this.#world, this.#replicas, alone, report);
+    const reference = app.machine({ clock, random: this.#world.chance("a machine alone") });
+    await checkAgainstReference(reference, sequence.commands, operations, report, sequence.passed);
+    await checkFinalStates(this.#world, this.#replicas, reference, report);
     const sentence = app.judge?.(operations) ?? null;
     if (sentence !== null) report("Application", sentence);
   }

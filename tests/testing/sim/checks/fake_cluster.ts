@@ -28,7 +28,7 @@ import { right } from "../../../either.ts";
 import { counterApp } from "./planted_counters.ts";
 
 /** The bugs that can be planted. */
-export type Misdeed =
+export type PlantedBug =
   | "applies a command with a key twice"
   | "acknowledges what it does not apply"
   | "rejects what it applies"
@@ -66,7 +66,7 @@ type Answered = Either<ProposeError, number>;
 
 const REJECTED: ProposalRejected = { type: "Rejected", reason: "NoLeader", leader: O.none };
 
-export class PretendedCluster implements SimWorld<number, number, null, number> {
+export class FakeCluster implements SimWorld<number, number, null, number> {
   readonly app = counterApp();
   readonly plan = PLAN;
   readonly clock = new SimulatedClock();
@@ -82,11 +82,11 @@ export class PretendedCluster implements SimWorld<number, number, null, number> 
   over = false;
   /** Whether all requests have completed. */
   ended = false;
-  readonly #misdeed: Misdeed | null;
+  readonly #bug: PlantedBug | null;
   readonly #random: Random = chanceOf(1, "misdeeds");
 
-  constructor(misdeed: Misdeed | null) {
-    this.#misdeed = misdeed;
+  constructor(bug: PlantedBug | null) {
+    this.#bug = bug;
     this.workload = clientWorkload(this);
     this.hosts = [1, 2, 3].map((id) => {
       const bare = this.app.machine({ clock: this.clock, random: this.chance("machine") });
@@ -95,8 +95,8 @@ export class PretendedCluster implements SimWorld<number, number, null, number> 
   }
 
   /** Runs the clients and then the checks. */
-  static async of(misdeed: Misdeed | null): Promise<PretendedCluster> {
-    const cluster = new PretendedCluster(misdeed);
+  static async of(bug: PlantedBug | null): Promise<FakeCluster> {
+    const cluster = new FakeCluster(bug);
     let done = false;
     cluster.watch(cluster.#life().then(() => done = true));
     await cluster.clock.runUntil(() => done || cluster.failed, 5 * MS);
@@ -132,13 +132,13 @@ export class PretendedCluster implements SimWorld<number, number, null, number> 
   countRetry(): void {}
 
   /** Whether this bug is planted. */
-  is(misdeed: Misdeed): boolean {
-    return this.#misdeed === misdeed;
+  is(bug: PlantedBug): boolean {
+    return this.#bug === bug;
   }
 
   /** Whether this bug triggers now. */
-  does(misdeed: Misdeed): boolean {
-    return this.is(misdeed) && this.#random.next() < 0.25;
+  does(bug: PlantedBug): boolean {
+    return this.is(bug) && this.#random.next() < 0.25;
   }
 
   async #life(): Promise<void> {
@@ -161,9 +161,9 @@ class Host implements SimHost<number, number, null, number> {
   readonly gone = false;
   readonly raft: Node;
   readonly #replies: number[] = [];
-  readonly #cluster: PretendedCluster;
+  readonly #cluster: FakeCluster;
 
-  constructor(readonly id: NodeId, cluster: PretendedCluster, readonly machine: Machine) {
+  constructor(readonly id: NodeId, cluster: FakeCluster, readonly machine: Machine) {
     this.#cluster = cluster;
     this.raft = nodeOf(this, cluster);
   }
@@ -200,7 +200,7 @@ class Host implements SimHost<number, number, null, number> {
   }
 }
 
-function nodeOf(host: Host, cluster: PretendedCluster): Node {
+function nodeOf(host: Host, cluster: FakeCluster): Node {
   const propose = async (data: Bytes, delayMs = 0, key?: string): Promise<Answered> => {
     if (delayMs > 0) await cluster.sleep(delayMs);
     const known = key === undefined || cluster.does("applies a command with a key twice")

@@ -8,7 +8,7 @@ import type { SeedRange } from "../plan/seeds.ts";
 import { addTallies, emptyTally } from "../observe/tally.ts";
 import type { SeedResult } from "./job.ts";
 
-export class Sums {
+export class BatchTotals {
   tally: Tally = emptyTally();
   /** The runs that failed, in the order of their seeds. */
   readonly failed: FailedOutcome[] = [];

@@ -3,24 +3,24 @@
  *
  * @module
  */
-import type { ReportViolation } from "./judgements.ts";
+import type { ReportViolation } from "./guarantees.ts";
 import { nameOf } from "./order.ts";
 import type { ClientOperation, Write } from "../../history/client_operation.ts";
 import type { Sequence } from "./sequence.ts";
-import { show } from "./same.ts";
+import { show } from "./values.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** Checks the replies to all writes. `Sequence` has already checked that no command is applied twice. */
-export function judgeTold<C, R, Q, A>(
+export function checkAllReplies<C, R, Q, A>(
   operations: readonly ClientOperation<C, R, Q, A>[],
   sequence: Sequence<C>,
   report: ReportViolation,
 ): void {
-  for (const operation of operations) if (operation.type === "Write") judgeReplies(operation, sequence, report);
+  for (const operation of operations) if (operation.type === "Write") checkReplies(operation, sequence, report);
 }
 
 /** Checks the responses to one write against the applied sequence. */
-export function judgeReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>, report: ReportViolation): void {
+export function checkReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>, report: ReportViolation): void {
   const position = sequence.positionOf(operation.number);
   if (operation.ok === false && position > 0) {
     report("Rejected Is Not Applied", `${nameOf(operation)} was rejected but applied as command ${position}`);

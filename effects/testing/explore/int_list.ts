@@ -5,7 +5,7 @@
  */
 
 /** A list of 32-bit numbers. */
-export class Numbers {
+export class IntList {
   #length = 0;
   /** The backing array, valid up to `length`. `push` and `append` may replace it. */
   items: Int32Array;

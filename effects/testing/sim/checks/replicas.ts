@@ -9,9 +9,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/state_machine.ts";
-import type { ReportViolation } from "./judgements.ts";
+import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
-import { copyOf } from "./same.ts";
+import { copyOf } from "./values.ts";
 import { Sequence } from "./sequence.ts";
 
 /** A read in flight, with the state machine's answer once there is one. */

@@ -15,7 +15,7 @@ export function isSame(a: unknown, b: unknown): boolean {
   if (a instanceof Map && b instanceof Map) return isSame([...a], [...b]);
   if (a instanceof Set && b instanceof Set) return isSame([...a], [...b]);
   if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime();
-  return hasSameMembers(a, b);
+  return hasSameFields(a, b);
 }
 
 /** Clones `value` if possible, because a state machine may later mutate an answer. */
@@ -31,10 +31,10 @@ export function copyOf<A>(value: A): A {
 /** Formats a value for a message, truncating long values and showing bytes as text. */
 export function show(value: unknown): string {
   const text = JSON.stringify(value, readable) ?? String(value);
-  return text.length > MOST_SHOWN ? `${text.slice(0, MOST_SHOWN)}…` : text;
+  return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
 }
 
-const MOST_SHOWN = 120;
+const MAX_SHOWN_CHARS = 120;
 const decoder = new TextDecoder();
 
 function readable(_key: string, value: unknown): unknown {
@@ -44,7 +44,7 @@ function readable(_key: string, value: unknown): unknown {
   return value;
 }
 
-function hasSameMembers(a: object, b: object): boolean {
+function hasSameFields(a: object, b: object): boolean {
   const [ours, theirs] = [Object.entries(a), new Map<string, unknown>(Object.entries(b))];
   return ours.length === theirs.size && ours.every(([key, value]) => theirs.has(key) && isSame(value, theirs.get(key)));
 }

@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals, assertNotStrictEquals, assertStrictEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { copyOf, isSame, show } from "../../../../effects/testing/sim/judge/same.ts";
+import { copyOf, isSame, show } from "../../../../effects/testing/sim/checks/values.ts";
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 

@@ -3,10 +3,10 @@
  *
  * @module
  */
-import type { ReportViolation } from "./judgements.ts";
+import type { ReportViolation } from "./guarantees.ts";
 import type { ClientOperation } from "../../history/client_operation.ts";
 import type { Sequence } from "./sequence.ts";
-import { show } from "./same.ts";
+import { show } from "./values.ts";
 
 /** A lower bound on the number of applied commands, and the response that proves it. */
 interface Floor {
@@ -32,23 +32,23 @@ export class Order<C, R, Q, A> {
 
   /** Checks a completed operation and raises the lower bound. */
   answered(operation: ClientOperation<C, R, Q, A>): void {
-    this.#judge(operation);
+    this.#check(operation);
     this.#floor = higher(this.#floor, operation, this.#sequence);
   }
 
   /** Checks operations with an unknown outcome and the order within sessions. Call at the end of a run. */
   end(operations: readonly ClientOperation<C, R, Q, A>[]): void {
-    for (const operation of operations) if (operation.ok === null) this.#judge(operation);
-    judgeSessions(operations, this.#sequence, this.#report);
+    for (const operation of operations) if (operation.ok === null) this.#check(operation);
+    checkSessionOrder(operations, this.#sequence, this.#report);
   }
 
-  #judge(operation: ClientOperation<C, R, Q, A>): void {
+  #check(operation: ClientOperation<C, R, Q, A>): void {
     const floor = this.#floors.get(operation.number);
-    if (floor !== undefined) judge(operation, floor, this.#sequence, this.#report);
+    if (floor !== undefined) checkOrder(operation, floor, this.#sequence, this.#report);
   }
 }
 
-function judge<C, R, Q, A>(
+function checkOrder<C, R, Q, A>(
   operation: ClientOperation<C, R, Q, A>,
   { count, because }: Floor,
   sequence: Sequence<C>,
@@ -75,7 +75,7 @@ function higher<C, R, Q, A>(floor: Floor, operation: ClientOperation<C, R, Q, A>
   return count > floor.count ? { count, because: `${name} saw ${count} commands` } : floor;
 }
 
-function judgeSessions<C, R, Q, A>(
+function checkSessionOrder<C, R, Q, A>(
   operations: readonly ClientOperation<C, R, Q, A>[],
   sequence: Sequence<C>,
   report: ReportViolation,

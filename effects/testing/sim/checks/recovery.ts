@@ -5,13 +5,13 @@
  */
 import { type ClientContext, simulatedClient } from "../clients/simulated_nodes.ts";
 import { WRITE_MODES } from "../../history/operation_log.ts";
-import type { ReportViolation } from "./judgements.ts";
+import type { ReportViolation } from "./guarantees.ts";
 
 /** The time allowed for recovery, in election timeouts. */
 const RECOVERY_TIMEOUTS = 30;
 
 /** Writes and reads on every node in each write mode, retrying until success or the deadline. */
-export async function judgeRecovery<C, R, Q, A>(
+export async function checkRecovery<C, R, Q, A>(
   context: ClientContext<C, R, Q, A>,
   report: ReportViolation,
 ): Promise<void> {
