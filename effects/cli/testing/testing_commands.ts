@@ -120,5 +120,5 @@ export const testingCommands: readonly AnyCommand[] = [
   benchCommand,
   simulateCommand,
   exploreCommand,
-  { addTo: addChildCommands },
+  { name: "child commands", addTo: addChildCommands },
 ];

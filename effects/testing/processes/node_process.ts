@@ -5,6 +5,7 @@
  */
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import { TextLineStream } from "./lines.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */
 export interface Ready {
@@ -162,22 +163,5 @@ function readReady(line: string): Ready | undefined {
     return ready === true ? { id, peer, resp, http } : undefined;
   } catch {
     return undefined;
-  }
-}
-
-/** Splits text into lines. The last line needs no newline. */
-class TextLineStream extends TransformStream<string, string> {
-  constructor() {
-    let rest = "";
-    super({
-      transform(chunk, controller) {
-        const lines = (rest + chunk).split("\n");
-        rest = lines.pop() ?? "";
-        for (const line of lines) controller.enqueue(line);
-      },
-      flush(controller) {
-        if (rest !== "") controller.enqueue(rest);
-      },
-    });
   }
 }

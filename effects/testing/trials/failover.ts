@@ -89,7 +89,7 @@ async function firstWrite(
       thinkMs: electionMs / 50, // back off briefly after a "no leader" error
       history: new HistoryRecorder(clock),
     });
-    if (O.isNone(await client.retryUntilSuccess({ op: "put", key, value: "x", expect: null }, stop.signal))) return;
+    if (O.isNone(await client.askUntilDone({ op: "put", key, value: "x", expect: null }, stop.signal))) return;
     first ??= clock.now();
     stop.abort();
   }));

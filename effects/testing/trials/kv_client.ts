@@ -49,7 +49,7 @@ export class KvClient {
   }
 
   /** Retries a request across nodes until it succeeds. Returns none if `signal` aborts first. */
-  async retryUntilSuccess(request: OperationRequest, signal: AbortSignal): Promise<Option<OperationOutcome>> {
+  async askUntilDone(request: OperationRequest, signal: AbortSignal): Promise<Option<OperationOutcome>> {
     while (!signal.aborted) {
       const connection = await this.#connect();
       const outcome = O.isSome(connection) ? await this.#ask(connection.value, request) : NOTHING_DONE;

@@ -58,7 +58,7 @@ async function readAll(
   const values = new Map<string, string | null>();
   const { signal, clear } = deadline(cluster.clock, boundMs);
   for (const key of keys) {
-    const outcome = await reader.retryUntilSuccess({ op: "get", key, value: null, expect: null }, signal);
+    const outcome = await reader.askUntilDone({ op: "get", key, value: null, expect: null }, signal);
     if (O.isNone(outcome)) break;
     values.set(key, outcome.value.output);
   }

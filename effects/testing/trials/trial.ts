@@ -118,7 +118,7 @@ export async function findLostWrites(
   const { signal, clear } = deadline(clock, recoveryMs);
   const problems: string[] = [];
   for (const [key, own] of groupBy(appends, ({ key }) => key)) {
-    const outcome = await reader.retryUntilSuccess({ op: "get", key, value: null, expect: null }, signal);
+    const outcome = await reader.askUntilDone({ op: "get", key, value: null, expect: null }, signal);
     if (O.isNone(outcome)) problems.push(`${key} could not be read in the end.`);
     else problems.push(...missingWrites(own, outcome.value.output));
   }

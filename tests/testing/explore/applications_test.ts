@@ -69,5 +69,5 @@ Deno.test("a codec that cannot decode its own output is an error", async () => {
   } catch (error) {
     message = String(error);
   }
-  assert(message.includes("Cannot decode"), message);
+  assert(message.includes("The command codec cannot decode"), message);
 });

@@ -40,7 +40,7 @@ Deno.test("explore prints a table and exits with 0", async () => {
       "goals",
     ],
   ]);
-  assert(output.lines[0].endsWith("all there are"), output.lines[0]);
+  assert(output.lines[0].endsWith("(complete)"), output.lines[0]);
 });
 
 Deno.test("explore --preset checks the number of states", async () => {
@@ -57,7 +57,7 @@ Deno.test("explore skips the state count check when options override the preset"
   ];
   for (const [args, names] of changed) {
     const { code, output } = await run("--preset", "small", ...args);
-    const sentence = `not compared: ${names} makes another exploration of the preset small`;
+    const sentence = `not compared: ${names} changes the preset small`;
     assertEquals([code, lineOf(output, "recorded")], [0, sentence]);
   }
   const { output } = await run("--preset", "small", "--terms", "1", "--json");
@@ -76,7 +76,7 @@ Deno.test("explore --max-states stops early without failing", async () => {
   const { code, output } = await run("--proposals", "2", "--max-states", "100");
   assertEquals([code, lineOf(output, "states")], [0, "100 (incomplete)"]);
   assertMatch(lineOf(output, "invariants"), /hold in the visited states$/);
-  assertMatch(lineOf(output, "proven"), /^nothing: it stopped early/);
+  assertMatch(lineOf(output, "proven"), /^nothing: the search stopped early/);
   assertMatch(output.lines.join("\n"), /: not so far$/m);
 });
 

@@ -88,7 +88,7 @@ longTest("an exploration that stops early says so", async () => {
   assertEquals(exploration.states, 100_000);
   assertGreaterOrEqual(seen.length, 3);
   assertEquals(seen.filter(({ frontier, states }) => frontier > states), []);
-  assertThrows(() => assertExplored(exploration), ExplorationFailure, "there are more");
+  assertThrows(() => assertExplored(exploration), ExplorationFailure, "these bounds allow more");
   assertExplored(exploration, { partial: true });
   const narrow = await explore({ proposals: 2 }, { maxBytes: 2 ** 21 });
   assertEquals(narrow.exhausted, false);

@@ -118,7 +118,7 @@ Deno.test("a non-reproducible run is reported without a repeat command or schedu
   const { message } = await assertRejects(() => simulate(app, { seeds: [1], seconds: 5 }), SimulationFailure);
   assertMatch(
     message,
-    /^Seed 1: At .* was violated: .*\nThe run is not reproducible: .* takes the time or chance from else/,
+    /^Seed 1: At .* was violated: .*\nThe run is not reproducible: .* uses a clock or random source other/,
   );
   assertEquals([message.includes("To repeat it"), message.includes("The smallest schedule")], [false, false]);
 });
@@ -143,7 +143,7 @@ Deno.test("invalid seeds are rejected before any run", async () => {
     assertThrows(
       () => seedRanges(seeds),
       RangeError,
-      "seeds must be: give a number of seeds, a list, or a range",
+      "seeds must be a count, a list or a range",
     );
   }
   let message = "";

@@ -177,7 +177,7 @@ Deno.test("a workload that throws, reports a violation or never settles is a fai
   const never = await run({
     workload: (world) => ({ ...proposals(world), settle: () => new Promise(() => {}) }),
   });
-  assertStringIncludes(sentenceOf(never), "it is not so that every request is answered");
+  assertStringIncludes(sentenceOf(never), "timed out waiting for every request to be answered");
 });
 
 Deno.test("a workload wraps the machine of each start of each node", async () => {

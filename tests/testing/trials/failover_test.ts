@@ -52,8 +52,8 @@ test("a cluster that takes no writes is an error", () =>
 longTest("failover prints the times and passes within the limit", async () => {
   const output = new CapturedOutput();
   assertEquals(await run({ times: "2" }, output), 0);
-  assertMatch(output.lines[0], /^run +2 times the leader of 3 nodes was killed; election timeout 1000 ms$/);
-  assertMatch(output.lines[2], /^median +\d+ ms: 0\.\d\d election timeouts; 2 are promised$/);
+  assertMatch(output.lines[0], /^run +killed the leader of 3 nodes 2 times; election timeout 1000 ms$/);
+  assertMatch(output.lines[2], /^median +\d+ ms: 0\.\d\d election timeouts \(limit: 2\)$/);
 });
 
 test("the command writes one object with --json", async () => {

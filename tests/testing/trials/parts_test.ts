@@ -171,7 +171,7 @@ Deno.test("lease reads are tested under all faults, including partitions", () =>
     assertStringIncludes(repeatLine(options, 1), "--lease-reads");
     return trialSettings(options, seededRandom(1)).faults;
   };
-  assertEquals(faultsOf(undefined), ["crashes", "blackouts", "freezes"]);
+  assertEquals(faultsOf(undefined), CLUSTER_FAULTS);
   assertEquals(faultsOf("all"), CLUSTER_FAULTS);
   assertEquals(faultsOf("none"), []);
 });
@@ -185,7 +185,7 @@ for (
     [{ clients: "" }, "--clients"],
     [{ electionMs: "1" }, "--election-ms"],
     [{ recoveryMs: "1" }, "--recovery-ms"],
-    [{ faults: "kill,rain" }, '--faults: "rain" is none of crashes, blackouts, freezes, partitions'],
+    [{ faults: "kill,rain" }, "--faults: expected one of crashes, blackouts, freezes, partitions"],
   ] as const
 ) {
   Deno.test(`usage error: ${JSON.stringify(flags)}`, async () => {
@@ -213,8 +213,8 @@ Deno.test("the report table fits a terminal", () => {
     "              crashes: 3",
   ]);
   assertEquals(lines[4], "put           12,345 answered, 6 rejected, 7 unknown");
-  assertLess(lines.findIndex((line) => line.includes("all kept")), lines.length);
-  assertEquals(describeReport({ ...REPORT, verdict: "GaveUp" }).at(-1), "promises      broken");
+  assertEquals(lines.at(-1), "result        passed");
+  assertEquals(describeReport({ ...REPORT, verdict: "GaveUp" }).at(-1), "result        failed");
 });
 
 function optionsFrom(given: Parameters<typeof tortureCommand.parse>[0]): TortureOptions {

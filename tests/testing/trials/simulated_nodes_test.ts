@@ -7,7 +7,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
 import { runScript } from "../sim/simulated_cluster.ts";
-import { CLUSTER_FAULTS, CLUSTER_FAULTS, type ClusterFault } from "../../../effects/testing/trials/faults.ts";
+import { CLUSTER_FAULTS, type ClusterFault } from "../../../effects/testing/trials/faults.ts";
 import type { TrialReport } from "../../../effects/testing/trials/report.ts";
 import { runTrial } from "../../../effects/testing/trials/trial.ts";
 import { times } from "../../long.ts";

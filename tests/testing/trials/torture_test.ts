@@ -33,8 +33,8 @@ test("a correct cluster passes", () =>
     assertEquals(code, 0, text);
     assertMatch(text, /^run +seed 7, 3 nodes, 4 clients, 1 rounds in \d+ s$/m);
     assertMatch(text, /^ +crashes: \d/m);
-    assertMatch(text, /^linearizable +yes: \d+ histories/m);
-    assertMatch(text, /^promises +all kept$/m);
+    assertMatch(text, /^linearizable +yes: \d+ single-key histories/m);
+    assertMatch(text, /^result +passed$/m);
   }));
 
 test("--json writes one object: faults, operations by outcome, the verdict", () =>
@@ -57,7 +57,7 @@ for (const [mistake, sentence] of FOUND) {
   test(`detects that ${mistake}, and reports a history and a repeat command`, () =>
     inFolder(async (data) => {
       const text = await broken({ data }, mistake);
-      assertMatch(text, /^promises +broken$/m);
+      assertMatch(text, /^result +failed$/m);
       assertMatch(text, sentence);
       assertMatch(text, /To repeat it: deno task torture --minutes 0\.2 --seed 7 --clients 4 --election-ms 200$/m);
       const history = right(decodeHistory(await Deno.readTextFile(`${data}/history.jsonl`)));
@@ -93,7 +93,7 @@ test("having no leader after healing is a failure", () =>
 test("rejecting every request is a failure", () =>
   inFolder(async (data) => {
     const text = await broken({ data, faults: "none", recoveryMs: "100" }, "everything is refused");
-    assertMatch(text, /Of \d+ keys 0 could be read in the 100 ms after there was a leader again\./);
+    assertMatch(text, /Only 0 of \d+ keys could be read within 100 ms of the election\./);
     assertMatch(text, /Only 0 operations succeeded in 12000 ms\./);
   }));
 

@@ -105,7 +105,7 @@ Deno.test("an unacknowledged command does not constrain later ones", () => {
 Deno.test("a read sees what was answered before it was called", () => {
   const [[check, sentence]] = order([write(1, [0, 10], 1), read(2, [20, 30], 0, 0)], 1);
   assertEquals(check, "Real-Time Order");
-  assertStringIncludes(sentence, "was answered behind 0 commands");
+  assertStringIncludes(sentence, "saw only 0 commands");
 });
 
 Deno.test("a read sees what an earlier read has seen", () => {

@@ -98,7 +98,7 @@ test("passing runs exit with 0 and print their counters", async () => {
   assertMatch(text, /^ReadIndex +\d+ +\d+ +- +\d/m);
   assertMatch(text, /^Not seen: .* at a .*\.$/m);
   assertMatch(text, /^Not seen, and rare: .*InstallSnapshot at a .*\.$/m);
-  assertMatch(text, /^This is not a failure: fewer than 100 runs/m);
+  assertMatch(text, /^This is not a failure: full coverage/m);
 });
 
 longTest(
@@ -234,7 +234,7 @@ longTest("an unwritable directory is a usage error", () =>
     const flags = { ...QUICK, seeds: "1", seconds: "1", export: "porcupine", history: `${folder}/file/h` };
     const { code, errors } = await run(flags);
     assertEquals(code, 2);
-    assertMatch(errors, /^error: Cannot write: .* Name another folder or file\.$/);
+    assertMatch(errors, /^error: Cannot write: .* Choose another path\.$/);
   }));
 
 test("a module without a subject export is an error", async () => {

@@ -44,16 +44,20 @@ for (const [faults, message] of FAULTS) {
 
 Deno.test("rejects an invalid seed", () => {
   for (const seed of [-1, 1.5, NaN, 2 ** 32]) {
-    assertThrows(() => makePlan(seed, { faults: CALM }), RangeError, `Cannot use seed: ${seed} is not a whole number`);
+    assertThrows(
+      () => makePlan(seed, { faults: CALM }),
+      RangeError,
+      `seed must be an integer from 0 to 4294967295, got ${seed}`,
+    );
   }
 });
 
 Deno.test("rejects options of the wrong type", async () => {
   const untyped: readonly (readonly [string, string])[] = [
-    [`{ "seeds": 1, "faults": "nope" }`, 'Cannot use faults: "nope" is not one of calm, network, disk, crash'],
-    [`{ "seeds": 1, "faults": "toString" }`, 'Cannot use faults: "toString" is not one of calm'],
-    [`{ "seeds": 1, "faults": null }`, "Cannot use faults: null is not one of calm"],
-    [`{ "seeds": 1, "faults": { "crashs": 3 } }`, 'Cannot use faults: "crashs" is not one of loss, duplication'],
+    [`{ "seeds": 1, "faults": "nope" }`, "faults must be an object or one of calm, network, disk, crash"],
+    [`{ "seeds": 1, "faults": "toString" }`, "faults must be an object or one of calm"],
+    [`{ "seeds": 1, "faults": null }`, "faults must be an object or one of calm"],
+    [`{ "seeds": 1, "faults": { "crashs": 3 } }`, "faults must be one of loss, duplication"],
     [`{ "seeds": 1, "leaseReads": "yes" }`, 'leaseReads must be true or false, got "yes".'],
     [`{ "seeds": 1, "shrinkRuns": -1 }`, "shrinkRuns must be an integer from 0 to 1000000, got -1."],
     [`{ "seeds": "3" }`, "seeds must be"],
