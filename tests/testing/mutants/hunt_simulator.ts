@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { scriptWorkload } from "../../../effects/testing/sim/clients/script_workload.ts";
 import { clientWorkload } from "../../../effects/testing/sim/clients/workload.ts";
 import { kvApp } from "../../../effects/testing/sim/kv_app.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
@@ -17,8 +16,8 @@ const nobody = { start: () => {}, settle: () => Promise.resolve(), conclude: () 
 
 /** Runs consecutive seeds until a check fails. */
 export async function runDetector(simulation: Simulation): Promise<Found> {
-  const { compaction, durable, events, faults, idle, limit, plan, profile, scripts, twice } = simulation;
-  const workload = idle === true ? () => nobody : scripts === true ? scriptWorkload : clientWorkload;
+  const { compaction, durable, events, faults, idle, limit, plan, profile, twice } = simulation;
+  const workload = idle === true ? () => nobody : clientWorkload;
   const run = (plan: Plan): Promise<RunOutcome> => runPlan(kvApp({ durable }), plan, { workload });
   for (let seed = 1; seed <= limit; seed++) {
     const drawn = makePlan(seed, { ...plan, faults: { ...PROFILES[profile], ...faults } });

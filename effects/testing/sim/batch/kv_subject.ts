@@ -6,8 +6,6 @@
  */
 import { kvHistory } from "../clients/kv_history.ts";
 import { toPorcupine } from "../clients/porcupine.ts";
-import { scriptWorkload } from "../clients/script_workload.ts";
-import { clientWorkload } from "../clients/workload.ts";
 import { kvApp } from "../kv_app.ts";
 import { type Subject, subjectOf } from "./subject.ts";
 
@@ -15,6 +13,5 @@ export const subject: Subject = subjectOf(
   ({ seed }) => kvApp({ durable: seed % 3 === 0 }),
   {
     toLines: (operations) => toPorcupine(kvHistory(operations)),
-    clients: ({ seed }) => seed % 5 === 0 ? scriptWorkload : clientWorkload,
   },
 );

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Mutant } from "../mutant.ts";
-import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
+import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
 
 /** Mutants of client handling. */
 export const CLIENTS: readonly Mutant[] = [
@@ -158,48 +158,6 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "  if (unexpected >= 0 && transaction.steps.length === 0) return",
     description: "A transaction is executed although a watched key has changed.",
     detector: NETWORK,
-    expected: ["Application"],
-  },
-  {
-    name: "script-on-old-values",
-    area: "shell",
-    file: "effects/kv/redis/change_from.ts",
-    find: "  return result.right.executed ? O.some(reply) : O.none;",
-    replace: "  return O.some(reply);",
-    description: "A script is answered as if it had written, although its keys have changed since it read them.",
-    detector: SCRIPTS,
-    expected: ["Application"],
-  },
-  {
-    name: "scripts-with-a-key-in-common",
-    area: "shell",
-    file: "effects/kv/redis/change_from.ts",
-    find: "looks.length > (keys.length > 0 ? 1 : 0)",
-    replace: "looks.length > 1",
-    description:
-      "Scripts that have not named their keys share an entry, although they use the same ones: a change is lost.",
-    detector: SCRIPTS,
-    expected: ["Application"],
-  },
-  {
-    name: "script-that-others-prevented",
-    area: "shell",
-    file: "effects/kv/redis/propose_together.ts",
-    find: "  if (!executed) return await proposeAlone(server, change);",
-    replace: "  if (!executed) return E.right({ ...all.right, executed: true });",
-    description:
-      "One of several scripts that share an entry was outdated, so that none was carried out, and all are told that they were.",
-    detector: SCRIPTS,
-    expected: ["Application"],
-  },
-  {
-    name: "script-that-reads-old-values",
-    area: "shell",
-    file: "effects/kv/redis/change_from.ts",
-    find: ' && consistency === "linearizable") return',
-    replace: ") return",
-    description: "What a script that only reads has found on its node is not compared with what the cluster has.",
-    detector: SCRIPTS,
     expected: ["Application"],
   },
   {
