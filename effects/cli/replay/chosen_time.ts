@@ -26,8 +26,12 @@ export function asksForTime({ at, from, to }: TimeOptions): boolean {
 }
 
 /** Resolves the options to a range. `--at a..b` equals `--from a --to b`. */
-export function chosenTime(timeline: Timeline, { at, from, to }: TimeOptions): Either<Problem, TimeRange> {
-  const extent = extentOf(timeline);
+export function chosenTime(timeline: Timeline, options: TimeOptions): Either<Problem, TimeRange> {
+  return chosenTimeIn(extentOf(timeline), options);
+}
+
+/** Like {@linkcode chosenTime}, for input that covers `extent`. */
+export function chosenTimeIn(extent: TimeRange | null, { at, from, to }: TimeOptions): Either<Problem, TimeRange> {
   if (extent === null || extent.from === extent.to) {
     return E.left(new NotFound("These recordings have no times: ask for a step, an index or a key."));
   }
@@ -84,7 +88,7 @@ function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange)
   const [time] = timesIn(text);
   if (time === undefined) {
     return refused(
-      `${option}: "${text}" is no time. Write 00:46, 00:46:18.4 or 2026-12-18T00:46Z, or paste that of a line of a log; ` +
+      `${option}: "${text}" is not a time. Use 00:46, 00:46:18.4 or 2026-12-18T00:46Z, or paste a timestamp from a log; ` +
         "in recordings without a date, the seconds since the first step.",
     );
   }
@@ -94,7 +98,7 @@ function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange)
   const inside = ranges.filter((range) => overlap(range, extent));
   if (inside.length > 1) {
     const days = inside.slice(0, MAX_LISTED_DAYS).map(({ from }) => `${dayOf(from)}T${time.text}`);
-    return refused(`${option}: ${text} is there on ${inside.length} days. Say which: ${days.join(", ")}.`);
+    return refused(`${option}: ${text} occurs on ${inside.length} days. Add the date: ${days.join(", ")}.`);
   }
   const distance = ({ from, to }: TimeRange): number => Math.max(extent.from - to, from - extent.to);
   const [nearest] = [...ranges].sort((a, b) => distance(a) - distance(b));
@@ -105,7 +109,7 @@ const MAX_LISTED_DAYS = 5;
 
 function outside(text: string, extent: TimeRange, option: string): NotFound {
   const hint = isDated(extent) ? `. Times are in UTC unless they have an offset${offsetHint(text, extent)}` : "";
-  return new NotFound(`${option}: ${text} is not in these recordings, which go ${extentText(extent)}${hint}.`);
+  return new NotFound(`${option}: ${text} is not in these recordings, which run ${extentText(extent)}${hint}.`);
 }
 
 /** Suggests a UTC offset if exactly one puts the time inside the recordings. */

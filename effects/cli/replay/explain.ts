@@ -26,7 +26,7 @@ import { NotAsRecorded } from "./failures.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
 import { bytesOf, openNodes, readTimeline } from "./open_nodes.ts";
 import type { ExplainOptions } from "./options.ts";
-import { type LogReport, readLogs } from "./read_logs.ts";
+import { explainLogsAlone, type LogReport, readLogs } from "./read_logs.ts";
 
 /** A timeline, with the chapters to print before its explanation. */
 interface PrefacedTimeline {
@@ -40,6 +40,7 @@ interface PrefacedTimeline {
  */
 export function explain(options: ExplainOptions, output: Output): TaskEither<Problem, ExitCode> {
   const { data, files, json, run } = options;
+  if (files.length === 0) return explainWithoutRecording(options, output);
   return pipe(
     TE.fromEither(checkOptions(options)),
     TE.flatMap(() => openNodes(files, output, { run })),
@@ -56,6 +57,22 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
         }),
       )
     ),
+  );
+}
+
+function explainWithoutRecording(options: ExplainOptions, output: Output): TaskEither<Problem, ExitCode> {
+  if (options.logs.length === 0) {
+    return TE.fromEither(refused("explain needs recordings, a message log, or --logs <files>."));
+  }
+  return pipe(
+    TE.fromEither(checkOptions(options)),
+    TE.flatMap(() => explainLogsAlone(options.logs, options)),
+    TE.map((sentences): ExitCode => {
+      const chapters = [{ title: "Logs", sentences }];
+      if (options.json) output.out(JSON.stringify({ nodes: [], steps: 0, chapters }));
+      else for (const line of linesOf(chapters)) output.out(line);
+      return 0;
+    }),
   );
 }
 
@@ -88,17 +105,17 @@ function checkOptions(
 ): Either<Problem, void> {
   const time = at ?? from ?? to;
   if ([key ?? index ?? time, clientError, term, step, ticket].filter((one) => one !== undefined).length > 1) {
-    return refused("Ask for one of --key, --at, --client-error, --index, --term, --step and --ticket.");
+    return refused("Use only one of --key, --at, --client-error, --index, --term, --step and --ticket.");
   }
   if (key === undefined && index !== undefined && time !== undefined) {
-    return refused("Ask for one of --index and --at.");
+    return refused("Use only one of --index and --at.");
   }
-  if (at !== undefined && (from ?? to) !== undefined) return refused("Give --at, or --from and --to.");
-  if (key === "") return refused("--key: there is no key. A shell needs quotes around one with spaces.");
+  if (at !== undefined && (from ?? to) !== undefined) return refused("--at cannot be combined with --from or --to.");
+  if (key === "") return refused("--key must not be empty. Quote keys that contain spaces.");
   if (logs.length > 0 && (key ?? index ?? clientError ?? term ?? step ?? ticket) !== undefined) {
-    return refused("--logs tells more of what was wrong: give it alone, or with --at, or with --from and --to.");
+    return refused("--logs can only be combined with --at, --from and --to.");
   }
-  if (node !== undefined && ticket === undefined) return refused("--node goes with --ticket.");
+  if (node !== undefined && ticket === undefined) return refused("--node requires --ticket.");
   return E.right(undefined);
 }
 
@@ -131,7 +148,7 @@ function timelineOf(
         TE.orElse((problem) => {
           if (!(problem instanceof NotAsRecorded)) return TE.left(problem);
           const [why] = problem.message.split("\n");
-          const text = `This is what ${other} makes of the recorded inputs, not what was recorded: ${why}`;
+          const text = `Replayed with ${other}, which diverges from the recording: ${why}`;
           const preface = [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }];
           return pipe(
             readTimeline(recordings, { step, verify: false, withoutPayloads }, output),
@@ -148,14 +165,14 @@ function describerIn(specifier: string): TaskEither<Problem, DescribeOptions> {
   return pipe(
     loadModule(specifier),
     TE.map((module) => module.default),
-    TE.filterOrElse(isFunction, () => new BadInput(`${specifier}: the default export is no function.`)),
+    TE.filterOrElse(isFunction, () => new BadInput(`${specifier}: the default export must be a function.`)),
     TE.map((describe) => {
       const describer: Describer = (data) => {
         try {
           const said = describe(data);
           return typeof said === "string" ? said : describeKvData(data);
         } catch (error) {
-          throw new BadInput(`${specifier}: it failed on a command (${reasonOf(error)}).`);
+          throw new BadInput(`${specifier}: the default export threw on a command (${reasonOf(error)}).`);
         }
       };
       return { describe: describer };

@@ -94,7 +94,7 @@ export function overviewOf(
     ? [
       { title: "", sentences: explainFindings(timeline, findings, logs?.elsewhere) },
       { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
-      { title: "What else is odd", sentences: explainOddities(timeline) },
+      { title: "Other anomalies", sentences: explainOddities(timeline) },
       rest,
     ]
     : [
@@ -124,18 +124,18 @@ function writesOfKey(
   if (chosen.length > 0) return E.right({ ...found, writes: chosen });
   if (writes.length > 0) {
     const where = range.right === null ? `at index ${index}` : `from ${rangeInWords(range.right, timeline)}`;
-    return notFound(`--key: ${found.key} is not written ${where}. Ask for the key alone to see where it is.`);
+    return notFound(`--key: ${found.key} is not written ${where}. Use --key alone to list all its writes.`);
   }
   if (leftOut > 0) {
     return notFound(
-      `--key: these recordings leave out what ${many(leftOut, "command")} held, so that no key can be found in them ` +
-        "(serve --record-payloads). Ask by time or by index: --at, --index.",
+      `--key: these recordings omit the payloads of ${many(leftOut, "command")}, so keys cannot be searched ` +
+        "(serve --record-payloads). Use --at or --index instead.",
     );
   }
   const similar = similarKeys(timeline, key, MAX_SIMILAR_KEYS);
   const hint = similar.length > 0
     ? `Similar keys are ${listInWords(similar)}.`
-    : "Reads are not in the log. If the program is not RaftKV, --data says what its commands are about.";
+    : "Reads are not in the log. If the program is not RaftKV, use --data to describe its commands.";
   return notFound(`--key: no write of ${found.key} is in these recordings. ${hint}`);
 }
 
@@ -151,8 +151,8 @@ function requestOf(timeline: Timeline, text: string, words: DescribeOptions): Ei
     );
   }
   const extent = extentOf(timeline);
-  const whole = extent === null ? "" : `, which go ${extentText(extent)}`;
-  return notFound(`--client-error: ${said}Nothing of ${clues.join(", ")} is in these recordings${whole}.`);
+  const whole = extent === null ? "" : `, which run ${extentText(extent)}`;
+  return notFound(`--client-error: ${said}Nothing matches ${clues.join(", ")} in these recordings${whole}.`);
 }
 
 const MAX_SIMILAR_KEYS = 5;
@@ -193,7 +193,7 @@ function stepsOf(timeline: Timeline, ticket: number, node: number | undefined): 
   const steps = stepsWithTicket(timeline, ticket, node ?? null);
   if (steps.length > 0) return E.right(steps);
   const who = node === undefined ? "no host" : `the host of node ${node} never`;
-  return notFound(`--ticket: ${who} asked for anything with ticket ${ticket} in these recordings.`);
+  return notFound(`--ticket: ${who} submitted a request with ticket ${ticket} in these recordings.`);
 }
 
 function notFound(why: string): Either<Problem, never> {
@@ -202,7 +202,7 @@ function notFound(why: string): Either<Problem, never> {
 
 function indexNotFound(timeline: Timeline, index: number): NotFound {
   const ends = [...timeline.state(timeline.length).values()].map(({ log }) => log.last.index);
-  return new NotFound(`--index: no node has ever held index ${index}; the logs reach to ${Math.max(...ends)}.`);
+  return new NotFound(`--index: no recorded node held index ${index}; the highest index is ${Math.max(...ends)}.`);
 }
 
 function termNotFound(term: number, terms: readonly number[]): NotFound {

@@ -47,7 +47,7 @@ export const replayOptions = {
 
 /** What `explain` takes. */
 export const explainOptions = {
-  files: argumentList("<files...>", "the recordings of the nodes of a cluster, one of etcd-io/raft, or a message log"),
+  files: argumentList("[files...]", "the recordings of the nodes of a cluster, one of etcd-io/raft, or a message log"),
   key: optional(
     "<key>",
     "what became of the writes of this key, the newest first; with --index, only of the one at that index",

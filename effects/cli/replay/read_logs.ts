@@ -17,6 +17,7 @@ import { nodesOf } from "../../runtime/findings/concerned.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
+import { asksForTime, chosenTimeIn, type TimeOptions } from "./chosen_time.ts";
 
 /** The evidence found in node logs. */
 export interface LogReport {
@@ -38,26 +39,59 @@ export function readLogs(
 ): TaskEither<Problem, LogReport> {
   const extent = extentOf(timeline);
   if (extent === null || !isDated(extent)) {
-    return TE.left(new BadInput("--logs: these recordings have no dates, so that no line of a log belongs to them."));
+    return TE.left(new BadInput("--logs: these recordings have no dates, so log lines cannot be matched to them."));
   }
   const whole = range ?? { from: extent.from - MARGIN_MS, to: extent.to + MARGIN_MS };
   return pipe(
-    attempt(async () => {
-      const files = await findLogs(paths);
-      const notes = new LogNotes(findings.map((finding) => subjectOf(finding, extent)), whole);
-      for (const file of files) await notes.read(readLogLines(file));
-      if (notes.known === 0) {
-        throw new BadInput(
-          `--logs: ${
-            paths.join(", ")
-          }: no line is one that a node has written. serve writes them to standard error, and ` +
-            "start into <data>/<node>/node.log.",
-        );
-      }
-      return { files, notes };
-    }),
+    collectNotes(paths, new LogNotes(findings.map((finding) => subjectOf(finding, extent)), whole)),
     TE.map(({ files, notes }) => reportOf(notes, files.length, extent)),
   );
+}
+
+/** Lists the incidents, errors and warnings in the logs at `paths`, for when there is no recording. */
+export function explainLogsAlone(
+  paths: readonly string[],
+  options: TimeOptions,
+): TaskEither<Problem, readonly Sentence[]> {
+  const all = collectNotes(paths, new LogNotes([], { from: -Infinity, to: Infinity }));
+  // A time without a date can only be resolved once the logs' extent is known, which takes a first pass.
+  const chosen = !asksForTime(options) ? all : pipe(
+    all,
+    TE.flatMapEither(({ notes }) => chosenTimeIn(notes.extent, options)),
+    TE.flatMap((range) => collectNotes(paths, new LogNotes([], range))),
+  );
+  return pipe(
+    chosen,
+    TE.map(({ files, notes: { elsewhere, extent, known } }) => {
+      const narrator = new Narrator();
+      if (extent === null || elsewhere.length === 0) narrator.say(0, "The logs contain no warnings or errors.");
+      else for (const note of elsewhere) narrator.say(0, noteInWords(note, extent));
+      narrator.say(
+        0,
+        `Read ${many(known, "line")} in ${
+          many(files.length, "file")
+        }. Recordings (serve --record) would also show elections and messages.`,
+      );
+      return narrator.sentences;
+    }),
+  );
+}
+
+function collectNotes(
+  paths: readonly string[],
+  notes: LogNotes,
+): TaskEither<Problem, { readonly files: readonly string[]; readonly notes: LogNotes }> {
+  return attempt(async () => {
+    const files = await findLogs(paths);
+    for (const file of files) await notes.read(readLogLines(file));
+    if (notes.known === 0) {
+      throw new BadInput(
+        `--logs: ${paths.join(", ")}: no node log lines found. serve logs to standard error, and ` +
+          "start to <data>/<node>/node.log.",
+      );
+    }
+    return { files, notes };
+  });
 }
 
 function reportOf(notes: LogNotes, files: number, extent: TimeRange): LogReport {

@@ -141,7 +141,7 @@ class Search implements Attempts {
 export function whyNotAppended({ lost, refused, rejected }: ProposalEnd): string | null {
   if (rejected !== null) return describeRejection(rejected);
   if (refused !== null) return `the input is refused: ${describeObjection(refused)}`;
-  if (lost === null) return "nothing came of it";
+  if (lost === null) return "it was ignored";
   if (lost.fate === "unknown") return null;
   return lost.fate === "down" ? `node ${lost.to} was down` : "the message that forwarded it never arrived";
 }

@@ -27,14 +27,14 @@ export function narrateAnswer(
   if (applied !== null) {
     const at = position(entry.entry);
     const how = forwarded
-      ? `its node reported ${at} as applied in step ${applied}. ${NO_TICKET}: it knows it again by what it holds`
+      ? `its node reported ${at} as applied in step ${applied}. ${NO_TICKET}: the host recognizes the entry by its content`
       : `ticket ${ticket} was at ${at}, which its node reported as applied in step ${applied}`;
     return narrator.say(1, `${whose} could answer its client: ${how}.`, [applied]);
   }
   const other = appliedInstead(timeline, all, entry, { node, run });
   if (other !== null) {
     const learned = forwarded
-      ? `${whose} does not learn that. ${NO_TICKET}: it waits until its deadline.`
+      ? `${whose} does not learn that. ${NO_TICKET}: it waits until it times out.`
       : `${whose} could tell its client that it has no effect: its node reported ${other.what} as applied there in step ${other.step}.`;
     return narrator.say(1, learned, forwarded ? [] : [other.step]);
   }
@@ -42,7 +42,7 @@ export function narrateAnswer(
   if (covered !== undefined) {
     return narrator.say(
       1,
-      `${whose} cannot tell its client what became of it: a snapshot took its place in step ${covered.step}.`,
+      `${whose} does not know the outcome: a snapshot covered the index in step ${covered.step}.`,
       [covered.step],
     );
   }
@@ -57,11 +57,11 @@ export function narrateAnswer(
 function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: ProposalEnd, narrator: Narrator): void {
   const how = hops.length === 0
     ? `heard in step ${step}, with ticket ${ticket}, that its change was rejected.`
-    : `does not learn that its change was rejected. ${NO_TICKET}: it waits until its deadline.`;
+    : `does not learn that its change was rejected. ${NO_TICKET}: it waits until it times out.`;
   narrator.say(1, `The host of node ${node} ${how}`, [step]);
 }
 
-const NO_TICKET = "No ticket comes back with what was forwarded";
+const NO_TICKET = "Forwarded proposals carry no ticket";
 
 /** The step in which `node` reported the entry as applied during `run`, or null. */
 function appliedOn(timeline: Timeline, { copies }: EntryHistory, node: NodeId, run: number): number | null {

@@ -59,10 +59,10 @@ export function explainClientError(
       : explainKey(timeline, { leftOut: 0, writes }, options);
     return tell([`index ${index}`, ...found], story);
   }
-  if (index !== null) narrator.say(0, `No node has ever held index ${index} in these recordings.`);
+  if (index !== null) narrator.say(0, `No recorded node held index ${index} in these recordings.`);
   const extent = extentOf(timeline);
   if (time !== null && times.length === 0 && extent !== null) {
-    narrator.say(0, `${time.text} is not in these recordings, which go ${extentText(extent)}.`);
+    narrator.say(0, `${time.text} is not in these recordings, which run ${extentText(extent)}.`);
   }
   if (!isRead) {
     const named = writesOf(timeline, clues.keys, options);
@@ -85,7 +85,7 @@ export function explainClientError(
 const MEANINGS = {
   no: "The error says that the request was not executed.",
   perhaps: "The error leaves open whether the request was executed. The recordings say:",
-  read: "The request was to read: it has changed nothing, and is not in the log.",
+  read: "The request was a read, so it changed nothing and is not in the log.",
 } as const;
 
 /** Every entry that any node held at `index`. */

@@ -9,7 +9,8 @@ import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeConfiguration, many } from "../timeline/describe.ts";
 import type { Copy, EntryHistory, IndexHistory } from "./entry_history.ts";
-import { hasVoteQuorum } from "./majority.ts";
+import { voteResult } from "../../../core/quorum.ts";
+import { unrecordedMembers } from "./unrecorded.ts";
 import { type Narrator, when } from "./sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
@@ -23,18 +24,20 @@ export function narrateCommit(timeline: Timeline, history: EntryHistory, all: In
   const { message } = timeline.step(first.committed);
   const after = timeline.after(first.committed);
   const how = after.role === "leader"
-    ? `${majorityIn(after.configuration)} the log up to there: ${nodesInWords(holdersIn(after, history.entry.index))}`
+    ? `${majorityIn(after.configuration)} the log up to this index: ${
+      nodesInWords(holdersIn(after, history.entry.index))
+    }`
     : "from" in message
     ? `leader ${message.from} told it`
     : "its host told it";
   narrator.say(
     1,
-    `It is committed: node ${first.node} knows it in step ${first.committed}${
+    `It is committed: node ${first.node} learns this in step ${first.committed}${
       when(timeline, first.committed)
     }, because ${how}.`,
     [first.committed],
   );
-  for (const { committed: step, node } of others) narrator.say(2, `Node ${node} knows it in step ${step}.`, [step]);
+  for (const { committed: step, node } of others) narrator.say(2, `Node ${node} learns this in step ${step}.`, [step]);
 }
 
 function holdersIn(node: Node, index: number): readonly NodeId[] {
@@ -73,14 +76,19 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
       `The entry of term ${replacedBy.entry.term} was committed at index ${index} instead: this one has no effect, and never will.`,
     );
   }
-  if (holders.length === 0) return narrator.say(2, "No node holds it any more: it has no effect.");
   const leader = [...states.values()].filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term)[0];
+  const unrecorded = unrecordedMembers(timeline);
+  const isLatestLeader = leader !== undefined && [...states.values()].every((node) => node.term <= leader.term);
+  if (unrecorded.length > 0 && !isLatestLeader) {
+    return narrator.say(2, `It may still have been committed: there is no recording of ${nodesInWords(unrecorded)}.`);
+  }
+  if (holders.length + unrecorded.length === 0) return narrator.say(2, "No node holds it any more: it has no effect.");
   if (leader === undefined) {
     return narrator.say(
       2,
       `${capital(nodesInWords(holders))} hold${
         holders.length === 1 ? "s" : ""
-      } it, but at the end nobody leads who could commit it.`,
+      } it, but at the end no leader could commit it.`,
     );
   }
   const known = holdersIn(leader, index);
@@ -88,11 +96,13 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
   if (!holders.includes(leader.id)) {
     return narrator.say(
       2,
-      `Leader ${leader.id} of term ${leader.term} does not hold it: it will replace it wherever it still is.`,
+      `Leader ${leader.id} of term ${leader.term} does not hold it: the leader will overwrite the remaining copies.`,
     );
   }
   const missing = voters.filter((id) => !known.includes(id));
-  if (hasVoteQuorum(leader.configuration, known) && term < leader.term) {
+  const isMajority =
+    voteResult(leader.configuration, leader.configuration.members.map((id) => known.includes(id))) === "won";
+  if (isMajority && term < leader.term) {
     return narrator.say(
       2,
       `${
@@ -104,7 +114,7 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
     2,
     `Leader ${leader.id} knows that ${
       known.length === 0 ? "no voter holds" : `${nodesInWords(known)} ${known.length === 1 ? "holds" : "hold"}`
-    } it, which is no ${majorityOf(leader.configuration)}: it lacks ${nodesInWords(missing)}.`,
+    } it, which is not a ${majorityOf(leader.configuration)}: no acknowledgement from ${nodesInWords(missing)}.`,
   );
   const silent = holders.filter((id) => id !== leader.id && !known.includes(id));
   if (silent.length > 0) {

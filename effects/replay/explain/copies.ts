@@ -20,7 +20,7 @@ export function narrateCopies(timeline: Timeline, history: EntryHistory, narrato
     const mine = sends.filter(({ to }) => to === id);
     if (!timeline.nodes.includes(id)) {
       const heard = acks.filter(({ from }) => from === id);
-      const known = heard.length > 0 ? "" : `; its recording is not here`;
+      const known = heard.length > 0 ? "" : `; its recording is missing`;
       narrator.say(1, `Node ${id} was sent it in ${stepsInWords(mine.map(({ sent }) => sent))}${known}.`);
     } else if (mine.length === 0) {
       if (appended !== null) {
@@ -38,19 +38,19 @@ function whyNotSent(timeline: Timeline, id: NodeId, { leader, step }: NonNullabl
   const then = timeline.after(step);
   const now = timeline.state(timeline.length).get(leader);
   const stillLeads = now !== undefined && now.role === "leader" && now.term === then.term;
-  if (!then.configuration.members.includes(id)) return ": it is no member in the leader's configuration";
+  if (!then.configuration.members.includes(id)) return ": it is not a member of the leader's configuration";
   const state = stillLeads && now.configuration.members.includes(id) ? now : then;
   const peer = state.role === "leader" ? state.own.progress[state.configuration.members.indexOf(id)] : undefined;
   const meanwhile = stillLeads ? "" : ` while node ${leader} led`;
   switch (peer?.state) {
     case "probe":
-      return `${meanwhile}: the leader looked for where the logs agree, from ${peer.next} on${
+      return `${meanwhile}: the leader was probing for a matching index, from ${peer.next} on${
         peer.paused ? ", and waited for an answer" : ""
       }`;
     case "snapshot":
       return `${meanwhile}: the leader had sent it a snapshot at ${peer.pendingSnapshot} and waited for it to arrive`;
     default:
-      return peer?.paused ? `${meanwhile}: too much that was sent to it was not acknowledged yet` : meanwhile;
+      return peer?.paused ? `${meanwhile}: its window of in-flight appends was full` : meanwhile;
   }
 }
 
@@ -59,7 +59,8 @@ function narrateRefusal(timeline: Timeline, id: NodeId, sends: readonly EntryMes
   if (arrived.length === 0) {
     const lost = sends.map(({ sent }) => sent);
     const why = whyNoneReceived(timeline, sends);
-    return narrator.say(1, `Node ${id} does not have it: it was sent in ${stepsInWords(lost)}, but ${why}.`, lost);
+    const verdict = sends.some(({ fate }) => fate === "unknown") ? "may not have it" : "does not have it";
+    return narrator.say(1, `Node ${id} ${verdict}: it was sent in ${stepsInWords(lost)}, but ${why}.`, lost);
   }
   const [first] = arrived;
   const { log, term } = timeline.before(first);
@@ -87,8 +88,8 @@ function narrateCopy(
   if (written === null) parts.push("had it when its recording begins");
   else if (!isLeader) {
     const send = sends.find(({ to, received }) => to === node && received === written);
-    const earlier = sends.filter(({ to, received, sent }) =>
-      to === node && received === null && sent < (send?.sent ?? 0)
+    const earlier = sends.filter(({ fate, to, sent }) =>
+      to === node && (fate === "lost" || fate === "down") && sent < (send?.sent ?? 0)
     );
     const tries = earlier.length === 0 ? "" : `, after ${many(earlier.length, "message")} that never arrived`;
     parts.push(
@@ -98,7 +99,7 @@ function narrateCopy(
     );
   }
   if (durable !== null && written !== null) parts.push(`knew in step ${durable} that it is durable`);
-  if (durable === null) parts.push("never heard that it is durable");
+  if (durable === null) parts.push("has no recorded fsync of it");
   if (!isLeader && written !== null) {
     const mine = acks.filter(({ from, sent }) => from === node && sent >= written);
     const heard = mine.find(({ received }) => received !== null);
@@ -106,7 +107,12 @@ function narrateCopy(
       parts.push(`acknowledged it to leader ${heard.to}, which received that in step ${heard.received}`);
       steps.push(heard.received);
     } else if (mine.length > 0) {
-      parts.push(`acknowledged it, but no acknowledgement arrived (${stepsInWords(mine.map(({ sent }) => sent))})`);
+      const sentIn = stepsInWords(mine.map(({ sent }) => sent));
+      parts.push(
+        mine.some(({ fate }) => fate === "unknown")
+          ? `acknowledged it in ${sentIn} (delivery unknown: ${whyNoneReceived(timeline, mine)})`
+          : `acknowledged it, but no acknowledgement arrived (${sentIn})`,
+      );
     }
   }
   if (replaced !== null) parts.push(`replaced it by another entry in step ${replaced}${byWhom(timeline, replaced)}`);

@@ -35,9 +35,9 @@ export function describeEntry(
   if (isConfChange(entry)) {
     const change = decodeConfChange(entry);
     const what = E.isLeft(change) ? "cannot be read" : describeConfChange(change.right, configuration);
-    return `a change of the configuration, which ${what}`;
+    return `a configuration change that ${what}`;
   }
-  if (type === "empty") return "an empty entry in the place of a refused change";
+  if (type === "empty") return "an empty entry that replaces a rejected configuration change";
   if (data.length === 0) return "an entry without data";
   const bytes = `a command of ${many(data.length, "byte")}`;
   return data instanceof LeftOut ? `${bytes}, which the recording leaves out` : describe(data) ?? bytes;
@@ -54,7 +54,7 @@ export function describeConfChange(change: ConfChange, before?: ConfigurationIds
     case "jointImplicit":
       return `${what}, through a joint configuration`;
     case "jointExplicit":
-      return `${what}, through a joint configuration that somebody has to leave`;
+      return `${what}, through a joint configuration that must be left explicitly`;
   }
 }
 
@@ -67,6 +67,6 @@ function describeOneChange({ id, type }: Change, before?: ConfigurationIds): str
     case "removeNode":
       return `removes node ${id}`;
     case "updateNode":
-      return `updates what is known of node ${id}`;
+      return `updates the metadata of node ${id}`;
   }
 }

@@ -16,12 +16,16 @@ export interface Sent {
 export function whyNotReceived({ nodes }: Timeline, { fate, to }: Sent): string {
   if (fate === "down") return `node ${to} was down`;
   if (fate !== "unknown") return "it never arrived";
-  return nodes.includes(to) ? `the recording of node ${to} is over by then` : `the recording of node ${to} is not here`;
+  return nodes.includes(to)
+    ? `the recording of node ${to} does not cover that time`
+    : `the recording of node ${to} is missing`;
 }
 
 /** Why several messages to one node have no recorded receipt. Claims a loss only if every outcome is known. */
 export function whyNoneReceived(timeline: Timeline, sent: readonly Sent[]): string {
+  const unknown = sent.find(({ fate }) => fate === "unknown");
+  if (unknown !== undefined) return whyNotReceived(timeline, unknown);
   const lost = sent.find(({ fate }) => fate === "lost");
-  const known = lost ?? sent.find(({ fate }) => fate === "down") ?? sent[0];
+  const known = lost ?? sent[0];
   return sent.length > 1 && lost !== undefined ? "none of the messages arrived" : whyNotReceived(timeline, known);
 }

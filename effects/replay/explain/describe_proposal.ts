@@ -39,7 +39,7 @@ export function narrateProposal(timeline: Timeline, number: number, narrator: Na
   const proposal = proposalAt(timeline, number);
   if (proposal === null) return;
   const { ends, entries: [entry], first } = proposal;
-  narrator.say(1, "What became of the proposal:");
+  narrator.say(1, "Outcome of the proposal:");
   for (const end of ends) narrateEnd(timeline, proposal, end, narrator.deeper(1));
   if (entry === undefined) return;
   const place = ends.find(({ appended }) => appended !== null)?.appended ?? null;
@@ -57,7 +57,7 @@ function narrateEnd(timeline: Timeline, proposal: ProposalHistory, end: Proposal
     ? `rejected it in step ${step}, because ${describeRejection(rejected)}. ${told}`
     : refused !== null
     ? `refused it in step ${step}: ${describeObjection(refused)}.`
-    : `made nothing of it in step ${step}.`;
+    : `ignored it in step ${step}.`;
   narrator.say(1, capital(`${who} ${why}`), [step]);
 }
 
@@ -68,7 +68,7 @@ function narrateAppended(timeline: Timeline, proposal: ProposalHistory, end: Pro
   const who = hops.length === 0 ? `leader ${node}` : `${routeInWords(hops)}, which`;
   const count = proposal.entries.length;
   const where = count === 1 ? `entry ${first}` : `entries ${first} to ${first + count - 1}`;
-  const once = again ? ", since the message was there twice" : "";
+  const once = again ? ", since the message was duplicated" : "";
   narrator.say(
     1,
     capital(`${who} appended it in step ${step}${when(timeline, step)} as ${where} of term ${term}${once}.`),
@@ -76,11 +76,11 @@ function narrateAppended(timeline: Timeline, proposal: ProposalHistory, end: Pro
   );
   if (rejected !== null) {
     const why = describeRejection(rejected);
-    narrator.say(2, `Its change of the configuration was rejected: ${why}. An empty entry stands in its place.`);
+    narrator.say(2, `Its configuration change was rejected: ${why}. An empty entry stands in its place.`);
   }
   const all = historyOf(timeline, first);
   const entry = all.entries.find((one) => one.entry.term === term);
   if (entry === undefined) return;
-  if (count > 1) narrator.say(2, `Of entry ${first} (--index tells of the others):`);
+  if (count > 1) narrator.say(2, `Entry ${first} (use --index for the others):`);
   narrateOutcome(timeline, { all, entry, origin: { proposal, end } }, narrator.deeper(count > 1 ? 2 : 1));
 }

@@ -22,7 +22,7 @@ export function narrateReader(timeline: Timeline, number: number, narrator: Narr
 export function narrateRead(timeline: Timeline, number: number, narrator: Narrator): void {
   const read = readAt(timeline, number);
   if (read === null) return;
-  narrator.say(1, "What became of the read:");
+  narrator.say(1, "Outcome of the read:");
   for (const end of read.ends) narrateEnd(timeline, read, end, narrator.deeper(1));
 }
 
@@ -55,7 +55,9 @@ function narrateRound(
 ): void {
   if (held) {
     const until = round === null ? "" : `, until step ${round}`;
-    narrator.say(1, `Leader ${node} had committed nothing of its own term yet and kept it back (§8)${until}.`, [round]);
+    narrator.say(1, `Leader ${node} had committed nothing of its own term yet and deferred the read (§8)${until}.`, [
+      round,
+    ]);
   }
   if (round === null) return;
   const asked = [...new Set(heartbeats.filter(({ sent }) => sent === round).map(({ to }) => to))];
@@ -85,7 +87,9 @@ function narrateSilent(timeline: Timeline, id: NodeId, heartbeats: readonly Sent
   const mine = heartbeats.filter(({ to }) => to === id);
   const steps = mine.map(({ sent }) => sent);
   const arrived = mine.find(({ received }) => received !== null);
-  if (!timeline.nodes.includes(id)) return narrator.say(2, `Node ${id} did not confirm it; its recording is not here.`);
+  if (arrived === undefined && mine.some(({ fate }) => fate === "unknown")) {
+    return narrator.say(2, `The leader got no response from node ${id}, which has no recording of that time.`);
+  }
   if (arrived === undefined) {
     const all = mine.length === 1 ? "the heartbeat never" : `none of ${many(mine.length, "heartbeat")}`;
     return narrator.say(2, `Node ${id} did not: ${all} arrived (sent in ${stepsInWords(steps)}).`, steps);
@@ -102,13 +106,16 @@ function narrateAnswered(
   { index, step }: { readonly index: number; readonly step: number },
   narrator: Narrator,
 ): void {
-  const why = round === null ? whyNoHeartbeatRound(timeline, step) : "with itself that is a majority";
+  const why = round === null ? whyNoHeartbeatRound(timeline, step) : "a majority confirmed its leadership";
   const at = `in step ${step}${when(timeline, step)}`;
   narrator.say(1, `Leader ${node} answered ${at}: ${why}, and the read may be served once ${index} is applied.`, [
     step,
   ]);
   if (hops.length === 0) return narrateServed(timeline, { node: asker, from: step, index, ticket }, narrator);
   if (back === null || asked === null) return;
+  if (back.fate === "unknown") {
+    return narrator.say(1, `Whether the answer arrived is unknown: ${whyNotReceived(timeline, back)}.`);
+  }
   if (back.received === null) {
     return narrator.say(1, `Node ${asker} got no answer: ${whyNotReceived(timeline, back)}. ${NO_ANSWER}`);
   }
@@ -116,7 +123,7 @@ function narrateAnswered(
   if (!ready) {
     return narrator.say(
       1,
-      `Node ${asker} got the answer in step ${back.received}, but was no follower of that term any more. ${NO_ANSWER}`,
+      `Node ${asker} got the answer in step ${back.received}, but was no longer a follower in that term. ${NO_ANSWER}`,
       [back.received],
     );
   }
@@ -126,7 +133,7 @@ function narrateAnswered(
 
 function whyNoHeartbeatRound(timeline: Timeline, step: number): string {
   const { configuration, options } = timeline.before(step);
-  return configuration.voters.length === 1 ? "nobody else votes" : `it has a lease (${options.readOnlyOption})`;
+  return configuration.voters.length === 1 ? "it is the only voter" : `it has a lease (${options.readOnlyOption})`;
 }
 
 /** Reports when the read could be served, which requires the node to have applied the read index. */

@@ -12,7 +12,7 @@ import type { Hop } from "./route.ts";
 import { capital } from "../../runtime/words.ts";
 
 /** Raft does not report the failure of a forwarded request to the node that forwarded it. */
-export const NO_ANSWER = "Nobody tells its host: it waits until its deadline.";
+export const NO_ANSWER = "Its host is not notified and waits until it times out.";
 
 /** `node 3 forwarded it to node 2, which forwarded it in step 40 to leader 1`. `last` labels the final receiver. */
 export function routeInWords(hops: readonly Hop[], last: "leader" | "node" = "leader"): string {
@@ -36,5 +36,6 @@ export function narrateSubmitter(
 export function narrateLost(timeline: Timeline, hops: readonly Hop[], lost: Hop, narrator: Narrator): void {
   const sent = hops.length === 1 ? ` in step ${lost.sent}` : "";
   const way = capital(routeInWords(hops, "node"));
-  narrator.say(1, `${way}${sent}, but ${whyNotReceived(timeline, lost)}. ${NO_ANSWER}`, [lost.sent]);
+  const result = lost.fate === "unknown" ? "The outcome is unknown." : NO_ANSWER;
+  narrator.say(1, `${way}${sent}, but ${whyNotReceived(timeline, lost)}. ${result}`, [lost.sent]);
 }

@@ -16,6 +16,7 @@ import { type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/t
 import { countUpTo } from "../timeline/ascending.ts";
 import { describeVoteRefusal, many, position } from "../timeline/describe.ts";
 import { laterRun } from "./run_end.ts";
+import { unrecordedMembers } from "./unrecorded.ts";
 
 /** One voter's response to a vote request. */
 export interface Answer {
@@ -28,6 +29,8 @@ export interface Answer {
   readonly why: string;
   /** The step in which the candidate received the response, or null. */
   readonly heard: number | null;
+  /** Whether the response is known not to have reached the candidate. */
+  readonly isResponseLost: boolean;
   /** Whether the voter's recording covers the request. */
   readonly known: boolean;
   /** The delivery outcome of the request. */
@@ -69,12 +72,24 @@ export interface Leadership {
     | null;
 }
 
+/** A leader whose election is not recorded, known from the state of a follower. */
+export interface InferredLeader {
+  readonly node: NodeId;
+  readonly term: number;
+  readonly follower: NodeId;
+  /** The step in which the follower learned of the leader; null if that precedes its recording. */
+  readonly step: number | null;
+}
+
 /** All campaigns and leaders of a timeline. */
 export interface Elections {
   /** In start order. */
   readonly campaigns: readonly Campaign[];
   /** In election order. */
   readonly leaderships: readonly Leadership[];
+  readonly inferred: readonly InferredLeader[];
+  /** Whether every member has a recording, so that a term without a known leader had none. */
+  readonly isComplete: boolean;
   /** The terms that at least one node entered. A failed pre-vote enters none. */
   readonly entered: ReadonlySet<number>;
 }
@@ -99,7 +114,30 @@ export function electionsOf(timeline: Timeline): Elections {
       return leadershipOf(timeline, runAt(timeline, step), { term: change.term, from: step }, roleChanges);
     }),
   ];
-  return { campaigns, leaderships, entered: new Set(timeline.columns.term) };
+  return {
+    campaigns,
+    leaderships,
+    inferred: inferLeaders(timeline, all, leaderships),
+    isComplete: unrecordedMembers(timeline).length === 0,
+    entered: new Set(timeline.columns.term),
+  };
+}
+
+function inferLeaders(
+  { runs }: Timeline,
+  roleChanges: readonly RoleChangeStep[],
+  recorded: readonly Leadership[],
+): readonly InferredLeader[] {
+  const terms = new Set(recorded.map(({ term }) => term));
+  const sightings = [
+    ...runs.map(({ node, state }) => ({ node, step: null, change: state })),
+    ...roleChanges,
+  ];
+  return sightings.flatMap(({ change: { lead, term }, node, step }) => {
+    if (O.isNone(lead) || terms.has(term)) return [];
+    terms.add(term);
+    return [{ node: lead.value, term, follower: node, step }];
+  });
 }
 
 /** The run that a step belongs to. */
@@ -237,7 +275,7 @@ interface VoteRequest {
 }
 
 function answerOf(timeline: Timeline, candidate: NodeId, { fate, known, message, received, to }: VoteRequest): Answer {
-  const nothing = { voter: to, asked: received, known, fate, granted: null, heard: null };
+  const nothing = { voter: to, asked: received, known, fate, granted: null, heard: null, isResponseLost: false };
   if (received === null) return { ...nothing, why: "" };
   const before = timeline.before(received);
   const response = timeline.step(received).deliveries.find((delivery) => {
@@ -247,7 +285,14 @@ function answerOf(timeline: Timeline, candidate: NodeId, { fate, known, message,
     return { ...nothing, why: whySilent(before, message) };
   }
   const { granted } = response.message;
-  return { ...nothing, granted, heard: response.received, why: granted ? "" : whyRefused(before, message) };
+  const isResponseLost = response.fate === "lost" || response.fate === "down";
+  return {
+    ...nothing,
+    granted,
+    isResponseLost,
+    heard: response.received,
+    why: granted ? "" : whyRefused(before, message),
+  };
 }
 
 function isAnswer(message: { readonly type: string }): message is Extract<PeerMessage, { readonly granted: boolean }> {
@@ -259,10 +304,10 @@ export function whySilent(before: Node, message: RequestVote | RequestPreVote): 
   const { term, lead, electionElapsed, options } = before;
   if (message.term < term) return `it is in term ${term} already`;
   if (O.isSome(lead) && options.checkQuorum && !message.transfer && electionElapsed < options.electionTick) {
-    if (lead.value === before.id) return "it leads itself, and a majority has answered it lately";
+    if (lead.value === before.id) return "it is the leader and recently heard from a majority";
     return `it has heard from leader ${lead.value} ${
       electionElapsed === 0 ? "just before" : `${many(electionElapsed, "tick")} before`
-    }, and protects it`;
+    }, within the election timeout`;
   }
   return "it cannot answer";
 }

@@ -23,7 +23,7 @@ export function explainIndex(timeline: Timeline, index: number, options: Describ
   for (const { node, step } of history.covered) {
     narrator.say(
       0,
-      `Node ${node} never held it: it took over a snapshot that covers index ${index}, in step ${step}.`,
+      `Node ${node} never held it: it installed a snapshot that covers index ${index}, in step ${step}.`,
       [
         step,
       ],
@@ -52,7 +52,7 @@ function narrateNothing(timeline: Timeline, index: number, { covered }: IndexHis
     );
   } else {narrator.say(
       0,
-      `No node has ever held an entry at index ${index}. The logs reach, at the end: ${ends.join(", ")}.`,
+      `No recorded node held an entry at index ${index}. The logs end as follows: ${ends.join(", ")}.`,
     );}
 }
 

@@ -29,7 +29,7 @@ export function explainKey(
   const [only] = writes;
   const isOnly = writes.length === 1;
   const waits: TimeRange[] = [];
-  if (!isOnly) narrator.say(0, `${writes.length} writes, the newest first (--index tells all of one):`);
+  if (!isOnly) narrator.say(0, `${writes.length} writes, the newest first (use --index for details):`);
   for (const write of writes.slice(0, MAX_LISTED)) {
     const { step, text, took } = outcomeOf(timeline, write);
     if (write.at !== null && took !== null && took >= SLOW_WRITE_MS) {
@@ -41,7 +41,7 @@ export function explainKey(
     narrator.say(isOnly ? 0 : 1, `${placeOf(timeline, write)}: ${write.what}. ${text}`, [write.step, step]);
   }
   if (writes.length > MAX_LISTED) {
-    narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier one")}: --from and --to choose by time.`);
+    narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier one")}: filter with --from and --to.`);
   }
   for (const finding of findingsIn(timeline, waits).slice(0, MAX_CAUSES)) {
     narrator.say(isOnly ? 1 : 0, describeFinding(finding));
@@ -53,7 +53,7 @@ export function explainKey(
   if (leftOut > 0) {
     narrator.say(
       0,
-      `${many(leftOut, "other command")} cannot be searched, because the recording leaves out what is in them.`,
+      `${many(leftOut, "other command")} cannot be searched, because their payloads were not recorded.`,
     );
   }
   return narrator.sentences;
@@ -79,12 +79,12 @@ function placeOf(timeline: Timeline, { at, id }: KeyWrite): string {
 export function outcomeOf(timeline: Timeline, { at, id, step, failure }: Omit<KeyWrite, "what">): WriteOutcome {
   const never = (text: string, step: number | null = null): WriteOutcome => ({ text, step, took: Infinity });
   if (id === null) {
-    return never(failure === null ? "What became of it is not recorded." : `It has no effect: ${failure}.`);
+    return never(failure === null ? "Its outcome is not recorded." : `It has no effect: ${failure}.`);
   }
   const committed = committedEntryAt(timeline, id);
   if (committed === null) return never("It is not committed in these recordings.");
   if (committed.term === null) {
-    return { text: "A snapshot covers its place, which may hold this or another one.", step: null, took: null };
+    return { text: "Its index was compacted, so the outcome is unknown.", step: null, took: null };
   }
   if (committed.term !== id.term) {
     const other = position({ index: id.index, term: committed.term });

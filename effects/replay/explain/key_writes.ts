@@ -169,7 +169,9 @@ function mentionsOf(
     if (part === null) return inWords(describe?.(data) ?? null);
     const others = new Set(keysChangedBy(command).map(keyText)).size - new Set(keysChangedBy(part).map(keyText)).size;
     const along = others > 0 ? `, along with ${others} other ${others === 1 ? "key" : "keys"}` : "";
-    const onlyIf = part.type === "Transaction" && part.expected.length > 0 ? ", if what it had read still held" : "";
+    const onlyIf = part.type === "Transaction" && part.expected.length > 0
+      ? ", if the keys it read were unchanged"
+      : "";
     return { reading, key, what: `${describeKvCommand(part)}${along}${onlyIf}` };
   };
 }

@@ -27,19 +27,19 @@ export function explainLeadership(timeline: Timeline, limit = Infinity): readonl
   const elections = electionsOf(timeline);
   const narrator = new Narrator();
   summarize(timeline, elections, narrator);
-  const stretches = groupTerms(elections);
-  const first = Math.max(0, stretches.length - limit);
+  const groups = groupTerms(elections);
+  const first = Math.max(0, groups.length - limit);
   if (first > 0) {
-    const terms = stretches.slice(0, first).flat();
-    const leaders = elections.leaderships.filter(({ term }) => terms.includes(term)).map(({ node }) => node);
+    const terms = groups.slice(0, first).flat();
+    const leaders = leadersOf(elections).filter(({ term }) => terms.includes(term)).map(({ node }) => node);
     narrator.say(
       0,
       `${many(terms.length, "earlier term")}, ${terms[0]} to ${terms[terms.length - 1]}, led by ${
         nodesInWords([...new Set(leaders)].sort((a, b) => a - b))
-      } (--term tells of each).`,
+      } (use --term for details).`,
     );
   }
-  for (const terms of stretches.slice(first)) {
+  for (const terms of groups.slice(first)) {
     if (terms.length === 1) narrateTerm(timeline, elections, terms[0], narrator, limit < Infinity);
     else narrateLeaderlessTerms(timeline, elections, terms, narrator);
   }
@@ -48,20 +48,20 @@ export function explainLeadership(timeline: Timeline, limit = Infinity): readonl
 
 /** Groups consecutive leaderless terms. Each term with a leader is a group of its own. */
 function groupTerms(elections: Elections): readonly (readonly number[])[] {
-  const stretches: number[][] = [];
+  const groups: number[][] = [];
   let failed: number[] = [];
   for (const term of termsOf(elections)) {
-    const led = elections.leaderships.some((leadership) => leadership.term === term);
-    if (led || failed.length === 0) stretches.push(failed = [term]);
+    const led = leadersOf(elections).some((leadership) => leadership.term === term);
+    if (led || failed.length === 0) groups.push(failed = [term]);
     else failed.push(term);
     if (led) failed = [];
   }
-  return stretches;
+  return groups;
 }
 
 function narrateLeaderlessTerms(
   timeline: Timeline,
-  { campaigns }: Elections,
+  { campaigns, isComplete }: Elections,
   terms: readonly number[],
   narrator: Narrator,
 ): void {
@@ -72,10 +72,10 @@ function narrateLeaderlessTerms(
   narrator.say(0, `Terms ${first} to ${last}`);
   narrator.say(
     1,
-    `Nobody led them: ${many(failed.length, "campaign")} of ${
+    `${isComplete ? "No leader was elected" : "No leader is known"}: ${many(failed.length, "campaign")} of ${
       nodesInWords([...new Set(failed.map(({ node }) => node))].sort((a, b) => a - b))
     } ` +
-      `came to nothing, from step ${from} to step ${to}${when(timeline, to)} (--term tells of each).`,
+      `failed, from step ${from} to step ${to}${when(timeline, to)} (use --term for details).`,
     [from, to],
   );
   const answers = failed.flatMap((campaign) => campaign.answers);
@@ -83,10 +83,10 @@ function narrateLeaderlessTerms(
   const unasked = answers.filter(({ asked, known }) => known && asked === null);
   const down = unasked.filter(({ fate }) => fate === "down").length;
   const whileDown = down === 0 ? "" : `${down} came while the voter was down, `;
-  const unheard = answers.filter(({ granted, heard }) => granted !== null && heard === null).length;
+  const unheard = answers.filter(({ isResponseLost }) => isResponseLost).length;
   narrator.say(
     1,
-    `Of ${many(answers.length, "question")} for a vote ${unasked.length - down} never arrived, ${whileDown}${refused} ${
+    `Of ${many(answers.length, "vote request")}, ${unasked.length - down} never arrived, ${whileDown}${refused} ${
       refused === 1 ? "was" : "were"
     } refused, ` +
       `and ${many(unheard, "answer")} never arrived.`,
@@ -106,27 +106,41 @@ export function explainTerm(timeline: Timeline, term: number): readonly Sentence
   else {
     const terms = termsOf(elections);
     const known = terms.length === 0 ? "no term" : `the terms ${listInWords(terms)}`;
-    narrator.say(0, `Nobody campaigned for term ${term} or led it in these recordings. They know of ${known}.`);
+    narrator.say(0, `Nobody campaigned for term ${term} or led it in these recordings. They contain ${known}.`);
   }
   return narrator.sentences;
 }
 
-function termsOf({ campaigns, leaderships }: Elections): readonly number[] {
-  return [...new Set([...campaigns, ...leaderships].map(({ term }) => term))].sort((a, b) => a - b);
+function leadersOf({ inferred, leaderships }: Elections): readonly Pick<Leadership, "node" | "term">[] {
+  return [...leaderships, ...inferred];
 }
 
-function summarize(timeline: Timeline, { leaderships, campaigns }: Elections, narrator: Narrator): void {
-  const changes = leaderships.filter(({ from }) => from !== null).length;
+function termsOf({ campaigns, inferred, leaderships }: Elections): readonly number[] {
+  return [...new Set([...campaigns, ...leaderships, ...inferred].map(({ term }) => term))].sort((a, b) => a - b);
+}
+
+function summarize(
+  timeline: Timeline,
+  { campaigns, inferred, isComplete, leaderships }: Elections,
+  narrator: Narrator,
+): void {
+  const unrecorded = inferred.filter(({ step }) => step !== null).length;
+  const changes = leaderships.filter(({ from }) => from !== null).length + unrecorded;
   narrator.say(
     0,
     `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${beginning(timeline)}: ${
       many(changes, "leader was", "leaders were")
     } elected, in ` +
-      `${many(campaigns.filter(({ preVote }) => !preVote).length, "election")}.`,
+      `${many(campaigns.filter(({ preVote }) => !preVote).length + unrecorded, "election")}.`,
   );
   const last = leaderships[leaderships.length - 1];
+  const [latest] = inferred.toSorted((a, b) => b.term - a.term);
+  if (latest !== undefined && latest.term > (last?.term ?? 0)) {
+    return narrator.say(0, `The last known leader is node ${latest.node}, in term ${latest.term}.`);
+  }
+  const nobody = isComplete ? "nobody" : "no recorded node";
   const leads = last !== undefined && last.until === null;
-  narrator.say(0, leads ? `At the end node ${last.node} leads, in term ${last.term}.` : "At the end nobody leads.");
+  narrator.say(0, leads ? `At the end node ${last.node} leads, in term ${last.term}.` : `At the end ${nobody} leads.`);
 }
 
 function narrateTerm(
@@ -142,23 +156,32 @@ function narrateTerm(
     : campaigns;
   const leaderships = elections.leaderships.filter((leadership) => leadership.term === term);
   // A pre-candidate does not enter the term that it asks for, so possibly no node did.
-  const entered = leaderships.length > 0 || elections.entered.has(term);
+  const entered = leaderships.length > 0 || elections.entered.has(term) || !elections.isComplete;
   narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which nobody entered`);
   const left = campaigns.length - listed.length;
-  if (left > 0) narrator.say(1, `${many(left, "campaign")} came to nothing (--term ${term} tells of each).`);
-  const stories = [
+  if (left > 0) narrator.say(1, `${many(left, "campaign")} failed (use --term ${term} for details).`);
+  const events = [
     ...listed.map((campaign) => ({
       step: campaign.step,
-      tell: () => narrateCampaign(timeline, campaign, narrator),
+      narrate: () => narrateCampaign(timeline, campaign, narrator),
     })),
     ...leaderships.map((leadership) => ({
       step: leadership.from ?? 0,
-      tell: () => narrateLeadership(timeline, elections, leadership, narrator),
+      narrate: () => narrateLeadership(timeline, elections, leadership, narrator),
     })),
   ].sort((a, b) => a.step - b.step);
-  for (const { tell } of stories) tell();
-  if (leaderships.length === 0 && campaigns.some(({ preVote }) => !preVote)) {
-    narrator.say(1, `Nobody led term ${term}.`);
+  for (const { narrate } of events) narrate();
+  const inferred = elections.inferred.find((leader) => leader.term === term);
+  if (inferred !== undefined) {
+    const { follower, node, step } = inferred;
+    const since = step === null ? "the start of its recording" : `step ${step}${when(timeline, step)}`;
+    narrator.say(
+      1,
+      `Node ${node} led term ${term}: node ${follower} followed it from ${since}. The election is not recorded.`,
+      [step],
+    );
+  } else if (leaderships.length === 0 && campaigns.some(({ preVote }) => !preVote)) {
+    narrator.say(1, elections.isComplete ? `Nobody led term ${term}.` : `No leader of term ${term} is known.`);
   }
 }
 
@@ -167,9 +190,9 @@ const MAX_CAMPAIGNS = 4;
 
 function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator): void {
   const { node, preVote, reason, step, last, answers, end } = campaign;
-  const what = preVote ? "asks who would vote for it" : "campaigns";
+  const what = preVote ? "starts a pre-vote" : "campaigns";
   const why = reason.type === "ElectionTimeout" && !isFirstTry(timeline, step)
-    ? "its last attempt came to nothing within an election timeout"
+    ? "its previous campaign timed out"
     : describeReason(reason);
   narrator.say(1, `Node ${node} ${what} in step ${step}${when(timeline, step)}: ${why}. Its log ends at ${last}.`, [
     step,
@@ -203,17 +226,20 @@ function narrateAnswers(
     );
   }
   narrateUnreachedVoters(timeline, answers, narrator);
-  for (const { asked, granted, known, voter, why, heard } of answers) {
+  for (const { asked, granted, isResponseLost, known, voter, why, heard } of answers) {
     if (!known && granted === false) {
       narrator.say(2, `Node ${voter} refuses (received in step ${heard}).`, [heard]);
     }
     if (asked === null || !known) continue;
     if (granted === false) {
-      const never = heard === null ? " The answer never arrived." : "";
+      const never = isResponseLost ? " The answer never arrived." : "";
       narrator.say(2, `Node ${voter} refuses in step ${asked}: ${why}.${never}`, [asked]);
     } else if (granted === null) narrator.say(2, `Node ${voter} does not answer in step ${asked}: ${why}.`, [asked]);
     else if (heard === null) {
-      narrator.say(2, `Node ${voter} ${votes[0]} for it in step ${asked}, but the answer never arrived.`, [asked]);
+      const result = isResponseLost
+        ? "the answer never arrived"
+        : "the candidate's recording does not cover the answer";
+      narrator.say(2, `Node ${voter} ${votes[0]} for it in step ${asked}, but ${result}.`, [asked]);
     }
   }
 }
@@ -231,7 +257,7 @@ function narrateUnreachedVoters(timeline: Timeline, answers: readonly Answer[], 
   const unasked = answers.filter(({ asked, known }) => known && asked === null);
   const down = unasked.filter(({ fate }) => fate === "down").map(({ voter }) => voter);
   const lost = unasked.filter(({ fate }) => fate !== "down").map(({ voter }) => voter);
-  if (lost.length > 0) narrator.say(2, `The question never reached ${nodesInWords(lost)}.`);
+  if (lost.length > 0) narrator.say(2, `The request never reached ${nodesInWords(lost)}.`);
   if (down.length > 0) {
     narrator.say(2, `${capital(nodesInWords(down))} ${down.length === 1 ? "was" : "were"} down when asked.`);
   }
@@ -276,7 +302,7 @@ function narrateLeadership(timeline: Timeline, elections: Elections, leadership:
 /** How long there was no leader before `leadership`. */
 function narrateLeaderlessTime(
   timeline: Timeline,
-  { leaderships }: Elections,
+  { inferred, isComplete, leaderships }: Elections,
   leadership: Leadership,
   from: number,
   narrator: Narrator,
@@ -288,7 +314,7 @@ function narrateLeaderlessTime(
     const { step } = last.until;
     return narrator.say(
       2,
-      `Nobody had led since step ${step}, when leader ${last.node} of term ${last.term} fell: ${
+      `Nobody had led since step ${step}, when leader ${last.node} of term ${last.term} stopped leading: ${
         between(timeline, step, from)
       }.`,
       [step],

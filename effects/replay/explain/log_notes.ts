@@ -44,6 +44,8 @@ export class LogNotes {
   known = 0;
   /** The number of unrecognized lines. */
   foreign = 0;
+  /** From the earliest to the latest line read. */
+  extent: TimeRange | null = null;
   readonly #subjects: readonly LogSubject[];
   readonly #notes: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
@@ -89,6 +91,7 @@ export class LogNotes {
         dying = null;
         node = line.node ?? node;
         last = line.at;
+        this.extent = { from: Math.min(last, this.extent?.from ?? last), to: Math.max(last, this.extent?.to ?? last) };
         if (line.level === "warn" || line.level === "error") this.#take({ ...line, node });
       }
     }

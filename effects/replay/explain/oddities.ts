@@ -87,11 +87,11 @@ function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
     replaced.length === 1
       ? `1 proposed entry has no effect, because another one is committed in its place: ${
         list[0]
-      }. explain --index tells more.`
+      }. Use --index for details.`
       : `${
         many(replaced.length, "proposed entry", "proposed entries")
       } have no effect, because others are committed in ` +
-        `their places: ${listInWords(list)}. explain --index tells of each.`,
+        `their places: ${listInWords(list)}. Use --index for details.`,
     told.map(({ step }) => step),
   );
 }
@@ -107,7 +107,7 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
       else if (fate === "down") pushTo(down, `came while node ${to} was down`, number);
     }
   }
-  narrateLargestGroups(lost, (rest) => `on ${many(rest, "other way")} never arrived either`, narrator);
+  narrateLargestGroups(lost, (rest) => `on ${many(rest, "other link")} never arrived either`, narrator);
   narrateLargestGroups(down, (rest) => `came while one of ${many(rest, "other node")} was down`, narrator);
 }
 
@@ -129,9 +129,9 @@ function narrateLargestGroups(
 
 function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
   for (const { before, end, last, leftOut, node, run } of runs) {
-    if (before > 0) narrator.say(0, `The recording of run ${run} of node ${node} begins behind its step ${before}.`);
+    if (before > 0) narrator.say(0, `The recording of run ${run} of node ${node} begins after its step ${before}.`);
     if (end === "gap") {
-      narrator.say(0, `The recorder of node ${node} left out ${many(leftOut, "step")} behind step ${last}.`, [last]);
+      narrator.say(0, `The recorder of node ${node} left out ${many(leftOut, "step")} after step ${last}.`, [last]);
     }
   }
   for (const node of nodes) {
@@ -142,7 +142,7 @@ function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
     const again = stops.length === 1 ? "later" : "each time";
     narrator.say(
       0,
-      `Node ${node} stopped without a word${often}, after ${stepsInWords(stops)}, and started again ${again}.`,
+      `Node ${node} stopped abruptly${often}, after ${stepsInWords(stops)}, and restarted ${again}.`,
       stops,
     );
   }

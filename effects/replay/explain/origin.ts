@@ -35,7 +35,7 @@ export function narrateOrigin(
   options: DescribeOptions,
 ): Origin | null {
   if (appended === null) {
-    narrator.say(1, "Who appended it is not known: no leader that is recorded here did.");
+    narrator.say(1, "The step in which its leader appended it is not recorded.");
     return null;
   }
   const { leader, step } = appended;
@@ -84,7 +84,7 @@ function narrateReplaced(
   const asked = proposal.entries[entry.index - end.appended.first];
   if (asked === undefined) return;
   const what = describeEntry(asked, options, timeline.before(end.step).configuration);
-  narrator.say(1, `It stands for ${what}, and was rejected: ${describeRejection(end.rejected)}.`);
+  narrator.say(1, `It replaces ${what}, which was rejected: ${describeRejection(end.rejected)}.`);
 }
 
 /** A forwarded proposal that the network duplicated is appended twice. */
@@ -94,7 +94,7 @@ function narrateDuplicates({ end, proposal: { ends } }: Origin, { index }: Entry
     const twin = { index: other.appended.first + index - end.appended.first, term: other.appended.term };
     narrator.say(
       1,
-      `The message that forwarded it was there twice: what it holds is at ${
+      `The message that forwarded it was duplicated: its content is at ${
         position(twin)
       } too, since step ${other.step}.`,
       [other.step],

@@ -55,6 +55,7 @@ export interface ReadEnd {
 
 /** A heartbeat sent to confirm leadership. */
 export interface SentHeartbeat {
+  readonly fate: Delivery["fate"];
   readonly to: NodeId;
   /** The sending step. */
   readonly sent: number;
@@ -173,9 +174,9 @@ class Round {
       this.#position = after.own.reads.confirmed + place + 1;
       this.#end.round = number;
     }
-    for (const { message, received, to } of this.#timeline.step(number).deliveries) {
+    for (const { fate, message, received, to } of this.#timeline.step(number).deliveries) {
       if (message.type !== "Heartbeat" || O.isNone(message.read) || message.read.value < this.#position) continue;
-      this.#heartbeats.push({ to, sent: number, received });
+      this.#heartbeats.push({ to, sent: number, received, fate });
     }
   }
 

@@ -23,9 +23,9 @@ export function runEndInWords(
   { end, last, leftOut, node }: TimelineRun,
   at = "",
 ): string {
-  if (end === "gap") return `was recorded no longer${at}, where its recorder left out ${many(leftOut, "step")}`;
+  if (end === "gap") return `has a recording gap${at}, where its recorder left out ${many(leftOut, "step")}`;
   const next = laterRun({ runs }, { last, node });
-  const again = next === undefined ? "" : `; it started again in step ${next.first}`;
-  if (end === "closed") return `was closed${at}${again}`;
-  return next === undefined ? `stopped without a word${at}: it crashed, or its recording ends` : `crashed${at}${again}`;
+  const again = next === undefined ? "" : `; it restarted in step ${next.first}`;
+  if (end === "closed") return `shut down gracefully${at}${again}`;
+  return next === undefined ? `stopped abruptly${at}: it crashed, or its recording ends` : `crashed${at}${again}`;
 }

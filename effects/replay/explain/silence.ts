@@ -26,7 +26,7 @@ export function narrateSilence(timeline: Timeline, node: NodeId, step: number, n
     );
   }
   if (!timeline.nodes.includes(leader)) {
-    return narrator.say(2, `What leader ${leader} did meanwhile is not known: its recording is not here.`);
+    return narrator.say(2, `What leader ${leader} did meanwhile is not known: its recording is missing.`);
   }
   narrateLeaderMeanwhile(timeline, { leader, node, from: heard ?? 0, to: step }, narrator);
 }
@@ -84,7 +84,7 @@ function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: 
   } else if (!isTimed(timeline, from, to)) {
     return; // without timestamps, the steps of two nodes cannot be aligned
   } else if (taken === 0) {
-    narrator.say(2, `Leader ${leader} did nothing at all meanwhile: it stood still, or its clock did.`);
+    narrator.say(2, `Leader ${leader} took no steps meanwhile: its process or clock stalled.`);
   } else if (lost.length + late.length + down.length === 0) {
     narrator.say(2, `Leader ${leader} took ${many(taken, "step")} meanwhile, but sent it nothing.`);
   }

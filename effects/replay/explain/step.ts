@@ -54,9 +54,9 @@ export function stepInWords(timeline: Timeline, number: number): string {
 
 /** Describes a node's role, term, vote, log and configuration in one line. */
 export function describeNode({ role, term, lead, vote, log, commit, applied, stable, configuration }: Node): string {
-  const voted = O.isSome(vote) ? `its vote for ${vote.value}` : "its vote not given";
+  const voted = O.isSome(vote) ? `voted for ${vote.value}` : "no vote";
   const writing = stable < log.last.index ? `, durable to ${stable}` : "";
-  return `${roleInWords(role)} in term ${term}, ${leaderInWords(lead)}, ${voted}, its log to ${
+  return `${roleInWords(role)} in term ${term}, ${leaderInWords(lead)}, ${voted}, last entry ${
     position(log.last)
   }${writing}, ` +
     `commit ${commit}, applied ${applied}; ${describeConfiguration(configuration)}`;
@@ -76,9 +76,7 @@ function narrateSender(timeline: Timeline, { cause, message, node, number }: Tim
     const known = timeline.nodes.includes(message.from);
     narrator.say(
       1,
-      known
-        ? `No recorded step of node ${message.from} sent it.`
-        : `The recording of node ${message.from} is not here.`,
+      known ? `No recorded step of node ${message.from} sent it.` : `The recording of node ${message.from} is missing.`,
     );
   }
 }
@@ -97,19 +95,19 @@ function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: 
 
 function whyNot(message: Message, before: Node, silent: boolean): string {
   if (message.type === "RequestVote" || message.type === "RequestPreVote") {
-    if (silent) return `It says nothing, because ${whySilent(before, message)}.`;
+    if (silent) return `It ignores the request, because ${whySilent(before, message)}.`;
     const why = whyRefused(before, message);
     return why === "" ? "It grants its vote." : `It refuses its vote, because ${why}.`;
   }
   if ("from" in message && message.term !== 0 && message.term < before.term) {
-    return `The message is of term ${message.term}, which is over: the node is in term ${before.term}.`;
+    return `The message is of term ${message.term}, which is stale: the node is in term ${before.term}.`;
   }
   if (
     message.type === "Append" && message.term >= before.term && message.prev.index >= before.commit &&
     !before.log.matches(message.prev.index, message.prev.term)
   ) {
     const ours = before.log.knows(message.prev.index) ? `the term ${before.log.termAt(message.prev.index)}` : "nothing";
-    return `The entries do not fit: the leader's log has ${
+    return `The consistency check fails: the leader's log has ${
       position(message.prev)
     } before them, and this one ${ours} at ${message.prev.index}.`;
   }
@@ -127,7 +125,7 @@ function narrateChanges(before: Node, after: Node, narrator: Narrator, options: 
     else narrator.say(2, describeEntryChange(change, before, after, options) ?? describeChanged(change));
   }
   if (flights.size > 0) {
-    narrator.say(2, `own.progress: what is on its way to ${nodesInWords([...flights].map(Number))}`);
+    narrator.say(2, `own.progress: in-flight appends to ${nodesInWords([...flights].map(Number))}`);
   }
 }
 
@@ -150,7 +148,7 @@ function narrateEffects(timeline: Timeline, { deliveries, outbox }: TimelineStep
   for (const effect of outbox) narrator.say(2, describeEffect(effect));
   const messages = deliveries.filter(({ message }) => message.type !== "Persisted");
   if (messages.length === 0) return;
-  narrator.say(1, "What became of its messages:");
+  narrator.say(1, "Delivery of its messages:");
   for (const delivery of messages) {
     narrator.say(2, describeFate(timeline, delivery), [delivery.received, ...delivery.duplicates]);
   }
@@ -163,7 +161,7 @@ function describeFate(timeline: Timeline, delivery: Delivery): string {
     case "received":
     case "late": {
       const again = duplicates.length === 0 ? "" : `, and once more in step ${duplicates.join(", ")}`;
-      return `${what}: received in step ${received}${fate === "late" ? ", behind a later one" : ""}${again}`;
+      return `${what}: received in step ${received}${fate === "late" ? ", after a later one" : ""}${again}`;
     }
     case "lost":
       return `${what}: never arrived`;

@@ -41,7 +41,7 @@ export function explainTicket(
 ): readonly Sentence[] {
   if (steps.length === 1) return explainStep(timeline, steps[0], options);
   const narrator = new Narrator();
-  narrator.say(0, `${many(steps.length, "request has", "requests have")} this ticket (explain --step tells of each):`);
+  narrator.say(0, `${many(steps.length, "request has", "requests have")} this ticket (use --step for details):`);
   for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, stepInWords(timeline, step), [step]);
   if (steps.length > MAX_LISTED) {
     narrator.say(1, `And ${steps.length - MAX_LISTED} more, up to step ${steps[steps.length - 1]}.`);

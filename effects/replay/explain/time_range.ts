@@ -60,7 +60,7 @@ function narrateLeaders(timeline: Timeline, range: TimeRange, narrator: Narrator
   const others = leadersHeardOf(timeline, range).filter(([term]) => leaderships.every((one) => one.term !== term));
   if (spans.length + others.length === 0) narrator.say(0, "Nobody led, as far as it is recorded.");
   for (const [term, lead] of others) {
-    narrator.say(0, `Node ${lead} led term ${term}, say the others: which writes it had then is not recorded.`);
+    narrator.say(0, `Node ${lead} led term ${term}, according to its followers. Its writes are not recorded.`);
   }
   for (const { begin, end, from, node, term, until } of spans) {
     const since = begin >= range.from ? ` from ${timeText(begin, extent)} on` : "";

@@ -58,7 +58,7 @@ function checkEdits(
   }
   for (const { node } of insert) {
     if (!nodes.includes(node)) {
-      throw new EditError(`No message can be inserted for node ${node}: its recording is not here.`);
+      throw new EditError(`No message can be inserted for node ${node}: its recording is missing.`);
     }
   }
 }

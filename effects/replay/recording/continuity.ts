@@ -101,7 +101,7 @@ export class Continuity {
         );
       }
       if (O.isSome(segment.cluster) && O.isSome(last.cluster) && segment.cluster.value !== last.cluster.value) {
-        throw new RecordingError(place, "this is a recording of another cluster than those before");
+        throw new RecordingError(place, "this recording belongs to a different cluster than the previous ones");
       }
     }
     if (this.goesOn(segment)) {

@@ -139,7 +139,7 @@ class Reading {
     throw new RecordingError(torn.place, `the file is cut off here, although the run goes on in ${this.#file}`);
   }
 
-  /** There is no more of a run, and of the starts behind it that came to nothing; `whole` if nothing of it was lost. */
+  /** There is no more of a run, and of the starts behind it that failed; `whole` if nothing of it was lost. */
   #endRun(whole: boolean, records: PlacedRecord[]): void {
     const [empty, end] = [this.#empty, this.#end];
     if (!this.#continuity.complete && end !== null) {

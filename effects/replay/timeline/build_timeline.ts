@@ -51,7 +51,7 @@ async function readTimeline(sources: readonly NodeRecording[], options: Timeline
     const track = reading.finish();
     if (track !== null) tracks.push(track);
   }
-  if (tracks.length === 0) throw new BadInput("There is no recording with a state to begin at.");
+  if (tracks.length === 0) throw new BadInput("No recording contains an initial state to replay from.");
   const { step = coreStep } = options;
   const timed = sources.every(({ timed }) => timed ?? true);
   // Record order reflects real order only within a single file.
@@ -139,7 +139,7 @@ class TrackBuilder {
     if (O.isSome(segment.cluster)) {
       cluster.name ??= segment.cluster.value;
       if (cluster.name !== segment.cluster.value) {
-        throw new RecordingError(place, "this is a recording of another cluster than those before");
+        throw new RecordingError(place, "this recording belongs to a different cluster than the previous ones");
       }
     }
     this.#segment = segment;

@@ -47,8 +47,8 @@ export function detailsOf(message: Message): string {
   switch (message.type) {
     case "Append":
       return message.entries.length === 0
-        ? `nothing behind ${position(message.prev)}, commit ${message.commit}`
-        : `[${positions(message.entries)}] behind ${position(message.prev)}, commit ${message.commit}`;
+        ? `no entries after ${position(message.prev)}, commit ${message.commit}`
+        : `[${positions(message.entries)}] after ${position(message.prev)}, commit ${message.commit}`;
     case "AppendResponse":
       return O.isSome(message.hint)
         ? `no match at ${message.index}, hint ${position(message.hint.value)}`
@@ -173,11 +173,11 @@ export function describeRoleChange({ from, to, term, lead, reason }: RoleChanged
 export function describeReason(reason: RoleChangeReason): string {
   switch (reason.type) {
     case "ElectionTimeout":
-      return "it has heard of no leader for an election timeout";
+      return "its election timer expired";
     case "CampaignRequested":
       return "its host asked it to campaign";
     case "TransferRequested":
-      return `leader ${reason.by} hands over to it`;
+      return `leader ${reason.by} transfers leadership to it`;
     case "PreVoteWon":
       return "a majority would vote for it";
     case "ElectionWon":
@@ -187,13 +187,13 @@ export function describeReason(reason: RoleChangeReason): string {
     case "HigherTerm":
       return `${article(reason.message)} ${reason.message} from ${reason.from} has a higher term`;
     case "LeaderFound":
-      return `it has heard of leader ${reason.leader}`;
+      return `it has heard from leader ${reason.leader}`;
     case "LeaderForgotten":
       return "its host asked it to forget its leader";
     case "QuorumInactive":
       return "no majority has answered it for an election timeout";
     case "RemovedFromConfiguration":
-      return "it is no voter any more";
+      return "it is no longer a voter";
   }
 }
 
@@ -234,20 +234,20 @@ export function leaderInWords(lead: Option<NodeId>): string {
 
 const REJECTIONS: Readonly<Record<RejectReason, string>> = {
   NoLeader: "no leader is known",
-  ForwardingDisabled: "this node does not lead and forwards nothing",
-  NotAMember: "this node is no member",
-  TransferInProgress: "the leadership is being handed over",
-  UncommittedSizeExceeded: "too much is waiting to be committed",
-  ConfChangePending: "another change of the configuration may be under way",
+  ForwardingDisabled: "this node is not the leader and forwarding is disabled",
+  NotAMember: "this node is not a member",
+  TransferInProgress: "a leadership transfer is in progress",
+  UncommittedSizeExceeded: "the limit on uncommitted entries is reached",
+  ConfChangePending: "another configuration change may be pending",
   ConfChangeWhileJoint: "the configuration is joint",
   ConfChangeNotJoint: "the configuration is not joint",
   SteppedDown: "the leader has stepped down",
-  AlreadyLeader: "it leads already",
-  AlreadyTransferring: "the leadership is being handed over to it already",
+  AlreadyLeader: "it is already the leader",
+  AlreadyTransferring: "a leadership transfer to that node is already in progress",
   TransfereeIsLearner: "a learner cannot lead",
   TransfereeUnknown: "the node is not known",
-  TransferReplaced: "another handover took its place",
-  TransferTimedOut: "the handover took too long",
+  TransferReplaced: "another leadership transfer replaced it",
+  TransferTimedOut: "the leadership transfer timed out",
 };
 
 function describePersist({ hardState, entries, snapshot, sync, then }: Persist): string {

@@ -64,7 +64,7 @@ function fateOf(timeline: Timeline, { cause, number }: TimelineStep): string {
     return received === number || duplicates.includes(number);
   });
   if (found === undefined) return "";
-  if (found.duplicates.includes(number)) return " (once more)";
+  if (found.duplicates.includes(number)) return " (duplicate)";
   return found.fate === "late" ? " (late)" : "";
 }
 

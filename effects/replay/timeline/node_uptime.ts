@@ -48,7 +48,8 @@ export class NodeUptime {
     // The first run that is not over.
     const next = countUpTo(spans.length, (i) => spans[i].last, number);
     if (next < spans.length && spans[next].first <= number) return "running";
-    if (next === 0) return spans[0]?.run.before === 0 ? "down" : "unknown";
+    // Unless the recording starts with the node's first step ever, earlier segments were deleted.
+    if (next === 0) return spans[0]?.run.before === 0 && spans[0].run.run <= 1 ? "down" : "unknown";
     const { end } = spans[next - 1].run;
     if (end === "closed") return "down";
     // The node may have kept running during a gap or after its recording ends.

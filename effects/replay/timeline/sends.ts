@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { lastUpTo } from "./ascending.ts";
 import { pairUp } from "./pair_up.ts";
 import { NO_KEY, type Track } from "./track.ts";
 
@@ -103,6 +104,22 @@ export class Sends {
         for (let i = 0, last = -1; i < sent; i++) {
           if (delay(i, i) >= -early) last = i;
           if (last >= 0) matches[track][local(i)] = sends.items[from + last];
+        }
+        continue;
+      }
+      if (sender === track && sent > received) {
+        const { runs } = this.#tracks[track];
+        for (let receipt = 0, send = 0; receipt < received; receipt++) {
+          // Disk completions are coalesced, not lost: one answers all pending writes, so it belongs to the oldest.
+          // Matching by shortest delay would hide a slow fsync.
+          const at = local(receipt);
+          const runStart = runs[lastUpTo(runs.length, (i) => runs[i].first, at)].first;
+          const pendingSince = Math.max(runStart, receipt === 0 ? 0 : local(receipt - 1));
+          while (send + 1 < sent && sentAt(send) < pendingSince && sentAt(send + 1) < at) send++;
+          if (sentAt(send) < at) matches[track][at] = sends.items[from + send];
+          if (send + 1 < sent && sentAt(send) < at && receipt + 1 < received && sentAt(send + 1) < local(receipt + 1)) {
+            send++;
+          }
         }
         continue;
       }

@@ -61,7 +61,7 @@ test("explain tells the leadership and what is odd, a term, an index and a step"
     const all = await run("explain", `${folder}/cut`);
     assertEquals(all.code, 0);
     assertStringIncludes(all.out, "Leadership\n  168 steps of nodes 1, 2 and 3");
-    assertStringIncludes(all.out, "\n\nWhat else is odd\n  1 proposed entry has no effect");
+    assertStringIncludes(all.out, "\n\nOther anomalies\n  1 proposed entry has no effect");
     assertStringIncludes(
       (await run("explain", `${folder}/cut`, "--term", "2")).out,
       "Node 2 leads term 2 from step 75 on",
@@ -333,7 +333,7 @@ test("wrong use is an error with a sentence", async () => {
         [["shrink", path, "--check", `${folder}/check.js`, "--run", "7"], "there is no run 7."],
         [["fork", `${folder}/cut`, "--at", "5", "--run", "1", "--out", folder], "these are several"],
         [["explain", path, "--index", "0"], "the first index is 1"],
-        [["explain", path, "--index", "1", "--term", "1"], "Ask for one of"],
+        [["explain", path, "--index", "1", "--term", "1"], "Use only one of"],
         [["shrink", path], "Name a property with --check"],
         [["shrink", path, "--check", `${folder}/second_vote.js`], "neither a function nor a check"],
       ] as const
@@ -349,7 +349,7 @@ test("explain says what there is instead of what it was asked for, and the exit 
   await inFolder(async (folder) => {
     for (
       const [args, message] of [
-        [["--index", "999999"], "no node has ever held index 999999; the logs reach to "],
+        [["--index", "999999"], "no recorded node held index 999999; the highest index is "],
         [["--term", "99"], "nobody campaigned for term 99 or led it; these recordings have the terms 1 to 2"],
         [["--step", "0"], "there is no step 0; these recordings have the steps 1 to 168"],
         [["--step", "999999"], "there is no step 999999; these recordings have the steps 1 to 168"],

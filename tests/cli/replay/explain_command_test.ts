@@ -1,11 +1,11 @@
-/** The options of explain: another describer of commands, another version of the module, and JSON. */
+/** The `--data`, `--with` and `--json` options of `explain`. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder, ROOT, run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
-test("explain --data asks a module what commands are, and says why it cannot", async () => {
+test("explain --data describes commands with a module, and reports invalid modules", async () => {
   await inFolder(async (folder) => {
     const module = async (name: string, text: string): Promise<string> => {
       await Deno.writeTextFile(`${folder}/${name}`, text);
@@ -21,8 +21,11 @@ test("explain --data asks a module what commands are, and says why it cannot", a
     assertStringIncludes((await run("explain", cut, "--step", "38", "--data", good)).out, "It holds four: 0 2 7 7.");
     assertStringIncludes((await run("explain", cut, "--index", "2", "--data", good)).out, "a command of 3 bytes");
     const wrong: readonly (readonly [string, string])[] = [
-      [await module("none.js", "export const step = 1;"), "the default export is no function"],
-      [await module("bad.js", "export default () => { throw new Error('no'); };"), "it failed on a command (no)"],
+      [await module("none.js", "export const step = 1;"), "the default export must be a function"],
+      [
+        await module("bad.js", "export default () => { throw new Error('no'); };"),
+        "the default export threw on a command (no)",
+      ],
       [`${folder}/nowhere.js`, "this module cannot be loaded"],
     ];
     for (const [path, error] of wrong) {
@@ -33,21 +36,21 @@ test("explain --data asks a module what commands are, and says why it cannot", a
   });
 });
 
-test("explain --with tells what another version makes of the recorded inputs, and that it departs from what was recorded", async () => {
+test("explain --with replays with another reducer and flags the divergence", async () => {
   await inFolder(async (folder) => {
     const same = await run("explain", `${folder}/cut`, "--term", "2", "--with", `${ROOT}/core/mod.ts`);
     assertEquals(same, await run("explain", `${folder}/cut`, "--term", "2"));
     const other = await run("explain", `${folder}/cut/3.jsonl`, "--step", "3:2", "--with", `${folder}/second_vote.js`);
     assertEquals(other.code, 0);
     assert(
-      /^Another version\n {2}This is what .*second_vote\.js makes of the recorded inputs, not/.test(other.out),
+      /^Another version\n {2}Replayed with .*second_vote\.js, which diverges/.test(other.out),
       other.out,
     );
     assertStringIncludes(other.out, "run 1 of node 3, step ");
   });
 });
 
-test("explain --json gives sentences with the steps that they name, and --help says so", async () => {
+test("explain --json includes the steps of each sentence", async () => {
   await inFolder(async (folder) => {
     const { out } = await run("explain", `${folder}/cut`, "--index", "3", "--json");
     const { chapters, nodes, steps } = JSON.parse(out);

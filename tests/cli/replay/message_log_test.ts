@@ -54,7 +54,7 @@ test("replay ends with 1 where a node refuses a message, and names the line", as
     assertEquals(code, 1);
     assertStringIncludes(
       out,
-      "  line 7: node 2 refuses Append from 1, term 1, [9/1] behind 0/0, commit 0: entries out of order",
+      "  line 7: node 2 refuses Append from 1, term 1, [9/1] after 0/0, commit 0: entries out of order",
     );
     const json = await run("replay", log, "--json");
     const { recordings: [{ nodes, objections }], total } = JSON.parse(json.out);

@@ -29,12 +29,12 @@ async function withLog(body: (path: string) => Promise<void>, text = LOG): Promi
   }
 }
 
-test("explain --key lists the writes of a key, and with --index tells all of one", async () => {
+test("explain --key lists the writes of a key, and with use --index for details", async () => {
   await withLog(async (path) => {
     const { code, out } = await run("explain", path, "--key", "k41");
     assertEquals([code, out.split("\n")], [0, [
       'Key "k41"',
-      "  2 writes, the newest first (--index tells all of one):",
+      "  2 writes, the newest first (use --index for details):",
       '    00:47:01.000 index 4: "DEL k41". It was committed after 0 ms.',
       '    00:46:16.079 index 2: "SET k41 a". It was committed after 0 ms.',
     ]]);
@@ -44,8 +44,8 @@ test("explain --key lists the writes of a key, and with --index tells all of one
     const wrong: readonly (readonly [number, string, ...string[]])[] = [
       [1, 'no write of "k4" is in these recordings. Reads are not in the log.', "--key", "k4"],
       [1, '"k41" is not written at index 3', "--key", "k41", "--index", "3"],
-      [2, "--key: there is no key.", "--key", ""],
-      [2, "Ask for one of --key, --at", "--key", "k41", "--term", "1"],
+      [2, "--key must not be empty.", "--key", ""],
+      [2, "Use only one of --key, --at", "--key", "k41", "--term", "1"],
     ];
     for (const [expected, why, ...args] of wrong) {
       const { code, err } = await run("explain", path, ...args);
@@ -116,14 +116,19 @@ test("explain --at, --from and --to tell what happened at a time", async () => {
       '  00:46:16.079 index 2: "SET k41 a". It was committed after 0 ms.',
     );
     const wrong: readonly (readonly [number, string, ...string[]])[] = [
-      [1, "01:46 is not in these recordings, which go from 2026-12-18T00:46:00.000Z to 00:47:01.000Z", "--at", "01:46"],
+      [
+        1,
+        "01:46 is not in these recordings, which run from 2026-12-18T00:46:00.000Z to 00:47:01.000Z",
+        "--at",
+        "01:46",
+      ],
       [1, "did you mean 01:46+01:00", "--at", "01:46"],
       [1, '"k42" is not written from 00:47:00.000 to 00:47:01.000 UTC', "--key", "k42", "--from", "00:47"],
-      [2, '--at: "noon" is no time. Write 00:46', "--at", "noon"],
+      [2, '--at: "noon" is not a time. Use 00:46', "--at", "noon"],
       [2, "--to: 00:46:10 is before 00:46:20", "--from", "00:46:20", "--to", "00:46:10"],
       [1, "--to: 00:45 is not in these recordings", "--from", "23:50", "--to", "00:45"],
-      [2, "Give --at, or --from and --to.", "--at", "00:46", "--to", "00:47"],
-      [2, "Ask for one of --index and --at.", "--at", "00:46", "--index", "2"],
+      [2, "--at cannot be combined with --from or --to.", "--at", "00:46", "--to", "00:47"],
+      [2, "Use only one of --index and --at.", "--at", "00:46", "--index", "2"],
     ];
     for (const [expected, why, ...args] of wrong) {
       const { code, err } = await run("explain", path, ...args);
@@ -138,7 +143,7 @@ test("a time of day that is there on several days is asked back, and recordings 
   await withLog(async (path) => {
     const { code, err } = await run("explain", path, "--at", "00:46");
     assertEquals(code, 2);
-    assertStringIncludes(err, "00:46 is there on 2 days. Say which: 2026-12-18T00:46, 2026-12-19T00:46.");
+    assertStringIncludes(err, "00:46 occurs on 2 days. Add the date: 2026-12-18T00:46, 2026-12-19T00:46.");
     assertEquals((await run("explain", path, "--at", "2026-12-19T00:46")).code, 0);
   }, days);
   const undated = LOG.replaceAll(/"2026[^"]*"/g, (date) => `${Date.parse(JSON.parse(date)) % 60_000}`);
@@ -170,9 +175,9 @@ test("explain --client-error finds the request by the text that a client got, or
         byIndex,
       ],
       ["DEL k41: i/o timeout", "2 writes, the newest first"],
-      ["SET k41 failed at 09:10:00Z", "09:10:00Z is not in these recordings, which go from 2026-12-18T00:46:00.000Z"],
-      ["UNKNOWN perhaps executed (node 1, index 9, 2026-12-18T00:46:17Z)", "No node has ever held index 9"],
-      ["GET k41 timed out at 00:46:17", "The request was to read: it has changed nothing, and is not in the log."],
+      ["SET k41 failed at 09:10:00Z", "09:10:00Z is not in these recordings, which run from 2026-12-18T00:46:00.000Z"],
+      ["UNKNOWN perhaps executed (node 1, index 9, 2026-12-18T00:46:17Z)", "No recorded node held index 9"],
+      ["GET k41 timed out at 00:46:17", "The request was a read, so it changed nothing and is not in the log."],
       ["OVERLOADED not executed: too many requests wait already (node 1, 2026-12-18T00:46:17Z)", "Node 1 led term 1"],
     ];
     for (const [text, expected] of texts) {
@@ -183,7 +188,7 @@ test("explain --client-error finds the request by the text that a client got, or
     const wrong: readonly (readonly [number, string, string])[] = [
       [2, "Command timed out", "This text has no index, no time, and no key that was written."],
       [2, "NOTLEADER 2 127.0.0.1:7001", "The error says that the request was not executed. This text has no index"],
-      [1, "REJECTED NoLeader", "Nothing of NoLeader is in these recordings, which go from"],
+      [1, "REJECTED NoLeader", "Nothing matches NoLeader in these recordings, which run from"],
       [1, "failed at 09:10:00Z", "Nothing of 09:10:00Z is in these recordings"],
     ];
     for (const [expected, text, why] of wrong) {
@@ -224,7 +229,7 @@ test("explain --logs reads the logs of the nodes along, as people keep them", as
     const wrong: readonly (readonly [string, ...string[]])[] = [
       [`--logs: ${folder}/none: there is no such file or folder.`, "--logs", `${folder}/none`],
       [`--logs: ${folder}/empty: there is no log in this folder.`, "--logs", `${folder}/empty`],
-      ["no line is one that a node has written", "--logs", `${folder}/other.log`],
+      ["no node log lines found", "--logs", `${folder}/other.log`],
       ["--logs tells more of what was wrong", "--key", "k41", "--logs", folder],
     ];
     for (const [why, ...args] of wrong) {

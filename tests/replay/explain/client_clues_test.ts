@@ -1,4 +1,4 @@
-/** What the errors of RaftKV, of clients' libraries and of applications tell about a request. */
+/** Extracting request details from server, client library and application errors. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeError, withClue } from "../../../effects/kv/redis/error_replies.ts";
@@ -10,7 +10,7 @@ import type { ProposeError } from "../../../effects/runtime/node/raft_node.ts";
 const AT = Date.parse("2026-12-18T00:46:17.586Z");
 const SOURCE = { clock: { now: () => 0, date: () => AT }, node: { id: 2 } };
 
-Deno.test("every error of a node is understood, for Redis clients and over HTTP", () => {
+Deno.test("every Redis and HTTP error of a node is classified", () => {
   const errors: readonly (readonly [ProposeError, "no" | "perhaps", number | null])[] = [
     [{ type: "Timeout", index: 80 }, "perhaps", 80],
     [{ type: "Timeout" }, "perhaps", null],
@@ -31,7 +31,7 @@ Deno.test("every error of a node is understood, for Redis clients and over HTTP"
   assertEquals(cluesIn(read.text).isRead, true, read.text);
 });
 
-Deno.test("the key and the length are found in what clients and applications write", () => {
+Deno.test("key and duration are extracted from client and application messages", () => {
   const texts: readonly (readonly [string, string, number | null])[] = [
     ["SET k41 failed after 1507 ms: timeout", "k41", 1507],
     ['SET "a b" failed after 1.5 s', '"a b"', 1500],

@@ -1,11 +1,11 @@
-/** Who has an entry and who does not, where the configuration changes meanwhile. */
+/** Explaining replication during configuration changes. */
 import { assert, assertStringIncludes } from "@std/assert";
 import type { ConfChange } from "../../../core/mod.ts";
 import { explainIndex, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { LED, settle, timelineIn } from "../stories/stories.ts";
 
-Deno.test("a node that got nothing because it could not be reached is told so, also if it is no member later", async () => {
+Deno.test("explains why an unreachable or removed node was never sent an entry", async () => {
   const timeline = await timelineIn([
     ...LED,
     { type: "partition", mask: 4, lossy: true },
@@ -24,16 +24,16 @@ Deno.test("a node that got nothing because it could not be reached is told so, a
   const told = linesOfSentences(explainIndex(timeline, 3)).join("\n");
   assertStringIncludes(
     told,
-    "Node 3 does not have it, and was never sent it: the leader looked for where the logs agree, from 2 on, and waited for an answer.",
+    "Node 3 does not have it, and was never sent it: the leader was probing for a matching index, from 2 on, and waited for an answer.",
   );
   const later = linesOfSentences(explainIndex(timeline, 5)).join("\n");
   assertStringIncludes(
     later,
-    "Node 3 does not have it, and was never sent it: it is no member in the leader's configuration.",
+    "Node 3 does not have it, and was never sent it: it is not a member of the leader's configuration.",
   );
 });
 
-Deno.test("in a joint configuration an entry is committed by majorities of both halves, and lacks one of them", async () => {
+Deno.test("a commit in a joint configuration is explained with both majorities", async () => {
   const joint: readonly Action[] = [
     ...LED,
     change([{ type: "removeNode", id: 3 }], "jointExplicit"),
@@ -42,7 +42,9 @@ Deno.test("in a joint configuration an entry is committed by majorities of both 
   const done = await timelineIn([...joint, { type: "propose", node: 1, count: 1 }, settle(6)]);
   const told = linesOfSentences(explainIndex(done, 3)).join("\n");
   assert(
-    /because majorities of both halves of the joint configuration hold the log up to there: nodes 1 and 2\./.test(told),
+    /because majorities of both halves of the joint configuration hold the log up to this index: nodes 1 and 2\./.test(
+      told,
+    ),
     told,
   );
   const cut = await timelineIn([
@@ -53,7 +55,7 @@ Deno.test("in a joint configuration an entry is committed by majorities of both 
   ]);
   assertStringIncludes(
     linesOfSentences(explainIndex(cut, 3)).join("\n"),
-    "Leader 1 knows that node 1 holds it, which is no majority of both halves of the joint configuration: it lacks nodes 2 and 3.",
+    "Leader 1 knows that node 1 holds it, which is not a majority of both halves of the joint configuration: no acknowledgement from nodes 2 and 3.",
   );
 });
 

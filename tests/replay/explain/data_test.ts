@@ -1,4 +1,4 @@
-/** What was proposed: commands of RaftKV in words, and the requests of clients that were tried again. */
+/** Descriptions of RaftKV commands and retried requests. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
@@ -17,7 +17,7 @@ import { lonelyTimeline, lonelyWith } from "../stories/lonely.ts";
 const [A, B, ONE] = ["a", "b", "1"].map(bytes);
 const PUT: KvCommand = { type: "Set", cf: "default", key: A, value: ONE, condition: "always", returnOld: false };
 
-Deno.test("every command of RaftKV is told in words", () => {
+Deno.test("every RaftKV command has a description", () => {
   const cases: readonly (readonly [KvCommand, string])[] = [
     [PUT, 'put "a" = "1"'],
     [{ ...PUT, condition: "ifAbsent", cf: "lock" }, 'put "a" = "1" if there is none in family lock'],
@@ -45,7 +45,7 @@ Deno.test("every command of RaftKV is told in words", () => {
   }
 });
 
-Deno.test("the clock of a leader before a command hides nothing of it", () => {
+Deno.test("a command is recognized after a leader timestamp", () => {
   const stamp = { time: 1_700_000_000_000, rememberMs: 50_000 };
   const data = inSession(7, 3);
   assertEquals(describeKvData(writeStamp(stamp, data)), describeKvData(data));
@@ -53,7 +53,7 @@ Deno.test("the clock of a leader before a command hides nothing of it", () => {
   assertEquals(describeKvData(writeStamp(stamp, new Uint8Array())), "let time pass");
 });
 
-Deno.test("for whom a command is, and what opens and closes a session", () => {
+Deno.test("session requests, opens and closes are described", () => {
   const command = kvCommandCodec.encode(PUT);
   assertEquals(describeKvData(inSession(7, 3)), 'put "a" = "1" for session 7, request 3');
   assertEquals(kvRequestIn(inSession(7, 3)), "request 3 of session 7");
@@ -68,7 +68,7 @@ Deno.test("for whom a command is, and what opens and closes a session", () => {
   assertEquals(describeKvData(encodeEnvelope({ type: "Close", session: 7 })), "close session 7");
 });
 
-Deno.test("a command of a simulation has a number before it", () => {
+Deno.test("a command is recognized after the simulator's serial number", () => {
   for (const number of [1, 300, 70_000]) {
     const command = kvCommandCodec.encode(PUT);
     const numbered = new Uint8Array(4 + command.length);
@@ -78,7 +78,7 @@ Deno.test("a command of a simulation has a number before it", () => {
   }
 });
 
-Deno.test("bytes of other programs are no commands, whatever they are", () => {
+Deno.test("payloads of other applications are not mistaken for RaftKV commands", () => {
   for (const foreign of ["", "hello", '{"put":"a"}', "\x00", "\x00\x00", "\x02\x07\x03", "\x03", "\x01abc"]) {
     assertEquals(describeKvData(bytes(foreign)), null, JSON.stringify(foreign));
   }
@@ -92,7 +92,7 @@ Deno.test("bytes of other programs are no commands, whatever they are", () => {
   );
 });
 
-Deno.test("bytes in a sentence are short and can be printed", () => {
+Deno.test("quoted bytes are truncated and printable", () => {
   assertEquals(quoted(bytes('ü "x"\\\n\u202e')), '"ü \\"x\\"\\\\\\n\\u{202e}"');
   assertEquals(quoted(Uint8Array.of(0, 255, 65)), '"\\x00\\xffA"');
   assertEquals(quoted(bytes("€".repeat(30))), '"€€€€€€€€€€…" (90 bytes)');
@@ -105,7 +105,7 @@ Deno.test("bytes in a sentence are short and can be printed", () => {
   );
 });
 
-Deno.test("a payload that was left out is said to be, and another describer is asked first", () => {
+Deno.test("unrecorded payloads are flagged, and a custom describer takes precedence", () => {
   assertEquals(
     describeEntry(proposal(new LeftOut(12, O.none))),
     "a command of 12 bytes, which the recording leaves out",
@@ -115,7 +115,7 @@ Deno.test("a payload that was left out is said to be, and another describer is a
   assertEquals(describeEntry(proposal(bytes("hello")), { describe }), "say hello");
 });
 
-Deno.test("a request that a client tried again: every index that holds it, and what came to nothing", async () => {
+Deno.test("a retried request lists all its log positions and failed attempts", async () => {
   const propose = (ticket: number, data: Bytes): Message => ({ type: "Propose", ticket, entries: [proposal(data)] });
   const timeline = await lonelyTimeline([
     propose(1, inSession(2, 3, 1)),
@@ -139,13 +139,13 @@ Deno.test("a request that a client tried again: every index that holds it, and w
   );
 });
 
-Deno.test("a step shows the entries that come, and not their bytes", async () => {
+Deno.test("a step shows new entries as commands, not bytes", async () => {
   const timeline = await lonelyWith([inSession(2, 3)]);
   const told = linesOfSentences(explainStep(timeline, 7)).join("\n");
   assertStringIncludes(told, '\n    log.2: nothing → 2/1, put "a" = "1" for session 2, request 3\n');
 });
 
-Deno.test("equal bytes without a session are another attempt only where one came to nothing", async () => {
+Deno.test("without a session, an identical payload counts as a retry only if it failed", async () => {
   const data = encodeEnvelope({ type: "Plain", command: kvCommandCodec.encode(PUT) });
   const twice = await lonelyWith([data, data]);
   assertNotMatch(linesOfSentences(explainIndex(twice, 2)).join("\n"), /also/);

@@ -31,7 +31,7 @@ import {
 } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
-Deno.test("a leader that was cut off: who campaigned and why, who was asked, and who believed to lead", async () => {
+Deno.test("a partitioned leader: reports the new election and the stale leader", async () => {
   assertEquals(
     text(explainLeadership(await timelineIn(CUT_OFF))),
     `
@@ -43,11 +43,11 @@ Term 1
   Node 1 leads term 1 from step 5 on (at 02:00:00.005).
   It leads until step 122 (at 02:00:00.122): a Heartbeat from 2 has a higher term.
 Term 2
-  Node 2 campaigns in step 65 (at 02:00:00.065): it has heard of no leader for an election timeout. Its log ends at 3/1.
+  Node 2 campaigns in step 65 (at 02:00:00.065): its election timer expired. Its log ends at 3/1.
     It had last heard from leader 1 in step 49: 16 steps, 0.016 s before.
     4 messages that leader 1 sent to it meanwhile never arrived (steps 55, 56, 61 and 64).
     Node 3 votes for it (received in step 75).
-    The question never reached node 1.
+    The request never reached node 1.
   Node 2 leads term 2 from step 75 on (at 02:00:00.075).
     Node 1 believed that it still led term 1, and did so until step 122.
   It still leads at the end.
@@ -55,25 +55,25 @@ Term 2
   );
 });
 
-Deno.test("a leader that crashed: when it stopped, and how long nobody led", async () => {
+Deno.test("a crashed leader: reports when it stopped and the time without a leader", async () => {
   const said = text(explainTerm(await timelineIn(CRASHED), 2));
   assertEquals(
     said,
     `
 Term 2
-  Node 2 campaigns in step 59 (at 02:00:00.059): it has heard of no leader for an election timeout. Its log ends at 3/1.
+  Node 2 campaigns in step 59 (at 02:00:00.059): its election timer expired. Its log ends at 3/1.
     It had last heard from leader 1 in step 49: 10 steps, 0.010 s before.
-    Leader 1 stopped without a word after step 54: it crashed, or its recording ends.
+    Leader 1 stopped abruptly after step 54: it crashed, or its recording ends.
     Node 3 votes for it (received in step 67).
-    What node 1 said is not known: its recording is over by then.
+    What node 1 said is not known: its recording does not cover that time.
   Node 2 leads term 2 from step 67 on (at 02:00:00.067).
-    Nobody had led since step 54, when leader 1 of term 1 fell: 13 steps, 0.013 s.
+    Nobody had led since step 54, when leader 1 of term 1 stopped leading: 13 steps, 0.013 s.
   It still leads at the end.
 `,
   );
 });
 
-Deno.test("a candidate that nobody wants: who refuses, and why", async () => {
+Deno.test("a rejected candidate: reports who refused and why", async () => {
   const timeline = await timelineIn(BEHIND);
   assertEquals(
     text(explainTerm(timeline, 2)),
@@ -92,22 +92,23 @@ Term 2
   );
   assertEquals(
     text(explainTerm(timeline, 7)),
-    "\nNobody campaigned for term 7 or led it in these recordings. They know of the terms 1 and 2.\n",
+    "\nNobody campaigned for term 7 or led it in these recordings. They contain the terms 1 and 2.\n",
   );
 });
 
-Deno.test("a candidate that voters protect their leader from gets no answer, and one that they follow another is told so", async () => {
+Deno.test("reports vote requests that are ignored while a leader is active", async () => {
   const said = text(explainTerm(await carefulTimeline(CAME_BACK), 2));
-  assert(/Node 3 asks who would vote for it in step \d+/.test(said), said);
+  assert(/Node 3 starts a pre-vote in step \d+/.test(said), said);
   assert(
-    /Node 2 does not answer in step \d+: it has heard from leader 1 (just|\d+ ticks) before, and protects it\./.test(
-      said,
-    ),
+    /Node 2 does not answer in step \d+: it has heard from leader 1 (just|\d+ ticks) before, within the election timeout\./
+      .test(
+        said,
+      ),
     said,
   );
 });
 
-Deno.test("an entry that was proposed on a follower, from its client to every state machine", async () => {
+Deno.test("traces an entry from a follower's proposal to every state machine", async () => {
   assertEquals(
     text(explainIndex(await timelineIn(CUT_OFF), 3)),
     `
@@ -116,16 +117,16 @@ Entry 3 of term 1: a command of 4 bytes.
   Leader 1 itself knew in step 41 that it is durable.
   Node 2 got it in step 42 (sent in step 39), knew in step 44 that it is durable and acknowledged it to leader 1, which received that in step 46.
   Node 3 got it in step 43 (sent in step 39), knew in step 45 that it is durable and acknowledged it to leader 1, which received that in step 47.
-  It is committed: node 1 knows it in step 46 (at 02:00:00.046), because a majority of 3 voters holds the log up to there: nodes 1 and 2.
-    Node 2 knows it in step 49.
-    Node 3 knows it in step 50.
+  It is committed: node 1 learns this in step 46 (at 02:00:00.046), because a majority of 3 voters holds the log up to this index: nodes 1 and 2.
+    Node 2 learns this in step 49.
+    Node 3 learns this in step 50.
   It was applied on node 1 (reported in step 48), node 2 (reported in step 51) and node 3 (reported in step 52).
-  The host of node 3 could answer its client: its node reported 3/1 as applied in step 52. No ticket comes back with what was forwarded: it knows it again by what it holds.
+  The host of node 3 could answer its client: its node reported 3/1 as applied in step 52. Forwarded proposals carry no ticket: the host recognizes the entry by its content.
 `,
   );
 });
 
-Deno.test("an entry that was never committed: who has it, who was sent it in vain, and what took its place", async () => {
+Deno.test("an overwritten entry: reports its holders, lost appends and replacement", async () => {
   const said = text(explainIndex(await timelineIn(CUT_OFF), 4));
   assertStringIncludes(
     said,
@@ -143,7 +144,7 @@ Entry 4 of term 2: an entry without data.
   );
 });
 
-Deno.test("an entry that is not committed at the end: whom the leader lacks", async () => {
+Deno.test("an uncommitted entry: reports the missing acknowledgements", async () => {
   const timeline = await timelineIn([
     { type: "campaign", node: 1 },
     settle(6),
@@ -155,12 +156,12 @@ Deno.test("an entry that is not committed at the end: whom the leader lacks", as
   assertStringIncludes(said, "It is not committed anywhere in these recordings.");
   assertStringIncludes(
     said,
-    "Leader 1 knows that node 1 holds it, which is no majority of 3 voters: it lacks nodes 2 and 3.",
+    "Leader 1 knows that node 1 holds it, which is not a majority of 3 voters: no acknowledgement from nodes 2 and 3.",
   );
   assertEquals(
     text(explainIndex(timeline, 9)),
     `
-No node has ever held an entry at index 9. The logs reach, at the end: node 1 to 2/1, node 2 to 1/1, node 3 to 1/1.
+No recorded node held an entry at index 9. The logs end as follows: node 1 to 2/1, node 2 to 1/1, node 3 to 1/1.
 `,
   );
   const odd = text(explainOddities(timeline));
@@ -195,14 +196,14 @@ Deno.test("a majority holds an entry of an older term, and the leader may not co
   );
 });
 
-Deno.test("a step: who sent it, what it changed, what it wanted, and what became of that", async () => {
+Deno.test("a step: reports its sender, state changes, effects and deliveries", async () => {
   const timeline = await timelineIn(CUT_OFF);
   assertEquals(
     text(explainStep(timeline, 65)),
     `
 Step 65 (at 02:00:00.065) is step 16 in run 1 of node 2: Tick.
-  Before it, the node was follower in term 1, leader 1, its vote for 1, its log to 3/1, commit 3, applied 3; voters 1, 2 and 3.
-  It becomes candidate in term 2, because it has heard of no leader for an election timeout.
+  Before it, the node was follower in term 1, leader 1, voted for 1, last entry 3/1, commit 3, applied 3; voters 1, 2 and 3.
+  It becomes candidate in term 2, because its election timer expired.
   It changes:
     role: follower → candidate
     term: 1 → 2
@@ -213,8 +214,8 @@ Step 65 (at 02:00:00.065) is step 16 in run 1 of node 2: Tick.
     own: none → []
   Effects:
     write term 2, vote 2, commit 3; when that is durable: RequestVoteResponse to 2, term 2, granted; RequestVote to 1, term 2, log to 3/1; RequestVote to 3, term 2, log to 3/1
-    becomes candidate in term 2, no leader known: it has heard of no leader for an election timeout
-  What became of its messages:
+    becomes candidate in term 2, no leader known: its election timer expired
+  Delivery of its messages:
     RequestVoteResponse to 2, term 2, granted: received in step 67
     RequestVote to 1, term 2, log to 3/1: never arrived
     RequestVote to 3, term 2, log to 3/1: received in step 71
@@ -222,7 +223,7 @@ Step 65 (at 02:00:00.065) is step 16 in run 1 of node 2: Tick.
   );
 });
 
-Deno.test("a step that refuses a vote says why, and one of an old term that it is over", async () => {
+Deno.test("a step explains a refused vote and a stale term", async () => {
   const behind = await timelineIn(BEHIND);
   const refusing = explainStep(behind, 34);
   assertStringIncludes(
@@ -237,20 +238,20 @@ Deno.test("a step that refuses a vote says why, and one of an old term that it i
     return "from" in message && message.term > 0 && message.term < cut.before(number).term;
   });
   assertExists(old);
-  assertStringIncludes(text(explainStep(cut, old)), "which is over: the node is in term");
+  assertStringIncludes(text(explainStep(cut, old)), "which is stale: the node is in term");
 });
 
-Deno.test("terms that nobody led are told together, and every one of them alone", async () => {
+Deno.test("leaderless terms are summarized, and each can be queried", async () => {
   const timeline = await timelineOf(chaos(28));
   const said = text(explainLeadership(timeline));
   assert(
-    /\nTerms \d+ to \d+\n {2}Nobody led them: \d+ campaigns of nodes [\d, ]+ and \d came to nothing/.test(said),
+    /\nTerms \d+ to \d+\n {2}No leader was elected: \d+ campaigns of nodes [\d, ]+ and \d failed/.test(said),
     said,
   );
   for (let term = 1; term <= 91; term += 9) assertGreater(text(explainTerm(timeline, term)).length, 20);
 });
 
-longTest("in a chaotic run every index and every kind of step has a story without holes", async () => {
+longTest("every index and step type of a random run has a complete explanation", async () => {
   const timeline = await timelineOf(chaos(28, 6));
   const last = Math.max(...[...timeline.state(timeline.length).values()].map(({ log }) => log.last.index));
   for (let index = 1; index <= last; index++) proper(explainIndex(timeline, index));
@@ -259,11 +260,11 @@ longTest("in a chaotic run every index and every kind of step has a story withou
   proper(explainOddities(timeline));
 });
 
-Deno.test("what only one recording tells is told as far as it is known", async () => {
+Deno.test("a single node's recording yields a partial explanation", async () => {
   const [, runs] = [...runsIn(CUT_OFF)].find(([id]) => id === 2) ?? [0, []];
   const timeline = await timelineOf(new Map([[2, runs]]));
   const said = text(explainLeadership(timeline));
-  assertStringIncludes(said, "What leader 1 did meanwhile is not known: its recording is not here.");
+  assertStringIncludes(said, "What leader 1 did meanwhile is not known: its recording is missing.");
   assertStringIncludes(said, "Node 3 votes for it (received in step 20).");
   proper(explainIndex(timeline, 3));
 });

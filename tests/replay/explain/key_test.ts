@@ -1,4 +1,4 @@
-/** The way from a key to its writes: however it is typed, whatever command names it, and whatever became of them. */
+/** Finding the writes to a key and their outcomes. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/mod.ts";
@@ -33,7 +33,7 @@ async function told(data: readonly Bytes[], key: string): Promise<readonly strin
   return writesOf(timeline, key).writes.map(({ id, what }) => `${id?.index} ${what}`);
 }
 
-Deno.test("every command that changes a key is found by it, and only what it does to that key is told", async () => {
+Deno.test("every command that writes a key is found, and reduced to that key", async () => {
   const cf = "default";
   const commands: readonly (readonly [KvCommand, string | null])[] = [
     [put(A), 'put "a" = "1"'],
@@ -64,9 +64,9 @@ Deno.test("every command that changes a key is found by it, and only what it doe
         steps: [{ type: "Get", cf, keys: [A] }, put(B), put(A)],
         allOrNothing: true,
       },
-      'at once: put "a" = "1", along with 1 other key, if what it had read still held',
+      'at once: put "a" = "1", along with 1 other key, if the keys it read were unchanged',
     ],
-    [{ type: "Copy", cf, key: A, to: B, replace: true, remove: false }, null], // these change nothing about it
+    [{ type: "Copy", cf, key: A, to: B, replace: true, remove: false }, null], // these do not write the key
     [{ type: "Publish", cf, channel: A, message: A }, null],
     [put(B), null],
   ];
@@ -75,7 +75,7 @@ Deno.test("every command that changes a key is found by it, and only what it doe
   assertEquals(found, expected.toReversed());
 });
 
-Deno.test("a key is found as people type it", async () => {
+Deno.test("a key is found when quoted, escaped or URL-encoded", async () => {
   const keys = ["k41", "K41", "a b", "ü/1", "\u0000\u0001x", 'say "hi"', "100%", "k".repeat(40)];
   const timeline = await lonelyWith([
     ...keys.map((key) => entry(put(bytes(key)))),
@@ -90,14 +90,14 @@ Deno.test("a key is found as people type it", async () => {
     ["a b", 4],
     ["a%20b", 4],
     ["ü/1", 5],
-    ["u\u0308/1", 5], // as macOS types it
+    ["u\u0308/1", 5], // NFD, as on macOS
     ["%C3%BC%2F1", 5],
     ["\\x00\\x01x", 6],
     ['"\\x00\\x01x"', 6],
     ['say "hi"', 7],
     ['"say \\"hi\\""', 7],
     ["100%", 8],
-    [`"${"k".repeat(32)}…"`, 9], // as our own sentences cut it
+    [`"${"k".repeat(32)}…"`, 9], // truncated as in our output
     ["\\xffa", 10],
     ["k4", undefined],
   ];
@@ -105,14 +105,14 @@ Deno.test("a key is found as people type it", async () => {
   assertEquals(similarKeys(timeline, "k4", 5), ['"k41"', '"K41"']);
 });
 
-Deno.test("what is typed is first taken as it is", async () => {
+Deno.test("the verbatim interpretation of a key takes precedence", async () => {
   const timeline = await lonelyWith([entry(put(bytes('"a"'))), entry(put(A)), entry(put(bytes("a%20b")))]);
   assertEquals(writesOf(timeline, '"a"').writes.map(({ id }) => id?.index), [2]);
   assertEquals(writesOf(timeline, "a").writes.map(({ id }) => id?.index), [3]);
   assertEquals(writesOf(timeline, "a%20b").writes.map(({ id }) => id?.index), [4]);
 });
 
-Deno.test("of other programs the words for a command name the key, or the command itself if it is text", async () => {
+Deno.test("keys of other applications are found in descriptions and text payloads", async () => {
   const timeline = await lonelyWith([bytes("SET a 1"), bytes('{"add":\n"ab"}'), new Uint8Array([7, 7]), entry(put(A))]);
   assertEquals(writesOf(timeline, "a").writes.map(({ what }) => what), ['put "a" = "1"', '"SET a 1"']);
   assertEquals(writesOf(timeline, "ab").writes.map(({ what }) => what), ['"{"add": "ab"}"']);
@@ -120,7 +120,7 @@ Deno.test("of other programs the words for a command name the key, or the comman
   assertEquals(writesOf(timeline, "a", { describe }).writes.map(({ id }) => id?.index), [5, 4, 2]);
 });
 
-Deno.test("commands that were not recorded are counted, since each could be about the key", async () => {
+Deno.test("commands with unrecorded payloads are counted as possible writes", async () => {
   const { segment, ...run } = lonelyRun([
     { type: "Campaign" },
     { type: "Propose", ticket: 1, entries: [proposal(entry(put(A)))] },
@@ -131,18 +131,18 @@ Deno.test("commands that were not recorded are counted, since each could be abou
   const { writes } = writesOf(await lonelyWith([entry(put(A))]), "a");
   assertStringIncludes(
     linesOfSentences(explainKey(timeline, { ...found, writes })).join("\n"),
-    "1 other command cannot be searched, because the recording leaves out what is in them.",
+    "1 other command cannot be searched, because their payloads were not recorded.",
   );
 });
 
-Deno.test("of several writes each is told with its fate, the newest first; of the only one everything", async () => {
+Deno.test("several writes are listed newest first, and a single write is explained in full", async () => {
   const timeline = await timelineIn(CUT_OFF);
   const lines = (describe: Describer): readonly string[] =>
     linesOfSentences(explainKey(timeline, writesOf(timeline, "k", { describe }), { describe }));
   const [cause, ...others] = lines(() => "put k").toReversed();
-  assertMatch(cause, /network between node 1 and nodes 2 and 3 was cut/); // why one of them has no effect
+  assertMatch(cause, /network between node 1 and nodes 2 and 3 was cut/); // why one write was lost
   assertEquals(others.toReversed(), [
-    "4 writes, the newest first (--index tells all of one):",
+    "4 writes, the newest first (use --index for details):",
     "  02:00:00.106 index 5: put k. It was committed after 6 ms.",
     "  02:00:00.055 index 4: put k. It has no effect: 4/2 was committed in its place.",
     "  02:00:00.038 index 3: put k. It was committed after 8 ms.",

@@ -1,4 +1,4 @@
-/** Logs of nodes: every form in which people have them, and what is kept of them. */
+/** Parsing node logs and matching their lines to incidents. */
 import { assertEquals } from "@std/assert";
 import { parseLogLine } from "../../../effects/replay/explain/log_line.ts";
 import { LogNotes, noteInWords } from "../../../effects/replay/explain/log_notes.ts";
@@ -7,7 +7,7 @@ import { jsonLogger, textLogger } from "../../../effects/runtime/logging/mod.ts"
 const AT = "2026-12-18T00:46:16.163Z";
 const FIELDS = { node: 2, ms: 227, reason: "the disk is full (os error 28)", peer: null };
 
-/** A warning as a node writes it, in both forms. */
+/** One warning as JSON, plain text and colored text. */
 const [JSON_LINE, TEXT_LINE, COLORED] = (() => {
   const lines: string[] = [];
   const write = (line: string): void => void lines.push(line);
@@ -24,7 +24,7 @@ const [JSON_LINE, TEXT_LINE, COLORED] = (() => {
   return lines;
 })();
 
-Deno.test("both forms of a line are read, whatever collectors have put around them", () => {
+Deno.test("text and JSON lines are parsed despite log collector prefixes", () => {
   const { node, ...fields } = FIELDS;
   const event = { at: Date.parse(AT), node, level: "warn", message: "A sync was slow: 2 = 2.", fields };
   const lines = [
@@ -44,7 +44,7 @@ Deno.test("both forms of a line are read, whatever collectors have put around th
   }
 });
 
-/** What is kept of `lines` for one time, and of others. */
+/** The notes that `lines` yield for one incident, and the unmatched notes. */
 async function notesOf(...lines: readonly string[]): Promise<readonly (readonly string[])[]> {
   const from = Date.parse(AT);
   const subject = { from, to: from + 2_000, nodes: [2], finding: "StoodStill" };
@@ -60,7 +60,7 @@ function line(second: number, level: string, message: string, more: object = {})
   return JSON.stringify({ time: `2026-12-18T00:46:${second}.000Z`, level, message, node: 2, ...more });
 }
 
-Deno.test("warnings and errors are kept by their time, equal ones once, errors first", async () => {
+Deno.test("warnings and errors are grouped by time and deduplicated, errors first", async () => {
   const [then, elsewhere] = await notesOf(
     line(16, "info", "Connected to a peer."),
     line(16, "warn", "A sync was slow.", { ms: 12 }),
@@ -76,7 +76,7 @@ Deno.test("warnings and errors are kept by their time, equal ones once, errors f
   assertEquals(elsewhere, ["00:46:40.000 log of node 2: Later."]);
 });
 
-Deno.test("what ended a process is found though it has no time, and of incidents only those that the recordings do not show", async () => {
+Deno.test("crash output without a timestamp is kept, and known findings are not repeated", async () => {
   const [then, elsewhere] = await notesOf(
     line(16, "info", "Connected to a peer."),
     "<--- Last few GCs --->",

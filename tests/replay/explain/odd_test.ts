@@ -1,4 +1,4 @@
-/** What is odd besides elections: entries without an effect, and messages that nobody got. */
+/** Anomalies other than elections: overwritten entries and lost messages. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Entry } from "../../../core/mod.ts";
 import { historyOf } from "../../../effects/replay/explain/entry_history.ts";
@@ -9,18 +9,18 @@ import { chaos, timelineOf } from "../stories/chaos.ts";
 import { CUT_OFF, LED, settle, timelineIn } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
-Deno.test("what was proposed to a leader that was cut off has no effect: what, and since when that is known", async () => {
+Deno.test("reports an entry that was overwritten on a partitioned leader", async () => {
   const odd = explainOddities(await timelineIn(CUT_OFF));
   const told = odd.find(({ text }) => text.includes("no effect"));
   assertEquals(
     told?.text,
     "1 proposed entry has no effect, because another one is committed in its place: 4/1 (known in step 88). " +
-      "explain --index tells more.",
+      "Use --index for details.",
   );
   assertEquals(told?.steps, [88]);
 });
 
-Deno.test("of many entries without an effect a few are told, and how many there are", async () => {
+Deno.test("a long list of overwritten entries is truncated and counted", async () => {
   const timeline = await timelineIn([
     ...LED,
     { type: "partition", mask: 1, lossy: true },
@@ -36,12 +36,12 @@ Deno.test("of many entries without an effect a few are told, and how many there 
     told.text,
     "9 proposed entries have no effect, because others are committed in their places: 2/1 (known in step 31), " +
       "3/1 (known in step 41), 4/1 (known in step 41), 5/1 (known in step 41), 6/1 (known in step 41) and 4 more. " +
-      "explain --index tells of each.",
+      "Use --index for details.",
   );
   assertEquals(told.steps.length, 5);
 });
 
-Deno.test("where nothing was replaced, and where an entry was only late, nothing is told of it", async () => {
+Deno.test("a delayed entry is not reported as overwritten", async () => {
   const timeline = await timelineIn([
     ...LED,
     { type: "propose", node: 1, count: 2 },
@@ -53,7 +53,7 @@ Deno.test("where nothing was replaced, and where an entry was only late, nothing
 });
 
 longTest(
-  "in chaotic runs the entries without an effect are those that the history of each index says so of",
+  "in random runs, the overwritten entries agree with the history of each index",
   async () => {
     let count = 0;
     for (const seed of [3, 7, 28]) {
@@ -66,7 +66,7 @@ longTest(
   },
 );
 
-Deno.test("a node that was down and a network that was cut do not look alike", async () => {
+Deno.test("a stopped node is distinguished from a network partition", async () => {
   const cut = await timelineIn([
     ...LED,
     { type: "partition", mask: 2, lossy: true },
@@ -90,14 +90,14 @@ Deno.test("a node that was down and a network that was cut do not look alike", a
   assertStringIncludes(down, "2 messages came while node 2 was down (steps 20 and 26).");
 });
 
-Deno.test("ways that lost little are summed up, and questions to voters that were down are counted by themselves", async () => {
+Deno.test("links with few losses are summarized, and vote requests to stopped nodes are counted separately", async () => {
   const timeline = await timelineOf(chaos(28));
   const odd = linesOfSentences(explainOddities(timeline)).join("\n");
   assertEquals([...odd.matchAll(/from node \d to node \d never arrived/g)].length, 8);
-  assert(/^\d+ messages on \d+ other ways never arrived either\.$/m.test(odd), odd);
+  assert(/^\d+ messages on \d+ other links never arrived either\.$/m.test(odd), odd);
   const leadership = linesOfSentences(explainLeadership(timeline)).join("\n");
   assert(
-    /Of \d+ questions for a vote \d+ never arrived, [1-9]\d* came while the voter was down, \d+ were refused, and/.test(
+    /Of \d+ vote requests, \d+ never arrived, [1-9]\d* came while the voter was down, \d+ were refused, and/.test(
       leadership,
     ),
     leadership,
@@ -105,7 +105,7 @@ Deno.test("ways that lost little are summed up, and questions to voters that wer
   assert(!leadership.includes(" 0 came while"), leadership);
 });
 
-/** The same from the whole history of every index. */
+/** Finds the overwritten entries independently, from the history of every index. */
 function withoutEffect(timeline: Timeline): readonly string[] {
   const ends = [...timeline.state(timeline.length).values()].map(({ log }) => log.last.index);
   const found: string[] = [];

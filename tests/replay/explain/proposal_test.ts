@@ -1,4 +1,4 @@
-/** Proposals from the client to the log and back: whether they came to be an entry or not. */
+/** Tracing proposals from the client to the log and back. */
 import { assert, assertEquals, assertExists, assertMatch, assertStringIncludes } from "@std/assert";
 import type { ConfChange } from "../../../core/mod.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
@@ -7,18 +7,18 @@ import type { Action } from "../../core/properties/action.ts";
 import { CUT_OFF, LED, runsIn, settle, timelineIn } from "../stories/stories.ts";
 import { timelineOf } from "../stories/chaos.ts";
 
-const NO_ANSWER = "Nobody tells its host: it waits until its deadline.";
+const NO_ANSWER = "Its host is not notified and waits until it times out.";
 
-Deno.test("a proposal that nobody leads for: who rejected it and why, without an index", async () => {
+Deno.test("a proposal without a leader: reports who rejected it and why", async () => {
   const timeline = await timelineIn([{ type: "propose", node: 1, count: 2 }, ...LED]);
   assertEquals(about(timeline, "Propose"), [
     "It holds a command of 3 bytes; a command of 4 bytes.",
-    "What became of the proposal:",
+    "Outcome of the proposal:",
     "  Node 1 rejected it in step 1, because no leader is known. Its host learns that at once, and may propose it again.",
   ]);
 });
 
-Deno.test("a proposal that was forwarded and lost on its way, or to a node that was down", async () => {
+Deno.test("a forwarded proposal that was lost, or sent to a stopped node", async () => {
   const cut = await timelineIn([
     ...LED,
     { type: "partition", mask: 4, lossy: true },
@@ -46,7 +46,7 @@ Deno.test("a proposal that was forwarded and lost on its way, or to a node that 
   );
 });
 
-Deno.test("a proposal that another node turned down, told alike from the step that sent it and the one that got it", async () => {
+Deno.test("a rejected forwarded proposal has the same explanation on sender and receiver", async () => {
   const timeline = await timelineIn([
     ...LED,
     { type: "transfer", node: 1, transferee: 2 },
@@ -55,14 +55,14 @@ Deno.test("a proposal that another node turned down, told alike from the step th
     settle(6),
   ]);
   const end =
-    `  Node 3 forwarded it to node 1, which rejected it in step 24, because the leadership is being handed over. ${NO_ANSWER}`;
+    `  Node 3 forwarded it to node 1, which rejected it in step 24, because a leadership transfer is in progress. ${NO_ANSWER}`;
   assertEquals((about(timeline, "Propose")).at(-1), end);
   const got = about(timeline, "ForwardedPropose");
   assertEquals(got[0], "The host of node 3 had asked for it in step 21, with ticket 2.");
   assertEquals(got.at(-1), end);
 });
 
-Deno.test("a proposal that two nodes passed on, as several entries", async () => {
+Deno.test("a batch of entries that was forwarded twice", async () => {
   const timeline = await timelineIn([
     ...LED,
     { type: "partition", mask: 4, lossy: false },
@@ -79,7 +79,7 @@ Deno.test("a proposal that two nodes passed on, as several entries", async () =>
     told[2],
     "  Node 3 forwarded it to node 1, which forwarded it in step 36 to leader 2, which appended it in step 40 (at 02:00:00.040) as entries 3 to 6 of term 2.",
   );
-  assertEquals(told[3], "    Of entry 3 (--index tells of the others):");
+  assertEquals(told[3], "    Entry 3 (use --index for the others):");
   assert(told[4].startsWith("      Leader 2 itself knew in step "), told[4]);
   assertStringIncludes(
     lines(explainIndex(timeline, 5)),
@@ -87,12 +87,12 @@ Deno.test("a proposal that two nodes passed on, as several entries", async () =>
   );
 });
 
-Deno.test("what a step proposes becomes of it as --index tells", async () => {
+Deno.test("--step and --index agree on a proposal's outcome", async () => {
   const timeline = await timelineIn(CUT_OFF);
   const told = about(timeline, "Propose");
   assertEquals(told.slice(0, 3), [
     "It holds a command of 3 bytes.",
-    "What became of the proposal:",
+    "Outcome of the proposal:",
     "  Leader 1 appended it in step 20 (at 02:00:00.020) as entry 2 of term 1.",
   ]);
   const index = linesOfSentences(explainIndex(timeline, 2));
@@ -103,7 +103,7 @@ Deno.test("what a step proposes becomes of it as --index tells", async () => {
   );
 });
 
-Deno.test("a host that stopped could not answer, and one whose node has applied nothing could not either", async () => {
+Deno.test("a host cannot reply if it stopped or has not applied the entry", async () => {
   const crashed = await timelineIn([
     ...LED,
     { type: "propose", node: 1, count: 1 },
@@ -142,11 +142,11 @@ Deno.test("a forwarded proposal whose entry was replaced: its host does not lear
   const [told] = explainIndex(timeline, 2).filter(({ text }) => text.includes("does not learn"));
   assertEquals(
     told?.text,
-    "The host of node 3 does not learn that. No ticket comes back with what was forwarded: it waits until its deadline.",
+    "The host of node 3 does not learn that. Forwarded proposals carry no ticket: it waits until it times out.",
   );
 });
 
-Deno.test("a change of the configuration is told as what it does, and one that was rejected as that", async () => {
+Deno.test("describes accepted and rejected configuration changes", async () => {
   const change = (changes: ConfChange["changes"]): Action => ({
     type: "proposeConfChange",
     node: 1,
@@ -161,20 +161,20 @@ Deno.test("a change of the configuration is told as what it does, and one that w
     settle(6),
   ]);
   const [first, second, third] = [2, 3, 4].map((index) => lines(explainIndex(timeline, index)));
-  assertStringIncludes(first, "Entry 2 of term 1: a change of the configuration, which makes voter 3 a learner.");
+  assertStringIncludes(first, "Entry 2 of term 1: a configuration change that makes voter 3 a learner.");
   assertStringIncludes(
     second,
-    "It stands for a change of the configuration, which removes node 2, and was rejected: another change of the configuration may be under way.",
+    "It replaces a configuration change that removes node 2, which was rejected: another configuration change may be pending.",
   );
   assert(
     second.endsWith("The host of node 1 heard in step 21, with ticket 2, that its change was rejected."),
     second,
   );
-  assertStringIncludes(third, "a change of the configuration, which makes learner 3 a voter.");
+  assertStringIncludes(third, "a configuration change that makes learner 3 a voter.");
   assertStringIncludes(third, "\n    The configuration is then: voters 1, 2 and 3.");
 });
 
-Deno.test("a message that forwarded a proposal twice made two entries of it", async () => {
+Deno.test("a duplicated forwarding message yields two entries", async () => {
   const runs = new Map(runsIn(CUT_OFF));
   const [led] = runs.get(1) ?? [];
   assertExists(led);
@@ -183,9 +183,9 @@ Deno.test("a message that forwarded a proposal twice made two entries of it", as
   const timeline = await timelineOf(runs);
   const told = about(timeline, "ForwardedPropose").join("\n");
   assert(/as entry 3 of term 1\.\n/.test(told), told);
-  assert(/as entry 4 of term 1, since the message was there twice\.(\n|$)/.test(told), told);
+  assert(/as entry 4 of term 1, since the message was duplicated\.(\n|$)/.test(told), told);
   assert(
-    /The message that forwarded it was there twice: what it holds is at 4\/1 too, since step \d+\./.test(
+    /The message that forwarded it was duplicated: its content is at 4\/1 too, since step \d+\./.test(
       lines(explainIndex(timeline, 3)),
     ),
     lines(explainIndex(timeline, 3)),
@@ -195,26 +195,26 @@ Deno.test("a message that forwarded a proposal twice made two entries of it", as
 Deno.test("an empty proposal is refused", async () => {
   const timeline = await timelineIn([...LED, { type: "propose", node: 1, count: 0 }]);
   assertEquals(about(timeline, "Propose"), [
-    "What became of the proposal:",
+    "Outcome of the proposal:",
     "  Node 1 refused it in step 20: empty proposal.",
   ]);
 });
 
-Deno.test("with the recording of the asking node alone, what the leader made of it is not known", async () => {
+Deno.test("without the leader's recording, a forwarded proposal's outcome is unknown", async () => {
   const runs = runsIn(CUT_OFF).get(3) ?? [];
   const timeline = await timelineOf(new Map([[3, runs]]));
   assertEquals(
     (about(timeline, "Propose")).at(-1),
-    `  Node 3 forwarded it to node 1 in step 10, but the recording of node 1 is not here. ${NO_ANSWER}`,
+    `  Node 3 forwarded it to node 1 in step 10, but the recording of node 1 is missing. The outcome is unknown.`,
   );
 });
 
-/** What is told of the first step with such a message, besides what the step itself did; without the outer indent. */
+/** The unindented outcome section for the first step with a message of this type. */
 function about(timeline: Timeline, type: string): readonly string[] {
   for (let number = 1; number <= timeline.length; number++) {
     if (timeline.step(number).message.type !== type) continue;
     const told = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));
-    const from = told.findIndex((line) => line.startsWith("What became of the proposal"));
+    const from = told.findIndex((line) => line.startsWith("Outcome of the proposal"));
     const before = told.slice(0, from).filter((line) => /^It holds|^The host/.test(line));
     return [...before, ...told.slice(from)];
   }

@@ -1,4 +1,4 @@
-/** Reads: who was asked, how the leader made sure that it leads, and at which index the read may be served, or why not. */
+/** Tracing ReadIndex requests. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
@@ -9,20 +9,20 @@ import { lonelyTimeline } from "../stories/lonely.ts";
 import { LED, settle, timelineIn } from "../stories/stories.ts";
 
 const ELLIPSIS: Action = { type: "partition", mask: 1, lossy: true };
-const NO_ANSWER = "Nobody tells its host: it waits until its deadline.";
+const NO_ANSWER = "Its host is not notified and waits until it times out.";
 
-Deno.test("a read of the leader's host: whom it asked, who confirmed, and when it may be served", async () => {
+Deno.test("a read on the leader: reports the heartbeat round and the read index", async () => {
   const timeline = await timelineIn([...LED, { type: "read", node: 1 }, settle(4)]);
   assertEquals(about(timeline, "ReadIndex"), [
-    "What became of the read:",
+    "Outcome of the read:",
     "  Leader 1 asked nodes 2 and 3 in step 20 (at 02:00:00.020) with heartbeats whether it still leads.",
     "    Node 2 confirmed it (it heard that in step 25).",
-    "  Leader 1 answered in step 25 (at 02:00:00.025): with itself that is a majority, and the read may be served once 1 is applied.",
+    "  Leader 1 answered in step 25 (at 02:00:00.025): a majority confirmed its leadership, and the read may be served once 1 is applied.",
     "  The host of node 1 could answer the read with ticket 1 at once: 1 was applied.",
   ]);
 });
 
-Deno.test("a read that a follower forwarded, told alike from its three steps", async () => {
+Deno.test("a forwarded read has the same explanation in all three of its steps", async () => {
   const timeline = await timelineIn([
     ...LED,
     { type: "propose", node: 1, count: 1 },
@@ -44,7 +44,7 @@ Deno.test("a read that a follower forwarded, told alike from its three steps", a
   }
 });
 
-Deno.test("a read that nobody confirms: which heartbeats were lost, and that the leader stepped down with it", async () => {
+Deno.test("an unconfirmed read: reports the lost heartbeats and the leader stepping down", async () => {
   const cut = about(
     await timelineIn([...LED, ELLIPSIS, { type: "read", node: 1 }, settle(2), { type: "heal" }, settle(1)]),
     "ReadIndex",
@@ -68,7 +68,7 @@ Deno.test("a read that nobody confirms: which heartbeats were lost, and that the
   );
 });
 
-Deno.test("a forwarded read is dropped by a leader that steps down, and its host does not hear of that", async () => {
+Deno.test("a leader that steps down drops a forwarded read without a response", async () => {
   const timeline = await timelineIn([
     ...LED,
     { type: "read", node: 3 },
@@ -84,7 +84,7 @@ Deno.test("a forwarded read is dropped by a leader that steps down, and its host
   assertEquals(told.at(-1), `  Leader 1 stepped down in step 39 and dropped it. ${NO_ANSWER}`);
 });
 
-Deno.test("a read of a leader that has committed nothing yet waits for that", async () => {
+Deno.test("a read waits for the leader's first commit", async () => {
   const flush = (node: number): Action => ({ type: "flush", node, count: 9 });
   const deliver = (to: number): Action => ({ type: "deliver", to, nth: 0 });
   const timeline = await timelineIn([
@@ -94,12 +94,12 @@ Deno.test("a read of a leader that has committed nothing yet waits for that", as
     settle(8),
   ]);
   assertEquals(about(timeline, "ReadIndex").slice(1, 3), [
-    "  Leader 1 had committed nothing of its own term yet and kept it back (§8), until step 13.",
+    "  Leader 1 had committed nothing of its own term yet and deferred the read (§8), until step 13.",
     "  Leader 1 asked nodes 2 and 3 in step 13 (at 02:00:00.013) with heartbeats whether it still leads.",
   ]);
 });
 
-Deno.test("a read that was lost on its way to the leader or back, and one that nobody could be asked for", async () => {
+Deno.test("a read with a lost request, a lost response or no leader", async () => {
   const there = await timelineIn([
     ...LED,
     { type: "partition", mask: 4, lossy: true },
@@ -127,12 +127,12 @@ Deno.test("a read that was lost on its way to the leader or back, and one that n
   );
 });
 
-Deno.test("a leader that votes alone, or has a lease, answers at once", async () => {
+Deno.test("a single voter or a lease holder answers a read immediately", async () => {
   const context = new Uint8Array([1]);
   const alone = await lonelyTimeline([{ type: "Campaign" }, { type: "ReadIndex", ticket: 3, context }]);
   assertStringIncludes(
     about(alone, "ReadIndex").join("\n"),
-    "Leader 1 answered in step 7: nobody else votes, and the read",
+    "Leader 1 answered in step 7: it is the only voter, and the read",
   );
   const runs = runsOf({ ...PLAIN, options: { electionTick: 3, checkQuorum: true, readOnlyOption: "leaseBased" } }, [
     ...LED,
@@ -144,12 +144,12 @@ Deno.test("a leader that votes alone, or has a lease, answers at once", async ()
   );
 });
 
-/** What is told of the first step with such a message, besides what the step itself did; without the outer indent. */
+/** The unindented outcome section for the first step with a message of this type. */
 function about(timeline: Timeline, type: string): readonly string[] {
   for (let number = 1; number <= timeline.length; number++) {
     if (timeline.step(number).message.type !== type) continue;
     const told = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));
-    const from = told.findIndex((line) => line.startsWith("What became of the read"));
+    const from = told.findIndex((line) => line.startsWith("Outcome of the read"));
     return [...told.slice(0, from).filter((line) => line.startsWith("The host")), ...told.slice(from)];
   }
   throw new Error(`There is no ${type}.`);

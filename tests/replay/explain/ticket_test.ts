@@ -1,4 +1,4 @@
-/** What became of what hosts asked for, by its ticket. */
+/** Finding requests by ticket. */
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { explainCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { explainTicket, stepsWithTicket } from "../../../effects/replay/explain/ticket.ts";
@@ -11,29 +11,29 @@ import { CUT_OFF, timelineIn } from "../stories/stories.ts";
 
 const test = testsThatNeed("read", "write");
 
-Deno.test("a ticket that was given once is told as its step, with what became of the proposal", async () => {
+Deno.test("a unique ticket is explained like its step", async () => {
   const timeline = await timelineIn(CUT_OFF);
   const steps = stepsWithTicket(timeline, 2);
   assertEquals(steps, [38]);
   assertEquals(explainTicket(timeline, steps), explainStep(timeline, 38));
-  assertStringIncludes(linesOfSentences(explainTicket(timeline, steps)).join("\n"), "What became of the proposal:");
+  assertStringIncludes(linesOfSentences(explainTicket(timeline, steps)).join("\n"), "Outcome of the proposal:");
   assertEquals(stepsWithTicket(timeline, 2, 3), [38]);
   assertEquals(stepsWithTicket(timeline, 2, 1), []);
   assertEquals(stepsWithTicket(timeline, 99), []);
 });
 
-Deno.test("of a ticket that was given several times the requests are listed, with their nodes and runs", async () => {
+Deno.test("a reused ticket lists its requests with their nodes and runs", async () => {
   const timeline = await timelineOf(chaos(28, 2));
   const steps = [38, 38, 38];
   assertEquals(linesOfSentences(explainTicket(timeline, steps.map((step, i) => step + i))), [
-    "3 requests have this ticket (explain --step tells of each):",
+    "3 requests have this ticket (use --step for details):",
     ...[38, 39, 40].map((step) => `  ${linesOfSentences(explainStep(timeline, step))[0]}`),
   ]);
   const many = linesOfSentences(explainTicket(timeline, Array.from({ length: 23 }, (_, i) => i + 1)));
   assertEquals([many.length, many.at(-1)], [22, "  And 3 more, up to step 23."]);
 });
 
-test("explain --ticket tells of it, of one node with --node, and says what is not there", async () => {
+test("explain --ticket filters by --node and reports unknown tickets", async () => {
   await inFolder(async (folder) => {
     const explain = async (options: Parameters<typeof explainCommand.run>[0]): Promise<readonly [number, string]> => {
       const output = new CapturedOutput();
@@ -47,20 +47,20 @@ test("explain --ticket tells of it, of one node with --node, and says what is no
     const json = await explain({ ticket: "2", json: true });
     assertGreater(JSON.parse(json[1]).chapters[0].sentences.length, 3);
     const wrong: readonly (readonly [Parameters<typeof explain>[0], number, string])[] = [
-      [{ ticket: "99" }, 1, "error: --ticket: no host asked for anything with ticket 99 in these recordings."],
+      [{ ticket: "99" }, 1, "error: --ticket: no host submitted a request with ticket 99 in these recordings."],
       [
         { ticket: "2", node: "1" },
         1,
-        "error: --ticket: the host of node 1 never asked for anything with ticket 2 in these recordings.",
+        "error: --ticket: the host of node 1 never submitted a request with ticket 2 in these recordings.",
       ],
       [{ ticket: "2", node: "7" }, 1, "error: --node: there is no node 7; these are recordings of nodes 1, 2 and 3."],
       [{ ticket: "x" }, 2, 'error: Cannot use --ticket: "x" is not an integer.'],
       [{ ticket: "2", node: "x" }, 2, 'error: Cannot use --node: "x" is not an integer.'],
-      [{ node: "1" }, 2, "error: --node goes with --ticket."],
+      [{ node: "1" }, 2, "error: --node requires --ticket."],
       [
         { ticket: "2", step: "38" },
         2,
-        "error: Ask for one of --key, --at, --client-error, --index, --term, --step and --ticket.",
+        "error: Use only one of --key, --at, --client-error, --index, --term, --step and --ticket.",
       ],
     ];
     for (const [options, code, error] of wrong) assertEquals(await explain(options), [code, error]);

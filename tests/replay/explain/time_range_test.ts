@@ -1,4 +1,4 @@
-/** What happened at a time: who led, also if the leader has no recording, and which writes were under way. */
+/** Explaining the leaders and in-flight writes of a time range. */
 import { assertEquals } from "@std/assert";
 import { linesOfSentences } from "../../../effects/replay/mod.ts";
 import { explainRange } from "../../../effects/replay/explain/time_range.ts";
@@ -7,23 +7,23 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { timelineOf } from "../stories/chaos.ts";
 import { CUT_OFF, runsIn, timelineIn } from "../stories/stories.ts";
 
-/** When the story begins. */
+/** The start time of the scenario. */
 const BEGIN = Date.parse("2026-03-01T02:00:00.000Z");
 
 function told(timeline: Timeline, from: number, to: number): readonly string[] {
   return linesOfSentences(explainRange(timeline, { from: BEGIN + from, to: BEGIN + to }, {}, { findings: [] }));
 }
 
-Deno.test("a write is under way from when it was appended until something is committed there", async () => {
+Deno.test("a write is in flight from its append until its index is committed", async () => {
   const timeline = await timelineIn(CUT_OFF);
   const at = (from: number, to: number): readonly (readonly [number, number | null])[] =>
     writeWaitsIn(timeline, { from: BEGIN + from, to: BEGIN + to }).map(({ id, to }) => [id.index, to && to - BEGIN]);
   assertEquals(at(0, 1000), [[2, 29], [3, 46], [4, 88], [5, 112]]);
-  assertEquals(at(60, 70), [[4, 88]]); // it was appended before
+  assertEquals(at(60, 70), [[4, 88]]); // appended before the range
   assertEquals(at(90, 100), []);
 });
 
-Deno.test("leaders are told with their times, and a write that another one replaced as one without an effect", async () => {
+Deno.test("a time range lists its leaders and overwritten writes", async () => {
   const timeline = await timelineIn(CUT_OFF);
   assertEquals(told(timeline, 0, 60), [
     "Nothing was wrong then.",
@@ -33,11 +33,11 @@ Deno.test("leaders are told with their times, and a write that another one repla
   ]);
 });
 
-Deno.test("a leader without a recording is told by what the others knew", async () => {
+Deno.test("a leader without a recording is inferred from its followers", async () => {
   const [, , third] = runsIn(CUT_OFF);
   assertEquals(told(await timelineOf(new Map([third])), 0, 60), [
     "Nothing was wrong then.",
-    "Node 1 led term 1, say the others: which writes it had then is not recorded.",
+    "Node 1 led term 1, according to its followers. Its writes are not recorded.",
     "No writes are recorded.",
   ]);
 });

@@ -1,17 +1,17 @@
-/** Times as people type them, and as logs have them. */
+/** Parsing times from the command line and from log lines. */
 import { assertEquals } from "@std/assert";
 import { rangesOf, timesIn } from "../../../effects/replay/explain/typed_time.ts";
 
 const EXTENT = { from: Date.parse("2026-12-18T00:46:05Z"), to: Date.parse("2026-12-18T00:46:25Z") };
 
-/** From when on the first time in `text` is in the recordings, and how exact it is. */
+/** The start and precision of the first time in `text`. */
 function meantBy(text: string): readonly (string | number)[] {
   const [time] = timesIn(text);
   const ranges = time === undefined ? [] : rangesOf(time, EXTENT);
   return ranges.flatMap(({ from, to }) => [new Date(from).toISOString().slice(11, 23), to - from + 1]);
 }
 
-Deno.test("times are read as people type them and as logs have them", () => {
+Deno.test("common time formats are parsed", () => {
   const cases: readonly (readonly [string, string, number])[] = [
     ["00:46", "00:46:00.000", 60_000],
     ["0:46", "00:46:00.000", 60_000],
@@ -30,14 +30,14 @@ Deno.test("times are read as people type them and as logs have them", () => {
     ["Dec 18 00:46:18 host app[812]: timeout", "00:46:18.000", 1000],
     ["Fri, 18 Dec 2026 00:46:18 GMT", "00:46:18.000", 1000],
     ['{"time":"2026-12-18T00:46:16.163Z","level":"warn"}', "00:46:16.163", 1],
-    ["at 10:20, 2026-12-18T00:46:18Z", "00:46:18.000", 1000], // the one with a date is meant
+    ["at 10:20, 2026-12-18T00:46:18Z", "00:46:18.000", 1000], // the time with a date wins
     [`${EXTENT.from}`, "00:46:05.000", 1],
     [`{"ts":${EXTENT.from / 1000}.25}`, "00:46:05.250", 1],
   ];
   for (const [text, from, length] of cases) assertEquals(meantBy(text), [from, length], text);
 });
 
-Deno.test("what is no time, or another one, is not taken for one in the recordings", () => {
+Deno.test("invalid and out-of-range times match nothing in the recordings", () => {
   for (
     const text of [
       "",
@@ -56,7 +56,7 @@ Deno.test("what is no time, or another one, is not taken for one in the recordin
   }
 });
 
-Deno.test("a time of day is there once for each day of the recordings", () => {
+Deno.test("a time without a date matches once per recorded day", () => {
   const extent = { from: Date.parse("2026-12-30T12:00Z"), to: Date.parse("2027-01-02T12:00Z") };
   const days = (text: string): readonly string[] =>
     rangesOf(timesIn(text)[0], extent).map(({ from }) => new Date(from).toISOString().slice(0, 10));

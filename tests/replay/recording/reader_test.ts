@@ -266,7 +266,7 @@ Deno.test("a later segment has to go on where the one before has stopped", async
   assertEquals(types(runs).filter((type) => type === "Cut" || type === "End"), ["Cut", "End"]);
 });
 
-Deno.test("a start that came to nothing is passed over", async () => {
+Deno.test("a start that failed is passed over", async () => {
   const run = (sequence: number): RecordingFile => file(sequence, made({ sequence, run: sequence }));
   for (const nothing of [new Uint8Array(0), made({}).slice(0, 6), made({}).slice(0, 12)]) {
     const records = await read([run(1), file(2, nothing), run(3)]);
@@ -307,7 +307,7 @@ Deno.test("a file that is not as long as it was when the node was started again 
   );
 });
 
-Deno.test("a start that came to nothing is a cut, unless the next start has found it like that", async () => {
+Deno.test("a start that failed is a cut, unless the next start has found it like that", async () => {
   const run = (sequence: number, found?: number): RecordingFile =>
     file(sequence, made({ sequence, run: sequence, found }));
   const nothing = made({}).slice(0, 12);

@@ -1,5 +1,5 @@
 /**
- * Recorded runs of clusters to which everything happens that can happen.
+ * Recorded cluster runs with random faults.
  *
  * @module
  */
@@ -19,12 +19,12 @@ import { assert } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 
-/** A chaotic run of five nodes: the lives of its nodes, as recordings hold them. */
+/** The recorded runs of five nodes under random faults. */
 export function chaos(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly Run[]> {
   return runsOf(FIVE, chaoticActions(seed, schedules));
 }
 
-/** The same run, with all that came of every step: what a recording of it should say. */
+/** The same runs with the result of every step, as the reference for their recordings. */
 export function chaoticLives(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly Life[]> {
   return Map.groupBy(livesOf(FIVE, chaoticActions(seed, schedules)), ({ id }) => id);
 }
@@ -36,7 +36,7 @@ function chaoticActions(seed: number, schedules: number): readonly Action[] {
     .flatMap((schedule, i) => [...schedule, ...voteThatComesTwice(1 + i % 5)]);
 }
 
-/** Node `id` campaigns, and the first answer to it is there twice. */
+/** Node `id` campaigns, and the first response is duplicated. */
 function voteThatComesTwice(id: NodeId): readonly Action[] {
   const others = [1, 2, 3, 4, 5].filter((other) => other !== id);
   return [
@@ -53,7 +53,7 @@ function voteThatComesTwice(id: NodeId): readonly Action[] {
   ];
 }
 
-/** The runs of a cluster that is led through `actions`; every step takes a millisecond. */
+/** Runs a cluster through `actions`. Every step takes one millisecond. */
 export function runsOf(
   setup: Setup,
   actions: readonly Action[],
@@ -81,7 +81,7 @@ export function runsOf(
   }));
 }
 
-/** A run while it goes on. */
+/** A run that is still being recorded. */
 interface Growing {
   readonly first: Node;
   readonly applies: number;
@@ -94,10 +94,9 @@ function finished({ applies, began, first, inputs }: Growing, sequence: number, 
   return { ...runOf(first, [], segment), applies, inputs, ended: !crashed };
 }
 
-/** When the clusters begin. */
+/** The start time of every cluster. */
 const MIDNIGHT = Date.parse("2026-03-01T02:00:00.000Z");
 
-/** The runs of several nodes as one story. */
 export async function timelineOf(
   runs: ReadonlyMap<NodeId, readonly Run[]>,
   reducer?: Reducer,

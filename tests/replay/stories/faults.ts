@@ -1,5 +1,5 @@
 /**
- * Reducers that are broken in one place each: what a debugger has to find.
+ * Reducers with one injected bug each, for the replay tools to find.
  *
  * @module
  */
@@ -20,15 +20,14 @@ import {
 /** A fault and the reducer that has it. */
 export interface Fault {
   readonly name: string;
-  /** To how many inputs shrinking brings the recording of `chaos(28)`. */
+  /** The number of inputs that remain after shrinking the recording of `chaos(28)`. */
   readonly left: number;
   readonly step: (node: Node, message: Message) => Step;
 }
 
-/** Twelve of them. */
 export const FAULTS: readonly Fault[] = [
   {
-    name: "a vote for whoever asks, without a look at the log",
+    name: "votes are granted without comparing logs",
     left: 1,
     step: (node, message) => step(node, isVoteRequest(message) ? { ...message, last: node.log.last } : message),
   },
@@ -59,7 +58,7 @@ export const FAULTS: readonly Fault[] = [
     },
   },
   {
-    name: "a vote that comes twice counts twice",
+    name: "a duplicated vote counts twice",
     left: 15,
     step(node, message) {
       if (node.role !== "candidate" || message.type !== "RequestVoteResponse" || !message.granted) {
@@ -105,7 +104,7 @@ export const FAULTS: readonly Fault[] = [
     },
   },
   {
-    name: "a follower commits beyond what the leader has compared",
+    name: "a follower commits beyond the matched prefix",
     left: 1,
     step(node, message) {
       const [after, outbox] = step(node, message);
@@ -115,7 +114,7 @@ export const FAULTS: readonly Fault[] = [
     },
   },
   {
-    name: "an older Append cuts off what a newer one has brought",
+    name: "a stale Append truncates newer entries",
     left: 29,
     step(node, message) {
       const [after, outbox] = step(node, message);

@@ -1,8 +1,6 @@
 /**
- * A recording of a chaotic run under twelve broken reducers, by the commands: each is found at its first wrong step in every
- * life of every node, member by member, and made small.
- *
- * What should be found is worked out without the debugger: by a walk through what the cluster itself has done.
+ * Replays a random run with twelve buggy reducers through the CLI. Each bug must be located at its first wrong step,
+ * field by field, and shrunk. The expected results are computed from the cluster's own steps, without the replay code.
  */
 import { assert, assertEquals, assertExists, assertLessOrEqual } from "@std/assert";
 import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
@@ -35,10 +33,10 @@ const test = testsThatNeed("read", "write");
 /** In this run each of the faults makes a difference. */
 const LIVES = chaoticLives(28);
 
-/** What the nodes' own recorders have written, each in the folder of its node. */
+/** The recordings, in one directory per node. */
 const DISK = await recorded();
 
-test("the run is as chaotic as it has to be, and the core replays it as it was recorded", async () => {
+test("the reference run covers every kind of fault and replays without differences", async () => {
   await inRecordings(async (folder) => {
     const { code, json } = await replay(folder);
     const { configurations, elected, runs, snapshotsMade, steps } = json.total;
@@ -82,7 +80,7 @@ for (const [i, { left, name, step }] of FAULTS.entries()) {
     assertExists(shrunk);
     const { length } = shrunk.script.lines;
     assertLessOrEqual(length, 40);
-    assertEquals([length, [...play(shrunk.script)].length], [left, left]); // all of it is possible
+    assertEquals([length, [...play(shrunk.script)].length], [left, left]); // every remaining input is playable
     await inRecordings(async (folder) => {
       const file = `${folder}/shrunk.jsonl`;
       for (const runs of runsOfScript(shrunk.script).values()) {
@@ -97,7 +95,7 @@ for (const [i, { left, name, step }] of FAULTS.entries()) {
 }
 
 for (const name of ["obeys-stale-leaders", "elects-the-log-behind", "a-late-append-cuts-the-log"]) {
-  longTest(`a patch of the sources, ${name}, is found and made small by the commands`, async () => {
+  longTest(`the CLI locates and shrinks the source mutation ${name}`, async () => {
     await inRecordings(async (folder) => {
       const core = await patchedCore(name, `${folder}/patched`);
       const wrong = firstWrong(orThrow(await loadReducer(core)()));
@@ -120,19 +118,19 @@ for (const name of ["obeys-stale-leaders", "elects-the-log-behind", "a-late-appe
   });
 }
 
-/** The first step of a life that has another outcome under a reducer. */
+/** The first step of a run in which a reducer diverges. */
 interface Wrong {
   readonly node: number;
-  /** The number of the life among those of the node, which is that of the run in its recording. */
+  /** The run's number in the node's recording. */
   readonly run: number;
   readonly step: number;
   readonly message: Message["type"];
   readonly differences: readonly unknown[];
-  /** The members of the state and the effects that are not the same. */
+  /** The state fields and effects that differ. */
   readonly members: ReadonlySet<string>;
 }
 
-/** The first wrong step of each life that has one, found by comparing everything. */
+/** Finds the first diverging step of each run by comparing complete states. */
 function firstWrong(reducer: Reducer): readonly Wrong[] {
   const found: Wrong[] = [];
   for (const [node, lives] of LIVES) {
@@ -160,7 +158,7 @@ function firstWrongIn(life: Life, reducer: Reducer): Omit<Wrong, "node" | "run">
   return null;
 }
 
-/** The names of the members that are not the same, compared by their texts. */
+/** The names of the fields whose serializations differ. */
 function othersOf(prefix: string, one: Node | Outbox, other: Node | Outbox): readonly string[] {
   const [left, right] = [one, other].map((value) => new Map<string, unknown>(Object.entries(value)));
   return [...new Set([...left.keys(), ...right.keys()])].filter((name) => {
@@ -169,7 +167,7 @@ function othersOf(prefix: string, one: Node | Outbox, other: Node | Outbox): rea
   }).map((name) => prefix + name);
 }
 
-/** `node.vote` of `node.vote`, `outbox1` of `outbox[1].message.term`. */
+/** Reduces a path to its top-level field: `outbox[1].message.term` becomes `outbox1`. */
 function memberIn(path: string): string {
   return path.replace(/^outbox\[(\d+)\].*/, "outbox$1").replace(/^(node\.\w+).*/, "$1");
 }
@@ -178,14 +176,14 @@ function placeOf({ node, run, step, message }: Omit<Wrong, "differences" | "memb
   return [node, run, step, message];
 }
 
-/** The recorded life in which the fault shows after the fewest steps. */
+/** The recorded run in which the bug appears earliest. */
 async function earliest(wrong: readonly Wrong[]): Promise<Run> {
   const [first] = wrong.toSorted((a, b) => a.step - b.step);
   const runs = await readRuns(readRecording(diskFiles(DISK, `${first.node}`)));
   return runs[first.run - 1];
 }
 
-/** What `replay --json` says. */
+/** The output of `replay --json`. */
 interface Said {
   readonly recordings: readonly { readonly differences: readonly SaidDifference[] }[];
   readonly differences: number;

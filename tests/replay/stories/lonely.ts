@@ -1,5 +1,5 @@
 /**
- * The recorded run of a node that is a cluster of its own: for stories about what is proposed, not about who has it.
+ * Recorded runs of a single-node cluster, for tests about payloads rather than replication.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { right } from "../../either.ts";
 import { timelineOf } from "./chaos.ts";
 
-/** What input: its disk and its state machine do at once what it wants. */
+/** Runs the node on the given messages. Disk writes and applies complete immediately. */
 export function lonelyRun(told: readonly Message[]): Run {
   const first = right(bootstrap({ id: 1, options }, [1]));
   let node: Node = first;
@@ -40,12 +40,11 @@ export function lonelyRun(told: readonly Message[]): Run {
   return runOf(first, messages);
 }
 
-/** Its timeline. */
 export function lonelyTimeline(told: readonly Message[]): Promise<Timeline> {
   return timelineOf(new Map([[1, [lonelyRun(told)]]]));
 }
 
-/** It leads, with the index 1, and is asked for an entry with each of `data`, in tickets from 1 on. */
+/** Elects the node (entry 1) and proposes each of `data`, with tickets from 1. */
 export function lonelyWith(data: readonly Bytes[]): Promise<Timeline> {
   return lonelyTimeline([
     { type: "Campaign" },

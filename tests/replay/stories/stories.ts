@@ -1,5 +1,5 @@
 /**
- * Small recorded runs of three nodes in which known things happen.
+ * Short recorded scenarios with three nodes.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import type { Action } from "../../core/properties/action.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { runsOf, timelineOf } from "./chaos.ts";
 
-/** All messages arrive, all disks finish and everything is applied, so many times; with `ticking`, clocks move as well. */
+/** Delivers all messages and completes all writes and applies, `rounds` times. With `ticking`, nodes also tick. */
 export function settle(rounds: number, ticking = false): Action {
   return { type: "settle", rounds, slow: 0, idle: 0, shuffle: 0, ticking };
 }
@@ -18,7 +18,7 @@ export function settle(rounds: number, ticking = false): Action {
 /** Node 1 leads. */
 export const LED: readonly Action[] = [{ type: "campaign", node: 1 }, settle(6)];
 
-/** Node 1 leads and has a proposal of its own host and one of node 3's committed. */
+/** Node 1 leads and commits one local proposal and one forwarded by node 3. */
 const LED_BY_1: readonly Action[] = [
   ...LED,
   { type: "propose", node: 1, count: 1 },
@@ -27,7 +27,7 @@ const LED_BY_1: readonly Action[] = [
   settle(5),
 ];
 
-/** The leader is cut off with a proposal that nobody else gets; node 2 is elected, and the old leader comes back. */
+/** The leader is partitioned with an unreplicated proposal, node 2 is elected, and the partition heals. */
 export const CUT_OFF: readonly Action[] = [
   ...LED_BY_1,
   { type: "partition", mask: 1, lossy: true },
@@ -46,7 +46,7 @@ export const CRASHED: readonly Action[] = [
   settle(8, true),
 ];
 
-/** One node is elected by nobody: its log is behind. */
+/** A node loses an election because its log is behind. */
 export const BEHIND: readonly Action[] = [
   ...LED,
   { type: "partition", mask: 4, lossy: true },
@@ -57,7 +57,7 @@ export const BEHIND: readonly Action[] = [
   settle(4),
 ];
 
-/** Node 3 is cut off, and asks for votes when it is back. */
+/** Node 3 is partitioned, and campaigns after the partition heals. */
 export const CAME_BACK: readonly Action[] = [
   { type: "campaign", node: 1 },
   settle(8),
@@ -68,17 +68,15 @@ export const CAME_BACK: readonly Action[] = [
   settle(3),
 ];
 
-/** The timeline of a story of nodes that check their quorum and ask before they campaign. */
+/** The timeline of a scenario with CheckQuorum and PreVote enabled. */
 export function carefulTimeline(story: readonly Action[]): Promise<Timeline> {
   return timelineOf(runsOf({ ...PLAIN, options: { electionTick: 4, checkQuorum: true, preVote: true } }, story));
 }
 
-/** The runs of a story. */
 export function runsIn(story: readonly Action[]): ReadonlyMap<NodeId, readonly Run[]> {
   return runsOf({ ...PLAIN, options: { electionTick: 3 } }, story);
 }
 
-/** The timeline of a story. */
 export function timelineIn(story: readonly Action[]): Promise<Timeline> {
   return timelineOf(runsIn(story));
 }

@@ -1,6 +1,6 @@
 /**
- * Random runs of a cluster of which everything is known: in which order the steps happened, and which of them sent what the
- * others received. And the recordings of its nodes, from which a timeline has to find that out again.
+ * Random cluster runs with known step order and causality, and the recordings from which a timeline must reconstruct
+ * both.
  *
  * @module
  */
@@ -23,19 +23,14 @@ import { setups } from "../../core/properties/setups.ts";
 import { World } from "../../core/properties/world.ts";
 import { right } from "../../either.ts";
 
-/** A step, as it happened. */
+/** A step of the reference run. */
 export interface StoryStep {
-  /** The node. */
   readonly id: NodeId;
-  /** How often the node had been started. */
+  /** The number of times the node has started. */
   readonly start: number;
-  /** What was folded. */
   readonly message: Message;
-  /** The state before. */
   readonly before: Node;
-  /** The state after. */
   readonly after: Node;
-  /** What the step wanted done. */
   readonly outbox: Outbox;
   /** The number of the step that sent the message; null if no node did. */
   readonly cause: number | null;
@@ -45,7 +40,7 @@ export interface StoryStep {
 export interface Story {
   /** All steps, in the order in which they happened. */
   readonly steps: readonly StoryStep[];
-  /** Where each start of a node is: the number of the step before it. */
+  /** Each node start, with the number of the preceding step. */
   readonly starts: readonly {
     readonly id: NodeId;
     readonly node: Node;
@@ -54,17 +49,17 @@ export interface Story {
   }[];
 }
 
-/** How a story is recorded. */
+/** Options for recording a run. */
 export interface StoryRecording extends Partial<Omit<FileRecorderOptions, "clock" | "disk">> {
-  /** Milliseconds that pass with every step; 1 if it is not given. */
+  /** Milliseconds per step. Default: 1. */
   readonly msPerStep?: number;
-  /** What the clock of each node shows more than those of the others. */
+  /** Each node's clock offset in milliseconds. */
   readonly skew?: (id: NodeId) => number;
-  /** Whether the recordings say at which time of day they were begun. */
+  /** Whether the recordings include their wall-clock start time. */
   readonly dated?: boolean;
 }
 
-/** Random stories that are always the same. */
+/** Generates random runs deterministically from `seed`. */
 export function randomStories(count: number, length: number, seed: number): readonly Story[] {
   return fc.sample(fc.tuple(setups, anySchedule(length)), { seed, numRuns: count }).map(([setup, actions]) => {
     const steps: StoryStep[] = [];
@@ -92,7 +87,7 @@ export function randomStories(count: number, length: number, seed: number): read
   });
 }
 
-/** The recordings of all nodes of a story that took a step, each on a disk of its own. */
+/** Records every node that took a step, each on its own disk. */
 export async function recordStory(
   story: Story,
   options: StoryRecording = {},
@@ -126,12 +121,11 @@ export async function recordStory(
     open.get(id)?.recorder.folded(message, after, outbox);
   }
   for (const id of [...open.keys()]) await close(id);
-  // A node that was never told anything has a recording that holds no steps, which is an error.
+  // A recording without steps is an error, so drop idle nodes.
   for (const id of [...disks.keys()]) if (story.steps.every((step) => step.id !== id)) disks.delete(id);
   return disks;
 }
 
-/** The timeline of recordings. */
 export async function timelineOf(
   disks: ReadonlyMap<NodeId, MemoryDisk>,
   options: TimelineOptions = {},
@@ -163,7 +157,7 @@ class ManualClock implements Clock {
     this.after(0, callback);
   }
 
-  /** It is `time`. */
+  /** Advances the clock to `time`. */
   pass(time: number): void {
     this.time = time;
     const due = this.#callbacks.filter(({ at }) => at <= time);
@@ -171,7 +165,7 @@ class ManualClock implements Clock {
     for (const { callback } of due) callback();
   }
 
-  /** Calls back until `promise` is settled. */
+  /** Runs timers until `promise` settles. */
   async waitFor(promise: Promise<void>): Promise<void> {
     let done = false;
     void promise.then(() => done = true);

@@ -13,7 +13,7 @@ import {
 import * as samples from "../../runtime/wire/samples.ts";
 import { listInWords, nodesInWords } from "../../../effects/runtime/words.ts";
 
-Deno.test("every message, effect and reason has words of its own", () => {
+Deno.test("every message, effect and reason has a distinct description", () => {
   const messages = Object.values(samples.MESSAGES).map((message: Message) => describeMessage(message));
   const effects = Object.values(samples.EFFECTS).map((effect: Effect) => describeEffect(effect));
   const reasons = Object.values(samples.ROLE_CHANGE_REASONS).map(describeReason);
@@ -27,13 +27,13 @@ Deno.test("every message, effect and reason has words of its own", () => {
   assertEquals(new Set(reasons).size, reasons.length);
 });
 
-Deno.test("a message is told with what it says", () => {
+Deno.test("a message's description includes its fields", () => {
   const entries = [1, 2, 3, 4].map((
     i,
   ) => ({ index: i, term: 1, type: "normal", data: new Uint8Array(0), size: 4 } as const));
   assertEquals(
     describeMessage({ type: "Append", from: 1, to: 2, term: 3, prev: { index: 0, term: 0 }, entries, commit: 0 }),
-    "Append from 1, term 3, [1/1 … 4/1] behind 0/0, commit 0",
+    "Append from 1, term 3, [1/1 … 4/1] after 0/0, commit 0",
   );
   assertEquals(describeMessage({ type: "Campaign" }), "Campaign");
   assertEquals(

@@ -45,7 +45,7 @@ async function inFolder(body: (folder: string) => Promise<void>): Promise<void> 
   }
 }
 
-test("folders of segments, segments and lines are opened together, and tell the same story", async () => {
+test("directories, segment files and JSON Lines yield the same timeline", async () => {
   await inFolder(async (folder) => {
     const expected = told(await open([`${folder}/binary`]));
     assertEquals(expected.length, STORY.steps.length);
@@ -64,7 +64,7 @@ test("folders of segments, segments and lines are opened together, and tell the 
   });
 });
 
-test("what is no recording is an error that names it", async () => {
+test("a file that is not a recording is named in the error", async () => {
   await inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/text`, "Hello\n");
     await Deno.writeTextFile(`${folder}/empty`, "");
@@ -75,7 +75,7 @@ test("what is no recording is an error that names it", async () => {
   });
 });
 
-test("a segment with a flipped bit, wherever it is, is an error that names file and place", async () => {
+test("a flipped bit anywhere in a segment is reported with file and offset", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/binary/2/00000001.recording`;
     const whole = await Deno.readFile(path);
@@ -86,16 +86,16 @@ test("a segment with a flipped bit, wherever it is, is an error that names file 
       damaged[at] ^= 1 << Math.floor(random.next() * 8);
       await Deno.writeFile(path, damaged);
       const { message, place } = await refused([`${folder}/binary`]);
-      if (at < 4) continue; // it is no recording then
+      if (at < 4) continue; // corrupts the magic number
       assert(message.startsWith(`${path} at byte `), message);
-      // Another minor version shows by the segment's record, which says it once more.
+      // A corrupt minor version is detected in the segment record, which repeats it.
       const isBefore = place !== null && (place.at <= at || at === 4 || at === 5);
       assert(isBefore && place.file === path, `${place?.at} is not before ${at}`);
     }
   });
 });
 
-test("a line with a flipped bit is an error that names file and line, if anything depends on it", async () => {
+test("a flipped bit that changes a line's meaning is reported with file and line", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const whole = await Deno.readFile(path);
@@ -118,7 +118,7 @@ test("a line with a flipped bit is an error that names file and line, if anythin
   });
 });
 
-test("lines that are cut off, in another order, missing or doubled are errors that name the line", async () => {
+test("truncated, reordered, missing and duplicated lines are reported by line number", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const lines = (await Deno.readTextFile(path)).split("\n").slice(0, -1);
@@ -138,7 +138,7 @@ test("lines that are cut off, in another order, missing or doubled are errors th
   });
 });
 
-test("a later major version is refused, and of a later minor version new members are passed over", async () => {
+test("a newer major version is rejected, and unknown fields of a newer minor version are ignored", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const lines = (await Deno.readTextFile(path)).split("\n");
@@ -158,7 +158,7 @@ test("a later major version is refused, and of a later minor version new members
   });
 });
 
-test("a step that has another outcome than was recorded is an error, unless nobody wants to compare", async () => {
+test("a step that diverges from the recording is an error unless verification is off", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const text = await Deno.readTextFile(path);
@@ -178,18 +178,18 @@ test("a step that has another outcome than was recorded is an error, unless nobo
   });
 });
 
-test("a recording of etcd's library is known by its header, and opened in the order of its lines", async () => {
+test("an etcd recording is detected by its header and opened in line order", async () => {
   let length = 0;
   for (const run of await runNames(`${ETCD}examples.jsonl.gz`)) {
     const timeline = await open([`${ETCD}examples.jsonl.gz`], { run });
     length += timeline.length;
-    // In one of them, a node is started again.
+    // One of the runs restarts a node.
     assertEquals(timeline.runs.map(({ run }) => run).filter((run) => run > 1), run === "example/restart" ? [2] : []);
     for (let number = 1; number <= timeline.length; number++) {
       const { at, cause, message, node, place } = timeline.step(number);
       assertEquals(at, null);
       if (number > 1) assertGreaterOrEqual(place.at, timeline.step(number - 1).place.at);
-      // Every message of a peer in these runs was sent by one of them.
+      // Every peer message in these runs has a recorded sender.
       if ("from" in message) assert(cause !== null && cause < number && message.to === node, `step ${number}`);
       if (cause !== null) {
         const delivery = timeline.step(cause).deliveries.find(({ duplicates, received }) =>
@@ -199,10 +199,10 @@ test("a recording of etcd's library is known by its header, and opened in the or
       }
     }
   }
-  assertEquals(length, 2681 + 4); // calls of the library, and what hosts say of their snapshots
+  assertEquals(length, 2681 + 4); // library calls plus snapshot reports
 });
 
-test("of several runs in an etcd recording one has to be chosen, because each is of a cluster of its own", async () => {
+test("an etcd recording with several runs requires choosing one", async () => {
   const path = `${ETCD}examples.jsonl.gz`;
   const names = await runNames(path);
   assertEquals(names.length, 14);
@@ -233,7 +233,7 @@ test("of several runs in an etcd recording one has to be chosen, because each is
   });
 });
 
-test("an etcd recording stands alone, and what is wrong with it names file and line", async () => {
+test("an etcd recording cannot be combined with others, and its errors name file and line", async () => {
   await inFolder(async (folder) => {
     const [etcd, copy] = [`${ETCD}examples.jsonl.gz`, `${folder}/copy.jsonl`];
     const along = await refused([`${folder}/binary`, etcd]);
@@ -283,7 +283,7 @@ async function refused(paths: readonly string[], options: TimelineOptions = {}):
   return left(await openTimeline(paths, options));
 }
 
-/** Everything that a timeline says, but for where it is written. */
+/** Serializes a timeline without file positions. */
 function told(timeline: Timeline): readonly string[] {
   return Array.from({ length: timeline.length }, (_, i) => {
     const { cause, message, node, run, step } = timeline.step(i + 1);
@@ -291,7 +291,7 @@ function told(timeline: Timeline): readonly string[] {
   });
 }
 
-/** What it comes to: states and outboxes. */
+/** Serializes a timeline's states and outboxes. */
 function seen(timeline: Timeline): readonly string[] {
   return Array.from(
     { length: timeline.length },

@@ -1,4 +1,4 @@
-/** The order of the steps of a cluster whose network and nodes do everything wrong, of which the true times are known. */
+/** Compares the reconstructed step order of a faulty simulated cluster with the true times. */
 import { assert, assertEquals, assertExists, assertLess } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
@@ -13,7 +13,7 @@ import { longTest } from "../../long.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** The timeline of a simulated run, and when each of its records was begun. */
+/** The timeline of a simulated run, and the true start time of each record. */
 async function simulated(
   run: Parameters<typeof recordedRun>[0],
 ): Promise<{ readonly timeline: Timeline; readonly recorded: ReadonlyMap<string, number> }> {
@@ -40,7 +40,7 @@ function* numbers({ length }: Timeline): Generator<number> {
 }
 
 longTest(
-  "hardly any step is told long after it happened, although messages come twice and nodes stand still",
+  "step times stay accurate despite duplicated messages and paused nodes",
   async () => {
     for (const [seed, faults] of [[3, PROFILES.chaos], [4, PROFILES.chaos], [3, PROFILES.network]] as const) {
       const { recorded, timeline } = await simulated({ nodes: 5, seconds: 30, seed, faults });
@@ -52,7 +52,7 @@ longTest(
         assertExists(ms);
         if (at - ms >= 500) late.push(`step ${number} by ${at - ms} ms`);
       }
-      // What follows a standstill in the same record has the time of that record, which was begun before.
+      // Steps after a pause can inherit the earlier start time of their record.
       assertLess(late.length, timeline.length / 1000, `seed ${seed}: ${late.join(", ")}`);
     }
   },
@@ -77,7 +77,7 @@ longTest("equal messages arrive in the order in which they were sent", async () 
   assert(equal > 100, `${equal} messages were sent again and received`);
 });
 
-test("what did not arrive was lost, or its receiver was down, or nobody knows because its recording is over", async () => {
+test("an undelivered message is classified as lost, receiver down or unknown", async () => {
   const counts = { received: 0, late: 0, lost: 0, down: 0, unknown: 0 } satisfies Record<Fate, number>;
   const { timeline } = await simulated({ nodes: 5, seconds: 30, seed: 3, faults: PROFILES.chaos });
   for (const number of numbers(timeline)) {

@@ -21,7 +21,7 @@ import { longTest } from "../../long.ts";
 const LIFE = loneLife({ commands: 60, compactEvery: 20 });
 const RECORDS = await recordsOn(await record([LIFE, LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 }));
 
-Deno.test("a run without an end is cut, and one that was closed is closed", async () => {
+Deno.test("a run counts as closed only if it has an end record", async () => {
   const end = RECORDS.findLastIndex(({ record }) => record.type === "End");
   const { place } = RECORDS[end];
   const cut: PlacedRecord = { record: { type: "Cut", before: LIFE.steps.length, bytes: 0 }, place };
@@ -30,7 +30,7 @@ Deno.test("a run without an end is cut, and one that was closed is closed", asyn
   assertEquals(timeline.length, 2 * LIFE.steps.length);
 });
 
-Deno.test("steps that the recorder left out are a gap between two parts of the run", async () => {
+Deno.test("unrecorded steps split a run at a gap", async () => {
   // The steps before a keyframe were not recorded.
   const at = RECORDS.findIndex(({ record }) => record.type === "Keyframe" && record.cause === "interval");
   const [steps, keyframe] = [RECORDS[at - 1], RECORDS[at]];
@@ -57,7 +57,7 @@ Deno.test("steps that the recorder left out are a gap between two parts of the r
   assertEquals(timeline.before(before + 1), second.state);
 });
 
-Deno.test("a run whose first state did not arrive is not there, and the one before stays as it was", async () => {
+Deno.test("a run without an initial state is skipped and leaves the previous run unchanged", async () => {
   const second = RECORDS.findLastIndex(({ record }) => record.type === "Segment");
   const keyframe = RECORDS[second + 1];
   assert(keyframe.record.type === "Keyframe", keyframe.record.type);
@@ -77,7 +77,7 @@ Deno.test("recordings of two clusters, or two of one node, are an error that nam
     }));
   for (
     const [other, reason] of [
-      [of("b", 2), "this is a recording of another cluster than those before"],
+      [of("b", 2), "this recording belongs to a different cluster than the previous ones"],
       [of("a", 1), "this is another recording of node 1: open one of each node"],
     ] as const
   ) {
@@ -90,7 +90,7 @@ Deno.test("recordings of two clusters, or two of one node, are an error that nam
   left(await buildTimeline([]));
 });
 
-longTest("clocks that are wrong by less than messages say are put right", async () => {
+longTest("clock skew is corrected from message times", async () => {
   const [story] = randomStories(60, 80, 5).filter(({ steps }) => new Set(steps.map(({ id }) => id)).size === 3);
   const straight = await timelineOf(await recordStory(story, { hashEvery: 1, flushMs: 1, dated: true }));
   const skewed = await timelineOf(
@@ -116,7 +116,7 @@ longTest("clocks that are wrong by less than messages say are put right", async 
   }
 });
 
-longTest("of a long recording any step can be seen, and every message has its cause", async () => {
+longTest("a long recording supports random access, and every message has a sender", async () => {
   const recorded = await steadyCluster({ steps: 20_000, compactEvery: 500 });
   const sources = recorded.map(({ id, segments }) => ({
     name: `node ${id}`,

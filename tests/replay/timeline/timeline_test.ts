@@ -33,7 +33,7 @@ Deno.test("a timeline holds every step of every node, in the node's own order, w
   }
 });
 
-Deno.test("a message is received after it was sent, by one who it was for, and no message has two causes", async () => {
+Deno.test("every message is received after it was sent, by its addressee, and has one sender", async () => {
   let [causes, duplicates] = [0, 0];
   for (const story of STORIES) {
     for (const recording of [FINE, COARSE, TIMELESS, { ...FINE, dated: true, skew: (id: NodeId) => 400 * id }]) {
@@ -61,7 +61,7 @@ Deno.test("a message is received after it was sent, by one who it was for, and n
   assert(causes > times(5_000) && duplicates > times(5, 0), `${causes} causes, ${duplicates} duplicates`);
 });
 
-Deno.test("where times are recorded, every step has the cause that it had, but for messages that are equal", async () => {
+Deno.test("with timestamps, receipts match their true sends except among identical messages", async () => {
   const counts = { all: 0, right: 0, equal: 0 };
   for (const story of STORIES) {
     const timeline = await timelineOf(await recordStory(story, { ...FINE, dated: true }));
@@ -80,11 +80,11 @@ Deno.test("where times are recorded, every step has the cause that it had, but f
       else throw new Error(`step ${number} has the cause ${got?.number}, not ${expected.cause}`);
     }
   }
-  // This network holds messages back for as long as it likes, so that equal ones cannot always be told from each other.
+  // Delays are unbounded here, so identical messages cannot always be distinguished.
   assert(counts.right > 0.85 * counts.all, JSON.stringify(counts));
 });
 
-Deno.test("what nobody received is lost, and a step that sent such a message is marked", async () => {
+Deno.test("an unreceived message counts as lost, and its sending step is marked", async () => {
   let lost = 0;
   for (const story of STORIES) {
     const timeline = await timelineOf(await recordStory(story, FINE));
@@ -98,7 +98,7 @@ Deno.test("what nobody received is lost, and a step that sent such a message is 
   assert(lost > times(100, 50), `${lost} are lost`);
 });
 
-Deno.test("a message is late if one that was sent later, on the same way, and did not wait for less, was received before it", async () => {
+Deno.test("a message is late if a later one on the same link overtook it", async () => {
   const counts = { late: 0, twice: 0, waited: 0 };
   for (const story of STORIES) {
     const timeline = await timelineOf(await recordStory(story, FINE));
@@ -143,7 +143,7 @@ Deno.test("the states of all nodes can be seen after any step", async () => {
   }
 });
 
-Deno.test("runs say where a node was started and how it ended", async () => {
+Deno.test("runs report where a node started and how it stopped", async () => {
   let restarts = 0;
   for (const story of STORIES) {
     const timeline = await timelineOf(await recordStory(story, FINE));
@@ -216,7 +216,7 @@ function indexOf(story: Story): ReadonlyMap<string, StoryStep & { readonly numbe
   }));
 }
 
-/** Which of the node's runs with steps it is. */
+/** The position of a run among the node's non-empty runs. */
 function ordinal(timeline: Timeline, id: NodeId, run: number): number {
   return timeline.runs.filter(({ node, first }) => node === id && first > 0).findIndex((one) => one.run === run);
 }
@@ -229,7 +229,7 @@ function isRepeated({ steps }: Story, message: Message): boolean {
     .filter((sent) => canonical(sent) === text).length > 1;
 }
 
-/** What the host of a snapshot attaches to it is no part of what makes messages equal. */
+/** Snapshot data is ignored when comparing messages. */
 function withoutData(message: Message): string {
   return message.type === "InstallSnapshot"
     ? canonical({ ...message, snapshot: { ...message.snapshot, data: null } })
