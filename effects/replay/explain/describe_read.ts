@@ -78,12 +78,12 @@ function narrateRound(
   }
   if (answered !== null) return;
   for (const id of asked) {
-    if (!confirmed.some(({ from }) => from === id)) narrateSilent(timeline, id, heartbeats, narrator);
+    if (!confirmed.some(({ from }) => from === id)) narrateSilent(id, heartbeats, narrator);
   }
 }
 
 /** Explains why the leader got no heartbeat response from node `id`. */
-function narrateSilent(timeline: Timeline, id: NodeId, heartbeats: readonly SentHeartbeat[], narrator: Narrator): void {
+function narrateSilent(id: NodeId, heartbeats: readonly SentHeartbeat[], narrator: Narrator): void {
   const mine = heartbeats.filter(({ to }) => to === id);
   const steps = mine.map(({ sent }) => sent);
   const arrived = mine.find(({ received }) => received !== null);

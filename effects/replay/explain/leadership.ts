@@ -310,6 +310,8 @@ function narrateLeaderlessTime(
   const before = leaderships.filter((other) => other.term < leadership.term && (other.from ?? 0) < from);
   const last = before.reduce<Leadership | null>((a, b) => a === null || b.term > a.term ? b : a, null);
   if (last === null) return;
+  // An unrecorded node may have led one of the terms in between.
+  if ((!isComplete || inferred.length > 0) && leadership.term > last.term + 1) return;
   if (last.until !== null && last.until.step < from) {
     const { step } = last.until;
     return narrator.say(

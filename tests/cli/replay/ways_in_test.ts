@@ -189,7 +189,7 @@ test("explain --client-error finds the request by the text that a client got, or
       [2, "Command timed out", "This text has no index, no time, and no key that was written."],
       [2, "NOTLEADER 2 127.0.0.1:7001", "The error says that the request was not executed. This text has no index"],
       [1, "REJECTED NoLeader", "Nothing matches NoLeader in these recordings, which run from"],
-      [1, "failed at 09:10:00Z", "Nothing of 09:10:00Z is in these recordings"],
+      [1, "failed at 09:10:00Z", "Nothing matches 09:10:00Z in these recordings"],
     ];
     for (const [expected, text, why] of wrong) {
       const { code, err } = await run("explain", path, "--client-error", text);
@@ -214,6 +214,10 @@ test("explain --logs reads the logs of the nodes along, as people keep them", as
     assertStringIncludes(out, "Node 1 stood still. Only the log of node 1 says so.");
     assertStringIncludes(out, "log of node 1: The disk failed.");
     assertStringIncludes(out, "Read: 2 lines of nodes in 2 files. Skipped: 1 line that no node has written.");
+    const alone = await run("explain", "--logs", folder);
+    assertStringIncludes(alone.out, "00:46:20.000 log of node 1: The disk failed.");
+    const later = await run("explain", "--from", "00:46:24", "--logs", folder);
+    assertEquals([later.code, later.out.includes("The disk failed"), later.out.includes("00:46:30")], [0, false, true]);
     const named = await run(
       "explain",
       path,
@@ -230,7 +234,7 @@ test("explain --logs reads the logs of the nodes along, as people keep them", as
       [`--logs: ${folder}/none: there is no such file or folder.`, "--logs", `${folder}/none`],
       [`--logs: ${folder}/empty: there is no log in this folder.`, "--logs", `${folder}/empty`],
       ["no node log lines found", "--logs", `${folder}/other.log`],
-      ["--logs tells more of what was wrong", "--key", "k41", "--logs", folder],
+      ["--logs can only be combined with", "--key", "k41", "--logs", folder],
     ];
     for (const [why, ...args] of wrong) {
       const { code, err } = await run("explain", path, ...args);
