@@ -1,5 +1,5 @@
 /**
- * `doctor`: says what has happened to a running cluster, from what its nodes have noticed in the last hours.
+ * `doctor`: diagnoses a running cluster from its nodes' recent observations.
  *
  * @module
  */
@@ -28,25 +28,25 @@ import {
 import { clientToken, headersWith, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
 import type { DoctorOptions } from "./doctor_options.ts";
 
-/** What it stands on; a test may want something else. */
+/** The command's I/O, replaceable in tests. */
 export interface DoctorParts extends Omit<AskingParts, "ask"> {
   readonly clock: Clock;
   readonly ask: (
     url: string,
     options: { readonly headers: Readonly<Record<string, string>>; readonly signal: AbortSignal },
   ) => Promise<Response>;
-  /** The token in the environment. */
+  /** Reads the token from the environment. */
   readonly token: () => string | undefined;
 }
 
-/** Nobody reads more than that before doing something. */
-const MOST_SENTENCES = 5;
+/** Keeps the output readable during an incident. `--json` has all findings. */
+const MAX_FINDINGS = 5;
 
-/** Tells the findings. 0: nothing was wrong; 1: something was; 2: wrong use, or nobody was reached. */
+/** Prints the findings. Exits with 0 if there are none, 1 if there are, and 2 if no node answered. */
 export function doctor(
   options: DoctorOptions,
   output: Output,
-  parts: DoctorParts = usualParts(),
+  parts: DoctorParts = systemParts(),
 ): TaskEither<Problem, ExitCode> {
   const { json, nodes } = options;
   return pipe(
@@ -66,7 +66,7 @@ export function doctor(
   );
 }
 
-function usualParts(): DoctorParts {
+function systemParts(): DoctorParts {
   return {
     clock: systemClock,
     ask: (url, options) => fetch(url, { ...options, redirect: "error" }),
@@ -83,22 +83,22 @@ function usualParts(): DoctorParts {
 }
 
 function checkAddress(text: string): Either<Problem, void> {
-  return pipe(parseAddress(text), E.bimap((why) => new BadInput(`Cannot ask ${text}: ${why}.`), () => undefined));
+  return pipe(parseAddress(text), E.bimap((why) => new BadInput(`Invalid address ${text}: ${why}.`), () => undefined));
 }
 
-/** There has to be somebody who has answered, and all of them have to be of one cluster. */
+/** Requires at least one report, and all reports from the same cluster. */
 function checkAnswers(answers: Answers): Either<Problem, Answers> {
   const { reports, unanswered } = answers;
   const tried = unanswered.map(({ address, why }) => `${address} (${why})`).join(", ");
   if (reports.length === 0) {
     const advice = unanswered.some(({ isRefused }) => isRefused)
       ? TOKEN_ADVICE
-      : "If none runs, look at the ends of their logs, or at their recordings with explain.";
-    return E.left(new BadInput(`No node has answered: ${tried}. ${advice}`));
+      : "If none is running, read their logs or run explain on their recordings.";
+    return E.left(new BadInput(`No node answered: ${tried}. ${advice}`));
   }
   const other = reports.find(({ cluster }) => cluster !== reports[0].cluster);
   return other === undefined ? E.right(answers) : E.left(
-    new BadInput(`Nodes ${reports[0].id} and ${other.id} are of different clusters: ask one cluster at a time.`),
+    new BadInput(`Nodes ${reports[0].id} and ${other.id} belong to different clusters: check one cluster at a time.`),
   );
 }
 
@@ -111,42 +111,39 @@ function asJson(findings: readonly Finding[], { reports, unanswered }: Answers):
 }
 
 function asText(findings: readonly Finding[], { reports, unanswered }: Answers): string {
-  const told = mostImportant(findings);
-  const more = findings.length - told.length;
+  const shown = mostImportant(findings);
+  const more = findings.length - shown.length;
   const lines = [
-    ...told.length === 0 ? ["Nothing was wrong."] : told.map(describeFinding),
+    ...shown.length === 0 ? ["No problem was found."] : shown.map(describeFinding),
     "",
-    ...more === 0 ? [] : [`${more} more, of less weight or longer ago: see --json.`],
-    lookedAt(reports),
-    ...notAsked(reports, unanswered),
+    ...more === 0 ? [] : [`${more} more, older or less severe: see --json.`],
+    describeScope(reports),
+    ...describeMissing(reports, unanswered),
   ];
   return lines.map(escapeControls).join("\n");
 }
 
-/** What goes on comes first, then what others felt, then what is news; told in the order in which it happened. */
+/** Ongoing findings first, then those with consequences, then the most recent. */
 function mostImportant(findings: readonly Finding[]): readonly Finding[] {
   const weight = ({ effects, to }: Finding): number => (to === null ? 2 : 0) + (effects.length > 0 ? 1 : 0);
-  const sorted = [...findings].sort((a, b) => weight(b) - weight(a) || b.from - a.from);
-  let sentences = 0;
-  const told = new Set(sorted.filter(({ effects }) => (sentences += effects.length > 0 ? 2 : 1) <= MOST_SENTENCES));
-  return findings.filter((finding) => told.has(finding));
+  return findings.toSorted((a, b) => weight(b) - weight(a) || b.from - a.from).slice(0, MAX_FINDINGS);
 }
 
-function lookedAt(reports: readonly NodeReport[]): string {
+function describeScope(reports: readonly NodeReport[]): string {
   const since = new Date(Math.max(...reports.map(({ since }) => since))).toISOString().slice(0, 19).replace("T", " ");
   const ids = reports.map(({ id }) => id).join(", ");
   const leads = reports.map(({ lead }) => lead).find((lead) => lead !== null);
   const leader = leads === undefined ? "no leader is known" : `node ${leads} leads`;
-  return `Looked at what nodes ${ids} have noticed since ${since} UTC: stand-stills, disks, connections, elections, ` +
+  return `Looked at the reports of nodes ${ids} since ${since} UTC: stalls, slow writes, disks, connections, elections, ` +
     `restarts, clocks and failed requests. Now ${leader}.`;
 }
 
-function notAsked(reports: readonly NodeReport[], unanswered: readonly Unanswered[]): readonly string[] {
+function describeMissing(reports: readonly NodeReport[], unanswered: readonly Unanswered[]): readonly string[] {
   const silent = unanswered.map(({ address, id, why }) =>
-    `${id === null ? "Nobody" : `Node ${id}`} did not report from ${address}: ${why}.`
+    `No report from ${id === null ? "the node" : `node ${id}`} at ${address}: ${why}.`
   );
   const known = new Set([...reports.map(({ id }) => id), ...unanswered.map(({ id }) => id)]);
   const members = new Set(reports.flatMap(({ members }) => members.map(({ id }) => id)));
   const unknown = [...members].filter((id) => !known.has(id));
-  return [...silent, ...unknown.map((id) => `Node ${id} was not asked: nobody knows where HTTP clients reach it.`)];
+  return [...silent, ...unknown.map((id) => `Node ${id} was not asked: its HTTP address is unknown.`)];
 }

@@ -12,7 +12,7 @@ import { pushTo } from "../timeline/push_to.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings, type KnownElsewhere } from "../findings/explain_findings.ts";
-import { hasTicks } from "../findings/stood_still.ts";
+import { hasTicks } from "../findings/recorded_cluster.ts";
 import { findingsIn } from "./findings_in.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { electionsOf, type Leadership } from "./elections.ts";

@@ -1,12 +1,12 @@
 /**
- * What findings rest on, for a timeline that has to replay its steps for it.
+ * Per-step data for the diagnosis.
  *
  * @module
  */
 import type { Timeline, TimelineEvidence } from "../timeline/timeline.ts";
 import { eachSent } from "../timeline/track.ts";
 
-/** The evidence in a timeline. */
+/** Returns the timeline's precomputed data, or computes it by replaying every step. */
 export function evidenceIn(timeline: Timeline): TimelineEvidence {
   if (timeline.evidence !== undefined) return timeline.evidence;
   const { length } = timeline;

@@ -1,5 +1,5 @@
 /**
- * The findings in sentences: what `explain` says first.
+ * Formats the findings with which `explain` begins.
  *
  * @module
  */
@@ -9,24 +9,22 @@ import { Narrator, type Sentence } from "../explain/sentence.ts";
 import { many } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { findingsOf } from "./findings_of.ts";
-import { lastStepUpTo } from "./scene.ts";
-import { hasTicks } from "./stood_still.ts";
+import { hasTicks, lastStepUpTo } from "./recorded_cluster.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
-/** At most so many findings are told; the others are counted. */
-const TOLD = 5;
+const MAX_FINDINGS = 5;
 
-/** What is known besides the recordings, such as from logs. */
+/** Information from outside the recordings, such as node logs. */
 export interface KnownElsewhere {
-  /** Incidents that only this tells of, in sentences. */
+  /** Descriptions of incidents that the recordings do not show. */
   readonly incidents: readonly string[];
-  /** What it says of the finding with this index. */
+  /** Returns extra lines for the finding at this index. */
   readonly of: (finding: number) => readonly string[];
 }
 
 /**
- * What was wrong, or that nothing was. Nothing is said of recordings without times or ticks: most of it is a question of time. `findings` are
- * all in the recordings, if they are not given.
+ * Describes `findings` (default: all in the timeline), or says that there are none. Returns nothing for a recording
+ * without times.
  */
 export function explainFindings(
   timeline: Timeline,
@@ -38,23 +36,23 @@ export function explainFindings(
   if (!(at[at.length - 1] > at[0])) return narrator.sentences;
   const all = findings ?? findingsOf(timeline);
   if (all.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
-    narrator.say(0, `Nothing was wrong: ${lookedAt(timeline)}.`);
+    narrator.say(0, `No problem was found in ${describeScope(timeline)}.`);
   }
-  for (const [i, finding] of all.slice(0, TOLD).entries()) {
+  for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
     narrator.say(0, describeFinding(finding), [lastStepUpTo(timeline, finding.from)]);
     for (const line of elsewhere.of(i)) narrator.say(1, line);
   }
-  if (all.length > TOLD) narrator.say(0, `There is more: ${many(all.length - TOLD, "lesser finding")}.`);
+  if (all.length > MAX_FINDINGS) narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "lesser finding")}.`);
   for (const incident of elsewhere.incidents) narrator.say(0, incident);
   return narrator.sentences;
 }
 
-function lookedAt(timeline: Timeline): string {
+function describeScope(timeline: Timeline): string {
   const { columns: { at }, nodes } = timeline;
   const members = [...timeline.state(timeline.length).values()].flatMap(({ configuration }) => configuration.members);
   const missing = [...new Set(members)].filter((id) => !nodes.includes(id)).sort((a, b) => a - b);
-  const found = `for ${durationInWords(at[at.length - 1] - at[0])} ${nodesInWords(nodes)} kept time, and ${
-    nodes.length === 1 ? "its disk" : "their disks"
-  } and the network were quick`;
-  return missing.length === 0 ? found : `${found}. What ${nodesInWords(missing)} did is not known`;
+  const found = `${durationInWords(at[at.length - 1] - at[0])} of recordings of ${
+    nodesInWords(nodes)
+  }. Requests that never reached the Raft log appear only in the nodes' logs (--logs)`;
+  return missing.length === 0 ? found : `${found}. There is no recording of ${nodesInWords(missing)}`;
 }

@@ -1,47 +1,32 @@
 /**
- * What was wrong with a cluster, found in its recordings: each incident once, with what came of it.
+ * Collects evidence from recordings and passes it to the diagnosis that running clusters use too.
  *
  * @module
  */
+import { diagnose } from "../../runtime/diagnosis/diagnose.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { behind } from "./behind.ts";
-import { clockDiffers } from "./clock_differs.ts";
-import { withConsequences } from "./consequences.ts";
-import { handedOver } from "./hand_over.ts";
-import { lostData } from "./lost_data.ts";
-import { merged } from "./merge.ts";
-import { brokenNetwork } from "./network.ts";
-import { overloaded } from "./overload.ts";
-import { refused } from "./refused.ts";
-import { crashed, down, restarted, stopped } from "./runs.ts";
-import { Scene } from "./scene.ts";
-import { slowDisk } from "./slow_disk.ts";
-import { slowMessages } from "./slow_messages.ts";
-import { stoodStill } from "./stood_still.ts";
-import { unheard } from "./unheard.ts";
+import { linkFacts, unrecordedSilences } from "./network_facts.ts";
+import { invalidInputs, processFacts, slowSyncs, transfers } from "./node_facts.ts";
+import { backlogs, lags, leaderless, slowWrites } from "./progress_facts.ts";
+import { hasTicks, indexCluster } from "./recorded_cluster.ts";
 
-const DETECTORS: readonly ((scene: Scene) => readonly Finding[])[] = [
-  behind,
-  brokenNetwork,
-  clockDiffers,
-  crashed,
-  down,
-  handedOver,
-  lostData,
-  overloaded,
-  refused,
-  restarted,
-  slowDisk,
-  slowMessages,
-  stopped,
-  stoodStill,
-  unheard,
-];
-
-/** What was wrong, that which explains most first; nothing if nothing was. */
+/** Returns the incidents in a timeline, the most important first. */
 export function findingsOf(timeline: Timeline): readonly Finding[] {
   if (timeline.length === 0) return [];
-  const scene = new Scene(timeline);
-  return withConsequences(scene, merged(scene, DETECTORS.flatMap((detect) => detect(scene))));
+  const cluster = indexCluster(timeline);
+  const states = [...timeline.state(timeline.length).values()];
+  const { members, voters } = states.reduce((a, b) => b.commit > a.commit ? b : a).configuration;
+  const isTimed = hasTicks(timeline) && cluster.span.to > cluster.span.from;
+  // A voter without a recording may have been the leader.
+  const isComplete = [...voters, ...cluster.elections.map(({ before }) => before)].every((id) =>
+    timeline.nodes.some((node) => node === id)
+  );
+  const collectors = [
+    ...[invalidInputs, transfers, linkFacts, slowSyncs],
+    ...isTimed ? [slowWrites, backlogs, lags, unrecordedSilences] : [],
+    ...isTimed && isComplete ? [leaderless] : [],
+  ];
+  const facts = [...processFacts(cluster, members), ...collectors.flatMap((collect) => [...collect(cluster)])];
+  return diagnose({ ...cluster, elections: isTimed ? cluster.elections : [], facts, voters, end: cluster.span.to });
 }

@@ -1,12 +1,15 @@
 /**
- * What each node sent to each other one, and when it arrived. A link has one direction.
+ * Groups recorded messages by directed link.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { SentMessages, TimelineColumns } from "../timeline/timeline.ts";
 
-/** The messages from one node to another that did not wait for a disk, in the order in which they were sent. */
+/**
+ * The messages from one node to another, in sending order. `sent` and `received` omit messages that waited for an
+ * fsync.
+ */
 export interface Link {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -14,11 +17,11 @@ export interface Link {
   readonly sent: readonly number[];
   /** When each arrived; NaN if it never did. */
   readonly received: readonly number[];
-  /** When anything arrived, also what had waited for a disk; in order. */
+  /** The sorted arrival times of all messages, including those that waited for an fsync. */
   readonly heard: readonly number[];
 }
 
-/** The links between the nodes whose recordings are there. */
+/** The links between recorded nodes. */
 export function linksOf(
   { received, sent, to, waits }: SentMessages,
   { at, node }: Pick<TimelineColumns, "at" | "node">,

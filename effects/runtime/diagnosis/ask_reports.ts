@@ -1,5 +1,5 @@
 /**
- * Asks nodes for their reports, and the members that they name for theirs.
+ * Fetches the reports of the given nodes and of every member they list.
  *
  * @module
  */
@@ -9,46 +9,43 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../findings/finding.ts";
-import { diagnose, type Silence } from "./diagnose.ts";
+import { diagnoseReports, type Silence } from "./report_evidence.ts";
 import { decodeReport, type NodeReport } from "./node_report.ts";
 import { readAtMost } from "../http/read_at_most.ts";
 import { reasonOf } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
 
-/** How nodes are asked. */
+/** The network operations, replaceable in tests. */
 export interface AskingParts {
-  /** Sends a `GET`, and gives it up when `signal` aborts. */
+  /** Sends a `GET` request. */
   readonly ask: (url: string, signal: AbortSignal) => Promise<Response>;
-  /** Whether something listens at an address. */
+  /** Whether a TCP connection to the address succeeds. */
   readonly listens: (address: Address, signal: AbortSignal) => Promise<boolean>;
-  /** Aborts after so many milliseconds. */
+  /** Creates a signal that aborts after `ms`. */
   readonly timeout: (ms: number) => AbortSignal;
 }
 
-/** Somebody who gave no report. */
+/** An address that returned no report. */
 export interface Unanswered {
   readonly address: Address;
-  /** The node, if it is known who should be there. */
+  /** The member expected at the address, if known. */
   readonly id: NodeId | null;
-  /** Why, in words. */
   readonly why: string;
-  /** What that says of the node, if it says something. */
+  /** Null if the failure says nothing about the node's health. */
   readonly silence: Silence | null;
-  /** Whether a token is missing, or another one. */
+  /** Whether the token was missing or wrong. */
   readonly isRefused: boolean;
 }
 
-/** What came of asking. */
 export interface Answers {
   readonly reports: readonly NodeReport[];
   readonly unanswered: readonly Unanswered[];
 }
 
-/** A node that is paused, or that nothing reaches, is given up after this long. */
 const TIMEOUT_MS = 3_000;
 
-/** A report has at most some hundred observations. */
-const MOST_BYTES = 4 << 20;
+/** Ample for a report, which has at most a few hundred observations. */
+const MAX_REPORT_BYTES = 4 << 20;
 
 /** Asks the nodes at `addresses`, and every member that they know of. */
 export async function askReports(addresses: readonly Address[], parts: AskingParts): Promise<Answers> {
@@ -75,12 +72,12 @@ export async function askReports(addresses: readonly Address[], parts: AskingPar
   }
   return {
     reports: [...reports.values()].sort((a, b) => a.id - b.id),
-    unanswered: named(unanswered, [...reports.values()]),
+    unanswered: withIds(unanswered, [...reports.values()]),
   };
 }
 
-/** Who is where that was asked by its address alone. */
-function named(unanswered: readonly Unanswered[], reports: readonly NodeReport[]): readonly Unanswered[] {
+/** Fills in the ids of nodes that were given only by address. */
+function withIds(unanswered: readonly Unanswered[], reports: readonly NodeReport[]): readonly Unanswered[] {
   const ids = new Map(reports.flatMap(({ members }) => members).map(({ http, id }) => [http, id]));
   return unanswered.map((one) => ({ ...one, id: one.id ?? ids.get(one.address) ?? null }));
 }
@@ -96,27 +93,27 @@ async function askOne(
   const signal = timeout(TIMEOUT_MS);
   try {
     const response = await ask(`http://${address}/diagnosis`, signal);
-    const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MOST_BYTES);
-    if (response.status === 401) return failed("it asks for a token, or for another one", { isRefused: true });
-    if (response.status === 404) return failed("it runs a version that keeps no journal, or is no node");
-    if (response.status !== 200 || O.isNone(body)) return failed(`it answered ${response.status}`);
+    const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_REPORT_BYTES);
+    if (response.status === 401) return failed("missing or wrong token", { isRefused: true });
+    if (response.status === 404) return failed("no /diagnosis route: an old version, or not a node");
+    if (response.status !== 200 || O.isNone(body)) return failed(`HTTP status ${response.status}`);
     return pipe(decodeReport(JSON.parse(new TextDecoder().decode(body.value))), E.mapLeft(because));
   } catch (error) {
-    if (error instanceof SyntaxError) return failed("it is no node");
+    if (error instanceof SyntaxError) return failed("the response is not JSON");
     const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
     if (!signal.aborted) {
-      return /refused/i.test(why) ? failed("nobody listens there", { silence: "refused" }) : failed(why);
+      return /refused/i.test(why) ? failed("connection refused", { silence: "refused" }) : failed(why);
     }
     const isThere = await listens(address, timeout(TIMEOUT_MS / 3)).catch(() => false);
     return isThere
-      ? failed("it takes connections and does not answer", { silence: "mute" })
-      : failed("nothing came back", { silence: "lost" });
+      ? failed("connected, but no response", { silence: "mute" })
+      : failed("connection timed out", { silence: "lost" });
   }
 }
 
 /** Diagnoses the cluster from its members' answers. */
 export function diagnoseAnswers({ reports, unanswered }: Answers): readonly Finding[] {
-  return diagnose(
+  return diagnoseReports(
     reports,
     new Map(unanswered.flatMap(({ id, silence }) => id === null || silence === null ? [] : [[id, silence]])),
   );

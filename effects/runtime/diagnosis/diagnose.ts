@@ -1,241 +1,215 @@
 /**
- * What has happened to a cluster, from what its nodes have noticed. No node knows why another one was silent: it may have stood
- * still, crashed, or been cut off. So what one has noticed of another is only told if that one has no better explanation.
+ * The diagnosis behind `doctor`, `status` and `explain`. It attributes a symptom to a fault only if the fault coincides
+ * with it and could have caused it. Any other symptom is reported on its own, with an unknown cause.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import type { Finding } from "../findings/finding.ts";
-import { wrongClocksIn } from "./clocks.ts";
-import { cutsIn } from "./cuts.ts";
-import { type Incident, incident, Incidents } from "./incidents.ts";
-import type { NodeReport } from "./node_report.ts";
-import { ownFinding } from "./own_finding.ts";
-import { isOfOverload, overloadsIn } from "./overloads.ts";
-import { electionsIn, hasLed, restartsIn } from "./restarts.ts";
-import { areNear, hull, type Seen, type SeenAs, seenAs, seenBy, type Span } from "./seen.ts";
+import { nodesOf } from "../findings/concerned.ts";
+import type { Cause, Consequence, Finding } from "../findings/finding.ts";
+import { groupBy } from "../group_by.ts";
+import type { Election, Evidence, Fact } from "./evidence.ts";
+import { type Incident, longestDelayMs, mergeFacts } from "./merge_facts.ts";
+import { coveredMs, lengthOf, maxOf, overlaps, type Span } from "./span.ts";
+import { THRESHOLDS } from "./thresholds.ts";
 
-/**
- * How a member is silent that was asked for its report: nothing listens there any more, its machine takes connections but the node
- * does not answer, or nothing at all comes back.
- */
-export type Silence = "refused" | "mute" | "lost";
+type Types = readonly Cause["type"][];
 
-/** So long after a cause its effects may be noticed. */
-const AFTER_MS = 15_000;
+/** Problems that clients notice. */
+const SYMPTOMS: Types = ["WritesWaited", "FailedRequests", "NoLeader"];
+/** Faults that take a node out of the quorum. */
+const OUTAGES: Types = ["StoodStill", "Crashed", "Restarted", "Down", "Refused", "LostData"];
+/** How a node that is out looks to its peers. */
+const SILENCE: Types = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard"];
 
-/** What is shorter than that, and has had no effect, is nothing to be told at night. */
-const LEAST_MS = 1_000;
+/** The misleading facts that each fault produces. A fault that is not listed delays no request. */
+const SIDE_EFFECTS: Partial<Record<Cause["type"], Types>> = {
+  StoodStill: [...SILENCE, "SlowDisk", "HandedOver"],
+  Crashed: SILENCE,
+  Restarted: [...SILENCE, "HandedOver"],
+  Down: SILENCE,
+  Refused: [...SILENCE, "Down", "Crashed"],
+  LostData: [...SILENCE, "Restarted", "Crashed", "LockedOut"],
+  LockedOut: SILENCE,
+  Cut: ["LostMessages", "SlowMessages", "Behind", "Unheard"],
+  LostMessages: ["SlowMessages", "Behind"],
+  SlowMessages: ["Behind"],
+  SlowDisk: ["Behind", "HandedOver"],
+  SlowApply: ["HandedOver", "Overload"],
+  Overload: ["StoodStill", "SlowDisk", "SlowMessages", "Behind"],
+  Unheard: ["Behind"],
+  HandedOver: [],
+};
 
-/** The findings in the reports of some nodes or all, the oldest first; `silent` are members that did not report, though asked. */
-export function diagnose(
-  reports: readonly NodeReport[],
-  silent: ReadonlyMap<NodeId, Silence> = new Map(),
-): readonly Finding[] {
-  const seen = seenBy(reports);
-  const overloads = overloadsIn(seen);
-  const oldData = oldDataIn(seen);
-  const troubled = [
-    ...overloads,
-    ...oldData,
-    ...seen.filter((one) => !isOfOverload(one, overloads)).flatMap(ownTrouble),
-    // An old copy of a folder looks as if its node had crashed.
-    ...restartsIn(seen).filter(({ cause, nodes }) =>
-      cause.type !== "Crashed" || !oldData.some((other) => nodes.includes(other.nodes[0]))
-    ),
-    ...[...silent].flatMap(([node, silence]) => missing(node, silence, reports, seen)),
-  ];
-  const lost = seenAs(seen, "Unreachable").filter((one) => !troubled.some((cause) => explains(cause, one)));
-  const known = new Set(reports.map(({ id }) => id));
-  const incidents = new Incidents([
-    ...troubled,
-    ...cutsIn(lost.filter(({ peer }) => known.has(peer))),
-    ...unheardIn(lost.filter(({ peer }) => !known.has(peer)), seen),
-    ...wrongClocksIn(seen),
-  ]);
-  addLaggards(incidents, seen);
-  addSlowPeers(incidents, seen);
-  addElections(incidents, seen);
-  addWaits(incidents, seen);
-  addFailedRequests(incidents, seen);
-  addNoLeader(incidents, { reports, seen, silent });
-  return incidents.all.filter(isWorthTelling).sort((a, b) => a.from - b.from).map(
-    ({ cause, effects, from, to }) => ({ cause, effects, from, to }),
+/** Nodes take the minimum of several round trips, so they notice a slow link this late. */
+const SLOW_LINK_DETECTION_MS = 20_000;
+const MAX_LISTED_ELECTIONS = 5;
+
+/** Returns the findings: ongoing ones first, then by their impact. */
+export function diagnose(evidence: Evidence): readonly Finding[] {
+  const symptoms = evidence.facts.filter(({ cause }) => SYMPTOMS.includes(cause.type));
+  const faults = evidence.facts.filter(({ cause }) => !SYMPTOMS.includes(cause.type));
+  const candidates = mergeFacts(faults, evidence).filter((incident) => isSignificant(incident, evidence));
+  const roots = mergeFacts(faults.filter((fault) => !isSideEffect(fault, candidates, evidence)), evidence);
+
+  const symptomsOf = groupBy(symptoms, (symptom) => causeOfSymptom(symptom, roots, evidence));
+  const electionsOf = groupBy(evidence.elections, (election) => causeOfElection(election, roots, evidence));
+  const findings: Finding[] = [];
+  const unexplained = symptomsOf.get(undefined) ?? [];
+  // A cluster that has no leader now gets a finding of its own, even if the cause is known.
+  for (const symptom of symptoms) {
+    if (symptom.cause.type !== "NoLeader" || symptom.to < Infinity || unexplained.includes(symptom)) continue;
+    findings.push(toFinding({ ...symptom, cause: { type: "NoLeader", isExplained: true } }, []));
+  }
+  for (const root of roots) {
+    const [own, elections] = [symptomsOf.get(root) ?? [], electionsOf.get(root) ?? []];
+    if (isSignificant(root, evidence) || elections.length > 0) {
+      findings.push(toFinding(root, [...summarizeElections(elections), ...summarizeSymptoms(own, faults, evidence)]));
+    } else unexplained.push(...own);
+  }
+  for (const symptom of mergeFacts(unexplained, evidence)) {
+    if (isSignificant(symptom, evidence)) findings.push(toFinding(symptom, []));
+  }
+  for (const { at, before, node, term } of electionsOf.get(undefined) ?? []) {
+    if (before !== null) findings.push({ cause: { type: "LeaderChanged", node, term }, from: at, to: at, effects: [] });
+  }
+  const impact = ({ effects, from, to }: Finding): number =>
+    effects.reduce((sum, effect) => sum + ("ms" in effect ? effect.ms : evidence.timeoutMs), 0) +
+    ((to ?? evidence.end) - from) / 10;
+  return findings.sort((a, b) => Number(b.to === null) - Number(a.to === null) || impact(b) - impact(a));
+}
+
+function toFinding({ cause, from, to }: Fact, effects: readonly Consequence[]): Finding {
+  return { cause, from, to: to === Infinity ? null : to, effects };
+}
+
+/** Filters out the brief delays that every busy machine has. */
+function isSignificant({ activeMs, cause, from, parts, to }: Incident, { end, timeoutMs }: Evidence): boolean {
+  const minMs = Math.min(THRESHOLDS.totalDelayMs, timeoutMs);
+  if (cause.type === "NoLeader" || cause.type === "Cut") return to - from >= minMs;
+  if (cause.type !== "StoodStill" && cause.type !== "SlowDisk" && cause.type !== "WritesWaited") return true;
+  const longestMs = maxOf(parts, longestDelayMs);
+  return Math.max(activeMs, longestMs) >= minMs &&
+    (longestMs >= THRESHOLDS.longDelayMs || activeMs >= THRESHOLDS.delayShare * (Math.min(to, end) - from));
+}
+
+function isSideEffect(fault: Fact, candidates: readonly Incident[], evidence: Evidence): boolean {
+  const nodes = victimsOf(fault.cause);
+  // A fault explains a transfer to its node only if it was still present, having delayed that transfer.
+  const isTransferee = (part: Fact): boolean =>
+    fault.cause.type === "HandedOver" && !victimsOf(part.cause).includes(fault.cause.from);
+  const sources = candidates.filter(({ cause }) => SIDE_EFFECTS[cause.type]?.includes(fault.cause.type))
+    .flatMap(activeParts)
+    .filter((part) => !isTransferee(part) || overlaps(part, fault, evidence.timeoutMs / 2))
+    .filter(({ cause }) => cause.type === "Overload" || victimsOf(cause).some((id) => nodes.includes(id)));
+  return accountFor(sources, fault, evidence);
+}
+
+/** Whether the faults last about as long as `effect`. A fault that has ended never accounts for a lasting problem. */
+function accountFor(faults: readonly Fact[], effect: Span, { end, timeoutMs }: Evidence): boolean {
+  const recoveryMs = THRESHOLDS.recoveryTimeouts * timeoutMs;
+  const reach = faults.map(({ cause, from, to }) => ({
+    from: from - (cause.type === "SlowMessages" ? SLOW_LINK_DETECTION_MS : timeoutMs),
+    to: to + recoveryMs,
+  }));
+  if (effect.to === Infinity && !reach.some(({ to }) => to >= end)) return false;
+  const span = { from: effect.from, to: Math.max(effect.from + 1, Math.min(effect.to, end)) };
+  return coveredMs(span, reach) > lengthOf(span) * 2 / 3;
+}
+
+/** A fault delays requests only if it affects the leader, the client's node, or together with others a quorum. */
+function causeOfSymptom(symptom: Fact, roots: readonly Incident[], evidence: Evidence): Incident | undefined {
+  const nearby = (root: Incident): readonly Fact[] =>
+    activeParts(root).filter((part) => precedes(part, symptom, evidence));
+  const present = roots.filter((root) => root.cause.type in SIDE_EFFECTS && precedes(root, symptom, evidence));
+  const victims = (root: Incident): readonly NodeId[] => nearby(root).flatMap(({ cause }) => victimsOf(cause));
+  const needed = [evidence.leaderAt(symptom.from), ...nodesOf(symptom.cause)];
+  const isQuorumAffected = breaksQuorum(present.flatMap(victims), evidence);
+  const suspects = present.filter((root) => isQuorumAffected || victims(root).some((id) => needed.includes(id)));
+  if (!accountFor(suspects.flatMap(nearby), symptom, evidence)) return undefined;
+  // Among those that last long enough, the fault that began closest to the symptom is its trigger.
+  const sufficient = suspects.filter((root) => accountFor(nearby(root), symptom, evidence));
+  const significant = sufficient.filter((root) => isSignificant(root, evidence));
+  return closestTo(symptom.from, [significant, sufficient].find(({ length }) => length > 0) ?? suspects);
+}
+
+function causeOfElection(election: Election, roots: readonly Incident[], evidence: Evidence): Incident | undefined {
+  const { at, before, node } = election;
+  // A leader that shuts down transfers leadership just before it exits.
+  const span = { from: at, to: at + evidence.timeoutMs };
+  const victims = (root: Incident): readonly NodeId[] =>
+    activeParts(root).filter((part) => precedes(part, span, evidence)).flatMap(({ cause }) => victimsOf(cause));
+  const transfer = roots.find((root) =>
+    root.cause.type === "HandedOver" && root.cause.to === node &&
+    overlaps(root, { from: at, to: at }, evidence.timeoutMs)
   );
-}
-
-/** What a node knows best itself. */
-function ownTrouble(seen: Seen): readonly Incident[] {
-  const { by } = seen;
-  if (seen.type === "Stopped") {
-    return [incident({ type: "Refused", node: by, what: seen.why, stopped: true }, seen, [by])];
-  }
-  if (seen.type !== "StoodStill" && seen.type !== "SlowDisk") return [];
-  const finding = ownFinding(by, seen);
-  return finding === null ? [] : [{ ...finding, nodes: [by] }];
-}
-
-/** Members that the others refuse, because they have forgotten what they had acknowledged. */
-function oldDataIn(seen: readonly Seen[]): readonly Incident[] {
-  const refused = seenAs(seen, "OldData");
-  return [...new Set(refused.map(({ peer }) => peer))].map((node) => {
-    const { from, to } = hull(refused.filter(({ peer }) => peer === node));
-    // It tries again only now and then.
-    const isOver = seenAs(seen, "Unreachable").every((one) => one.peer !== node || one.to !== null);
-    return incident({ type: "LostData", node, entries: 0 }, { from, to: isOver ? to : null }, [node]);
-  });
-}
-
-/** A member that should have reported. Others know since when it is silent. */
-function missing(
-  node: NodeId,
-  silence: Silence,
-  reports: readonly NodeReport[],
-  seen: readonly Seen[],
-): readonly Incident[] {
-  const missed = seenAs(seen, "Unreachable").filter(({ peer, to }) => peer === node && to === null);
-  if (silence === "lost" || (silence === "refused" && missed.length < reports.length)) return []; // it may well run
-  const from = Math.min(...missed.map(({ from }) => from), ...missed.length > 0 ? [] : reports.map(({ at }) => at));
-  const leader = hasLed(node, { from, to: null }, seen) || reports.some(({ lead }) => lead === node);
-  return [incident({ type: silence === "mute" ? "StoodStill" : "Down", node, leader }, { from, to: null }, [node])];
-}
-
-/** Members that have not told their view: they may have been cut off, or not have run. */
-function unheardIn(lost: readonly SeenAs<"Unreachable">[], seen: readonly Seen[]): readonly Incident[] {
-  return [...new Set(lost.map(({ peer }) => peer))].map((node) => {
-    const about = lost.filter(({ peer }) => peer === node);
-    const by = [...new Set(about.map(({ by }) => by))].sort((a, b) => a - b);
-    const span = hull(about);
-    return incident({ type: "Unheard", node, leader: hasLed(node, span, seen), by, isRecorded: true }, span, [node]);
-  });
-}
-
-/** Whether that a node could not reach another one comes from the trouble that one of them had. */
-function explains(
-  { cause, nodes, ...span }: Incident,
-  lost: SeenAs<"Unreachable">,
-): boolean {
-  // A slow disk holds answers up, but breaks no connection.
-  if (cause.type === "SlowDisk" && !lost.connected) return false;
-  return nodes.some((id) => id === lost.by || id === lost.peer) && areNear(span, lost, AFTER_MS);
-}
-
-/** Who is behind because of something that is known already is not told again. */
-function addLaggards(incidents: Incidents, seen: readonly Seen[]): void {
-  for (const one of seenAs(seen, "Behind")) {
-    const { entries, peer: node } = one;
-    if (incidents.all.some((other) => other.nodes.includes(node) && areNear(other, one, AFTER_MS))) continue;
-    incidents.add(incident({ type: "Behind", node, entries }, one, []));
-  }
-}
-
-/** Two nodes between which messages take long have both noticed it. */
-function addSlowPeers(incidents: Incidents, seen: readonly Seen[]): void {
-  const pairs = new Map<string, readonly SeenAs<"SlowPeer">[]>();
-  for (const one of seenAs(seen, "SlowPeer")) {
-    const ids = [one.by, one.peer].sort((a, b) => a - b);
-    if (incidents.all.some((other) => other.nodes.some((id) => ids.includes(id)) && areNear(other, one, AFTER_MS))) {
-      continue;
-    }
-    pairs.set(ids.join(), [...pairs.get(ids.join()) ?? [], one]);
-  }
-  for (const pair of pairs.values()) {
-    const slowestMs = Math.max(...pair.map(({ roundTripMs }) => roundTripMs)) / 2;
-    const [{ by, peer }] = pair;
-    const [senders, receivers] = [[Math.min(by, peer)], [Math.max(by, peer)]];
-    incidents.add(incident({ type: "SlowMessages", senders, receivers, bothWays: true, slowestMs }, hull(pair), []));
-  }
-}
-
-function addElections(incidents: Incidents, seen: readonly Seen[]): void {
-  for (const { before, by, from: at, handedOver, leader: node, term } of electionsIn(seen)) {
-    if (before === null) continue; // the first leader of a new cluster
-    const moment = { from: at, to: at };
-    // A leader in trouble hands over by itself.
-    const isMeant = ({ nodes }: Incident): boolean => nodes.includes(before);
-    const cause = incidents.behind(moment, AFTER_MS, isMeant) ??
-      (handedOver ? stopOf(before, at, incidents) : undefined);
-    if (cause !== undefined) {
-      const isLate = by !== node && cause.nodes.includes(by); // who was in trouble has heard of it afterwards
-      if (!isLate) incidents.addEffect(cause, { type: "Elected", node, term, at });
-    } else if (handedOver) incidents.add(incident({ type: "HandedOver", from: before, to: node }, moment, []));
-    else if (handedOver === false && before !== node) {
-      const unheard = incident(
-        { type: "Unheard", node: before, leader: true, by: [node], isRecorded: true },
-        moment,
-        [before],
-      );
-      incidents.add({ ...unheard, effects: [{ type: "Elected", node, term, at }] });
-    }
-  }
-}
-
-/** A leader that is shut down hands over before anybody misses it. */
-function stopOf(leader: NodeId, at: number, { all }: Incidents): Incident | undefined {
-  return all.find(({ cause, from, nodes, to }) =>
-    cause.type === "Restarted" && nodes.includes(leader) && from - at < AFTER_MS && at <= (to ?? Infinity)
+  const present = roots.filter((root) =>
+    root.cause.type in SIDE_EFFECTS && root.cause.type !== "HandedOver" &&
+    (isSignificant(root, evidence) || root.activeMs >= evidence.timeoutMs / 2) && victims(root).length > 0
   );
+  const ofLeader = present.filter((root) => victims(root).some((id) => id === before));
+  const outages = ofLeader.filter(({ cause }) => OUTAGES.includes(cause.type));
+  const ofQuorum = breaksQuorum(present.flatMap(victims), evidence) ? present : [];
+  return transfer ?? closestTo(at, outages) ?? closestTo(at, ofLeader) ?? closestTo(at, ofQuorum);
 }
 
-/** For how long a node that was in trouble itself has held up its own clients says less than what the others have seen. */
-function addWaits(incidents: Incidents, seen: readonly Seen[]): void {
-  const stalls = seenAs(seen, "Stalled").map((one) => ({ one, cause: incidents.behind(one, AFTER_MS) }));
-  const isOwn = ({ cause, one }: typeof stalls[number]): boolean => cause?.nodes.includes(one.by) === true;
-  for (const stall of stalls) {
-    const { cause, one } = stall;
-    const isKnownBetter = stalls.some((other) => other.cause?.cause === cause?.cause && !isOwn(other));
-    if (isOwn(stall) && (cause?.cause.type === "Cut" || isKnownBetter)) continue;
-    const ms = one.longestMs;
-    if (cause === undefined) incidents.add(incident({ type: "WritesWaited", node: one.by }, one, []));
-    else if (cause.cause.type !== "WritesWaited") {
-      incidents.addEffect(cause, { type: "WritesWaited", ms }, (earlier) => ({
-        type: "WritesWaited",
-        ms: Math.max(ms, earlier.ms),
-      }));
-    }
+/** Whether `fault` began before `effect` ended, and the cluster may not yet have recovered when `effect` began. */
+function precedes(fault: Fact, effect: Span, { timeoutMs }: Evidence): boolean {
+  const timeouts = fault.cause.type === "HandedOver" ? 0.5 : THRESHOLDS.recoveryTimeouts;
+  return overlaps({ from: fault.from, to: fault.to + timeouts * timeoutMs }, effect);
+}
+
+function closestTo(at: number, incidents: readonly Incident[]): Incident | undefined {
+  const distance = (incident: Incident): number => -maxOf(activeParts(incident), ({ from }) => -Math.abs(from - at));
+  return incidents.toSorted((a, b) => distance(a) - distance(b))[0];
+}
+
+/** Restarts and silences can be far apart, with a healthy cluster between them. Other incidents are continuous. */
+function activeParts(incident: Incident): readonly Fact[] {
+  return ["Crashed", "Restarted", "Unheard"].includes(incident.cause.type) ? incident.parts : [incident];
+}
+
+/** The nodes that a fault impairs, without those that merely witness it. */
+function victimsOf(cause: Cause): readonly NodeId[] {
+  if (cause.type === "Unheard") return [cause.node];
+  if (cause.type === "Refused" && !cause.stopped) return [];
+  const isIsolated = "senders" in cause && cause.senders.length < cause.receivers.length;
+  return isIsolated ? cause.senders : nodesOf(cause);
+}
+
+function breaksQuorum(impaired: readonly NodeId[], { voters }: Evidence): boolean {
+  return voters.length > 1 && 2 * voters.filter((id) => !impaired.includes(id)).length <= voters.length;
+}
+
+function summarizeElections(elections: readonly Election[]): readonly Consequence[] {
+  const [last] = elections.slice(-1);
+  return elections.length > MAX_LISTED_ELECTIONS
+    ? [{ type: "ElectedOften", count: elections.length, node: last.node, at: last.at }]
+    : elections.map(({ at, node, term }) => ({ type: "Elected", node, term, at }));
+}
+
+function summarizeSymptoms(
+  symptoms: readonly Fact[],
+  faults: readonly Fact[],
+  evidence: Evidence,
+): readonly Consequence[] {
+  const outages = faults.filter(({ cause }) => OUTAGES.includes(cause.type));
+  const unavailable = symptoms.filter((symptom) => lengthOf(symptom) >= evidence.timeoutMs).map(({ from, to }) => {
+    const at = to === Infinity ? evidence.end : (from + to) / 2;
+    const out = outages.filter((outage) =>
+      overlaps(outage, { from: at, to: at }) && longestDelayMs(outage) >= evidence.timeoutMs
+    );
+    return evidence.voters.filter((id) => out.some(({ cause }) => victimsOf(cause).includes(id)));
+  }).find((nodes) => breaksQuorum(nodes, evidence));
+  const ms = maxOf(symptoms.filter(({ cause }) => cause.type === "WritesWaited"), longestDelayMs);
+  const failures = symptoms.map(({ cause }) => cause).filter((cause) => cause.type === "FailedRequests");
+  const total = (field: "refused" | "undecided"): number => failures.reduce((sum, one) => sum + one[field], 0);
+
+  const effects: Consequence[] = [];
+  if (unavailable !== undefined) effects.push({ type: "NoQuorum", unavailable });
+  if (ms > 0) effects.push({ type: "WritesWaited", ms });
+  if (failures.length > 0) {
+    effects.push({ type: "RequestsFailed", refused: total("refused"), undecided: total("undecided") });
   }
-}
-
-function addFailedRequests(incidents: Incidents, seen: readonly Seen[]): void {
-  for (const one of seenAs(seen, "FailedRequests")) {
-    const cause = incidents.behind(one, AFTER_MS);
-    const refused = Object.values(one.refused).reduce((sum, count) => sum + count, 0);
-    const { undecided } = one;
-    const own = cause === undefined ? ownFinding(one.by, one) : null;
-    if (own !== null) incidents.add({ ...own, nodes: [] });
-    if (cause === undefined) continue;
-    incidents.addEffect(cause, { type: "RequestsFailed", refused, undecided }, (earlier) => ({
-      type: "RequestsFailed",
-      refused: refused + earlier.refused,
-      undecided: undecided + earlier.undecided,
-    }));
-  }
-}
-
-/** Only who knows of a majority can say that nobody leads. */
-function addNoLeader(
-  incidents: Incidents,
-  { reports, seen, silent }: {
-    readonly reports: readonly NodeReport[];
-    readonly seen: readonly Seen[];
-    readonly silent: ReadonlyMap<NodeId, Silence>;
-  },
-): void {
-  const since: readonly Span[] = seenAs(seen, "NoLeader").filter(({ to }) => to === null);
-  const members = Math.max(0, ...reports.map(({ members }) => members.length));
-  if (since.length < reports.length || 2 * (reports.length + silent.size) <= members || reports.length === 0) return;
-  incidents.add(incident({ type: "NoLeader" }, hull(since), []));
-}
-
-function isWorthTelling({ cause, effects, from, to }: Incident): boolean {
-  if (effects.length > 0) return true;
-  switch (cause.type) {
-    case "StoodStill":
-    case "WritesWaited":
-      return (to ?? Infinity) - from >= LEAST_MS;
-    case "SlowDisk":
-      return cause.slowestMs >= LEAST_MS / 2;
-    default:
-      return true;
-  }
+  return effects;
 }

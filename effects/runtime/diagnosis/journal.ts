@@ -1,98 +1,109 @@
 /**
- * What a node has noticed in the last hours, a bounded part of it. What comes again and again is one entry, and so one line in
- * the log of the node.
+ * A bounded history of a node's observations. A repeating observation is one entry, and so one line in the node's log.
  *
  * @module
  */
 import { type Clock, dateOf } from "../clock/clock.ts";
-import { joined, type Noticed, type Observation, subjectOf } from "./observation.ts";
+import { mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
 
-/** What is noticed again within this time has not ended in between. */
-const PAUSE_MS = 10_000;
+/** An entry ends when its observation has not repeated for this long. */
+const END_AFTER_MS = 10_000;
 
-/** What was noticed a moment ago still goes on. */
-const MOMENT_MS = 2_500;
+/** An entry counts as ongoing for this long after its latest observation. */
+const ONGOING_MS = 2_500;
 
-/** What goes on for longer is told before it is over. */
-const LONG_MS = 60_000;
+/** An entry that lasts longer than this is logged before it ends. */
+const LOG_AFTER_MS = 60_000;
 
-/** The most entries of one type, and how long they stay. */
-const MOST = 50;
-const KEPT_MS = 12 * 3_600_000;
+/** These conditions are polled on every tick, so even a short break separates two incidents. */
+const POLLED: readonly Noticed["type"][] = ["Unreachable", "NoLeader", "Stalled", "Starved", "SlowApply"];
 
-/** What a journal is made of. */
+const MAX_ENTRIES_PER_TYPE = 50;
+const RETENTION_MS = 12 * 3_600_000;
+
+/** The dependencies of a journal. */
 export interface JournalParts {
   /** The clock of the node. */
   readonly clock: Pick<Clock, "now" | "date">;
-  /** Is told every entry once, when it is over; and before that if it takes long. */
+  /** Receives each entry when it ends, and also after a minute if it is still ongoing. */
   readonly tell: (observation: Observation) => void;
 }
 
-/** Something that may still go on. */
+/** An entry that has not ended yet. */
 interface Open {
   readonly noticed: Noticed;
   readonly from: number;
   readonly last: number;
-  readonly isTold: boolean;
+  readonly activeMs: number;
+  readonly isLogged: boolean;
 }
 
 /** The journal of one node. */
 export class Journal {
+  /** The node's election timeout and heartbeat interval, against which its observations are interpreted. */
+  timing?: { readonly electionMs: number; readonly heartbeatMs: number };
   readonly #parts: JournalParts;
   readonly #open = new Map<string, Open>();
   #closed: Observation[] = [];
   #since: number;
 
-  /** Nothing was noticed yet. */
+  /** Creates an empty journal. */
   constructor(parts: JournalParts) {
     this.#parts = parts;
     this.#since = dateOf(parts.clock);
   }
 
-  /** The date by the clock of the node, in milliseconds since 1970. */
+  /** The node's time, in Unix milliseconds. */
   get now(): number {
     return dateOf(this.#parts.clock);
   }
 
-  /** Since when everything that was noticed is in the journal, in milliseconds since 1970. */
+  /** The time since which the journal is complete, in Unix milliseconds. */
   get since(): number {
     return this.#since;
   }
 
-  /** Notes something that has just happened, or was over just now after `ms`. */
+  /** Records an event that has just ended after `ms` milliseconds. */
   add(noticed: Noticed, ms = 0): void {
     const to = dateOf(this.#parts.clock);
     this.#close({ ...noticed, from: to - Math.round(ms), to });
   }
 
-  /** Notes something that is so for `ms` now, and may have been noticed before. */
+  /** Records a condition that has held for `ms` milliseconds, extending its entry if there is one. */
   goesOn(noticed: Noticed, ms = 0): void {
     const subject = subjectOf(noticed);
     const last = dateOf(this.#parts.clock);
+    const open = this.#open.get(subject);
+    if (open !== undefined && POLLED.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
+      this.#end(subject, open);
+    }
     const before = this.#open.get(subject);
     this.#open.set(
       subject,
-      before === undefined
-        ? { noticed, from: last - Math.round(ms), last, isTold: false }
-        : { ...before, noticed: joined(before.noticed, noticed), last },
+      before === undefined ? { noticed, from: last - Math.round(ms), last, activeMs: ms, isLogged: false } : {
+        ...before,
+        noticed: mergeObservations(before.noticed, noticed),
+        last,
+        activeMs: before.activeMs + Math.min(ms, last - before.last),
+      },
     );
   }
 
-  /** To be called now and then: ends what was not noticed any more. */
+  /** Ends the entries that no longer repeat. Call on every tick. */
   tick(): void {
     if (this.#open.size === 0) return;
     const now = dateOf(this.#parts.clock);
     for (const [subject, open] of this.#open) {
-      const { from, isTold, last, noticed } = open;
-      if (now - last > PAUSE_MS) this.#end(subject, open);
-      else if (!isTold && now - from > LONG_MS) {
-        this.#open.set(subject, { ...open, isTold: true });
+      const { from, isLogged, last, noticed } = open;
+      if (now - last > END_AFTER_MS) this.#end(subject, open);
+      else if (!isLogged && now - from > LOG_AFTER_MS) {
+        this.#open.set(subject, { ...open, isLogged: true });
         this.#parts.tell({ ...noticed, from, to: null });
       }
     }
   }
 
-  /** The node stops: nothing goes on. */
+  /** Ends all entries when the node stops. */
   close(): void {
     for (const [subject, open] of this.#open) this.#end(subject, open);
   }
@@ -100,25 +111,26 @@ export class Journal {
   /** All entries, the oldest first. */
   observations(): readonly Observation[] {
     const now = dateOf(this.#parts.clock);
-    const open = [...this.#open.values()].map(({ from, last, noticed }): Observation => ({
+    const open = [...this.#open.values()].map(({ activeMs, from, last, noticed }): Observation => ({
       ...noticed,
+      ...activeMs > 0 && { activeMs },
       from,
-      to: now - last < MOMENT_MS ? null : last,
+      to: now - last < ONGOING_MS ? null : last,
     }));
     return [...this.#closed, ...open].sort((a, b) => a.from - b.from);
   }
 
-  #end(subject: string, { from, last, noticed }: Open): void {
+  #end(subject: string, { activeMs, from, last, noticed }: Open): void {
     this.#open.delete(subject);
-    this.#close({ ...noticed, from, to: last });
+    this.#close({ ...noticed, ...activeMs > 0 && { activeMs }, from, to: last });
   }
 
   #close(observation: Observation): void {
     this.#parts.tell(observation);
     this.#closed.push(observation);
-    const oldest = dateOf(this.#parts.clock) - KEPT_MS;
+    const oldest = dateOf(this.#parts.clock) - RETENTION_MS;
     const alike = this.#closed.filter(({ type }) => type === observation.type);
-    const tooMany = alike.length > MOST ? alike[0] : null;
+    const tooMany = alike.length > MAX_ENTRIES_PER_TYPE ? alike[0] : null;
     if (tooMany !== null) this.#since = Math.max(this.#since, tooMany.to ?? 0);
     this.#since = Math.max(this.#since, oldest);
     this.#closed = this.#closed.filter((kept) => kept !== tooMany && (kept.to ?? 0) >= oldest);

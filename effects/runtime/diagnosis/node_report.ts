@@ -1,5 +1,5 @@
 /**
- * What a node tells of the last hours: what it has noticed, and what is needed to compare that with the others.
+ * The body of `GET /diagnosis`: a node's observations, and the context needed to compare them with other nodes'.
  *
  * @module
  */
@@ -9,45 +9,55 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../core/entry.ts";
-import type { RaftNode } from "../node/raft_node.ts";
+import type { Journal } from "./journal.ts";
 import type { Address } from "../storage/storage.ts";
 import type { Observation } from "./observation.ts";
 
-/** A member, as another one sees it. */
+/** A member as the reporting node sees it. */
 export interface ReportedMember {
   readonly id: NodeId;
-  /** Whether the node that reports has a connection to it. */
   readonly connected: boolean;
-  /** By how much its clock is ahead of that of the node that reports, if that is known. */
+  readonly isLearner?: boolean;
+  /** How far its clock is ahead of the reporting node's, if known. */
   readonly clockAheadMs?: number;
-  /** Where HTTP clients reach it, if that is known. */
+  /** Its address for HTTP clients, if known. */
   readonly http?: Address;
 }
 
-/** The report of a node. */
 export interface NodeReport {
   readonly cluster: string;
   readonly id: NodeId;
-  /** When it reports, and since when it remembers, by its own clock, in milliseconds since 1970. */
+  /** The time of the report and the start of its history, in Unix milliseconds on the node's clock. */
   readonly at: number;
   readonly since: number;
-  /** The leader, as far as it is known. */
   readonly lead: NodeId | null;
+  readonly timing?: Journal["timing"];
   readonly members: readonly ReportedMember[];
-  /** What it has noticed, the oldest first. */
+  /** Oldest first. */
   readonly observations: readonly Observation[];
 }
 
-/** The report of `node`. */
-export function reportOf(node: Pick<RaftNode<never, never, never, never>, "journal" | "status">): NodeReport {
+/** The part of a running node that a report is built from. */
+interface ReportSource {
+  readonly journal: Journal;
+  status(): Pick<NodeReport, "cluster" | "id"> & {
+    readonly lead: O.Option<NodeId>;
+    readonly members:
+      readonly (ReportedMember & { readonly part: string; readonly clients?: Readonly<Record<string, Address>> })[];
+  };
+}
+
+export function reportOf(node: ReportSource): NodeReport {
   const { cluster, id, lead, members } = node.status();
   return {
     cluster,
     id,
     at: node.journal.now,
     since: node.journal.since,
+    timing: node.journal.timing,
     lead: O.toNullable(lead),
-    members: members.map(({ clients, clockAheadMs, connected, id }) => ({
+    members: members.map(({ clients, clockAheadMs, connected, id, part }) => ({
+      ...part === "learner" && { isLearner: true },
       id,
       connected,
       ...clockAheadMs === undefined ? {} : { clockAheadMs },
@@ -59,7 +69,7 @@ export function reportOf(node: Pick<RaftNode<never, never, never, never>, "journ
 
 const Member: t.Type<ReportedMember> = t.intersection([
   t.type({ id: t.number, connected: t.boolean }),
-  t.partial({ clockAheadMs: t.number, http: t.string }),
+  t.partial({ clockAheadMs: t.number, http: t.string, isLearner: t.boolean }),
 ]);
 
 const NumberOrNull = t.union([t.number, t.null]);
@@ -70,23 +80,27 @@ const Report = t.type({
   at: t.number,
   since: t.number,
   lead: NumberOrNull,
+  timing: t.union([t.type({ electionMs: t.number, heartbeatMs: t.number }), t.undefined]),
   members: t.array(Member),
   observations: t.array(t.unknown),
 });
 
-const Moment = t.type({ from: t.number, to: NumberOrNull });
+const Times = t.intersection([t.type({ from: t.number, to: NumberOrNull }), t.partial({ activeMs: t.number })]);
 
 const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<Observation, { type: T }>, "type">> } = {
-  StoodStill: t.intersection([Moment, t.type({ leader: t.boolean })]),
-  SlowDisk: t.intersection([Moment, t.type({ leader: t.boolean, slowestMs: t.number })]),
-  Stalled: t.intersection([Moment, t.type({ longestMs: t.number })]),
+  StoodStill: t.intersection([Times, t.type({ leader: t.boolean })]),
+  Starved: t.intersection([Times, t.type({ times: t.number })]),
+  SlowApply: Times,
+  Alert: t.intersection([Times, t.type({ peer: t.number, what: t.string })]),
+  SlowDisk: t.intersection([Times, t.type({ leader: t.boolean, slowestMs: t.number })]),
+  Stalled: t.intersection([Times, t.type({ longestMs: t.number })]),
   FailedRequests: t.intersection([
-    Moment,
+    Times,
     t.type({ refused: t.record(t.string, t.number), undecided: t.number, index: NumberOrNull }),
   ]),
-  NoLeader: t.intersection([Moment, t.type({ before: NumberOrNull })]),
+  NoLeader: t.intersection([Times, t.type({ before: NumberOrNull })]),
   Elected: t.intersection([
-    Moment,
+    Times,
     t.type({
       leader: t.number,
       term: t.number,
@@ -94,24 +108,28 @@ const OBSERVATIONS: { readonly [T in Observation["type"]]: t.Type<Omit<Extract<O
       handedOver: t.union([t.boolean, t.null]),
     }),
   ]),
-  Stopped: t.intersection([Moment, t.type({ why: t.string })]),
+  Stopped: t.intersection([Times, t.type({ why: t.string })]),
   Started: t.intersection([
-    Moment,
+    Times,
     t.type({ start: t.number, crashes: t.readonlyArray(t.number) }),
   ]),
-  Unreachable: t.intersection([Moment, t.type({ peer: t.number, connected: t.boolean })]),
-  PeerStarted: t.intersection([Moment, t.type({ peer: t.number, start: t.number })]),
-  OldData: t.intersection([Moment, t.type({ peer: t.number })]),
-  SlowPeer: t.intersection([Moment, t.type({ peer: t.number, roundTripMs: t.number })]),
-  Behind: t.intersection([Moment, t.type({ peer: t.number, entries: t.number })]),
-  ClockDiffers: t.intersection([Moment, t.type({ peer: t.number, aheadMs: t.number })]),
+  Unreachable: t.intersection([
+    Times,
+    t.type({ peer: t.number, connected: t.boolean }),
+    t.partial({ refusal: t.string }),
+  ]),
+  PeerStarted: t.intersection([Times, t.type({ peer: t.number, start: t.number })]),
+  OldData: t.intersection([Times, t.type({ peer: t.number })]),
+  SlowPeer: t.intersection([Times, t.type({ peer: t.number, roundTripMs: t.number })]),
+  Behind: t.intersection([Times, t.type({ peer: t.number, entries: t.number })]),
+  ClockDiffers: t.intersection([Times, t.type({ peer: t.number, aheadMs: t.number })]),
 };
 
-/** The report in an answer of a node. What a later version notices, and this one does not know, is left out. */
+/** Decodes a report, skipping kinds of observation that only later versions know. */
 export function decodeReport(answer: unknown): Either<string, NodeReport> {
   return pipe(
     Report.decode(answer),
-    E.bimap(() => "it is no report of a node", (report) => ({
+    E.bimap(() => "not a node report", (report) => ({
       ...report,
       observations: report.observations.filter(isObservation),
     })),

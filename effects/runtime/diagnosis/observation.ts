@@ -1,24 +1,30 @@
 /**
- * What a node notices by itself: about its process, its disk, its clients, and the other members as it sees them. What has
- * happened to the cluster follows from what all nodes have noticed (`diagnose.ts`).
+ * A node's observations of its process, disk, clients and peers.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import type { Cause } from "../findings/finding.ts";
 
-/** What a node can notice. */
+/** The kinds of observation. */
 export type Noticed =
-  /** Its process did nothing. */
+  /** The process did not run for a while. */
   | { readonly type: "StoodStill"; readonly leader: boolean }
-  /** Its disk took long to store what it wrote. */
+  /** Ticks came late, `times` times: the process was busy or short of CPU. */
+  | { readonly type: "Starved"; readonly times: number }
+  /** The state machine did not apply entries that were committed and durable. */
+  | { readonly type: "SlowApply" }
+  /** A self-explanatory problem of the member `peer`, which may be this node. */
+  | { readonly type: "Alert"; readonly peer: NodeId; readonly what: string }
+  /** An fsync was slow. */
   | { readonly type: "SlowDisk"; readonly leader: boolean; readonly slowestMs: number }
-  /** Commands of its clients waited, and none was committed; `longestMs` without a break. */
+  /** Writes were slow. `longestMs` is the longest single wait. */
   | { readonly type: "Stalled"; readonly longestMs: number }
-  /** Requests of its clients that it refused, or whose outcome it does not know, although nothing was wrong with them. */
+  /** Valid requests were rejected or had an unknown outcome. */
   | FailedRequests
-  /** It knew no leader; `before` was the last one. */
+  /** The node knew no leader. `before` is the previous one. */
   | { readonly type: "NoLeader"; readonly before: NodeId | null }
-  /** A node began to lead in the place of `before`. Whether that has handed over to it only the new leader knows. */
+  /** A new leader replaced `before`. Only the new leader knows whether that was a transfer. */
   | {
     readonly type: "Elected";
     readonly leader: NodeId;
@@ -26,52 +32,53 @@ export type Noticed =
     readonly before: NodeId | null;
     readonly handedOver: boolean | null;
   }
-  /** It could not go on. */
+  /** The node stopped because of an error. */
   | { readonly type: "Stopped"; readonly why: string }
-  /**
-   * It has begun to run for the nth time, after it had been stopped, if it knows since when; `crashes` are those of its last starts
-   * before which it had not stopped in order.
-   */
+  /** The node restarted. `start` counts its starts, and `crashes` lists the recent ones that followed a crash. */
   | { readonly type: "Started"; readonly start: number; readonly crashes: readonly number[] }
-  /** It hears nothing from a member that would speak all the time, or is not even `connected` to it. */
-  | { readonly type: "Unreachable"; readonly peer: NodeId; readonly connected: boolean }
-  /** A member has begun to run for the nth time. */
+  /** A peer is disconnected or sends no heartbeat traffic. `refusal` is the reason if TLS or the handshake failed. */
+  | { readonly type: "Unreachable"; readonly peer: NodeId; readonly connected: boolean; readonly refusal?: string }
+  /** A peer restarted. `start` counts its starts. */
   | { readonly type: "PeerStarted"; readonly peer: NodeId; readonly start: number }
-  /** It refuses a member whose data is older than it was. */
+  /** A peer was refused because its data directory was rolled back. */
   | { readonly type: "OldData"; readonly peer: NodeId }
-  /** It takes long until a member answers, again and again. */
+  /** The round trip to a peer is persistently slow. */
   | { readonly type: "SlowPeer"; readonly peer: NodeId; readonly roundTripMs: number }
-  /** As the leader: a connected member lacks entries that were committed a while ago. */
+  /** The leader sees a member that lacks entries committed long ago. */
   | { readonly type: "Behind"; readonly peer: NodeId; readonly entries: number }
-  /** The clock of a member is ahead of its own, or behind it. */
+  /** A peer's clock is ahead of this node's (behind, if negative). */
   | { readonly type: "ClockDiffers"; readonly peer: NodeId; readonly aheadMs: number };
 
 /** Requests that have failed. */
 export interface FailedRequests {
   /** The kind of observation. */
   readonly type: "FailedRequests";
-  /** How many were refused, by the reason. They have no effect. */
+  /** The number of rejected requests per reason. They were not applied. */
   readonly refused: Readonly<Record<string, number>>;
-  /** How many may have an effect: they timed out, or nobody knows what became of them. */
+  /** The number of requests that timed out or have an unknown outcome. */
   readonly undecided: number;
-  /** Where the last one of these is in the log, if that is known. */
+  /** The log index of the last undecided request, if known. */
   readonly index: number | null;
 }
 
-/** Something that a node has noticed, from when to when by its own clock: milliseconds since 1970. */
+/** An observation and its time span, in Unix milliseconds on the node's clock. */
 export type Observation = Noticed & {
   readonly from: number;
-  /** Null if it still goes on. */
+  /** Null while it is ongoing. */
   readonly to: number | null;
+  /** For repeated delays, their total duration in milliseconds. */
+  readonly activeMs?: number;
 };
 
-/** What is the same thing if it is noticed again: of the same type, about the same member. */
+/** Observations with the same subject are merged when they repeat. */
 export function subjectOf(noticed: Noticed): string {
+  if (noticed.type === "Alert") return `${noticed.peer} ${noticed.what}`;
   return "peer" in noticed ? `${noticed.type} ${noticed.peer}` : noticed.type;
 }
 
-/** What `earlier` and `later`, which are about the same, are together. */
-export function joined(earlier: Noticed, later: Noticed): Noticed {
+/** Merges two observations with the same subject. */
+export function mergeObservations(earlier: Noticed, later: Noticed): Noticed {
+  if (earlier.type === "Starved" && later.type === "Starved") return { ...later, times: earlier.times + later.times };
   if (earlier.type === "SlowDisk" && later.type === "SlowDisk") {
     return { ...later, leader: earlier.leader, slowestMs: Math.max(earlier.slowestMs, later.slowestMs) };
   }
@@ -85,7 +92,7 @@ export function joined(earlier: Noticed, later: Noticed): Noticed {
     return { ...later, roundTripMs: Math.max(earlier.roundTripMs, later.roundTripMs) };
   }
   if (earlier.type === "Unreachable" && later.type === "Unreachable") {
-    return { ...later, connected: earlier.connected && later.connected };
+    return { ...earlier, ...later, connected: earlier.connected && later.connected };
   }
   if (earlier.type === "FailedRequests" && later.type === "FailedRequests") {
     const refused = { ...earlier.refused };
@@ -94,4 +101,22 @@ export function joined(earlier: Noticed, later: Noticed): Noticed {
     return { ...later, refused, undecided, index: later.index ?? earlier.index };
   }
   return later;
+}
+
+const OVERLOAD_REASONS: ReadonlySet<string> = new Set(["Overloaded", "UncommittedSizeExceeded", "TooManyKeys"]);
+
+/** The fault that an observation shows without any other node's view, or null. */
+export function localCause(node: NodeId, noticed: Noticed): Cause | null {
+  if (noticed.type === "StoodStill") return { type: "StoodStill", node, leader: noticed.leader };
+  if (noticed.type === "SlowDisk") {
+    return { type: "SlowDisk", node, leader: noticed.leader, slowestMs: noticed.slowestMs };
+  }
+  if (noticed.type !== "FailedRequests") return null;
+  const { index, undecided } = noticed;
+  const reasons = Object.entries(noticed.refused).sort(([, a], [, b]) => b - a);
+  const refused = reasons.reduce((sum, [, count]) => sum + count, 0);
+  const why = reasons.at(0)?.[0] ?? null;
+  return why !== null && OVERLOAD_REASONS.has(why) && undecided === 0
+    ? { type: "Overload", node, refused, slowestMs: null }
+    : { type: "FailedRequests", node, refused, why, undecided, index };
 }

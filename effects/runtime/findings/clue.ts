@@ -1,23 +1,21 @@
 /**
- * What an error tells a client of the request that failed, so that whoever looks for the cause knows where to begin: which node
- * said it, when, and at which index of the log the command is, if it is in one.
+ * The location that a client error carries for `explain --client-error`: node, time and log index.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 
-/** Where the cause can be looked for. */
 export interface Clue {
-  /** The node that has answered. */
+  /** The node that returned the error. */
   readonly node: NodeId;
-  /** Where the command was appended, if that is known. */
+  /** The command's log index, if known. */
   readonly index?: number;
-  /** When the node has answered, in milliseconds since 1970. */
+  /** The time of the error, in Unix milliseconds. */
   readonly at: number;
 }
 
 /**
- * A clue as errors have it.
+ * Formats a clue for an error message.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -32,7 +30,7 @@ export function clueInWords({ at, index, node }: Clue): string {
   return `node ${node}, ${index === undefined ? "" : `index ${index}, `}${new Date(at).toISOString()}`;
 }
 
-/** What is found of a clue in an error as a client has it: in the words of `clueInWords`, or as members of a JSON object. */
+/** Extracts a clue from an error message or a JSON error body. */
 export function clueIn(error: string): Partial<Clue> {
   // The sentence before may name nodes, too.
   const last = (pattern: RegExp): string | undefined => [...error.matchAll(pattern)].at(-1)?.[1];

@@ -1,5 +1,5 @@
 /**
- * Whom a cause concerns: it is shown on their lanes, and their logs are looked at.
+ * Selects the nodes whose lanes and logs belong to a finding.
  *
  * @module
  */
@@ -10,6 +10,7 @@ import type { Cause } from "./finding.ts";
 export function nodesOf(cause: Cause): readonly NodeId[] {
   switch (cause.type) {
     case "Cut":
+    case "LockedOut":
     case "LostMessages":
     case "SlowMessages":
       return [...cause.senders, ...cause.receivers];

@@ -1,5 +1,5 @@
 /**
- * A finding as one or two sentences: what happened, from when to when, and what came of it.
+ * Formats findings: the symptom first, then the cause.
  *
  * @module
  */
@@ -7,19 +7,44 @@ import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../words.ts";
 import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
 
-/** From here on a time is a date, and not one since the first step. */
+/** Larger times are Unix times; smaller ones count from the first step. */
 const EPOCH_TIMES = 1e11;
 
-/** `Leader 2 stood still from 00:46:16.1 to 00:46:20.2 (4.0 s). Node 1 was elected at 00:46:18.4; writes waited 2.3 s.` */
-export function describeFinding({ cause, effects, from, to }: Finding): string {
+/**
+ * `Writes waited up to 2.3 s. Leader 2 stalled from 00:46:16.1 to 00:46:20.2 (4.0 s). Node 1 was elected at
+ * 00:46:18.4.`
+ */
+export function describeFinding(finding: Finding): string {
+  const { cause, effects } = finding;
+  const isElection = ({ type }: Consequence): boolean => type === "Elected" || type === "ElectedOften";
+  const sentence = (parts: readonly Consequence[]): readonly string[] =>
+    parts.length === 0 ? [] : [`${capital(parts.map(describeConsequence).join("; "))}.`];
+  return [
+    ...sentence(effects.filter((effect) => !isElection(effect))),
+    describeFault(finding),
+    ...UNEXPLAINED.includes(cause.type) && !("isExplained" in cause) ? ["Cause unknown."] : [],
+    ...sentence(effects.filter(isElection)),
+  ].join(" ");
+}
+
+/** These kinds become findings of their own only if no fault accounts for them. */
+const UNEXPLAINED: readonly Cause["type"][] = [
+  "WritesWaited",
+  "FailedRequests",
+  "NoLeader",
+  "LeaderChanged",
+  "Behind",
+  "Unheard",
+];
+
+/** One sentence that says what happened and when. */
+export function describeFault({ cause, from, to }: Omit<Finding, "effects">): string {
   const extent = to === null
     ? `since ${timeInWords(from)}`
     : to === from
     ? `at ${timeInWords(from)}`
     : `from ${timeInWords(from)} to ${timeInWords(to)} (${durationInWords(to - from)})`;
-  const what = `${describeCause(cause)} ${extent}${detailsOf(cause)}.`;
-  if (effects.length === 0) return what;
-  return `${what} ${capital(effects.map(describeConsequence).join("; "))}.`;
+  return `${describeCause(cause)} ${extent}${detailsOf(cause)}.`;
 }
 
 /** A time of day, `00:46:16.1`, or seconds since the first step, `12.3 s`. */
@@ -38,13 +63,13 @@ export function durationInWords(ms: number): string {
 function describeCause(cause: Cause): string {
   switch (cause.type) {
     case "StoodStill":
-      return `${nodeOrLeader(cause)} stood still${timesOf(cause)}`;
+      return `${nodeOrLeader(cause)} stalled${timesOf(cause)}`;
     case "SlowDisk":
       return `The disk of ${cause.leader ? "leader" : "node"} ${cause.node} was slow`;
     case "Cut":
       return cause.bothWays
-        ? `The network ${ways(cause)} was cut`
-        : `Nothing from ${nodesInWords(cause.senders)} reached ${nodesInWords(cause.receivers)}`;
+        ? `Connectivity ${ways(cause)} was lost`
+        : `No message from ${nodesInWords(cause.senders)} reached ${nodesInWords(cause.receivers)}`;
     case "LostMessages":
       return `${cause.lost} of ${cause.of} messages ${ways(cause)} were lost`;
     case "SlowMessages":
@@ -65,19 +90,29 @@ function describeCause(cause: Cause): string {
     case "Restarted":
       return `${capital(nodesInWords(cause.nodes))} ${
         cause.nodes.length === 1 ? "was" : "were"
-      } shut down in order and restarted`;
+      } shut down gracefully and started again`;
     case "Down":
       return `${nodeOrLeader(cause)} was down`;
     case "HandedOver":
-      return `Leader ${cause.from} handed over to node ${cause.to}`;
+      return `Leader ${cause.from} transferred leadership to node ${cause.to}`;
     case "Overload":
       return `Node ${cause.node} was overloaded`;
     case "FailedRequests":
       return `Requests to node ${cause.node} failed`;
     case "WritesWaited":
-      return `Writes through node ${cause.node} waited`;
+      return `Writes through node ${cause.node} were slow`;
     case "NoLeader":
-      return "No node led";
+      return "The cluster had no leader";
+    case "LeaderChanged":
+      return `Node ${cause.node} became leader of term ${cause.term}`;
+    case "LockedOut":
+      return cause.senders.length < cause.receivers.length
+        ? `${capital(nodesInWords(cause.receivers))} locked out ${nodesInWords(cause.senders)}`
+        : `Connections ${ways(cause)} were refused`;
+    case "SlowApply":
+      return `The state machine of node ${cause.node} was busy or hung`;
+    case "Alert":
+      return `Node ${cause.node} had a problem`;
     case "Behind":
       return `Node ${cause.node} did not catch up`;
     case "ClockDiffers":
@@ -93,19 +128,25 @@ function timesOf({ times }: { readonly times?: number }): string {
   return times === undefined ? "" : ` ${times} times`;
 }
 
-/** What belongs behind the times. */
+/** The details that follow the times. */
 function detailsOf(cause: Cause): string {
   switch (cause.type) {
     case "SlowDisk":
-      return `: a write took up to ${durationInWords(cause.slowestMs)}`;
+      return `: an fsync took up to ${durationInWords(cause.slowestMs)}`;
     case "SlowMessages":
       return `: up to ${durationInWords(cause.slowestMs)}`;
+    case "WritesWaited":
+      return cause.slowestMs === undefined ? "" : `: writes took up to ${durationInWords(cause.slowestMs)}`;
+    case "StoodStill":
+      return cause.times === undefined ? "" : ": its process was busy, paused or short of CPU";
+    case "LockedOut":
+      return `: ${cause.reason.replace(/\.$/, "")}`;
     case "Overload":
       return cause.refused === 0 ? "" : `: it refused ${cause.refused} requests`;
     case "FailedRequests":
-      return `: ${fateOf(cause)}`;
+      return `: ${describeFailures(cause)}`;
     case "Unheard":
-      return cause.isRecorded ? "" : `: what it did is not known, as its recording is not here`;
+      return cause.isRecorded ? "" : `: its recording is missing`;
     case "LostData":
       return cause.entries === 0 ? "" : `: ${cause.entries} entries that it had stored were missing`;
     case "Behind":
@@ -114,6 +155,7 @@ function detailsOf(cause: Cause): string {
       return `: ${cause.from === undefined ? "it" : `that of node ${cause.node}`} is ${
         durationInWords(Math.abs(cause.byMs))
       } ${cause.byMs > 0 ? "ahead" : "behind"}`;
+    case "Alert":
     case "Refused":
       return `: ${cause.what}`;
     case "Crashed":
@@ -123,16 +165,18 @@ function detailsOf(cause: Cause): string {
   }
 }
 
-/** What became of requests: `12 were not executed (NoLeader), 2 perhaps (the last at index 812)`. */
-function fateOf({ index, refused, undecided, why }: Extract<Cause, { readonly type: "FailedRequests" }>): string {
-  const certain = `${refused} ${refused === 1 ? "was" : "were"} not executed${why === null ? "" : ` (${why})`}`;
-  if (undecided === 0) return certain;
-  const open = `${undecided} perhaps${
-    index === null ? "" : ` (${undecided === 1 ? "" : "the last "}at index ${index})`
-  }`;
-  return refused === 0
-    ? open.replace("perhaps", `${undecided === 1 ? "was" : "were"} perhaps executed`)
-    : `${certain}, ${open}`;
+function describeFailures(
+  { refused, undecided, why = null, index = null }: {
+    refused: number;
+    undecided: number;
+    why?: string | null;
+    index?: number | null;
+  },
+): string {
+  return [
+    ...refused === 0 ? [] : [`${refused} rejected${why === null ? "" : ` (${why})`}`],
+    ...undecided === 0 ? [] : [`${undecided} with unknown outcome${index === null ? "" : ` (last at index ${index})`}`],
+  ].join(", ");
 }
 
 function describeConsequence(effect: Consequence): string {
@@ -142,19 +186,14 @@ function describeConsequence(effect: Consequence): string {
     case "ElectedOften":
       return `${effect.count} leaders were elected, the last one, node ${effect.node}, at ${timeInWords(effect.at)}`;
     case "WritesWaited":
-      return `writes waited ${durationInWords(effect.ms)}`;
-    case "RequestsFailed": {
-      const { refused, undecided } = effect;
-      if (refused === 0) return `${requestsWere(undecided)} perhaps executed`;
-      return `${requestsWere(refused)} not executed${undecided === 0 ? "" : `, and ${undecided} perhaps`}`;
-    }
+      return `writes waited up to ${durationInWords(effect.ms)}`;
+    case "NoQuorum":
+      return `no quorum: ${nodesInWords(effect.unavailable)} unavailable`;
+    case "RequestsFailed":
+      return `requests failed: ${describeFailures(effect)}`;
     case "WritesReplaced":
-      return `${effect.count} writes were replaced by others and have no effect`;
+      return `${effect.count} writes were overwritten by a new leader`;
   }
-}
-
-function requestsWere(count: number): string {
-  return count === 1 ? "1 request was" : `${count} requests were`;
 }
 
 function nodeOrLeader({ leader, node }: { readonly leader: boolean; readonly node: NodeId }): string {

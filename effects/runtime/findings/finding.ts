@@ -1,46 +1,45 @@
 /**
- * What happened to a cluster, as somebody has to hear it at night: when, for how long, which node, why, and what came of it.
- * Recordings, a running node and the viewer tell it in the same words.
+ * The result of a diagnosis, shared by `doctor`, `explain` and the viewer.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 
-/** One thing that happened. */
+/** One incident. */
 export interface Finding {
-  /** What happened, and to whom. */
+  /** The fault, or the symptom if no cause was found. */
   readonly cause: Cause;
-  /** When it began, in milliseconds since 1970, or since the first step if nobody recorded the time of day. */
+  /** The start, in Unix milliseconds, or in milliseconds since the first step if the recording has no dates. */
   readonly from: number;
-  /** When it ended; the same as `from` for a moment, and null if it still goes on. */
+  /** The end: equal to `from` for an instant, null while ongoing. */
   readonly to: number | null;
-  /** What came of it, in order. */
+  /** The consequences of the fault. */
   readonly effects: readonly Consequence[];
 }
 
-/** Ways between nodes: from the senders to the receivers, and with `bothWays` also back. */
+/** The network links from `senders` to `receivers`. */
 export interface Ways {
-  /** From whom. */
+  /** The sending nodes. */
   readonly senders: readonly NodeId[];
-  /** None if it is about the ways among the senders. */
+  /** The receiving nodes. Empty if the links are among the senders. */
   readonly receivers: readonly NodeId[];
-  /** Whether it is about the way back, too. */
+  /** Whether the reverse direction is affected too. */
   readonly bothWays: boolean;
 }
 
-/** What can happen to a cluster. Each is told in its own words by `describe_finding.ts`. */
+/** The kinds of incident. */
 export type Cause =
-  /** A process did nothing: it was paused, or its machine was, or it was busy with one thing. */
+  /** A process stalled: it was paused, busy or short of CPU. */
   | { readonly type: "StoodStill"; readonly node: NodeId; readonly leader: boolean; readonly times?: number }
-  /** A disk took long to store what a node wrote. */
+  /** Fsyncs were slow. */
   | { readonly type: "SlowDisk"; readonly node: NodeId; readonly leader: boolean; readonly slowestMs: number }
-  /** Nothing arrived on these ways. */
+  /** No message arrived on these links. */
   | { readonly type: "Cut" } & Ways
   /** Some messages were lost between nodes that otherwise heard each other. */
   | { readonly type: "LostMessages"; readonly lost: number; readonly of: number } & Ways
-  /** Messages took long. */
+  /** Messages were delayed. */
   | { readonly type: "SlowMessages"; readonly slowestMs: number } & Ways
-  /** Nothing was heard of a node; why is not known. With `isRecorded`, its recording shows that it ran. */
+  /** A node was silent for an unknown reason. `isRecorded` is false if its recording is missing. */
   | {
     readonly type: "Unheard";
     readonly node: NodeId;
@@ -51,7 +50,7 @@ export type Cause =
   }
   /** A node was started without some of what it had stored. */
   | { readonly type: "LostData"; readonly node: NodeId; readonly entries: number }
-  /** A node ended without a word, and was started again; at the same time as `others`. */
+  /** A node crashed and was restarted, at the same time as `others`. */
   | {
     readonly type: "Crashed";
     readonly node: NodeId;
@@ -59,45 +58,55 @@ export type Cause =
     readonly times: number;
     readonly others?: readonly NodeId[];
   }
-  /** Nodes were shut down in order and started again, one after the other. */
+  /** Nodes were shut down gracefully and restarted. */
   | { readonly type: "Restarted"; readonly nodes: readonly NodeId[] }
-  /** A node is down, and stays down. */
+  /** A node was not running. */
   | { readonly type: "Down"; readonly node: NodeId; readonly leader: boolean }
-  /** The leader gave its office away because its host asked it to. */
+  /** The leader transferred leadership. */
   | { readonly type: "HandedOver"; readonly from: NodeId; readonly to: NodeId }
-  /** More was asked of a node than it could do. */
+  /** A node received more requests than it could handle. */
   | { readonly type: "Overload"; readonly node: NodeId; readonly refused: number; readonly slowestMs: number | null }
-  /** Requests of clients with which nothing was wrong. */
+  /** Valid requests failed. */
   | {
     readonly type: "FailedRequests";
     readonly node: NodeId;
-    /** How many certainly have no effect, and the reason of most of them. */
+    /** The number of rejected requests, and the most frequent reason. */
     readonly refused: number;
     readonly why: string | null;
-    /** How many may have an effect, and where the last of them is in the log, if that is known. */
+    /** The number of requests with an unknown outcome, and the log index of the last one if known. */
     readonly undecided: number;
     readonly index: number | null;
   }
-  /** Nothing that clients wrote through a node was committed, and no node knows why. */
-  | { readonly type: "WritesWaited"; readonly node: NodeId }
-  /** Nobody led. */
-  | { readonly type: "NoLeader" }
+  /** Writes through a node were slow. */
+  | { readonly type: "WritesWaited"; readonly node: NodeId; readonly slowestMs?: number }
+  /** The cluster had no leader. With `isExplained`, another finding names the cause. */
+  | { readonly type: "NoLeader"; readonly isExplained?: boolean }
+  /** An election that no known fault accounts for. */
+  | { readonly type: "LeaderChanged"; readonly node: NodeId; readonly term: number }
+  /** TLS or the handshake failed on these links. */
+  | { readonly type: "LockedOut"; readonly reason: string } & Ways
+  /** A state machine did not keep up with the committed entries. */
+  | { readonly type: "SlowApply"; readonly node: NodeId }
+  /** A self-explanatory problem, such as a misconfiguration or a differing replica. */
+  | { readonly type: "Alert"; readonly node: NodeId; readonly what: string }
   /** A member does not catch up with the leader. */
   | { readonly type: "Behind"; readonly node: NodeId; readonly entries: number }
-  /** The clock of a node differs from that of the others; or only from that of the node `from`, and one of the two is wrong. */
+  /** A node's clock differs from the others. With `from`, it differs only from that node's, and either may be wrong. */
   | { readonly type: "ClockDiffers"; readonly node: NodeId; readonly byMs: number; readonly from?: NodeId }
-  /** A node was given something that no correct host or peer gives it, or that its state machine cannot apply. */
+  /** A node rejected an invalid input, or stopped because of an error. */
   | { readonly type: "Refused"; readonly node: NodeId; readonly what: string; readonly stopped: boolean };
 
-/** What can come of it. */
+/** The kinds of consequence. */
 export type Consequence =
+  /** Too many voters were unavailable at once. */
+  | { readonly type: "NoQuorum"; readonly unavailable: readonly NodeId[] }
   /** Another node was elected. */
   | { readonly type: "Elected"; readonly node: NodeId; readonly term: number; readonly at: number }
-  /** So many other nodes were elected, one after the other; the last one was `node`. */
+  /** There were `count` elections, the last won by `node`. */
   | { readonly type: "ElectedOften"; readonly count: number; readonly node: NodeId; readonly at: number }
-  /** No write was committed for so long. */
+  /** The slowest write took `ms`. */
   | { readonly type: "WritesWaited"; readonly ms: number }
-  /** Requests of clients were not executed, or only perhaps. */
+  /** Requests were rejected or had an unknown outcome. */
   | { readonly type: "RequestsFailed"; readonly refused: number; readonly undecided: number }
-  /** So many writes were replaced by others, and have no effect. */
+  /** Uncommitted writes were overwritten by a new leader. */
   | { readonly type: "WritesReplaced"; readonly count: number };

@@ -10,6 +10,7 @@ import type { Leader } from "../../../core/node.ts";
 import type { RoleChanged } from "../../../core/outbox.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
+import { THRESHOLDS } from "../diagnosis/thresholds.ts";
 import { startsIn } from "../transport/session_name.ts";
 import type { OpenTransport } from "../transport/transport.ts";
 import type { Engine } from "./engine.ts";
@@ -32,11 +33,7 @@ export interface SelfWatchParts {
 /** The grace period after startup in which absent members are not reported, since nodes start one by one. */
 const START_MS = 10_000;
 
-/** The smallest clock offset that is reported. */
-const CLOCK_MS = 1_000;
-
-/** A member is lagging if it lacks entries committed this many seconds ago. */
-const BEHIND_S = 10;
+const BEHIND_S = THRESHOLDS.lagMs / 1_000;
 
 export class SelfWatch {
   readonly #parts: SelfWatchParts;
@@ -56,11 +53,20 @@ export class SelfWatch {
   /** The commit index in each of the last seconds, oldest first. */
   #commits: readonly number[] = [];
   #secondAt = 0;
+  readonly #tickMs: number;
+  /** One entry whose latency is being measured, and when it was seen in the log. */
+  #probe = { index: 0, at: 0 };
+  /** When the state machine last made progress or had nothing to apply. */
+  #appliedAt: number;
 
   constructor(parts: SelfWatchParts) {
     this.#parts = parts;
     this.#began = this.#listensSince = this.#tickAt = parts.clock.now();
     this.#progress = { applied: parts.applied(), at: this.#began };
+    this.#appliedAt = this.#began;
+    const { electionMs, engine: { node: { options } }, journal } = parts;
+    this.#tickMs = electionMs / options.electionTick;
+    journal.timing = { electionMs, heartbeatMs: this.#tickMs * options.heartbeatTick };
   }
 
   roleChanged({ lead, reason, term, to }: RoleChanged): void {
@@ -97,52 +103,66 @@ export class SelfWatch {
   tick(): void {
     const { clock, electionMs, engine: { node }, journal } = this.#parts;
     const now = clock.now();
-    if (now - this.#tickAt > electionMs / 2) this.#listensSince = now; // this process was paused
+    const gapMs = now - this.#tickAt;
+    // A node that was paused itself cannot blame its peers or its state machine for that time.
+    if (gapMs > electionMs / 2) this.#listensSince = this.#appliedAt = now;
+    else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs) journal.goesOn({ type: "Starved", times: 1 }, gapMs);
     this.#tickAt = now;
     const isStarting = now - this.#began < START_MS;
     if (O.isNone(leaderOf(node)) && (this.#leader !== null || !isStarting)) {
       journal.goesOn({ type: "NoLeader", before: this.#leader });
     }
-    this.#lookForStall(now);
-    this.#lookForPeers(now, isStarting);
+    this.#checkStall(now);
+    this.#checkPeers(now, isStarting);
     if (now - this.#secondAt < 1_000) return;
     this.#secondAt = now;
     this.#commits = node.role === "leader" ? [...this.#commits, node.commit].slice(-BEHIND_S) : [];
-    if (node.role === "leader" && this.#commits.length === BEHIND_S) this.#lookForLaggards(node);
+    if (node.role === "leader" && this.#commits.length === BEHIND_S) this.#checkLaggards(node);
   }
 
-  #lookForPeers(now: number, isStarting: boolean): void {
+  #checkPeers(now: number, isStarting: boolean): void {
     const { clockAheadMs, electionMs, engine: { node }, journal, roundTripMs: tripTo, transport } = this.#parts;
     const counters = transport()?.counters();
     for (const peer of node.configuration.members) {
       if (peer === node.id) continue;
-      const { connected = false, received = 0 } = counters?.get(peer) ?? {};
+      const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
       const before = this.#heard.get(peer);
       if (connected && received !== before?.received) this.#heard.set(peer, { received, at: now });
       // Only a leader and its followers exchange heartbeats, so silence between followers is normal.
       const speaks = node.role === "leader" || (O.isSome(node.lead) && node.lead.value === peer);
       const silentMs = now - Math.max(before?.at ?? now, speaks ? this.#listensSince : 0);
       if (connected ? speaks && silentMs >= electionMs : before !== undefined || !isStarting) {
-        journal.goesOn({ type: "Unreachable", peer, connected }, speaks ? silentMs : 0);
+        journal.goesOn(
+          { type: "Unreachable", peer, connected, ...refusal !== undefined && { refusal } },
+          speaks ? silentMs : 0,
+        );
       }
       const roundTripMs = tripTo(peer) ?? 0;
-      if (connected && roundTripMs > electionMs / 4) journal.goesOn({ type: "SlowPeer", peer, roundTripMs });
+      if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs) {
+        journal.goesOn({ type: "SlowPeer", peer, roundTripMs });
+      }
       const aheadMs = clockAheadMs(peer);
-      if (aheadMs !== undefined && Math.abs(aheadMs) >= CLOCK_MS) {
+      if (aheadMs !== undefined && Math.abs(aheadMs) >= THRESHOLDS.clockOffsetMs) {
         journal.goesOn({ type: "ClockDiffers", peer, aheadMs });
       }
     }
   }
 
-  #lookForStall(now: number): void {
-    const { applied, electionMs, journal, waiting } = this.#parts;
+  #checkStall(now: number): void {
+    const { applied, engine: { node }, journal, waiting } = this.#parts;
     const index = applied();
+    if (index !== this.#progress.applied || index >= Math.min(node.commit, node.stable)) this.#appliedAt = now;
+    if (now - this.#appliedAt >= THRESHOLDS.totalDelayMs) journal.goesOn({ type: "SlowApply" }, now - this.#appliedAt);
     if (waiting() === 0 || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
-    const ms = now - this.#progress.at;
-    if (ms > electionMs / 2) journal.goesOn({ type: "Stalled", longestMs: ms }, ms);
+    // Pipelined writes can all be slow while the log advances steadily, so one entry is followed as well.
+    if (waiting() === 0 || index >= this.#probe.index || node.log.last.index < this.#probe.index) {
+      this.#probe = { index: node.log.last.index, at: now };
+    }
+    const ms = now - Math.min(this.#progress.at, this.#probe.at);
+    if (ms >= THRESHOLDS.slowWriteMs) journal.goesOn({ type: "Stalled", longestMs: ms }, ms);
   }
 
-  #lookForLaggards({ commit, configuration, id, own }: Leader): void {
+  #checkLaggards({ commit, configuration, id, own }: Leader): void {
     configuration.members.forEach((peer, position) => {
       const { match } = own.progress[position];
       if (peer === id || match >= this.#commits[0] || !this.#heard.has(peer)) return;

@@ -133,6 +133,8 @@ export interface OpenTransport {
 
 /** What a transport counts for each peer. */
 export interface PeerCounters {
+  /** Why the peer is disconnected, if TLS or the handshake failed. */
+  readonly refusal?: string;
   /** Whether messages to the peer have a connection now. */
   readonly connected: boolean;
   /** Messages that were written. */

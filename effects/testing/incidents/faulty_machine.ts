@@ -1,6 +1,6 @@
 /**
- * Loaded before a node's program (`--preload`): the node runs on a machine whose disk is slow, or whose clock is wrong, or as a
- * leader it says what is not so. What is wrong is said in a file beside the data of the node; the program is the one that everybody runs.
+ * Preloaded into an unmodified node to inject a slow disk, a wrong clock or invalid heartbeats. A file beside the
+ * node's data directory controls the faults.
  *
  * @module
  */
@@ -8,8 +8,7 @@ import fs from "node:fs";
 import { OpenTcpTransport } from "../../runtime/transport/tcp/open_tcp_transport.ts";
 import { type MachineFaults, NO_FAULTS, pathOfFaults } from "./machine_faults.ts";
 
-/** Every so many milliseconds a slow sync looks whether the disk is fast again. */
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 const path = pathOfFaults(Deno.args[Deno.args.indexOf("--data") + 1]);
 
@@ -17,9 +16,11 @@ function faults(): MachineFaults {
   return fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, "utf8")) : NO_FAULTS;
 }
 
-/** Resolves when a sync that began at `began` is through. */
+/** Waits until the injected delay has passed or the fault is cleared. */
 async function throughDisk(began: number): Promise<void> {
-  while (performance.now() < began + faults().syncMs) await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  while (performance.now() < began + faults().syncMs) {
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+  }
 }
 
 const { fdatasync } = fs;

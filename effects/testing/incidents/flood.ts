@@ -1,5 +1,5 @@
 /**
- * Clients that ask for far more than a node can do: they send requests without waiting for answers.
+ * Overloads a node by pipelining writes without waiting for replies.
  *
  * @module
  */
@@ -9,9 +9,9 @@ import { orThrow, Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 
-/** So many connections fill every queue of a node. */
+/** Enough connections to fill every queue of a node. */
 const CLIENTS = 40;
-/** Requests that a client sends at once. */
+/** Requests per socket write. */
 const BATCH = 500;
 
 /** Floods the node whose Redis port is `address` for `ms` milliseconds. */
@@ -20,11 +20,11 @@ export async function flood(address: Address, ms: number): Promise<void> {
   await Promise.all(Array.from({ length: CLIENTS }, async (_, client) => {
     const connection = await Deno.connect(at);
     setTimeout(() => connection.close(), ms); // which ends what follows
-    await Promise.allSettled([pour(connection, requests(client)), drain(connection)]);
+    await Promise.allSettled([writeForever(connection, requests(client)), drain(connection)]);
   }));
 }
 
-async function pour(connection: Deno.Conn, bytes: Uint8Array): Promise<never> {
+async function writeForever(connection: Deno.Conn, bytes: Uint8Array): Promise<never> {
   for (let at = 0;; at %= bytes.length) at += await connection.write(bytes.subarray(at));
 }
 

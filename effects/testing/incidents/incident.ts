@@ -1,5 +1,5 @@
 /**
- * Something that happens to a cluster of processes, and is to be found in its recordings.
+ * A fault that is injected into real processes and that `explain` must find in their recordings.
  *
  * @module
  */
@@ -9,16 +9,15 @@ import type { Stage } from "./stage.ts";
 import type { Truth } from "./truth.ts";
 
 export interface Incident {
-  /** What it is called on the command line. */
+  /** The name for `--only`. */
   readonly name: string;
-  /** What happens, in a few words. */
   readonly summary: string;
-  /** How many nodes there are; 3 if it is not given. */
+  /** The cluster size. Default: 3. */
   readonly nodes?: number;
-  /** How many clients write and read meanwhile; 4 if it is not given. */
+  /** The number of background clients. Default: 4. */
   readonly clients?: number;
-  /** What is wrong with the machines of nodes from the start on. */
+  /** Faults that are present from startup. */
   readonly machines?: Readonly<Record<NodeId, Partial<MachineFaults>>>;
-  /** Does it, and says what it was; nothing if nothing was wrong. */
-  readonly happen: (stage: Stage) => Promise<readonly Truth[]>;
+  /** Injects the fault and returns the expected findings. */
+  readonly inject: (stage: Stage) => Promise<readonly Truth[]>;
 }

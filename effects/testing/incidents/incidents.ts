@@ -11,10 +11,10 @@ import type { Truth } from "./truth.ts";
 export const INCIDENTS: readonly Incident[] = [
   {
     name: "pause-leader",
-    summary: "the leader's process stands still",
-    async happen(stage) {
+    summary: "the leader's process is paused",
+    async inject(stage) {
       const leader = await stage.leader();
-      return await stage.lasting({ cause: "StoodStill", nodes: [leader] }, stage.between(2_500, 6_000), () => {
+      return await stage.injectFor({ cause: "StoodStill", nodes: [leader] }, stage.between(2_500, 6_000), () => {
         stage.cluster.pause(leader);
         return () => stage.cluster.resume(leader);
       });
@@ -22,10 +22,10 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "pause-follower",
-    summary: "a follower's process stands still",
-    async happen(stage) {
+    summary: "a follower's process is paused",
+    async inject(stage) {
       const follower = await stage.follower();
-      return await stage.lasting({ cause: "StoodStill", nodes: [follower] }, stage.between(2_500, 6_000), () => {
+      return await stage.injectFor({ cause: "StoodStill", nodes: [follower] }, stage.between(2_500, 6_000), () => {
         stage.cluster.pause(follower);
         return () => stage.cluster.resume(follower);
       });
@@ -33,37 +33,37 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "slow-disk-leader",
-    summary: "each sync of the leader's disk takes long",
-    async happen(stage) {
+    summary: "the leader's fsyncs are slow",
+    async inject(stage) {
       const leader = await stage.leader();
-      return await stage.lasting(
+      return await stage.injectFor(
         { cause: "SlowDisk", nodes: [leader] },
         stage.between(6_000, 10_000),
-        () => stage.harmMachine(leader, { syncMs: stage.between(900, 2_500) }),
+        () => stage.injectMachineFault(leader, { syncMs: stage.between(900, 2_500) }),
       );
     },
   },
   {
     name: "slow-disk-follower",
-    summary: "each sync of a follower's disk takes long",
-    async happen(stage) {
+    summary: "a follower's fsyncs are slow",
+    async inject(stage) {
       const follower = await stage.follower();
-      return await stage.lasting(
+      return await stage.injectFor(
         { cause: "SlowDisk", nodes: [follower] },
         stage.between(6_000, 10_000),
-        () => stage.harmMachine(follower, { syncMs: stage.between(600, 1_500) }),
+        () => stage.injectMachineFault(follower, { syncMs: stage.between(600, 1_500) }),
       );
     },
   },
   {
     name: "cut-off",
-    summary: "the network cuts the leader off, both ways",
-    async happen(stage) {
+    summary: "the leader is partitioned",
+    async inject(stage) {
       const leader = await stage.leader();
-      return await stage.lasting(
+      return await stage.injectFor(
         { cause: "Cut", nodes: stage.cluster.ids },
         stage.between(4_000, 8_000),
-        () => stage.harmLinks((from, to) => ({ isCut: from === leader || to === leader })),
+        () => stage.injectLinkFault((from, to) => ({ isCut: from === leader || to === leader })),
       );
     },
   },
@@ -71,57 +71,57 @@ export const INCIDENTS: readonly Incident[] = [
     name: "split",
     summary: "the network splits five nodes into two and three",
     nodes: 5,
-    async happen(stage) {
+    async inject(stage) {
       const pair = [await stage.leader(), await stage.follower()];
-      return await stage.lasting(
+      return await stage.injectFor(
         { cause: "Cut", nodes: stage.cluster.ids },
         stage.between(4_000, 8_000),
-        () => stage.harmLinks((from, to) => ({ isCut: pair.includes(from) !== pair.includes(to) })),
+        () => stage.injectLinkFault((from, to) => ({ isCut: pair.includes(from) !== pair.includes(to) })),
       );
     },
   },
   {
     name: "one-way-cut",
-    summary: "nothing from the leader reaches one follower, which is heard by all",
-    async happen(stage) {
+    summary: "a one-way partition from the leader to a follower",
+    async inject(stage) {
       const leader = await stage.leader();
       const deaf = await stage.follower();
-      return await stage.lasting(
+      return await stage.injectFor(
         { cause: "Cut", nodes: [leader, deaf] },
         stage.between(4_000, 8_000),
-        () => stage.harmLinks((from, to) => ({ isCut: from === leader && to === deaf })),
+        () => stage.injectLinkFault((from, to) => ({ isCut: from === leader && to === deaf })),
       );
     },
   },
   {
     name: "one-pair-cut",
     summary: "the leader and one follower do not reach each other; a third node reaches both",
-    async happen(stage) {
+    async inject(stage) {
       const pair = [await stage.leader(), await stage.follower()];
-      return await stage.lasting(
+      return await stage.injectFor(
         { cause: "Cut", nodes: pair },
         stage.between(4_000, 8_000),
-        () => stage.harmLinks((from, to) => ({ isCut: pair.includes(from) && pair.includes(to) })),
+        () => stage.injectLinkFault((from, to) => ({ isCut: pair.includes(from) && pair.includes(to) })),
       );
     },
   },
   {
     name: "slow-link",
-    summary: "messages between the leader and one follower take long",
-    async happen(stage) {
+    summary: "messages between the leader and one follower are delayed",
+    async inject(stage) {
       const pair = [await stage.leader(), await stage.follower()];
       const delayMs = stage.between(250, 600);
-      return await stage.lasting(
+      return await stage.injectFor(
         { cause: "SlowMessages", nodes: pair },
         stage.between(5_000, 9_000),
-        () => stage.harmLinks((from, to) => pair.includes(from) && pair.includes(to) ? { delayMs } : {}),
+        () => stage.injectLinkFault((from, to) => pair.includes(from) && pair.includes(to) ? { delayMs } : {}),
       );
     },
   },
   {
     name: "crash-loop",
-    summary: "a node is killed again and again, and started each time",
-    async happen(stage) {
+    summary: "a node is killed and restarted repeatedly",
+    async inject(stage) {
       const id = stage.any(stage.cluster.ids);
       const from = Date.now();
       for (let left = stage.any([2, 3, 4]); left > 0; left--) {
@@ -136,8 +136,8 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "rolling-restart",
-    summary: "all nodes are restarted in order, one after the other",
-    async happen(stage) {
+    summary: "all nodes are restarted gracefully, one at a time",
+    async inject(stage) {
       const from = Date.now();
       for (const id of stage.cluster.ids) {
         await stage.leader();
@@ -149,8 +149,8 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "hand-over",
-    summary: "an operator hands the leadership to another node",
-    async happen(stage) {
+    summary: "an operator transfers leadership",
+    async inject(stage) {
       const [leader, to] = [await stage.leader(), await stage.follower()];
       const from = Date.now();
       const response = await fetch(`http://${stage.cluster.place(leader).http}/transfer`, {
@@ -164,19 +164,19 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "overload",
-    summary: "clients ask for far more than the leader can do",
-    async happen(stage) {
+    summary: "clients flood the leader with writes",
+    async inject(stage) {
       const leader = await stage.leader();
       const from = Date.now();
       await flood(stage.cluster.place(leader).resp, stage.between(4_000, 7_000));
-      await stage.write(leader); // which is answered behind everything that waits
+      await stage.write(leader); // completes once the backlog has drained
       return [{ cause: "Overload", nodes: [leader], from, to: Date.now() }];
     },
   },
   {
     name: "down",
     summary: "a node is killed, and nobody starts it again",
-    async happen(stage) {
+    async inject(stage) {
       const id = stage.any(stage.cluster.ids);
       const from = Date.now();
       await stage.cluster.kill(id);
@@ -187,7 +187,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     name: "old-data",
     summary: "a node is started with an old copy of its data",
-    async happen(stage) {
+    async inject(stage) {
       const id = await stage.follower();
       const { data } = stage.cluster.place(id);
       cpSync(data, `${data}.old`, { recursive: true });
@@ -208,12 +208,12 @@ export const INCIDENTS: readonly Incident[] = [
   {
     name: "lossy-link",
     summary: "the connection between two nodes breaks again and again, and messages are lost each time",
-    async happen(stage) {
+    async inject(stage) {
       const pair = [await stage.leader(), await stage.follower()];
       const from = Date.now();
       let to = from;
       for (let left = stage.any([5, 6, 7]); left > 0; left--) {
-        const end = stage.harmLinks((from, to) => ({ isCut: pair.includes(from) && pair.includes(to) }));
+        const end = stage.injectLinkFault((from, to) => ({ isCut: pair.includes(from) && pair.includes(to) }));
         await stage.sleep(150);
         await end();
         to = Date.now();
@@ -224,15 +224,15 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "poisoned",
-    summary: "the leader tells a follower what no correct leader says, and the follower stops",
-    async happen(stage) {
+    summary: "the leader sends a follower an invalid commit index, and the follower stops",
+    async inject(stage) {
       const [leader, follower] = [await stage.leader(), await stage.follower()];
       const from = Date.now();
-      const end = stage.harmMachine(leader, { misleads: follower });
+      const end = stage.injectMachineFault(leader, { misleads: follower });
       await stage.sleep(stage.between(3_000, 5_000));
       end();
       return [
-        { cause: "Refused", nodes: [follower], from, to: from },
+        { cause: "Refused", nodes: [follower], from, to: null },
         { cause: "Down", nodes: [follower], from, to: null, isMinor: true },
       ];
     },
@@ -241,26 +241,26 @@ export const INCIDENTS: readonly Incident[] = [
     name: "wrong-clock",
     summary: "the clock of one machine is wrong by minutes",
     machines: { 2: { clockMs: 150_000 } },
-    async happen(stage) {
+    async inject(stage) {
       await stage.sleep(4_000);
       return [{ cause: "ClockDiffers", nodes: [2], ...stage.startOf(2), to: null }];
     },
   },
   {
     name: "calm",
-    summary: "nothing happens, and hardly anybody asks for anything",
+    summary: "no fault and no load",
     clients: 0,
-    happen: idle,
+    inject: idle,
   },
   {
     name: "calm-under-load",
-    summary: "nothing happens, and many clients write and read",
+    summary: "no fault, with many clients",
     clients: 24,
-    happen: idle,
+    inject: idle,
   },
 ];
 
-async function idle(stage: Parameters<Incident["happen"]>[0]): Promise<readonly Truth[]> {
+async function idle(stage: Parameters<Incident["inject"]>[0]): Promise<readonly Truth[]> {
   await stage.sleep(stage.between(5_000, 9_000));
   return [];
 }

@@ -1,6 +1,6 @@
 /**
- * Reads what is said first about recordings, as somebody does who is woken at night, and compares it with what has happened:
- * it has to name the nodes, the cause and the time, and nothing else as a cause.
+ * Checks the first paragraph of `explain` against the injected fault: it must name the nodes, the cause and the time,
+ * and no other cause.
  *
  * @module
  */
@@ -8,28 +8,32 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 import type { Truth } from "./truth.ts";
 
-/** Times may differ by so many milliseconds. */
+/** The allowed error of a reported time. */
 const TOLERANCE_MS = 500;
 
 const DAY_MS = 86_400_000;
 
-/** The words by which a reader knows each cause. */
+/** The wording that identifies each cause. */
 const WORDS: Readonly<Record<Cause["type"], RegExp>> = {
-  StoodStill: /stood still/i,
+  StoodStill: /stalled/i,
   SlowDisk: /disk .*was slow/i,
-  Cut: /was cut|^nothing from .* reached/i,
+  Cut: /^connectivity .* was lost|^no message from .* reached/i,
   LostMessages: /messages .*were lost/i,
   SlowMessages: /messages .*were slow/i,
   Unheard: /heard nothing from/i,
   LostData: /ran on old data/i,
   Crashed: /crashed/i,
-  Restarted: /restarted/i,
+  Restarted: /shut down gracefully/i,
   Down: /was down/i,
-  HandedOver: /handed over/i,
+  HandedOver: /transferred leadership/i,
   Overload: /overloaded/i,
   FailedRequests: /requests to node \d+ failed/i,
-  WritesWaited: /^writes through node .*waited/i,
-  NoLeader: /no node led/i,
+  WritesWaited: /^writes through node .*were slow/i,
+  NoLeader: /had no leader/i,
+  LeaderChanged: /became leader/i,
+  LockedOut: /locked out|^connections .* refused/i,
+  SlowApply: /state machine .* busy or hung/i,
+  Alert: /had a problem/i,
   Behind: /did not catch up/i,
   ClockDiffers: /clock .*was wrong/i,
   Refused: /refused an input|^node \d+ stopped/i,
@@ -39,23 +43,23 @@ const WORDS: Readonly<Record<Cause["type"], RegExp>> = {
 interface Claim {
   readonly cause: Cause["type"];
   readonly nodes: readonly NodeId[];
-  /** The first and the last time in it, in milliseconds of the day; none for what has no time, or no end. */
+  /** The start and end in milliseconds since midnight, or null if not stated. */
   readonly from: number | null;
   readonly to: number | null;
   readonly sentence: string;
 }
 
-/** What stands before the details. */
+/** The first paragraph. */
 export function firstScreen(explained: string): string {
   return explained.trimStart().split("\n\n", 1)[0];
 }
 
-/** What `screen` does not say of `truth`, or says though it is not so; nothing if a reader knows what has happened. */
+/** Lists the omissions and false claims in `screen`. */
 export function judgeScreen(screen: string, truth: readonly Truth[]): readonly string[] {
   const claims = sentencesOf(screen).flatMap(claimOf);
   const claimed = truth.map((happened) => claims.filter((claim) => isAbout(claim, happened)));
   const others = claims.filter((claim) => !claimed.flat().includes(claim));
-  const isCalm = /nothing was wrong/i.test(screen);
+  const isCalm = /no problem was found/i.test(screen);
   return [
     ...(truth.length === 0 && !isCalm ? ["It does not say that nothing was wrong."] : []),
     ...(truth.length > 0 && isCalm ? ["It says that nothing was wrong."] : []),
@@ -100,7 +104,7 @@ function latest(times: readonly (number | null)[]): number | null {
   return times.includes(null) ? null : Math.max(...times.flatMap((time) => time ?? []));
 }
 
-/** By how much a time of day is later than a date, both in milliseconds: the day may have ended in between. */
+/** How many milliseconds a time of day is after a date, allowing for midnight. */
 function apart(timeOfDay: number, date: number): number {
   const later = (timeOfDay - date % DAY_MS + DAY_MS) % DAY_MS;
   return later > DAY_MS / 2 ? later - DAY_MS : later;
@@ -119,7 +123,7 @@ function claimOf(sentence: string): readonly Claim[] {
   return [{ cause: found[0], nodes: nodesIn(sentence), from, to, sentence }];
 }
 
-/** `from 00:46:16.1 to 00:46:20.2`; in a simulation `from 12.3 s to 16.4 s`. What something takes "up to" is no time. */
+/** Extracts times such as `from 00:46:16.1` or `at 12.3 s`, but not durations after "up to". */
 function timesIn(sentence: string): readonly number[] {
   const times = /\b(?:from|(?<!up )to|at|since) (?:(\d\d):(\d\d):(\d\d(?:\.\d+)?)|(\d+(?:\.\d+)?) s\b)/g;
   return Array.from(

@@ -1,24 +1,24 @@
 /**
- * What can be wrong with the machine of a node.
+ * The control file of `faulty_machine.ts`.
  *
  * @module
  */
 
 import type { NodeId } from "../../../core/entry.ts";
 
-/** What is wrong with a machine; zeros where nothing is. */
+/** Zero disables a fault. */
 export interface MachineFaults {
-  /** So many milliseconds longer than usual every sync of the disk takes. */
+  /** The added fsync latency. */
   readonly syncMs: number;
-  /** So many milliseconds the clock is ahead, from the start of the node on. */
+  /** The clock offset, applied at startup. */
   readonly clockMs: number;
-  /** This follower is told of committed entries that do not exist, if the node leads; 0 for none. */
+  /** The follower to which this node, as leader, sends an invalid commit index. */
   readonly misleads: NodeId;
 }
 
 export const NO_FAULTS: MachineFaults = { syncMs: 0, clockMs: 0, misleads: 0 };
 
-/** The file that says what is wrong with the machine of the node whose data is in the folder `data`. */
+/** The control file of the node with the data directory `data`. */
 export function pathOfFaults(data: string): string {
   return `${data}.machine.json`;
 }

@@ -1,5 +1,5 @@
 /**
- * Makes an incident happen to a cluster of processes that record everything.
+ * Runs one incident on a cluster of recording processes.
  *
  * @module
  */
@@ -16,33 +16,31 @@ import type { Incident } from "./incident.ts";
 import { Stage } from "./stage.ts";
 import type { Truth } from "./truth.ts";
 
-/** Milliseconds of an election timeout. */
 const ELECTION_MS = 1_000;
-/** Milliseconds without anything before and after. */
+/** The fault-free time before and after the incident. */
 const CALM_MS = 3_000;
-/** Milliseconds that a client thinks between two requests, on average. */
+/** A client's mean pause between requests. */
 const THINK_MS = 50;
 const CLIENTS = 4;
 
 export interface RunOptions {
-  /** A new folder: for `recordings`, for data and log of each node (`node-1`, `node-1.log`), and for `truth.json`. */
+  /** An empty directory for the recordings, each node's data and log, and `truth.json`. */
   readonly folder: string;
-  /** What decides whom it happens to and how long it lasts, and what clients ask for. */
+  /** Determines the affected nodes, the durations and the clients' requests. */
   readonly seed: number;
 }
 
-/** Runs an incident from the start of the nodes to their end, and says what has happened. */
+/** Starts the cluster, injects the incident, stops the cluster and returns the expected findings. */
 export function runIncident(incident: Incident, { folder, seed }: RunOptions): TaskEither<Problem, readonly Truth[]> {
   return attempt(async () => {
     await makeNewFolder(folder);
-    const machine = new URL("faulty_machine.ts", import.meta.url).href;
     const cluster = new ProcessCluster({
       nodes: incident.nodes ?? 3,
       folder,
       electionMs: ELECTION_MS,
       heartbeatMs: ELECTION_MS / 10,
       proxied: true,
-      program: [...ownProgram(`--preload=${machine}`), "serve"],
+      program: [...ownProgram(), "serve-with-faults"],
       flags: ["--record", `${folder}/recordings/{id}`],
     });
     try {
@@ -60,7 +58,6 @@ async function makeNewFolder(folder: string): Promise<void> {
   for await (const _ of Deno.readDir(folder)) throw new BadInput(`Cannot use ${folder}: it is not empty.`);
 }
 
-/** Times as people read them. */
 function encodeTruth({ name, summary }: Incident, truth: readonly Truth[]): string {
   const date = (at: number | null) => at === null ? null : new Date(at).toISOString();
   const happened = truth.map(({ cause, from, nodes, to }) => ({ cause, nodes, from: date(from), to: date(to) }));
@@ -68,19 +65,19 @@ function encodeTruth({ name, summary }: Incident, truth: readonly Truth[]): stri
 }
 
 async function run(
-  { clients = CLIENTS, happen, machines = {}, name }: Incident,
+  { clients = CLIENTS, inject, machines = {}, name }: Incident,
   cluster: ProcessCluster,
   seed: number,
 ): Promise<readonly Truth[]> {
   const stage = new Stage(cluster, chanceOf(seed, name));
-  for (const id of cluster.ids) if (Object.hasOwn(machines, id)) stage.harmMachine(id, machines[id]);
+  for (const id of cluster.ids) if (Object.hasOwn(machines, id)) stage.injectMachineFault(id, machines[id]);
   await Promise.all(cluster.ids.map((id) => stage.start(id)));
   await stage.leader();
   const stop = new AbortController();
   const working = work(cluster, { clients, seed, signal: stop.signal });
   try {
     await stage.sleep(CALM_MS);
-    const truth = await happen(stage);
+    const truth = await inject(stage);
     await stage.sleep(CALM_MS);
     return truth;
   } finally {

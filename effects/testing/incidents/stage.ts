@@ -1,5 +1,5 @@
 /**
- * What an incident works with: a cluster of processes that serves clients, and everything that can be done to it.
+ * The operations that an incident can perform on its cluster.
  *
  * @module
  */
@@ -18,31 +18,30 @@ import { deadline, poll } from "../trials/poll.ts";
 import { type MachineFaults, NO_FAULTS, pathOfFaults } from "./machine_faults.ts";
 import type { Truth } from "./truth.ts";
 
-/** Milliseconds that a cluster may need for an election, or for a write. */
-const PATIENCE_MS = 60_000;
+/** The timeout for an election or a write. */
+const TIMEOUT_MS = 60_000;
 
-/** Every so many milliseconds it is looked whether nodes are connected. */
-const LOOK_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 export class Stage {
   readonly cluster: ProcessCluster;
   readonly #random: Random;
   readonly #starts = new Map<NodeId, Pick<Truth, "launched" | "from">>();
 
-  /** `random` decides how long things last, and whom they happen to. */
+  /** `random` chooses durations and affected nodes. */
   constructor(cluster: ProcessCluster, random: Random) {
     this.cluster = cluster;
     this.#random = random;
   }
 
-  /** The node that leads. */
+  /** Waits for a leader and returns its id. */
   async leader(): Promise<NodeId> {
-    const leader = await this.cluster.leader({ timeoutMs: PATIENCE_MS });
-    if (O.isNone(leader)) throw new Problem(`The nodes have not elected a leader within ${PATIENCE_MS / 1000} s.`);
+    const leader = await this.cluster.leader({ timeoutMs: TIMEOUT_MS });
+    if (O.isNone(leader)) throw new Problem(`The nodes have not elected a leader within ${TIMEOUT_MS / 1000} s.`);
     return leader.value;
   }
 
-  /** Any node that does not lead. */
+  /** A random follower. */
   async follower(): Promise<NodeId> {
     const leader = await this.leader();
     return this.any(this.cluster.ids.filter((id) => id !== leader));
@@ -52,17 +51,17 @@ export class Stage {
     return list[Math.floor(this.#random.next() * list.length)];
   }
 
-  /** Some milliseconds from `least` to `most`. */
-  between(least: number, most: number): number {
-    return Math.round(least + this.#random.next() * (most - least));
+  /** A random integer within the bounds. */
+  between(min: number, max: number): number {
+    return Math.round(min + this.#random.next() * (max - min));
   }
 
   sleep(ms: number): Promise<void> {
     return wait(ms, this.cluster.clock);
   }
 
-  /** Something begins, lasts, and ends. */
-  async lasting(
+  /** Injects a fault for `ms`. `begin` returns the function that clears it. */
+  async injectFor(
     { cause, nodes }: Pick<Truth, "cause" | "nodes">,
     ms: number,
     begin: () => () => void | Promise<void>,
@@ -74,42 +73,42 @@ export class Stage {
     return [{ cause, nodes, from, to: Date.now() }];
   }
 
-  /** Something is wrong with links, until the function that is returned is called and the nodes are connected again. */
-  harmLinks(fault: LinkFault): () => Promise<void> {
+  /** Injects a link fault. The returned function clears it and waits until the nodes have reconnected. */
+  injectLinkFault(fault: LinkFault): () => Promise<void> {
     const { clock, links } = this.cluster;
     const end = links.begin(fault);
     return async () => {
       end();
-      await this.sleep(LOOK_MS); // connections break now on which something was lost
-      await poll(clock, { everyMs: LOOK_MS, timeoutMs: PATIENCE_MS }, async () => {
+      await this.sleep(POLL_INTERVAL_MS); // connections break now on which something was lost
+      await poll(clock, { everyMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS }, async () => {
         const connected = await Promise.all(this.cluster.running().map((id) => this.#isConnected(id)));
         return connected.includes(false) ? O.none : O.some(true);
       });
     };
   }
 
-  /** Something is wrong with the machine of a node, until the function that is returned is called. */
-  harmMachine(id: NodeId, faults: Partial<MachineFaults>): () => void {
+  /** Injects a machine fault. The returned function clears it. */
+  injectMachineFault(id: NodeId, faults: Partial<MachineFaults>): () => void {
     this.#write(id, { ...NO_FAULTS, ...faults });
     return () => this.#write(id, NO_FAULTS);
   }
 
-  /** Writes on a node, and waits until that is done. */
+  /** Writes through a node and waits for the acknowledgement. */
   async write(id: NodeId): Promise<void> {
     const { cluster } = this;
     const history = new HistoryRecorder(cluster.clock);
     const client = new KvClient({
       client: -1, // another one than those that work all the time
       ...{ cluster, among: [id], history, random: this.#random },
-      ...{ timeoutMs: PATIENCE_MS, thinkMs: 100 },
+      ...{ timeoutMs: TIMEOUT_MS, thinkMs: 100 },
     });
-    const { signal, clear } = deadline(cluster.clock, PATIENCE_MS);
+    const { signal, clear } = deadline(cluster.clock, TIMEOUT_MS);
     const done = await client.askUntilDone({ op: "put", key: "stage", value: "x", expect: null }, signal);
     clear();
-    if (O.isNone(done)) throw new Problem(`Node ${id} has not taken a write within ${PATIENCE_MS / 1000} s.`);
+    if (O.isNone(done)) throw new Problem(`Node ${id} has not taken a write within ${TIMEOUT_MS / 1000} s.`);
   }
 
-  /** Starts a node with what it had before. */
+  /** Starts a node on its existing data. */
   async start(id: NodeId): Promise<void> {
     const launched = Date.now();
     const started = await this.cluster.start(id);
@@ -117,7 +116,7 @@ export class Stage {
     this.#starts.set(id, { launched, from: Date.now() });
   }
 
-  /** When a node was started for the last time. */
+  /** The times of the node's latest start. */
   startOf(id: NodeId): Pick<Truth, "launched" | "from"> {
     return this.#starts.get(id) ?? { from: NaN };
   }
@@ -129,7 +128,7 @@ export class Stage {
     return members.every((member) => member.id === id || member.connected);
   }
 
-  /** The node may read it at any time: it is there as a whole or not at all. */
+  /** Replaces the control file atomically, because the node may read it at any time. */
   #write(id: NodeId, faults: MachineFaults): void {
     const path = pathOfFaults(this.cluster.place(id).data);
     Deno.writeTextFileSync(`${path}.new`, JSON.stringify(faults));

@@ -1,23 +1,25 @@
 /**
- * What has really happened: as much of a finding as whoever made it happen knows.
+ * The ground truth of an injected incident.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 
-/** One thing that has happened. */
+/** One expected finding. */
 export interface Truth {
   readonly cause: Cause["type"];
-  /** Whom it happened to. */
+  /** The affected nodes. */
   readonly nodes: readonly NodeId[];
-  /** When it began, in milliseconds since 1970. */
+  /** The start, in Unix milliseconds. */
   readonly from: number;
-  /** If it began while a process started, when that was told to: it may have begun at any time from then to `from`. */
+  /**
+   * For a fault that began during a process's startup, the launch time. Any start between this and `from` is correct.
+   */
   readonly launched?: number;
-  /** When it ended; the same as `from` for a moment, and null if it still went on at the end. */
+  /** The end: equal to `from` for an instant, null if the fault remained. */
   readonly to: number | null;
-  /** Whether it only belongs to something else that is named, and may be left out. */
+  /** Whether this is a side effect that the report may omit. */
   readonly isMinor?: true;
 }
 

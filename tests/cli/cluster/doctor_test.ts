@@ -1,4 +1,3 @@
-/** `doctor`: whom it asks, what it says, and how it ends. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
@@ -19,7 +18,7 @@ function report(id: number, more: Partial<NodeReport> = {}): NodeReport {
   return { cluster: "c", id, at: NOON, since: NOON - 3_600_000, lead: 1, members, observations: [], ...more };
 }
 
-/** What `doctor` says to the address of node 1 where these answer; who is not there is not asked successfully. */
+/** Runs `doctor` against fake nodes. A host that is missing from `answers` refuses the connection. */
 async function run(
   answers: Readonly<Record<string, unknown>>,
   { json = false, listens = false }: { readonly json?: boolean; readonly listens?: boolean } = {},
@@ -49,13 +48,13 @@ async function run(
   return { code, said: [...output.lines, ...output.errors].join("\n"), asked };
 }
 
-Deno.test("doctor asks all members that the first node knows, and says that nothing was wrong and what it looked at", async () => {
+Deno.test("doctor queries every member and states its scope", async () => {
   const { asked, code, said } = await run({ "node-1": report(1), "node-2": report(2), "node-3": report(3) });
   assertEquals([code, asked], [0, IDS.map((id) => `http://node-${id}:80/diagnosis`)]);
-  assertMatch(said, /^Nothing was wrong\.\n\nLooked at what nodes 1, 2, 3 have noticed since 2026-12-23 11:00:00 UTC/);
+  assertMatch(said, /^No problem was found\.\n\nLooked at the reports of nodes 1, 2, 3 since 2026-12-23 11:00:00 UTC/);
 });
 
-Deno.test("doctor joins what the nodes have noticed, and blames nobody for the trouble of another one", async () => {
+Deno.test("doctor does not blame the network for a stalled node", async () => {
   const [from, to] = [NOON - 60_000, NOON - 56_000];
   const lost = { type: "Unreachable", peer: 1, connected: true, from, to } as const;
   const { code, said } = await run({
@@ -68,29 +67,29 @@ Deno.test("doctor joins what the nodes have noticed, and blames nobody for the t
   assertEquals(code, 1);
   assertMatch(
     said,
-    /^Leader 1 stood still from 11:59:00\.0 to 11:59:04\.0 \(4\.0 s\)\. Node 2 was elected at 11:59:04\.0\.\n\n/,
+    /^Leader 1 stalled from 11:59:00\.0 to 11:59:04\.0 \(4\.0 s\)\. Node 2 was elected at 11:59:04\.0\.\n\n/,
   );
 });
 
-Deno.test("doctor says which member is down, and which one takes connections but stands still", async () => {
+Deno.test("doctor distinguishes a dead member from a stalled one", async () => {
   const lost = { type: "Unreachable", peer: 3, connected: false, from: NOON - 9_000, to: null } as const;
   const answers = { "node-1": report(1, { observations: [lost] }), "node-2": report(2, { observations: [lost] }) };
   const down = await run(answers);
   assertMatch(
     down.said,
-    /^Node 3 was down since 11:59:51\.0\.\n\n[^]*\nNode 3 did not report from node-3:80: nobody listens there\.$/,
+    /^Node 3 was down since 11:59:51\.0\.\n\n[^]*\nNo report from node 3 at node-3:80: connection refused\.$/,
   );
   const { said } = await run(answers, { listens: true });
-  assertMatch(said, /^Node 3 stood still since 11:59:51\.0\.\n\n/);
+  assertMatch(said, /^Node 3 stalled since 11:59:51\.0\.\n\n/);
 });
 
 Deno.test("a member that the others reach is not called down because doctor does not reach it", async () => {
   const { code, said } = await run({ "node-1": report(1), "node-2": report(2) });
   assertEquals(code, 0);
-  assertMatch(said, /^Nothing was wrong\.\n\n[^]*\nNode 3 did not report from node-3:80: nobody listens there\.$/);
+  assertMatch(said, /^No problem was found\.\n\n[^]*\nNo report from node 3 at node-3:80: connection refused\.$/);
 });
 
-Deno.test("doctor says at most five sentences, what goes on before what is over, and the rest as JSON", async () => {
+Deno.test("doctor prints five findings, ongoing first, and all with --json", async () => {
   const slow = (minutes: number, to: number | null): NodeReport["observations"][number] => ({
     type: "SlowDisk",
     leader: false,
@@ -98,8 +97,12 @@ Deno.test("doctor says at most five sentences, what goes on before what is over,
     from: NOON - minutes * 60_000,
     to,
   });
-  const observations = [slow(50, null), ...[40, 35, 30, 25, 20, 15].map((m) => slow(m, NOON - m * 60_000 + 5_000))];
-  const answers = { "node-1": report(1, { observations }), "node-2": report(2), "node-3": report(3) };
+  const observations = [...[40, 35, 30, 25, 20, 15].map((m) => slow(m, NOON - m * 60_000 + 5_000))];
+  const answers = {
+    "node-1": report(1, { observations: [slow(50, null)] }),
+    "node-2": report(2, { observations }),
+    "node-3": report(3),
+  };
   const { said } = await run(answers);
   const sentences = said.split("\n\n")[0].split("\n");
   assertEquals(sentences.length, 5, said);
@@ -109,17 +112,17 @@ Deno.test("doctor says at most five sentences, what goes on before what is over,
   assertEquals([findings.length, findings[0].cause.type, nodes.length], [7, "SlowDisk", 3]);
 });
 
-Deno.test("what a node says cannot steer the terminal", async () => {
+Deno.test("control characters in a report are escaped", async () => {
   const observations = [{ type: "Stopped", why: "\x1b[2Jgone", from: NOON, to: NOON }] as const;
   const { said } = await run({ "node-1": report(1, { observations }) });
-  assertMatch(said, /^Node 1 stopped at 12:00:00\.0: \\u001b\[2Jgone\./);
+  assertMatch(said, /^Node 1 stopped since 12:00:00\.0: \\u001b\[2Jgone\./);
 });
 
 for (
   const [what, answers, advice] of [
-    ["nobody answers", {}, /^error: No node has answered: node-1:80 \(nobody listens there\)\. If none runs,/],
+    ["nobody answers", {}, /^error: No node answered: node-1:80 \(connection refused\)\. If none is running,/],
     ["the token is wrong", { "node-1": new Response("", { status: 401 }) }, /Give its token with --token-file/],
-    ["there is no node", { "node-1": { hello: 1 } }, /node-1:80 \(it is no report of a node\)/],
+    ["there is no node", { "node-1": { hello: 1 } }, /node-1:80 \(not a node report\)/],
     [
       "nodes are of different clusters",
       { "node-1": report(1), "node-2": report(2, { cluster: "d" }) },
@@ -134,7 +137,7 @@ for (
   });
 }
 
-Deno.test(withNodes("doctor finds the other nodes by the one that it is told", async (world) => {
+Deno.test(withNodes("doctor discovers the members from one address", async (world) => {
   const cluster = world.cluster(3);
   const nodes = [];
   for (const id of ["1", "2", "3"]) nodes.push(await world.start({ id, cluster, store: "memory" }));
@@ -146,6 +149,6 @@ Deno.test(withNodes("doctor finds the other nodes by the one that it is told", a
   const output = new CapturedOutput();
   const code = await doctorCommand.run({ nodes: [httpOf(nodes[0])], json: true }, output);
   const { findings, nodes: reported, unanswered } = JSON.parse(output.lines.join());
-  assertEquals(code, findings.length === 0 ? 0 : 1, "a busy machine may have stood still");
+  assertEquals(code, findings.length === 0 ? 0 : 1, "a busy machine may have stalled");
   assertEquals([reported.map(({ id }: { id: number }) => id), unanswered], [IDS, []]);
 }));

@@ -79,5 +79,5 @@ serverTest("/diagnosis says what the node has noticed, in words and as it is", a
   node.journal.add({ type: "StoodStill", leader: true }, 4_000);
   const { findings, id, observations } = await (await ask("GET", "/diagnosis")).json();
   assertEquals([id, findings.length, observations.length], [1, 1, 1]);
-  assertMatch(findings[0].text, /^Leader 1 stood still from .* \(4\.0 s\)\.$/);
+  assertMatch(findings[0].text, /^Leader 1 stalled from .* \(4\.0 s\)\.$/);
 });

@@ -140,7 +140,7 @@ Deno.test("several writes are listed newest first, and a single write is explain
   const lines = (describe: Describer): readonly string[] =>
     linesOfSentences(explainKey(timeline, writesOf(timeline, "k", { describe }), { describe }));
   const [cause, ...others] = lines(() => "put k").toReversed();
-  assertMatch(cause, /network between node 1 and nodes 2 and 3 was cut/); // why one write was lost
+  assertMatch(cause, /between node 1 and nodes 2 and 3 was lost/); // why one write was lost
   assertEquals(others.toReversed(), [
     "4 writes, the newest first (use --index for details):",
     "  02:00:00.106 index 5: put k. It was committed after 6 ms.",

@@ -1,4 +1,4 @@
-/** What is found in recordings: one incident is one finding, with its time, its cause and what came of it. */
+/** Each incident in a recording yields one finding with its time, cause and consequences. */
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
 import { testsThatNeed } from "../../permissions.ts";
@@ -6,10 +6,10 @@ import { findingsWith } from "./simulated.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** Every incident lasts from here on, in milliseconds after the start, for so long. */
+/** The start and duration of every incident, in milliseconds. */
 const [at, forMs] = [1_500, 1_500];
 
-/** The only one of `findings`; it says when it was. */
+/** Asserts that there is one finding, at the right time. */
 function only(findings: readonly Finding[]): Finding {
   assertEquals(findings.length, 1, JSON.stringify(findings));
   const [finding] = findings;
@@ -18,11 +18,11 @@ function only(findings: readonly Finding[]): Finding {
   return finding;
 }
 
-test("of a cluster to which nothing happens there is nothing to say", async () => {
+test("a healthy cluster has no findings", async () => {
   assertEquals(await findingsWith([], { seconds: 4 }), []);
 });
 
-test("a leader that stood still, and who was elected meanwhile", async () => {
+test("a leader that stalled, and who was elected meanwhile", async () => {
   const { cause, effects } = only(await findingsWith([{ type: "freezes", at, node: "leader", forMs }], { seconds: 4 }));
   assertEquals(cause, { type: "StoodStill", node: 1, leader: true });
   const [elected, waited] = effects;
@@ -51,7 +51,7 @@ test("a power failure is one crash of all nodes", async () => {
   assertEquals(cause, { type: "Crashed", node: 1, leader: true, times: 1, others: [2, 3] });
 });
 
-test("a hand-over is told, and a member that was removed is not missed", async () => {
+test("a transfer is reported, and a removed member is not", async () => {
   const [{ cause }] = await findingsWith([{ type: "transfers", at, to: 2 }], { seconds: 4 });
   assertEquals(cause, { type: "HandedOver", from: 1, to: 2 });
   assertEquals(await findingsWith([{ type: "memberChanges", at, node: 3, change: "remove" }], { seconds: 4 }), []);
@@ -66,13 +66,13 @@ test("a node that stopped by itself says why", async () => {
   );
 });
 
-test("of a node without a recording nothing is claimed but what another one heard of it", async () => {
+test("a node without a recording is only reported as silent", async () => {
   const [{ cause, from }] = await findingsWith([{ type: "freezes", at, node: 1, forMs }], { seconds: 4, only: 2 });
   assertEquals(cause, { type: "Unheard", node: 1, leader: true, by: [2], isRecorded: false });
   assertLess(Math.abs(from - at), 150);
 });
 
-test("after a cut of one way, what arrived counts as arrived in time", async () => {
+test("a one-way partition is one finding", async () => {
   const events = [{ type: "oneWayCuts", at, from: 2, to: "leader", forMs }] as const;
   const { cause } = only(await findingsWith(events, { seconds: 6, seed: 2 }));
   assertEquals(cause.type, "Cut");

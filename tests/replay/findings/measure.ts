@@ -1,6 +1,5 @@
 /**
- * Measures what `explain` takes to tell what was wrong in a long recording: the time of its processor and of the clock, and its
- * memory, for short commands and for long ones.
+ * Measures the CPU time, wall time and memory of `explain` on a long recording.
  *
  *     deno run -A tests/replay/findings/measure.ts [steps]
  *

@@ -1,5 +1,5 @@
 /**
- * What is found in the recordings of simulated clusters to which something happens.
+ * Records simulated clusters and diagnoses the recordings.
  *
  * @module
  */
@@ -14,10 +14,9 @@ import { runPlan } from "../../../effects/testing/sim/run_plan.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";
 import { counterApp, planOf, proposals } from "../../testing/sim/setup.ts";
 
-/** How to simulate. */
 type Setup = Parameters<typeof planOf>[1];
 
-/** The timeline of a cluster to which `events` happen; with `only`, that of a node whose recording alone is left. */
+/** Simulates `events` and returns the timeline. With `only`, uses just that node's recording. */
 export async function timelineWith(
   events: readonly PlannedEvent[],
   { only, ...setup }: Setup & { readonly only?: number } = {},
@@ -34,7 +33,6 @@ export async function timelineWith(
   }
 }
 
-/** What is found in it. */
 export async function findingsWith(...how: Parameters<typeof timelineWith>): Promise<readonly Finding[]> {
   return findingsOf(await timelineWith(...how));
 }

@@ -1,169 +1,216 @@
-/** What the nodes of a cluster say together about what has happened to them. */
+/** Diagnoses faults in a simulated cluster from its nodes' reports. */
 import { assertEquals, assertMatch } from "@std/assert";
-import type { Silence } from "../../../effects/runtime/diagnosis/diagnose.ts";
+import type { Silence } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { longTest } from "../../long.ts";
-import { Patients } from "./patients.ts";
+import { FaultyCluster } from "./faulty_cluster.ts";
 
-/** Does something to a cluster with this leader and follower; returns who does not report afterwards, and how. */
+/** Injects a fault and returns the members that send no report afterwards. */
 type Incident = (
-  patients: Patients,
+  world: FaultyCluster,
   nodes: { readonly leader: number; readonly follower: number },
 ) => Promise<Readonly<Record<number, Silence>> | void>;
 
 const TIME = String.raw`[\d:]+\.\d`;
 
-/** An incident, and what is said of it: `L` is the leader, `F` the follower, `@` a time. */
-const SHORT: Readonly<Record<string, readonly [Incident, ...said: readonly string[]]>> = {
+/** Each incident with its expected findings: `L` is the leader, `F` the follower, `@` a time. */
+const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly string[]]>> = {
   "a paused leader": [
-    async (patients, { leader }) => {
-      await patients.pause(leader, 4_000);
-      await patients.pass(3_000);
+    async (world, { leader }) => {
+      await world.pause(leader, 4_000);
+      await world.pass(3_000);
     },
-    `Leader L stood still from @ to @ \\(4.0 s\\)\\. Node \\d was elected at @; writes waited .*\\.`,
+    `Writes waited .*\\. Leader L stalled from @ to @ \\(4.\\d s\\)\\. Node \\d was elected at @\\.`,
   ],
   "a lost majority": [
-    async (patients, { follower, leader }) => {
-      await patients.kill(follower);
-      await patients.pass(3_000);
-      await patients.kill(leader);
-      await patients.pass(9_000);
+    async (world, { follower, leader }) => {
+      await world.kill(follower);
+      await world.pass(3_000);
+      await world.kill(leader);
+      await world.pass(9_000);
       return { [follower]: "refused", [leader]: "refused" };
     },
     "Node F was down since @\\.",
-    "Leader L was down since @\\. Writes waited .* s; \\d+ requests? .*",
-    "No node led since @\\.",
+    "No quorum: nodes \\d and \\d unavailable; writes waited .*; requests failed.* Leader L was down since @\\.",
+    "The cluster had no leader since @\\.",
+  ],
+  "a lasting partition soon after a pause": [
+    async (world, { follower }) => {
+      await world.pause(follower, 1_500);
+      await world.pass(6_000);
+      world.cluster.isolate(follower);
+      await world.pass(8_000);
+    },
+    ".*Node F stalled from @ to @ .*",
+    ".*Connectivity between node F and .* was lost since @\\.",
+  ],
+  "a throttled leader": [
+    async (world, { leader }) => {
+      for (let i = 0; i < 20; i++) {
+        await world.pause(leader, 300);
+        await world.pass(40);
+      }
+    },
+    ".*Leader L stalled \\d+ times since @: .*short of CPU\\.",
+  ],
+  "a quorum lost to a crash and a pause": [
+    async (world, { follower, leader }) => {
+      await world.kill(6 - follower - leader);
+      await world.pass(3_000);
+      await world.pause(follower, 6_000);
+      await world.pass(6_000);
+      return { [6 - follower - leader]: "refused" };
+    },
+    "Node \\d was down since @\\.",
+    "No quorum: .* Node F stalled from @ to @ .*",
+  ],
+  "slow writes without blaming an unrelated dead follower": [
+    async (world, { follower }) => {
+      await world.kill(follower);
+      await world.pass(3_000);
+      for (const id of [1, 2, 3]) world.machine(id).syncMs = 190;
+      world.cluster.network.set({ leastDelayMs: 90, mostDelayMs: 90 });
+      await world.pass(8_000);
+      return { [follower]: "refused" };
+    },
+    "Node F was down since @\\.",
+    "Writes through node \\d were slow since @: .* Cause unknown\\.",
+    "Writes through node \\d were slow since @: .* Cause unknown\\.",
   ],
 };
 
 const LONG: typeof SHORT = {
-  "nothing": [(patients) => patients.pass(60_000)],
+  "nothing": [(world) => world.pass(60_000)],
   "a paused follower": [
-    async (patients, { follower }) => {
-      await patients.pause(follower, 4_000);
-      await patients.pass(20_000);
+    async (world, { follower }) => {
+      await world.pause(follower, 4_000);
+      await world.pass(20_000);
     },
-    "Node F stood still from @ to @ \\(4.0 s\\)\\.",
+    "Node F stalled from @ to @ \\(4.0 s\\)\\.",
   ],
   "a slow disk of the leader": [
-    async (patients, { leader }) => {
-      patients.machine(leader).syncMs = 3_000;
-      await patients.pass(20_000);
-      patients.machine(leader).syncMs = 0;
-      await patients.pass(20_000);
+    async (world, { leader }) => {
+      world.machine(leader).syncMs = 3_000;
+      await world.pass(20_000);
+      world.machine(leader).syncMs = 0;
+      await world.pass(20_000);
     },
-    "The disk of leader L was slow from @ to @ \\(2\\d.\\d s\\): a write took up to 3.0 s\\. Writes waited .*\\.",
+    "Writes waited .* The disk of leader L was slow from @ to @ \\(.*\\): an fsync took up to 3.0 s\\..*",
   ],
   "a leader that is cut off": [
-    async (patients, { leader }) => {
-      patients.cluster.isolate(leader);
-      await patients.pass(8_000);
-      patients.cluster.network.healAll();
-      await patients.pass(20_000);
+    async (world, { leader }) => {
+      world.cluster.isolate(leader);
+      await world.pass(8_000);
+      world.cluster.network.healAll();
+      await world.pass(20_000);
     },
-    "The network between node L and nodes \\d and \\d was cut from @ to @ \\([78].\\d s\\)\\. Node \\d was elected at @; .*",
+    "Writes waited .* Connectivity between node L and nodes \\d and \\d was lost from @ to @ \\([78].\\d s\\)\\. Node \\d was elected at @\\.",
   ],
   "a crash of the leader": [
-    async (patients, { leader }) => {
-      await patients.kill(leader);
-      await patients.pass(3_000);
-      await patients.start(leader);
-      await patients.pass(20_000);
+    async (world, { leader }) => {
+      await world.kill(leader);
+      await world.pass(3_000);
+      await world.start(leader);
+      await world.pass(20_000);
     },
-    "Leader L crashed and was down from @ to @ \\(3.0 s\\)\\. Node \\d was elected at @; writes waited .*\\.",
+    "Writes waited .* Leader L crashed and was down from @ to @ \\(3.\\d s\\)\\. Node \\d was elected at @\\.",
   ],
   "crashes again and again": [
-    async (patients, { follower }) => {
+    async (world, { follower }) => {
       for (let i = 0; i < 6; i++) {
-        await patients.kill(follower);
-        await patients.pass(3_000);
-        await patients.start(follower);
-        await patients.pass(2_000);
+        await world.kill(follower);
+        await world.pass(3_000);
+        await world.start(follower);
+        await world.pass(2_000);
       }
     },
     "Node F crashed 6 times from @ to @ \\(28.0 s\\), and was started again each time\\.",
   ],
   "a rolling restart": [
-    async (patients) => {
+    async (world) => {
       for (const id of [1, 2, 3]) {
-        await patients.stop(id);
-        await patients.pass(1_000);
-        await patients.start(id);
-        await patients.pass(5_000);
+        await world.stop(id);
+        await world.pass(1_000);
+        await world.start(id);
+        await world.pass(5_000);
       }
     },
-    "Nodes 1, 2 and 3 were shut down in order and restarted from @ to @ \\(1\\d.\\d s\\)\\. Node \\d was elected at @.*\\.",
+    "Nodes 1, 2 and 3 were shut down gracefully and started again from @ to @ \\(1\\d.\\d s\\)\\. Node \\d was elected at @.*\\.",
   ],
-  "a hand-over": [
-    async (patients, { follower, leader }) => {
-      await patients.cluster.waitFor(patients.cluster.node(leader).transferLeadership(follower));
-      await patients.pass(20_000);
+  "a leadership transfer": [
+    async (world, { follower, leader }) => {
+      await world.cluster.waitFor(world.cluster.node(leader).transferLeadership(follower));
+      await world.pass(20_000);
     },
-    "Leader L handed over to node F at @\\.",
+    "Leader L transferred leadership to node F at @\\. Node F was elected at @\\.",
   ],
-  "a leader that stands still now": [
-    async (patients, { leader }) => {
-      patients.machine(leader).gate.freeze();
-      await patients.pass(8_000);
-      patients.cluster.nodes.delete(leader);
+  "a leader that is still paused": [
+    async (world, { leader }) => {
+      world.machine(leader).gate.freeze();
+      await world.pass(8_000);
+      world.cluster.nodes.delete(leader);
       return { [leader]: "mute" };
     },
-    "Leader L stood still since @\\. Node \\d was elected at @; writes waited .* s\\.",
+    "Writes waited .* Leader L stalled since @\\. Node \\d was elected at @\\.",
   ],
   "a slow link": [
-    async (patients, { follower, leader }) => {
+    async (world, { follower, leader }) => {
       for (const [from, to] of [[follower, leader], [leader, follower]]) {
-        patients.cluster.network.set({ leastDelayMs: 400, mostDelayMs: 400 }, { from, to });
+        world.cluster.network.set({ leastDelayMs: 400, mostDelayMs: 400 }, { from, to });
       }
-      await patients.pass(40_000);
+      await world.pass(40_000);
     },
-    "Messages between node \\d and node \\d were slow since @: up to 4\\d\\d ms\\..*",
+    ".*Messages between node \\d and node \\d were slow since @: up to 4\\d\\d ms\\..*",
   ],
-  "an overload": [
-    async (patients, { leader }) => {
+  "repeated stalls": [
+    async (world, { leader }) => {
       for (let i = 0; i < 5; i++) {
-        await patients.pause(leader, 700);
-        await patients.pass(500);
+        await world.pause(leader, 700);
+        await world.pass(500);
       }
-      await patients.pass(10_000);
+      await world.pass(10_000);
     },
-    "Node L was overloaded from @ to @ \\(5.\\d s\\)\\..*",
+    ".*Leader L stalled 5 times from @ to @ \\(5.\\d s\\).*",
   ],
   "an old copy of data": [
-    async (patients, { follower }) => {
-      const old = patients.machine(follower).disk.crash(seededRandom(1));
-      await patients.pass(3_000);
-      await patients.kill(follower);
-      patients.machine(follower).disk = old;
-      await patients.start(follower);
-      await patients.pass(15_000);
+    async (world, { follower }) => {
+      const old = world.machine(follower).disk.crash(seededRandom(1));
+      await world.pass(3_000);
+      await world.kill(follower);
+      world.machine(follower).disk = old;
+      await world.start(follower);
+      await world.pass(15_000);
     },
-    "Node F ran on old data since @\\..*",
+    ".*Node F ran on old data since @\\..*",
   ],
   "a wrong clock": [
-    async (patients, { follower }) => {
-      patients.machine(follower).aheadMs = 5_000;
-      await patients.pass(30_000);
+    async (world, { follower }) => {
+      world.machine(follower).aheadMs = 5_000;
+      await world.pass(30_000);
     },
     "The clock of node F was wrong since @: it is 5.0 s ahead\\.",
   ],
 };
 
-for (const [what, [happens, ...said]] of Object.entries(SHORT)) Deno.test(`nodes tell ${what}`, tells(happens, said));
-for (const [what, [happens, ...said]] of Object.entries(LONG)) longTest(`nodes tell ${what}`, tells(happens, said));
+for (const [what, [inject, ...expected]] of Object.entries(SHORT)) {
+  Deno.test(`diagnoses ${what}`, diagnoses(inject, expected));
+}
+for (const [what, [inject, ...expected]] of Object.entries(LONG)) {
+  longTest(`diagnoses ${what}`, diagnoses(inject, expected));
+}
 
-function tells(happens: Incident, said: readonly string[]): () => Promise<void> {
+function diagnoses(inject: Incident, expected: readonly string[]): () => Promise<void> {
   return async () => {
-    const patients = await Patients.started();
-    const { id: leader } = await patients.cluster.leader();
+    const world = await FaultyCluster.started();
+    const { id: leader } = await world.cluster.leader();
     const follower = leader === 1 ? 2 : 1;
-    const silent = await happens(patients, { leader, follower }) ?? {};
-    const findings = patients.findings(new Map(Object.entries(silent).map(([id, how]) => [Number(id), how])));
-    assertEquals(findings.length, said.length, findings.join("\n"));
-    said.forEach((pattern, i) => {
+    const silent = await inject(world, { leader, follower }) ?? {};
+    const findings = world.findings(new Map(Object.entries(silent).map(([id, how]) => [Number(id), how])));
+    assertEquals(findings.length, expected.length, findings.join("\n"));
+    expected.forEach((pattern, i) => {
       const filled = pattern.replaceAll("@", TIME).replaceAll("L ", `${leader} `).replaceAll("F ", `${follower} `);
       assertMatch(findings[i], new RegExp(`^${filled}$`));
     });
-    await patients.close();
+    await world.close();
   };
 }

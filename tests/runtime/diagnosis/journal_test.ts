@@ -9,7 +9,7 @@ function setup() {
   return { clock, told, journal: new Journal({ clock, tell: (observation) => told.push(observation) }) };
 }
 
-Deno.test("what is noticed again and again is one entry, which is told when it is over", async () => {
+Deno.test("a repeating observation is one entry, logged when it ends", async () => {
   const { clock, journal, told } = setup();
   const from = clock.date();
   for (const slowestMs of [300, 900, 400]) {
@@ -17,7 +17,7 @@ Deno.test("what is noticed again and again is one entry, which is told when it i
     journal.goesOn({ type: "SlowDisk", leader: true, slowestMs }, slowestMs);
   }
   journal.tick();
-  const open = { type: "SlowDisk", leader: true, slowestMs: 900, from: from + 700, to: null } as const;
+  const open = { type: "SlowDisk", leader: true, slowestMs: 900, activeMs: 1_600, from: from + 700, to: null } as const;
   assertEquals([journal.observations(), told], [[open], []]);
   await clock.advance(11_000);
   journal.tick();

@@ -4,7 +4,7 @@ import type { Finding } from "../../../effects/runtime/findings/finding.ts";
 
 const at = Date.parse("2026-03-01T00:46:16.147Z");
 
-Deno.test("a finding says when, how long, who, why, and what came of it", () => {
+Deno.test("a finding states the symptom, then the cause", () => {
   const finding: Finding = {
     cause: { type: "StoodStill", node: 2, leader: true },
     from: at,
@@ -13,11 +13,11 @@ Deno.test("a finding says when, how long, who, why, and what came of it", () => 
   };
   assertEquals(
     describeFinding(finding),
-    "Leader 2 stood still from 00:46:16.1 to 00:46:20.2 (4.0 s). Node 1 was elected at 00:46:18.4; writes waited 2.3 s.",
+    "Writes waited up to 2.3 s. Leader 2 stalled from 00:46:16.1 to 00:46:20.2 (4.0 s). Node 1 was elected at 00:46:18.4.",
   );
 });
 
-Deno.test("a finding that goes on, one of a moment, and one without a time of day", () => {
+Deno.test("ongoing, instant and undated findings are formatted", () => {
   const down: Finding = { cause: { type: "Down", node: 3, leader: false }, from: at, to: null, effects: [] };
   assertEquals(describeFinding(down), "Node 3 was down since 00:46:16.1.");
   const failed: Finding = {
@@ -28,13 +28,13 @@ Deno.test("a finding that goes on, one of a moment, and one without a time of da
   };
   assertEquals(
     describeFinding(failed),
-    "Requests to node 1 failed at 00:46:16.1: 1 was perhaps executed (at index 7).",
+    "Requests to node 1 failed at 00:46:16.1: 1 with unknown outcome (last at index 7). Cause unknown.",
   );
   const handed: Finding = { cause: { type: "HandedOver", from: 1, to: 2 }, from: 1234, to: 1234, effects: [] };
-  assertEquals(describeFinding(handed), "Leader 1 handed over to node 2 at 1.2 s.");
+  assertEquals(describeFinding(handed), "Leader 1 transferred leadership to node 2 at 1.2 s.");
 });
 
-Deno.test("a node that crashed once was down; one that crashes again and again is told by how often", () => {
+Deno.test("repeated crashes are counted", () => {
   const crashed = (times: number): Finding => ({
     cause: { type: "Crashed", node: 3, leader: true, times },
     from: at,

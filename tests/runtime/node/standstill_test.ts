@@ -58,7 +58,7 @@ async function warnings(
 
 Deno.test("a node that stood still during a sync says when, and does not blame its disk", async () => {
   const { fields: [fields], lines: [first, ...others] } = await warnings({ syncMs: 50, pausedMs: 4_000 });
-  assertMatch(first, /^Leader 1 stood still from [\d:]+\.\d to [\d:]+\.\d \(4\.\d s\)\.$/);
+  assertMatch(first, /^Leader 1 stalled from [\d:]+\.\d to [\d:]+\.\d \(4\.\d s\)\.$/);
   assertEquals([fields?.finding, others], ["StoodStill", []]);
 });
 

@@ -1,5 +1,5 @@
 /**
- * The judge of first screens knows every cause by the words that are printed for it, and notices what is missing or untrue.
+ * The report checker recognizes every cause and detects omissions and false claims.
  *
  * @module
  */
@@ -21,7 +21,7 @@ import { inFolder } from "../processes/fake.ts";
 const FROM = Date.parse("2026-12-18T23:59:57.147Z");
 const TO = FROM + 4_011;
 
-/** Every cause, with whom it happens to. */
+/** Every cause with its affected nodes. */
 const CAUSES: { readonly [T in Cause["type"]]: readonly [Extract<Cause, { type: T }>, nodes: readonly number[]] } = {
   StoodStill: [{ type: "StoodStill", node: 2, leader: true }, [2]],
   SlowDisk: [{ type: "SlowDisk", node: 2, leader: false, slowestMs: 1_900 }, [2]],
@@ -38,12 +38,16 @@ const CAUSES: { readonly [T in Cause["type"]]: readonly [Extract<Cause, { type: 
   FailedRequests: [{ type: "FailedRequests", node: 1, refused: 5, why: "NoLeader", undecided: 2, index: 812 }, [1]],
   WritesWaited: [{ type: "WritesWaited", node: 1 }, [1]],
   NoLeader: [{ type: "NoLeader" }, []],
+  LeaderChanged: [{ type: "LeaderChanged", node: 2, term: 3 }, [2]],
+  LockedOut: [{ type: "LockedOut", senders: [1], receivers: [2, 3], bothWays: true, reason: "TLS" }, [1, 2, 3]],
+  SlowApply: [{ type: "SlowApply", node: 2 }, [2]],
+  Alert: [{ type: "Alert", node: 2, what: "its digest differs" }, [2]],
   Behind: [{ type: "Behind", node: 2, entries: 4_711 }, [2]],
   ClockDiffers: [{ type: "ClockDiffers", node: 2, byMs: 150_000 }, [2]],
   Refused: [{ type: "Refused", node: 2, what: "entry 7 cannot be read", stopped: true }, [2]],
 };
 
-/** A while, a moment, what still goes on, and a while in a simulation. */
+/** A span, an instant, an ongoing span and a simulated span. */
 const TIMES: readonly (readonly [from: number, to: number | null])[] = [
   [FROM, TO],
   [FROM, FROM],
@@ -52,7 +56,7 @@ const TIMES: readonly (readonly [from: number, to: number | null])[] = [
 ];
 
 for (const [cause, nodes] of Object.values(CAUSES)) {
-  Deno.test(`a reader knows ${cause.type} by its sentence, and takes it for nothing else`, () => {
+  Deno.test(`the description of ${cause.type} matches only that cause`, () => {
     for (const [from, to] of TIMES) {
       const effects: Finding["effects"] = [{ type: "Elected", node: 1, term: 2, at: from + 2_000 }];
       const sentence = describeFinding({ cause, from, to, effects });
@@ -75,14 +79,15 @@ const WRONG: readonly (readonly [what: string, screen: string, truth: readonly T
   ["a second cause", `${said({})}\n${said({ cause: CAUSES.SlowDisk[0] })}`, [PAUSE], /names another cause: The disk/],
   ["a cause where nothing was wrong", said({}), [], /names another cause: Leader 2/],
   ["nothing", "Node 1 was elected.", [], /does not say that nothing was wrong/],
-  ["that nothing was wrong", "Nothing was wrong.", [PAUSE], /says that nothing was wrong/],
+  ["that nothing was wrong", "No problem was found.", [PAUSE], /says that nothing was wrong/],
   ["half of the nodes", said({ cause: CAUSES.Crashed[0] }), [{ ...PAUSE, cause: "Crashed", nodes: [1, 3] }], /node 1/],
 ];
 for (const [what, screen, truth, problem] of WRONG) {
-  Deno.test(`it is wrong to say ${what}`, () => assertMatch(judgeScreen(screen, truth).join("\n"), problem, screen));
+  Deno.test(`the checker rejects a report that states ${what}`, () =>
+    assertMatch(judgeScreen(screen, truth).join("\n"), problem, screen));
 }
 
-Deno.test("what only belongs to something else may be left out, but has to be right", () => {
+Deno.test("a side effect may be omitted but not misreported", () => {
   const minor: Truth = { ...PAUSE, cause: "Crashed", nodes: [3], isMinor: true };
   const crash = { cause: CAUSES.Crashed[0] };
   assertEquals(judgeScreen(said({}), [PAUSE, minor]), []);
@@ -90,35 +95,35 @@ Deno.test("what only belongs to something else may be left out, but has to be ri
   assertEquals(judgeScreen(`${said({})}\n${said({ ...crash, from: FROM - 900 })}`, [PAUSE, minor]).length, 1);
 });
 
-Deno.test("what begins while a process starts may begin earlier than that is ready, but not before it was started", () => {
+Deno.test("a fault during startup may begin at any time after the launch", () => {
   const truth: Truth = { ...PAUSE, launched: FROM - 2_000 };
   assertEquals(judgeScreen(said({ from: FROM - 1_900 }), [truth]), []);
   assertEquals(judgeScreen(said({ from: FROM - 2_700 }), [truth]).length, 1);
 });
 
-/** The sentence about the pause, with something changed. */
+/** Describes the pause with some fields overridden. */
 function said(change: Partial<Finding>): string {
   return describeFinding({ cause: CAUSES.StoodStill[0], from: FROM, to: TO, effects: [], ...change });
 }
 
 const test = testsThatNeed("read", "write");
 
-/** Nothing happens, whatever is to be done, and this is said about it. */
+/** A fake run without a fault that returns `explanation`. */
 function hearing(explanation: string): Witness {
   return () => TE.right({ truth: [], explanation });
 }
 
-test("the command prints what has happened beside what is said, and ends with 1 if that is wrong", () =>
+test("the command prints the fault beside the report and exits with 1 on a mismatch", () =>
   inFolder(async (out) => {
-    const good = await run({ out, only: "calm,calm-under-load" }, hearing("Nothing was wrong.\n\nLeadership\n  …"));
+    const good = await run({ out, only: "calm,calm-under-load" }, hearing("No problem was found.\n\nLeadership\n  …"));
     assertEquals([good.code, good.lines[0]], [0, "calm: right"], good.text);
     const bad = await run({ out, only: "calm", seed: "7" }, hearing(said({})));
     assertEquals(bad.code, 1, bad.text);
-    assertMatch(bad.text, /happened +nothing\n +explain +Leader 2 stood still .*\n +wrong +It does not say/);
+    assertMatch(bad.text, /happened +nothing\n +explain +Leader 2 stalled .*\n +wrong +It does not say/);
     assertStringIncludes(bad.text, "To repeat them: deno task incidents --only calm --seed 7");
   }));
 
-test("an incident that nobody knows is wrong use", async () => {
+test("an unknown incident exits with 2", async () => {
   const output = new CapturedOutput();
   assertEquals(await incidentsCommand.run({ only: "earthquake" }, output), 2);
 });

@@ -6,7 +6,7 @@
  */
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { diagnose } from "../../../runtime/diagnosis/diagnose.ts";
+import { diagnoseReports } from "../../../runtime/diagnosis/report_evidence.ts";
 import { reportOf } from "../../../runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
 import { parseQuery } from "../../../runtime/http/query_string.ts";
@@ -19,7 +19,7 @@ export function getDiagnosis({ query, service }: Call): HttpResult {
     TE.fromEither(parseQuery(query, [])),
     TE.map(() => {
       const report = reportOf(service.node);
-      const findings = diagnose([report]).map((finding) => ({ text: describeFinding(finding), ...finding }));
+      const findings = diagnoseReports([report]).map((finding) => ({ text: describeFinding(finding), ...finding }));
       return jsonReply({ findings, ...report });
     }),
   );

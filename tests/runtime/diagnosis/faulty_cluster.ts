@@ -1,8 +1,8 @@
-/** A cluster on simulated time to which incidents happen, and what its nodes say about them. */
+/** A simulated cluster with injectable faults, for testing the diagnosis. */
 import * as E from "fp-ts/lib/Either.js";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { wait } from "../../../effects/runtime/clock/wait.ts";
-import { diagnose, type Silence } from "../../../effects/runtime/diagnosis/diagnose.ts";
+import { diagnoseReports, type Silence } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { decodeReport, type NodeReport, reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../effects/runtime/disk/memory_disk.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
@@ -14,18 +14,17 @@ import { gatedTransport } from "../../../effects/testing/sim/host/gated_transpor
 import { right } from "../../either.ts";
 import { Cluster } from "../node/cluster.ts";
 
-/** The machine of a node. */
 interface Machine {
   disk: MemoryDisk;
   gate: Gate;
   transport: OpenTransport | null;
   isDead: boolean;
   syncMs: number;
-  /** By how much its date is wrong. */
+  /** The clock offset. */
   aheadMs: number;
 }
 
-export class Patients {
+export class FaultyCluster {
   readonly cluster: Cluster;
   readonly #machines = new Map<number, Machine>();
   readonly #random = seededRandom(7);
@@ -36,16 +35,15 @@ export class Patients {
   }
 
   /** A cluster that has a leader, and a client that writes through every node. */
-  static async started(size = 3): Promise<Patients> {
-    const patients = new Patients(size);
-    for (const id of patients.cluster.members.keys()) await patients.start(id);
-    await patients.cluster.leader();
-    for (const id of patients.cluster.members.keys()) void patients.#write(id);
-    await patients.pass(10_000);
-    return patients;
+  static async started(size = 3): Promise<FaultyCluster> {
+    const world = new FaultyCluster(size);
+    for (const id of world.cluster.members.keys()) await world.start(id);
+    await world.cluster.leader();
+    for (const id of world.cluster.members.keys()) void world.#write(id);
+    await world.pass(10_000);
+    return world;
   }
 
-  /** Starts a node on its machine. */
   async start(id: number): Promise<void> {
     const { clock, network } = this.cluster;
     const gate = new Gate(clock, this.#random);
@@ -93,14 +91,13 @@ export class Patients {
     return this.cluster.clock.advance(ms);
   }
 
-  /** The process of a node stands still for `ms`. */
+  /** Pauses a node's process for `ms`. */
   async pause(id: number, ms: number): Promise<void> {
     this.machine(id).gate.freeze();
     await this.pass(ms);
     this.machine(id).gate.thaw();
   }
 
-  /** The process of a node is killed. */
   async kill(id: number): Promise<void> {
     const machine = this.machine(id);
     machine.isDead = true;
@@ -109,22 +106,22 @@ export class Patients {
     await this.cluster.waitFor(machine.transport?.close() ?? Promise.resolve());
   }
 
-  /** Stops a node in order. */
+  /** Shuts a node down gracefully. */
   async stop(id: number): Promise<void> {
     await this.cluster.waitFor(this.cluster.node(id).close());
     this.cluster.nodes.delete(id);
   }
 
-  /** What the nodes report that run, as it travels. */
+  /** The running nodes' reports, after a JSON round trip. */
   reports(): readonly NodeReport[] {
     return [...this.cluster.nodes.values()].map((node) =>
       right(decodeReport(JSON.parse(JSON.stringify(reportOf(node)))))
     );
   }
 
-  /** What has happened, in words, with times as seconds since the first one in them. */
+  /** The formatted findings. */
   findings(silent: ReadonlyMap<number, Silence> = new Map()): readonly string[] {
-    return diagnose(this.reports(), silent).map(describeFinding);
+    return diagnoseReports(this.reports(), silent).map(describeFinding);
   }
 
   async close(): Promise<void> {

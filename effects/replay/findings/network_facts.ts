@@ -1,0 +1,113 @@
+/**
+ * Extracts facts about the network from recordings, by comparing sent and received messages.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import {
+  coveredMs,
+  groupNearby,
+  hull,
+  intersect,
+  lengthOf,
+  maxOf,
+  type Span,
+  subtract,
+} from "../../runtime/diagnosis/span.ts";
+import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { countUpTo } from "../timeline/ascending.ts";
+import { type Link, linksOf } from "./links.ts";
+import { type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
+
+/** A link counts as down if it is silent for this share of the time, and as slow if this share of its messages is. */
+const MIN_SHARE = 0.6;
+/** A follower counts as silent after this many unanswered messages. */
+const MIN_UNANSWERED = 5;
+
+/** Partitions, losses and delays between recorded nodes. */
+export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
+  const { span: whole, steps, timeline, timeoutMs } = cluster;
+  for (const link of linksOf(steps.messages, timeline.columns, timeline.nodes)) {
+    const { received, sent } = link;
+    const ways = { senders: [link.from], receivers: [link.to], bothWays: false };
+    const bothUp = intersect(responsive(cluster, link.from), responsive(cluster, link.to));
+    const arrivalsOf = ({ from, to }: Span): readonly number[] =>
+      received.slice(...[from - 1, to].map((at) => countUpTo(sent.length, (i) => sent[i], at)));
+
+    const delayed = sent.flatMap((at, i) =>
+      received[i] - at >= THRESHOLDS.slowMessageMs ? [{ from: at, to: at, ms: received[i] - at }] : []
+    );
+    for (const group of groupNearby(delayed, timeoutMs)) {
+      const span = hull(group);
+      const isPersistent = group.length >= Math.max(THRESHOLDS.badMessages, MIN_SHARE * arrivalsOf(span).length);
+      if (isPersistent && coveredMs(span, bothUp) >= 2 * timeoutMs) {
+        yield fact({ type: "SlowMessages", ...ways, slowestMs: maxOf(group, ({ ms }) => ms) }, span);
+      }
+    }
+    for (
+      const group of groupNearby(
+        intersect(silencesOf(link, timeoutMs), bothUp),
+        THRESHOLDS.recoveryTimeouts * timeoutMs,
+      )
+    ) {
+      const span = hull(group);
+      const arrivals = arrivalsOf(span);
+      const lost = arrivals.filter(Number.isNaN).length;
+      const isLong = maxOf(group, lengthOf) >= (lost > 0 ? 1 : THRESHOLDS.recoveryTimeouts) * timeoutMs;
+      if (isLong && coveredMs(span, group) >= MIN_SHARE * lengthOf(span)) {
+        // A campaigning node sends only every one or two election timeouts.
+        const isOngoing = span.to > whole.to - 2 * timeoutMs && !link.heard.some((at) => at >= span.to);
+        yield fact({ type: "Cut", ...ways }, isOngoing ? { ...span, to: Infinity } : span);
+      } else if (lost >= THRESHOLDS.badMessages) {
+        yield fact({ type: "LostMessages", ...ways, lost, of: arrivals.length }, span);
+      }
+    }
+  }
+}
+
+/** When a node ran, was not paused, and had had time to reconnect after a restart. */
+function responsive({ span, timeoutMs, uptimes }: RecordedCluster, node: NodeId): readonly Span[] {
+  return (uptimes.get(node) ?? []).flatMap(({ from, stalls, to }) =>
+    subtract(
+      [{ from: from <= span.from ? span.from : from + 2 * timeoutMs, to: Math.min(to, span.to) }],
+      stalls.filter((stall) => lengthOf(stall) >= timeoutMs / 2),
+    )
+  );
+}
+
+/** The spans from each late or lost message to the next arrival. */
+function silencesOf({ heard, received, sent }: Link, timeoutMs: number): readonly Span[] {
+  const silences: Span[] = [];
+  const isOnTime = (i: number): boolean => received[i] - sent[i] < timeoutMs / 2;
+  for (let i = 0, next = 0; i < sent.length; i++) {
+    if (isOnTime(i)) continue;
+    const from = sent[i];
+    while (heard[next] < from) next++;
+    const healed = heard[next] ?? Infinity;
+    let lastFailure = from;
+    for (; sent[i + 1] < healed; i++) if (!isOnTime(i + 1)) lastFailure = sent[i + 1];
+    // If the sender stopped trying, the time at which the link recovered is unknown.
+    silences.push({ from, to: healed - lastFailure < timeoutMs ? healed : lastFailure });
+  }
+  return silences;
+}
+
+/** Silences of members whose recordings are missing. */
+export function* unrecordedSilences({ leaderAt, span, steps, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+  const { columns: { at }, nodes } = timeline;
+  const { sent, to: receiver, waits } = steps.messages;
+  for (const node of new Set(steps.from)) {
+    if (node === 0 || nodes.includes(node)) continue;
+    const heard = at.filter((_, i) => steps.from[i] === node);
+    const requests = Array.from(sent.filter((_, i) => receiver[i] === node && waits[i] === 0), (step) => at[step - 1]);
+    for (const [i, from] of heard.entries()) {
+      const to = heard[i + 1] ?? Infinity;
+      if (from < span.from || Math.min(to, span.to) - from < (to === Infinity ? SHUTDOWN_MS : timeoutMs)) continue;
+      const leader = leaderAt(from + timeoutMs / 2) === node;
+      if (leader || requests.filter((time) => time >= from && time < to).length >= MIN_UNANSWERED) {
+        yield fact({ type: "Unheard", node, leader, by: nodes, isRecorded: false }, { from, to });
+      }
+    }
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * Extracts facts about processes and disks from recordings.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import { coveredMs, lengthOf, overlaps } from "../../runtime/diagnosis/span.ts";
+import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { describeMessage, describeObjection } from "../timeline/describe.ts";
+import { MARKS } from "../timeline/timeline.ts";
+import { hasTicks, type RecordedCluster } from "./recorded_cluster.ts";
+
+/** Stalls, wrong clocks, and how each run ended. Only `members` are expected to run until the end. */
+export function* processFacts(cluster: RecordedCluster, members: readonly NodeId[]): Iterable<Fact> {
+  const { leaderAt, span, timeline, uptimes } = cluster;
+  for (const [node, runs] of uptimes) {
+    for (const [i, { from, run, stalls, to }] of runs.entries()) {
+      const next = runs.at(i + 1);
+      for (const stall of stalls) {
+        if (overlaps(stall, span)) {
+          yield fact({ type: "StoodStill", node, leader: leaderAt(stall.from) === node }, stall);
+        }
+      }
+      const byMs = run.aheadMs ?? 0;
+      if (Math.abs(byMs) >= THRESHOLDS.clockOffsetMs) {
+        yield fact({ type: "ClockDiffers", node, byMs }, { from, to: next?.from ?? Infinity });
+      }
+      if (run.end === "gap") continue;
+
+      const downtime = { from: to, to: next?.from ?? Infinity };
+      const leader = leaderAt(to) === node;
+      if (run.why !== undefined) {
+        yield fact({ type: "Refused", node, what: run.why.replace(/\.$/, ""), stopped: true }, downtime);
+      } else if (next !== undefined) {
+        yield fact(
+          run.end === "closed" ? { type: "Restarted", nodes: [node] } : { type: "Crashed", node, leader, times: 1 },
+          downtime,
+        );
+      } else if (to < span.to && members.includes(node) && hasTicks(timeline)) {
+        yield fact({ type: "Down", node, leader }, downtime);
+      }
+      if (next === undefined) continue;
+
+      const { commit, stable, term } = timeline.after(run.last);
+      const entries = Math.max(0, stable - next.run.state.log.last.index);
+      if (entries === 0 && next.run.state.term >= term) continue;
+      const hasCaughtUp = timeline.columns.commit[next.run.last - 1] >= commit;
+      yield fact({ type: "LostData", node, entries }, { from: next.from, to: hasCaughtUp ? next.from : Infinity });
+    }
+  }
+}
+
+/** A node sends itself a message when a write is durable, so that message's delay is the fsync latency. */
+export function* slowSyncs({ leaderAt, span, timeline, uptimes }: RecordedCluster): Iterable<Fact> {
+  const { columns: { at, cause, node }, nodes } = timeline;
+  const stalls = nodes.map((id) => uptimes.get(id)?.flatMap((uptime) => uptime.stalls) ?? []);
+  const lastDurable = nodes.map(() => -Infinity);
+  for (let i = 0; i < at.length; i++) {
+    const write = cause[i] - 1;
+    if (write < 0 || node[write] !== node[i]) continue;
+    // A write first waits for the fsync before it.
+    const sync = { from: Math.max(at[write], lastDurable[node[i]]), to: at[i] };
+    lastDurable[node[i]] = at[i];
+    const [id, slowestMs] = [nodes[node[i]], lengthOf(sync)];
+    if (slowestMs < THRESHOLDS.slowSyncMs || !overlaps(sync, span)) continue;
+    if (slowestMs - coveredMs(sync, stalls[node[i]]) < THRESHOLDS.slowSyncMs) continue;
+    yield fact({ type: "SlowDisk", node: id, leader: leaderAt(sync.from) === id, slowestMs }, sync);
+  }
+}
+
+export function* transfers({ elections, timeline }: RecordedCluster): Iterable<Fact> {
+  for (const { before, node, transferStep } of elections) {
+    if (transferStep === null || before === null) continue;
+    const at = timeline.columns.at[(timeline.step(transferStep).cause ?? transferStep) - 1];
+    yield fact({ type: "HandedOver", from: before, to: node }, { from: at, to: at });
+  }
+}
+
+/** Inputs that the reducer rejected, one fact per node and reason. */
+export function invalidInputs({ timeline }: RecordedCluster): Iterable<Fact> {
+  const facts = new Map<string, Fact>();
+  const { at, marks } = timeline.columns;
+  for (let i = 0; i < marks.length; i++) {
+    if ((marks[i] & MARKS.fault) === 0) continue;
+    const { message, node, outbox } = timeline.step(i + 1);
+    const hasStopReason = timeline.runs.some(({ last, why }) => last === i + 1 && why !== undefined);
+    for (const effect of outbox) {
+      if (effect.type !== "Refused" && (effect.type !== "Fault" || hasStopReason)) continue;
+      const what = `${describeObjection(effect.reason)} (${describeMessage(message)})`;
+      const key = `${node} ${effect.type} ${effect.reason.type}`;
+      const cause = { type: "Refused", node, what, stopped: effect.type === "Fault" } as const;
+      facts.set(key, { cause, from: at[i], ...facts.get(key), to: at[i] });
+    }
+  }
+  return facts.values();
+}

@@ -1,0 +1,104 @@
+/**
+ * Extracts facts about the progress of the log from recordings: slow writes, backlogs and lagging members.
+ *
+ * @module
+ */
+import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
+import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
+import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { LEADER, type RecordedCluster } from "./recorded_cluster.ts";
+
+/** Times without an active leader. Recordings do not show requests that wait for one. */
+export function* leaderless({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+  const { at, role } = timeline.columns;
+  let led = span.from;
+  for (let i = 0; i < at.length && at[i] <= span.to; i++) {
+    if (role[i] !== LEADER) continue;
+    if (at[i] - led >= timeoutMs) yield fact({ type: "NoLeader" }, { from: led, to: at[i] });
+    led = at[i];
+  }
+  if (span.to - led >= THRESHOLDS.recoveryTimeouts * timeoutMs) {
+    yield fact({ type: "NoLeader" }, { from: led, to: Infinity });
+  }
+}
+
+/** Follows one entry at a time from its append on the leader to its commit, also across a leader change. */
+export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<Fact> {
+  const { columns: { at, commit, node, role, term }, nodes } = timeline;
+  let probe: { readonly from: number; readonly node: number; index: number } | null = null;
+  let [committed, committedAt, commitGapMs, leaderTerm] = [0, NaN, NaN, 0];
+  for (let i = 0; i < at.length && at[i] <= span.to; i++) {
+    if (role[i] === LEADER && term[i] > leaderTerm) {
+      // Clients that were writing steadily have been waiting since the last commit.
+      if (commitGapMs < THRESHOLDS.longDelayMs && at[i] - committedAt < THRESHOLDS.lagMs) {
+        probe ??= { from: committedAt, node: nodes[node[i]], index: 0 };
+      }
+      if (probe !== null) probe.index = committed + 1;
+      leaderTerm = term[i];
+    }
+    if (commit[i] > committed) [committed, committedAt, commitGapMs] = [commit[i], at[i], at[i] - committedAt];
+    const isLeader = role[i] === LEADER && term[i] === leaderTerm;
+    if (probe !== null && (committed >= probe.index || (isLeader && steps.unapplied[i] === 0))) {
+      const slowestMs = at[i] - probe.from;
+      if (slowestMs >= THRESHOLDS.slowWriteMs) {
+        yield fact({ type: "WritesWaited", node: probe.node, slowestMs }, { from: probe.from, to: at[i] });
+      }
+      probe = null;
+    }
+    if (isLeader && steps.unapplied[i] > 0) {
+      probe ??= { from: at[i], node: nodes[node[i]], index: committed + steps.unapplied[i] };
+    }
+  }
+  if (probe !== null && span.to - probe.from >= THRESHOLDS.totalDelayMs) {
+    yield fact({ type: "WritesWaited", node: probe.node, slowestMs: span.to - probe.from }, {
+      from: probe.from,
+      to: Infinity,
+    });
+  }
+}
+
+/** A leader is overloaded if it keeps a backlog although it commits quickly. A blocked leader has a backlog too. */
+export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+  const { columns: { at, commit, node, role }, nodes } = timeline;
+  const periods: { readonly first: number; last: number }[] = [];
+  for (let i = 0; i < at.length; i++) {
+    if (role[i] !== LEADER || steps.unapplied[i] < THRESHOLDS.backlogEntries) continue;
+    const open = periods.at(-1);
+    if (open !== undefined && node[open.last] === node[i] && at[i] - at[open.last] < timeoutMs) open.last = i;
+    else periods.push({ first: i, last: i });
+  }
+  for (const { first, last } of periods) {
+    const span = { from: at[first], to: at[last] };
+    const isFast =
+      (commit[last] - commit[first]) / lengthOf(span) >= THRESHOLDS.backlogEntries / THRESHOLDS.longDelayMs;
+    if (isFast && lengthOf(span) >= timeoutMs) {
+      yield fact({ type: "Overload", node: nodes[node[first]], refused: 0, slowestMs: null }, span);
+    }
+  }
+}
+
+/** Members that ran but stayed behind the cluster's commit index for a long time. */
+export function* lags({ span, timeline, timeoutMs, uptimes }: RecordedCluster): Iterable<Fact> {
+  const { columns: { at, commit, node }, nodes } = timeline;
+  for (const [position, id] of nodes.entries()) {
+    const periods: { readonly from: number; to: number; entries: number }[] = [];
+    // `expected` is the highest commit index as of one election timeout ago.
+    for (let i = 0, old = 0, expected = 0, wasBehind = false; i < at.length && at[i] <= span.to; i++) {
+      if (node[i] !== position) continue;
+      for (; at[old] < at[i] - timeoutMs; old++) expected = Math.max(expected, commit[old]);
+      const entries = expected - commit[i];
+      if (entries > 0 && !wasBehind) periods.push({ from: at[i], to: at[i], entries });
+      wasBehind = entries > 0;
+      if (wasBehind) Object.assign(periods[periods.length - 1], { to: at[i], entries });
+    }
+    for (const period of periods) {
+      for (const { from, to } of intersect([period], uptimes.get(id) ?? [])) {
+        if (to - from < THRESHOLDS.lagMs) continue;
+        yield fact({ type: "Behind", node: id, entries: period.entries }, {
+          from,
+          to: to > span.to - timeoutMs ? Infinity : to,
+        });
+      }
+    }
+  }
+}

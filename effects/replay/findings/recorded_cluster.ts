@@ -1,0 +1,112 @@
+/**
+ * Indexes a timeline for diagnosis: when each node ran, stalled and led.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import type { Election } from "../../runtime/diagnosis/evidence.ts";
+import { groupNearby, lengthOf, maxOf, type Span } from "../../runtime/diagnosis/span.ts";
+import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
+import { groupBy } from "../../runtime/group_by.ts";
+import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
+import { ROLE_NAMES } from "../../runtime/wire/names.ts";
+import { countUpTo } from "../timeline/ascending.ts";
+import type { Timeline, TimelineEvidence, TimelineRun } from "../timeline/timeline.ts";
+import { evidenceIn } from "./evidence.ts";
+
+/** One run of a node's process. */
+export interface Uptime extends Span {
+  readonly run: TimelineRun;
+  readonly tickMs: number;
+  /** The times when the process took no step although a tick was due. */
+  readonly stalls: readonly Span[];
+}
+
+export interface RecordedElection extends Election {
+  /** The step that received `TimeoutNow`, if the election was a leadership transfer. */
+  readonly transferStep: number | null;
+}
+
+export interface RecordedCluster {
+  readonly timeline: Timeline;
+  readonly steps: TimelineEvidence;
+  readonly uptimes: ReadonlyMap<NodeId, readonly Uptime[]>;
+  readonly elections: readonly RecordedElection[];
+  readonly leaderAt: (at: number) => NodeId | null;
+  readonly timeoutMs: number;
+  /** From the first leader to the final shutdown. Starting and stopping a cluster are not incidents. */
+  readonly span: Span;
+}
+
+/** Nodes whose recordings end within this time of each other were shut down together. */
+export const SHUTDOWN_MS = 3_000;
+export const LEADER: number = ROLE_NAMES.code("leader");
+const TICK = MESSAGE_TYPES.code("Tick");
+const TIMEOUT_NOW = MESSAGE_TYPES.code("TimeoutNow");
+/** Closer ticks are a burst that makes up for missed ones. */
+const MIN_TICK_MS = 5;
+
+export function indexCluster(timeline: Timeline): RecordedCluster {
+  const { at, commit } = timeline.columns;
+  const all = timeline.runs.filter(({ first }) => first > 0).map((run) => uptimeOf(timeline, run));
+  const uptimes = groupBy(all, ({ run }) => run.node);
+  const leaders = leadersOf(timeline);
+  const leaderAt = (time: number): NodeId | null => leaders.findLast((leader) => leader.at < time)?.node ?? null;
+
+  const isNew = all.some(({ run }) => run.before === 0 && run.state.term === 0);
+  const firstLed = Math.min(leaders[0]?.at ?? Infinity, at[commit.findIndex((index) => index > 0)] ?? Infinity);
+  const ends = Array.from(uptimes.values(), (runs) => runs[runs.length - 1].to).map((to) => ({ from: to, to }));
+  const span = {
+    from: isNew && firstLed < Infinity ? firstLed : at[0],
+    to: groupNearby(ends, SHUTDOWN_MS).at(-1)?.[0].to ?? NaN,
+  };
+  const timeoutMs = Math.max(1, maxOf(all, ({ run, tickMs }) => (tickMs || 1) * run.state.options.electionTick));
+  const elections = leaders.filter((leader) => leader.before !== null && leader.at <= span.to);
+  return { timeline, steps: evidenceIn(timeline), uptimes, elections, leaderAt, timeoutMs, span };
+}
+
+/** Without ticks, as in most handwritten logs, silence proves nothing. */
+export function hasTicks({ columns }: Timeline): boolean {
+  return columns.message.includes(TICK);
+}
+
+/** The number of the last step at or before a time, or 1 if there is none. */
+export function lastStepUpTo({ columns: { at: times } }: Timeline, at: number): number {
+  return Math.max(1, countUpTo(times.length, (i) => times[i], at));
+}
+
+/** Measures each run against its own tick interval, because nodes may have different settings. */
+function uptimeOf({ columns: { at, message, node } }: Timeline, run: TimelineRun): Uptime {
+  const span = { from: at[run.first - 1], to: at[run.last - 1] };
+  const gaps: Span[] = [];
+  const ticks: number[] = [];
+  for (let i = run.first - 1, previous = span.from; i < run.last; i++) {
+    if (node[i] !== node[run.first - 1]) continue;
+    if (message[i] === TICK) ticks.push(at[i]);
+    if (at[i] - previous >= THRESHOLDS.lateTickMs) gaps.push({ from: previous, to: at[i] });
+    previous = at[i];
+  }
+  const intervals = ticks.map((time, i) => time - ticks[i - 1]).filter((ms) => ms >= MIN_TICK_MS).sort((a, b) => a - b);
+  // Long pauses inflate the mean, and constant short ones the median. NaN without ticks.
+  const tickMs = Math.min(intervals[intervals.length >> 1], lengthOf(span) / (ticks.length - 1));
+  return { ...span, run, tickMs, stalls: gaps.filter((gap) => lengthOf(gap) >= tickMs + THRESHOLDS.lateTickMs) };
+}
+
+/** The leader of each term, including leaders that appear only in their followers' recordings. */
+function leadersOf(timeline: Timeline): readonly RecordedElection[] {
+  const { at, message, node, role, term } = timeline.columns;
+  const fromLeader = [MESSAGE_TYPES.code("Append"), MESSAGE_TYPES.code("Heartbeat")];
+  const leaders: RecordedElection[] = [];
+  let transfer = -1;
+  for (let i = 0; i < at.length; i++) {
+    if (message[i] === TIMEOUT_NOW) transfer = i;
+    const previous = leaders.at(-1);
+    if (term[i] <= (previous?.term ?? 0) || (role[i] !== LEADER && !fromLeader.includes(message[i]))) continue;
+    const leader = role[i] === LEADER ? timeline.nodes[node[i]] : O.toNullable(timeline.after(i + 1).lead);
+    if (leader === null) continue;
+    const transferStep = node[transfer] === node[i] && term[transfer] === term[i] ? transfer + 1 : null;
+    leaders.push({ node: leader, term: term[i], at: at[i], before: previous?.node ?? null, transferStep });
+  }
+  return leaders;
+}

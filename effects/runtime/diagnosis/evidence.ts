@@ -1,0 +1,40 @@
+/**
+ * The input of the diagnosis. `report_evidence.ts` collects it from running nodes, `replay/findings` from recordings.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import type { Cause } from "../findings/finding.ts";
+import type { Span } from "./span.ts";
+
+/** One measurement, such as a slow fsync or a silent link, before it is related to any other. */
+export interface Fact extends Span {
+  readonly cause: Cause;
+  /** For a series of delays, their total duration. Default: the whole span. */
+  readonly activeMs?: number;
+}
+
+export interface Election {
+  readonly node: NodeId;
+  readonly term: number;
+  readonly at: number;
+  /** The previous leader, if known. */
+  readonly before: NodeId | null;
+}
+
+export interface Evidence {
+  readonly facts: readonly Fact[];
+  /** The leader changes, oldest first. */
+  readonly elections: readonly Election[];
+  /** The most recent leader known at a time. */
+  readonly leaderAt: (at: number) => NodeId | null;
+  readonly voters: readonly NodeId[];
+  /** The longest election timeout of any node. */
+  readonly timeoutMs: number;
+  /** The time at which the evidence ends. */
+  readonly end: number;
+}
+
+export function fact(cause: Cause, { from, to, activeMs }: Omit<Fact, "cause">): Fact {
+  return { cause, from, to, activeMs };
+}

@@ -1,0 +1,207 @@
+/**
+ * Collects evidence from the reports of running nodes.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../core/entry.ts";
+import type { Cause, Finding } from "../findings/finding.ts";
+import { groupBy } from "../group_by.ts";
+import { diagnose } from "./diagnose.ts";
+import { type Evidence, type Fact, fact } from "./evidence.ts";
+import type { NodeReport } from "./node_report.ts";
+import { localCause, type Noticed } from "./observation.ts";
+import { hull, intersect, maxOf, overlaps } from "./span.ts";
+import { THRESHOLDS } from "./thresholds.ts";
+
+/** Why a member sent no report: its port refused the connection, it accepted but did not reply, or connecting timed out. */
+export type Silence = "refused" | "mute" | "lost";
+
+/** An observation of the node `by`, with its times converted to the median clock. */
+type Entry<T = Noticed["type"]> = Extract<Noticed, { type: T }> & Omit<Fact, "cause"> & { readonly by: NodeId };
+
+interface Context {
+  readonly reports: readonly NodeReport[];
+  readonly entries: readonly Entry[];
+  readonly leaderAt: Evidence["leaderAt"];
+}
+
+/** Assumed for nodes that do not report their election timeout. */
+const DEFAULT_TIMEOUT_MS = 1_000;
+/** A restarted node may need this long to reconnect. */
+const RECONNECT_MS = 5_000;
+
+/** Diagnoses a cluster from the reports of some or all of its nodes. Returns the oldest finding first. */
+export function diagnoseReports(
+  reports: readonly NodeReport[],
+  silent: ReadonlyMap<NodeId, Silence> = new Map(),
+): readonly Finding[] {
+  if (reports.length === 0) return [];
+  const offsetOf = clockOffsets(reports[0]);
+  const entries = reports.flatMap(({ id, observations }) =>
+    observations.map((one): Entry => ({
+      ...one,
+      by: id,
+      from: one.from - offsetOf(id),
+      to: (one.to ?? Infinity) - offsetOf(id),
+    }))
+  ).sort((a, b) => a.from - b.from);
+  const elections = Array.from(groupBy(select(entries, "Elected"), ({ term }) => term).values(), (same) => {
+    const [{ from: at, leader: node, term }] = same;
+    return { node, term, at, before: same.find(({ before }) => before !== null)?.before ?? null };
+  });
+  const leaderAt = (at: number): NodeId | null =>
+    elections.findLast((election) => election.at < at)?.node ?? elections[0]?.before ??
+      select(entries, "NoLeader")[0]?.before ?? reports.find(({ lead }) => lead !== null)?.lead ?? null;
+  const end = maxOf(reports, ({ at, id }) => at - offsetOf(id));
+  const voters = reports[0].members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
+  const context = { reports, entries, leaderAt };
+  const facts = [
+    ...entries.flatMap((entry) => factsOf(entry, context)),
+    ...restarts(context),
+    ...[...silent].flatMap(([node, silence]) => silentMember(node, silence, context)),
+    ...wrongClocks(select(entries, "ClockDiffers")),
+    ...leaderless(voters, silent, context),
+  ];
+  const timeoutMs = maxOf(reports, ({ timing }) => timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
+  return diagnose({ facts, elections, leaderAt, voters, timeoutMs, end }).toSorted((a, b) => a.from - b.from);
+}
+
+function select<T extends Noticed["type"]>(entries: readonly Entry[], type: T): readonly Entry<T>[] {
+  return entries.filter((entry): entry is Entry & Entry<T> => entry.type === type);
+}
+
+/** How far each node's clock is ahead of the median. */
+function clockOffsets({ id, members }: NodeReport): (node: NodeId) => number {
+  const ahead = new Map([[id, 0]]);
+  for (const { clockAheadMs, id } of members) if (clockAheadMs !== undefined) ahead.set(id, clockAheadMs);
+  const median = [...ahead.values()].sort((a, b) => a - b)[(ahead.size - 1) >> 1];
+  return (node) => {
+    const ms = (ahead.get(node) ?? median) - median;
+    return Math.abs(ms) < THRESHOLDS.clockOffsetMs ? 0 : ms;
+  };
+}
+
+function factsOf(entry: Entry, { entries, leaderAt, reports }: Context): readonly Fact[] {
+  const { by } = entry;
+  const report = (cause: Cause | null, to = entry.to): readonly Fact[] =>
+    cause === null ? [] : [fact(cause, { ...entry, to })];
+  switch (entry.type) {
+    case "Starved":
+      return report({
+        type: "StoodStill",
+        node: by,
+        leader: leaderAt(entry.from) === by,
+        ...entry.times > 1 && { times: entry.times },
+      });
+    case "Stalled":
+      return report({ type: "WritesWaited", node: by, slowestMs: entry.longestMs });
+    case "SlowApply":
+      return report({ type: "SlowApply", node: by });
+    case "Stopped":
+      return report({ type: "Refused", node: by, what: entry.why.replace(/\.$/, ""), stopped: true }, Infinity);
+    case "Alert":
+      return report({ type: "Alert", node: entry.peer, what: entry.what });
+    case "Elected":
+      return report(
+        entry.handedOver && entry.before !== null ? { type: "HandedOver", from: entry.before, to: by } : null,
+      );
+    case "Behind":
+      return report({ type: "Behind", node: entry.peer, entries: entry.entries });
+    case "SlowPeer":
+      return report({
+        type: "SlowMessages",
+        senders: [entry.peer],
+        receivers: [by],
+        bothWays: true,
+        slowestMs: entry.roundTripMs / 2,
+      });
+    case "OldData": {
+      // A refused node retries only occasionally, so the fault lasts for as long as it stays unreachable.
+      const missed = select(entries, "Unreachable").filter((one) =>
+        one.peer === entry.peer && overlaps(one, entry, RECONNECT_MS)
+      );
+      return report({ type: "LostData", node: entry.peer, entries: 0 }, hull([entry, ...missed]).to);
+    }
+    case "Unreachable": {
+      const { connected, peer, refusal } = entry;
+      const [own, other] = [by, peer].map((node) => reports.find(({ id }) => id === node));
+      const link = { senders: [peer], receivers: [by], bothWays: !connected };
+      if (refusal !== undefined) return report({ type: "LockedOut", ...link, reason: refusal });
+      // Unless the peer's own report covers this time, a network fault cannot be distinguished from a dead process.
+      if (other === undefined || entry.to < other.since + RECONNECT_MS) {
+        return report({
+          type: "Unheard",
+          node: peer,
+          leader: leaderAt(entry.from) === peer,
+          by: [by],
+          isRecorded: true,
+        });
+      }
+      const [electionMs, heartbeatMs] = [own?.timing?.electionMs ?? Infinity, other.timing?.heartbeatMs ?? 0];
+      if (connected && electionMs <= heartbeatMs) {
+        const what =
+          `its election timeout (${electionMs} ms) must exceed the heartbeat interval of node ${peer} (${heartbeatMs} ms)`;
+        return report({ type: "Alert", node: by, what });
+      }
+      return report({ type: "Cut", ...link });
+    }
+    default:
+      return report(localCause(by, entry));
+  }
+}
+
+/** A node knows whether it crashed, and its peers know since when it was gone. */
+function restarts({ entries, leaderAt }: Context): readonly Fact[] {
+  const own = select(entries, "Started");
+  const starts = [...own.map((one) => ({ ...one, peer: one.by })), ...select(entries, "PeerStarted")];
+  return Array.from(groupBy(starts, ({ peer, start }) => `${peer} ${start}`).values(), ([started]) => {
+    const { peer: node, start, to } = started;
+    const missed = select(entries, "Unreachable").filter((one) =>
+      one.peer === node && one.from < to && one.to > to - DEFAULT_TIMEOUT_MS
+    );
+    const { from } = started.from < to ? started : hull([started, ...missed]);
+    const leader = leaderAt(from) === node;
+    const crashed = own.find(({ by }) => by === node)?.crashes.includes(start);
+    if (crashed === undefined) return fact({ type: "Down", node, leader }, { from, to });
+    return fact(crashed ? { type: "Crashed", node, leader, times: 1 } : { type: "Restarted", nodes: [node] }, {
+      from,
+      to,
+    });
+  });
+}
+
+/** A member that sent no report counts as down or stalled only if its peers miss it too. */
+function silentMember(node: NodeId, silence: Silence, { entries, leaderAt, reports }: Context): readonly Fact[] {
+  const missed = select(entries, "Unreachable").filter(({ peer, to }) => peer === node && to === Infinity);
+  if (silence === "lost" || missed.length < (silence === "mute" ? 1 : reports.length)) return [];
+  const span = hull(missed);
+  return [fact({ type: silence === "mute" ? "StoodStill" : "Down", node, leader: leaderAt(span.from) === node }, span)];
+}
+
+/** Blames the clock that disagrees with the most others. Of two that differ only from each other, either may be wrong. */
+function wrongClocks(entries: readonly Entry<"ClockDiffers">[]): readonly Fact[] {
+  const disagreements = (id: NodeId): number =>
+    new Set(entries.flatMap(({ by, peer }) => by === id ? [peer] : peer === id ? [by] : [])).size;
+  return entries.map((entry) => {
+    const [node, from] = [entry.by, entry.peer].sort((a, b) => disagreements(b) - disagreements(a) || b - a);
+    const byMs = node === entry.peer ? entry.aheadMs : -entry.aheadMs;
+    return fact(
+      { type: "ClockDiffers", node, byMs, ...disagreements(node) === disagreements(from) && { from } },
+      entry,
+    );
+  });
+}
+
+/** The times when no reporting node knew a leader, unless the unknown voters could have formed a quorum. */
+function leaderless(
+  voters: readonly NodeId[],
+  silent: ReadonlyMap<NodeId, Silence>,
+  { entries, reports }: Context,
+): readonly Fact[] {
+  const unknown = voters.filter((voter) =>
+    !reports.some(({ id }) => id === voter) && (silent.get(voter) ?? "lost") === "lost"
+  );
+  if (2 * unknown.length > voters.length) return [];
+  const byNode = reports.map(({ id }) => select(entries, "NoLeader").filter(({ by }) => by === id));
+  return byNode.reduce(intersect, [{ from: -Infinity, to: Infinity }]).map((span) => fact({ type: "NoLeader" }, span));
+}

@@ -1,0 +1,67 @@
+/**
+ * Arithmetic on time intervals.
+ *
+ * @module
+ */
+
+/** An interval in milliseconds. `to` is `Infinity` while it is ongoing. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+}
+
+export function lengthOf({ from, to }: Span): number {
+  return Math.max(0, to - from);
+}
+
+/** Whether two spans overlap or are at most `gap` apart. */
+export function overlaps(a: Span, b: Span, gap = 0): boolean {
+  return a.from <= b.to + gap && b.from <= a.to + gap;
+}
+
+/** The shortest span that contains all of `spans`. */
+export function hull(spans: readonly Span[]): Span {
+  return { from: -maxOf(spans, ({ from }) => -from), to: maxOf(spans, ({ to }) => to) };
+}
+
+/** `Math.max` for lists that are too long to spread. */
+export function maxOf<A>(items: readonly A[], value: (item: A) => number): number {
+  return items.reduce((max, item) => Math.max(max, value(item)), -Infinity);
+}
+
+/** Groups spans that are at most `gap` apart, in chronological order. */
+export function groupNearby<A extends Span>(spans: readonly A[], gap: number): readonly (readonly A[])[] {
+  const groups: A[][] = [];
+  let end = -Infinity;
+  for (const span of spans.toSorted((a, b) => a.from - b.from)) {
+    if (groups.length > 0 && span.from <= end + gap) groups[groups.length - 1].push(span);
+    else groups.push([span]);
+    end = Math.max(end, span.to);
+  }
+  return groups;
+}
+
+/** The number of milliseconds of `span` that lie within any of `others`. */
+export function coveredMs(span: Span, others: readonly Span[]): number {
+  const union = groupNearby(others.filter((other) => overlaps(span, other)), 0).map(hull);
+  return intersect([span], union).reduce((sum, part) => sum + lengthOf(part), 0);
+}
+
+/** The intersection of two sorted lists of disjoint spans. */
+export function intersect(left: readonly Span[], right: readonly Span[]): readonly Span[] {
+  const found: Span[] = [];
+  for (let i = 0, j = 0; i < left.length && j < right.length;) {
+    const [a, b] = [left[i], right[j]];
+    const span = { from: Math.max(a.from, b.from), to: Math.min(a.to, b.to) };
+    if (span.from < span.to) found.push(span);
+    if (a.to < b.to) i++;
+    else j++;
+  }
+  return found;
+}
+
+/** Removes `others` from `spans`. Both are sorted lists of disjoint spans. */
+export function subtract(spans: readonly Span[], others: readonly Span[]): readonly Span[] {
+  const ends = [-Infinity, ...others.map(({ to }) => to)];
+  return intersect(spans, ends.map((from, i) => ({ from, to: others[i]?.from ?? Infinity })));
+}
