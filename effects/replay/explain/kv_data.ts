@@ -1,5 +1,5 @@
 /**
- * What the data of an entry says, where it is a command of RaftKV; data of other programs is not recognized.
+ * Recognizes and describes RaftKV commands in entry payloads.
  *
  * @module
  */
@@ -13,21 +13,21 @@ import { decodeEnvelope, type Envelope } from "../../runtime/session/envelope.ts
 import { isStamped, readStamp } from "../../runtime/session/stamp.ts";
 import { many } from "../timeline/describe.ts";
 
-/** So many bytes of a key or a value are shown. */
+/** Keys and values are truncated to this length. */
 const SHOWN_BYTES = 32;
-/** So many keys or pairs of one command are shown. */
+/** The maximum number of keys shown per command. */
 const SHOWN_KEYS = 3;
-/** The first byte of an entry is at most this: the kind of its envelope, or that of a stamp. */
+/** The highest valid first byte of an entry, which tags a session envelope or a timestamp. */
 const LAST_KIND = 5;
-/** The length of what makes two requests for a new session different. */
+/** The length of the nonce in a request to open a session. */
 const NONCE_LENGTH = 8;
-/** The length of the number that a simulation gives each command. */
+/** The length of the serial number that the simulator prefixes to each command. */
 const NUMBER_LENGTH = 4;
-/** How many kinds of commands there are; the first byte of one in the default family is less. */
+/** Opcodes of commands in the default column family are below this value. */
 const KINDS = 16;
 
 /**
- * The command of RaftKV that `data` holds, and for whom; null if it plainly is none.
+ * Describes the RaftKV command in `data` and its session. Returns null if `data` is not a RaftKV entry.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -63,7 +63,10 @@ export function describeKvData(data: Bytes): string | null {
   }
 }
 
-/** The request of a client that `data` holds: the same one is applied once only. Null if it may be applied as often as it is there. */
+/**
+ * Returns the identity by which the request in `data` is deduplicated (session and sequence number, or idempotency
+ * key), or null if it has none.
+ */
 export function kvRequestIn(data: Bytes): string | null {
   const envelope = envelopeOf(data);
   if (envelope === null || commandIn(envelope) === null) return null;
@@ -72,27 +75,27 @@ export function kvRequestIn(data: Bytes): string | null {
       return `request ${envelope.sequence} of session ${envelope.session}`;
     case "Keyed":
       return `the request with key ${quoted(new TextEncoder().encode(envelope.key))}`;
-    default: // nothing tells two of them from each other
+    default: // not deduplicated
       return null;
   }
 }
 
-/** The command of RaftKV that `data` holds, whoever sent it; null if it holds none. */
+/** Decodes the RaftKV command in `data`, or returns null. */
 export function kvCommandIn(data: Bytes): KvCommand | null {
   const envelope = envelopeOf(data);
   return envelope !== null && "command" in envelope ? numbered(envelope.command) ?? read(envelope.command) : null;
 }
 
-/** A command of RaftKV in a few words. */
+/** A short description of a RaftKV command. */
 export function describeKvCommand(command: KvCommand): string {
   return `${describeCommand(command)}${command.cf === "default" ? "" : ` in family ${command.cf}`}`;
 }
 
-/** Bytes in a sentence: text in quotes, what cannot be printed by its number; the beginning of them if they are many. */
+/** Quotes bytes for display, escaping unprintable characters and truncating long input. */
 export function quoted(bytes: Bytes): string {
   const cut = bytes.length > SHOWN_BYTES;
   const begin = bytes.subarray(0, SHOWN_BYTES);
-  // A sign that is cut in two is left out.
+  // Streaming mode drops a character that the truncation split.
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(begin, { stream: cut });
   const signs = text.includes("\u{fffd}") ? [...begin].map(byteShown) : [...text].map(signShown);
   return `"${signs.join("")}${cut ? "…" : ""}"${cut ? ` (${many(bytes.length, "byte")})` : ""}`;
@@ -102,7 +105,7 @@ function byteShown(byte: number): string {
   return byte < 0x80 ? signShown(String.fromCharCode(byte)) : hexadecimal(byte);
 }
 
-/** Signs that do not show, or that change how those beside them show, stand by their number. */
+/** Escapes invisible characters, and those that affect how their neighbours render. */
 function signShown(sign: string): string {
   if (sign === '"' || sign === "\\") return `\\${sign}`;
   if (sign === " " || !/[\p{C}\p{Z}]/u.test(sign)) return sign;
@@ -115,9 +118,9 @@ function hexadecimal(byte: number): string {
   return `\\x${byte.toString(16).padStart(2, "0")}`;
 }
 
-/** What an entry of a node of RaftKV can hold; null for numbers that no node gives away. */
+/** Decodes a session envelope. Returns null for values that a node never produces. */
 function envelopeOf(data: Bytes): Envelope | null {
-  if (data.length === 0 || data[0] > LAST_KIND) return null; // an error for each entry of another program takes long
+  if (data.length === 0 || data[0] > LAST_KIND) return null; // avoids building a decode error for every foreign entry
   const stamped = isStamped(data) ? readStamp(data) : null;
   const read = decodeEnvelope(stamped !== null && E.isRight(stamped) ? stamped.right.data : data);
   if (E.isLeft(read)) return null;
@@ -153,8 +156,8 @@ function commandOf(bytes: Bytes): string | null {
 }
 
 /**
- * A command of a simulation, which has put its number before it. Read as it stands, it could be one as well, about a key or
- * with a value that begins with a sign that nobody can type.
+ * Decodes a command after the simulator's serial number. Tried first, because the same bytes can also decode as a plain
+ * command with an unprintable key or value.
  */
 function numbered(bytes: Bytes): KvCommand | null {
   return bytes.length > NUMBER_LENGTH && bytes[NUMBER_LENGTH] < KINDS ? read(bytes.subarray(NUMBER_LENGTH)) : null;
@@ -165,7 +168,7 @@ function read(bytes: Bytes): KvCommand | null {
   return E.isRight(command) && hasKeys(command.right) ? command.right : null;
 }
 
-/** Whether it is about any key: bytes of other programs, zeros above all, are readable as commands that are about none. */
+/** Filters out false matches: foreign payloads, especially zeros, can decode as commands with empty keys. */
 function hasKeys(command: KvCommand): boolean {
   switch (command.type) {
     case "SetMany":
@@ -179,7 +182,7 @@ function hasKeys(command: KvCommand): boolean {
     case "Publish":
       return command.channel.length > 0;
     case "Clear":
-      return true; // it has a first byte of its own
+      return true; // its opcode is distinctive enough
     default:
       return command.key.length > 0;
   }

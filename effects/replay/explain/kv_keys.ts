@@ -1,5 +1,5 @@
 /**
- * Which keys a command of RaftKV writes.
+ * Finds the keys that a RaftKV command writes.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { KvCommand } from "../../kv/machine/command.ts";
 import { isQuery } from "../../kv/machine/transaction_codec.ts";
 
-/** The part of `command` that may change a key that is `meant`; null if there is none. */
+/** Returns the part of `command` that may change a key accepted by `meant`, or null. */
 export function partAbout(command: KvCommand, meant: (key: Bytes) => boolean): KvCommand | null {
   switch (command.type) {
     case "SetMany":
