@@ -1,5 +1,5 @@
 /**
- * Receiving entries (§5.3, AppendEntries), the follower's side.
+ * The follower's side of AppendEntries (§5.3).
  *
  * @module
  */
@@ -11,20 +11,20 @@ import { acknowledging, type Handled, refuse } from "./handled.ts";
 import type { Append, AppendResponse } from "./message.ts";
 import type { Follower, Node } from "./node.ts";
 
-/** Writes the entries of `message` if the log matches at the position before them; answers in any case. */
+/** Appends the entries of `message` if the log matches at `prev`, and acknowledges or rejects them. */
 export function stepAppend(follower: Follower, message: Append): Handled {
   const { from, prev, entries } = message;
   const { log, commit } = follower;
   if (!isWhole(prev.index) || !isWhole(message.commit)) return refuse(follower, { type: "NotAWholeNumber" });
   const after = heard(follower, from);
-  // Whatever is committed here the leader has too, so there is nothing to compare.
+  // The leader has every committed entry, so there is nothing to compare.
   if (prev.index < commit) return acknowledging(after, accepted(follower, from, commit));
   if (!log.matches(prev.index, prev.term)) return acknowledging(after, mismatched(follower, from, prev));
   const held = log.agreement(entries);
   const last = prev.index + entries.length;
   if (held < entries.length) {
-    // "If an existing entry conflicts with a new one, delete the existing entry and all that follow it" (Figure 2). Only
-    // then: a message that was overtaken by a later one must not cut off what the later one has brought.
+    // "If an existing entry conflicts with a new one, delete the existing entry and all that follow it" (Figure 2).
+    // Truncate only on a conflict: a delayed message must not remove entries that a later message appended.
     const skipped = entries[held].index - prev.index - 1;
     if (!followEachOther(entries, skipped)) return refuse(follower, { type: "EntriesOutOfOrder" });
     const fresh = skipped === 0 ? entries : entries.slice(skipped);
@@ -36,7 +36,7 @@ export function stepAppend(follower: Follower, message: Append): Handled {
       after.stable = Math.min(follower.stable, first - 1);
     }
   }
-  // Nothing is known of what this log may hold behind `last`, so neither the commit index nor the answer goes beyond.
+  // Entries after `last` may differ from the leader's, so they are neither committed nor acknowledged.
   after.commit = Math.max(commit, Math.min(message.commit, last));
   if (after.commit > after.log.lastIndex) {
     return refuse(follower, { type: "CommitBeyondLog", commit: after.commit, last: after.log.lastIndex });
@@ -44,12 +44,12 @@ export function stepAppend(follower: Follower, message: Append): Handled {
   return acknowledging(after, accepted(follower, from, last));
 }
 
-/** The acknowledgement of everything up to `index`. */
+/** A successful `AppendResponse` for the log up to `index`. */
 export function accepted(node: Node, to: NodeId, index: number): AppendResponse {
   return { type: "AppendResponse", from: node.id, to, term: node.term, index, hint: O.none };
 }
 
-/** A copy of `follower` that has just heard from its leader: the election timer begins anew (§5.2). */
+/** Copies `follower`, records its leader and resets its election timer (§5.2). */
 export function heard(follower: Follower, leader: NodeId): Draft<Follower> {
   const after = draftAs("follower", follower, null);
   after.electionElapsed = 0;
@@ -57,15 +57,15 @@ export function heard(follower: Follower, leader: NodeId): Draft<Follower> {
   return after;
 }
 
-// With a guess where the logs agree: the leader's log has terms of at most `prev.term` before `prev`, so that everything
-// here with a higher term can be left out (end of §5.3).
+// A rejection with a hint. The leader's terms before `prev` are at most `prev.term`, so it can skip every entry of this
+// log that has a higher term (end of §5.3).
 function mismatched(follower: Follower, to: NodeId, prev: EntryId): AppendResponse {
   const { id: from, term, log } = follower;
   const hint: Option<EntryId> = O.some(log.lastWithTermUpTo(prev.term, Math.min(prev.index, log.lastIndex)));
   return { type: "AppendResponse", from, to, term, index: prev.index, hint };
 }
 
-// A correct sender's entries follow each other. Of others, those behind the ones that are skipped have to, as in etcd.
+// As in etcd, only the entries that will be appended must have consecutive indexes.
 function followEachOther(entries: readonly Entry[], skipped: number): boolean {
   if (!isWhole(skipped) || skipped > entries.length) return false;
   for (let i = skipped + 1; i < entries.length; i++) if (entries[i].index !== entries[i - 1].index + 1) return false;

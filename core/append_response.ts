@@ -1,5 +1,5 @@
 /**
- * Answers to `Append` and `InstallSnapshot` (§5.3), the leader's side.
+ * The leader's handling of responses to `Append` and `InstallSnapshot` (§5.3).
  *
  * @module
  */
@@ -16,7 +16,7 @@ import { releaseHeldReads } from "./read_index.ts";
 import { Replication } from "./replicate.ts";
 import { timeoutNow } from "./transfer.ts";
 
-/** Takes note of how far a peer's log goes; what a majority has is committed, and whoever lacks something is sent it. */
+/** Updates the peer's progress, advances the commit index and sends any entries that the peer still lacks. */
 export function stepAppendResponse(leader: Leader, message: AppendResponse): Handled {
   const { from, index, hint } = message;
   const position = positionOf(leader.configuration, from);
@@ -34,14 +34,14 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   const committed = after.commit > leader.commit;
   if (own && !committed) return quietly(after);
   const replication = new Replication(after);
-  if (committed) { // "the leader keeps track of the highest index it knows to be committed, and it includes that index" (§5.3)
+  if (committed) { // broadcast the new commit index (§5.3)
     replication.say(persisting(after, null));
     releaseHeldReads(after, replication);
     replication.appendToAll(true);
   } else if (canBumpCommit(progress[position], after.commit)) {
     replication.appendTo(position, true);
   }
-  // The answer may have made room for several messages.
+  // The acknowledgement may have freed several slots in the in-flight window.
   while (!own && replication.appendTo(position, false));
   const { transfer } = leader.own;
   if (O.isSome(transfer) && transfer.value.transferee === from && index === leader.log.lastIndex) {
@@ -50,7 +50,7 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   return replication.isSilent ? quietly(after) : replication.handled();
 }
 
-/** The leader that knows `progress` of the member at `position`. */
+/** Replaces the progress of the member at `position`. */
 export function knowing(leader: Leader, position: number, progress: Progress): Leader {
   if (leader.own.progress[position] === progress) return leader;
   const after = draftLeader(leader);
@@ -58,11 +58,11 @@ export function knowing(leader: Leader, position: number, progress: Progress): L
   return after;
 }
 
-// "After a rejection, the leader decrements nextIndex and retries" (§5.3), in one step for each term that the logs have.
+// "After a rejection, the leader decrements nextIndex and retries" (§5.3). The hint skips a whole term at a time.
 function stepRejection(leader: Leader, position: number, index: number, hint: EntryId): Handled {
   if (!isWhole(hint.index)) return refuse(leader, { type: "NotAWholeNumber" });
   const before = active(leader.own.progress[position]);
-  // Where the follower's term at the hint is lower than the leader's there, and before, the logs cannot match.
+  // The follower's terms up to the hint are at most `hint.term`, so leader entries with a higher term cannot match.
   const next = hint.term > 0 ? leader.log.lastWithTermUpTo(hint.term, hint.index).index : hint.index;
   const probed = rejected(before, index, next);
   if (probed === before) return silently(knowing(leader, position, before));

@@ -1,5 +1,5 @@
 /**
- * Candidates (§5.2) and pre-candidates (thesis §9.6): they count votes, and give way to a leader of their term.
+ * Candidates (§5.2) and pre-candidates (thesis §9.6): they count votes, and step down when their term has a leader.
  *
  * @module
  */
@@ -22,10 +22,10 @@ import { tickElection } from "./timeout.ts";
 import { dropTransferLeader } from "./transfer.ts";
 import { recordVote, tally } from "./vote.ts";
 
-/** What a (pre-)candidate does with a message of its own term. */
+/** Handles a message of the candidate's or pre-candidate's current term. */
 export function stepCandidate(candidate: PreCandidate | Candidate, message: RoleMessage): Handled {
   switch (message.type) {
-    case "RequestVoteResponse": // answers to the pre-vote may still come while the election is on, and the other way round
+    case "RequestVoteResponse": // pre-vote responses can arrive during the election, and vice versa
       return candidate.role === "candidate" ? countVote(candidate, message) : silently(candidate);
     case "RequestPreVoteResponse":
       return candidate.role === "preCandidate" ? countPreVote(candidate, message) : silently(candidate);
@@ -48,12 +48,12 @@ export function stepCandidate(candidate: PreCandidate | Candidate, message: Role
     case "TransferLeader":
     case "ForwardedTransferLeader":
       return dropTransferLeader(candidate, message);
-    case "TimeoutNow": // it campaigns already
-    case "ReadIndexResponse": // of a leader that is gone: the read may be older than what the next one commits
-    case "AppendResponse": // answers to what this node sent when it led
+    case "TimeoutNow": // already campaigning
+    case "ReadIndexResponse": // from the previous leader, so the read index may be stale
+    case "AppendResponse": // late responses from when this node was the leader
     case "HeartbeatResponse":
-    case "ForgetLeader": // there is none
-    case "Beat": // only a leader has heartbeats to send, a quorum to check and peers to keep track of
+    case "ForgetLeader": // no known leader
+    case "Beat": // these four apply only to a leader
     case "CheckQuorum":
     case "Unreachable":
     case "SnapshotStatus":
@@ -75,7 +75,7 @@ function countPreVote(candidate: PreCandidate, message: RequestPreVoteResponse):
   return result.value === "won" ? requestVotes(becomeCandidate(candidate), "election") : giveUp(candidate);
 }
 
-// A candidate that was removed from the configuration since has nobody's mandate.
+// The candidate may have been removed from the configuration during the election.
 function lead(candidate: Candidate): Handled {
   if (positionOf(candidate.configuration, candidate.id) < 0) return refuse(candidate, { type: "NotAMember" });
   return appendNoop(becomeLeader(candidate));
@@ -85,7 +85,7 @@ function giveUp(candidate: PreCandidate | Candidate): Handled {
   return silently(becomeFollower(candidate, candidate.term, O.none));
 }
 
-// The message is from the leader of this very term; or it has no term, and then neither has the follower, as in etcd.
+// The sender leads the current term. As in etcd, a message with term 0 sets the follower's term to 0.
 function concede(candidate: PreCandidate | Candidate, message: PeerMessage): Follower {
   return becomeFollower(candidate, message.term, idOrNone(message.from));
 }

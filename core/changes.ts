@@ -1,6 +1,6 @@
 /**
- * What follows from a step by itself: what the host has to write, to apply and to know is seen by comparing the node
- * before with the node after. No handler emits what two states can tell.
+ * Derives `Persist`, `Apply` and `RoleChanged` effects by comparing the node before and after a step, so that no
+ * handler can forget them.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import type { Node } from "./node.ts";
 import type { HardState, Persist } from "./outbox.ts";
 import { isRoleChanged, roleChanged } from "./role_changed.ts";
 
-/** Completes the step from `before`: what is to be written, said and applied, and how the role has changed. */
+/** Completes a handler's result in place by adding the derived effects. */
 export function conclude(before: Node, message: Message, handled: Handled): void {
   const after = handled[0];
   const effects = handled[1];
@@ -26,7 +26,7 @@ export function conclude(before: Node, message: Message, handled: Handled): void
     switch (head.type) {
       case "Refused":
       case "Fault":
-        handled[0] = before; // an objection is all that its handler says, and it changes nothing
+        handled[0] = before; // a refused message leaves the node unchanged
         return;
       case "Persist":
         begun = head;
@@ -38,7 +38,7 @@ export function conclude(before: Node, message: Message, handled: Handled): void
   if (isRoleChanged(before, after)) reportRoleChange(before, message, after, handled);
 }
 
-/** What has to be written before anything that vouches for it may leave; `begun` is the `Persist` of the handler. */
+/** Adds changed state to the step's `Persist`. `begun` is the `Persist` that the handler created, if any. */
 function persist(before: Node, after: Node, begun: Draft<Persist> | null, handled: Handled): void {
   const voted = after.term !== before.term || (after.vote !== before.vote && !sameId(after.vote, before.vote));
   const moved = voted || after.commit !== before.commit;
@@ -64,8 +64,8 @@ function hardState({ term, vote, commit }: Node): O.Option<HardState> {
 }
 
 /**
- * What is committed and durable is given to the host once. Nothing is applied while a snapshot is being written; then it comes
- * first, in place of the entries that it covers.
+ * Emits each entry once, when it is both committed and durable. Nothing is applied while a snapshot is being written;
+ * afterwards the snapshot is restored first.
  */
 function apply(before: Node, after: Node, handled: Handled): void {
   if (O.isSome(after.pendingSnapshot)) return;
@@ -81,10 +81,7 @@ function apply(before: Node, after: Node, handled: Handled): void {
   handled[1] = followedBy(handled[1], { type: "Apply", entries });
 }
 
-/**
- * Tells of a changed role, term or leader. A leader that steps down drops the reads that waited for a quorum: nobody else can
- * answer them.
- */
+/** Reports a new role, term or leader. A leader that steps down also rejects its pending reads. */
 function reportRoleChange(before: Node, message: Message, after: Node, handled: Handled): void {
   if (before.role === "leader" && after.role !== "leader") {
     for (const { request } of before.own.reads.pending) {

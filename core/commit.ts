@@ -1,5 +1,5 @@
 /**
- * Committing (§5.3, §5.4.2): how a leader finds out what can never be lost again.
+ * The leader's commit rule (§5.3, §5.4.2).
  *
  * @module
  */
@@ -8,8 +8,8 @@ import type { Progress } from "./progress.ts";
 import { quorumMatch } from "./quorum.ts";
 
 /**
- * The commit index that `progress` allows: a majority holds everything up to it. "Raft never commits log
- * entries from previous terms by counting replicas" (§5.4.2); they are committed with the first entry of the own term.
+ * The highest index that a quorum has replicated, if that entry is from the current term; otherwise the current commit
+ * index. "Raft never commits log entries from previous terms by counting replicas" (§5.4.2).
  */
 export function committedIndex(leader: Leader, progress: readonly Progress[]): number {
   const { configuration, commit, term, log } = leader;
@@ -17,7 +17,7 @@ export function committedIndex(leader: Leader, progress: readonly Progress[]): n
   return index > commit && term !== 0 && log.matches(index, term) ? index : commit;
 }
 
-/** Whether the leader has committed an entry of its own term, and so knows all that is committed (§8). */
+/** Whether the leader has committed an entry in its term. Until then its commit index may be stale (§8). */
 export function hasCommittedInTerm(leader: Leader): boolean {
   return leader.log.termAt(leader.commit) === leader.term;
 }

@@ -1,5 +1,5 @@
 /**
- * Log compaction (§7): the host says which snapshot it has for peers, and how much of the log may go.
+ * Log compaction (§7). The host creates snapshots and decides when to compact.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { fault, type Handled, refuse, silently } from "./handled.ts";
 import type { Compact, SnapshotAvailable } from "./message.ts";
 import type { Node } from "./node.ts";
 
-/** The host has a snapshot for peers. */
+/** Records the snapshot that the host can send to peers. */
 export function stepSnapshotAvailable(node: Node, message: SnapshotAvailable): Handled {
   const { index, term, configuration, data } = message;
   if (!isWhole(index) || !isWhole(term)) return refuse(node, { type: "NotAWholeNumber" });
@@ -19,7 +19,7 @@ export function stepSnapshotAvailable(node: Node, message: SnapshotAvailable): H
   return silently(after);
 }
 
-/** The host has no snapshot for peers any more. */
+/** Records that the host no longer has a snapshot to send. */
 export function stepSnapshotUnavailable(node: Node): Handled {
   if (O.isNone(node.snapshot)) return silently(node);
   const after = draft(node);
@@ -27,7 +27,7 @@ export function stepSnapshotUnavailable(node: Node): Handled {
   return silently(after);
 }
 
-/** The host no longer needs the beginning of the log. A peer that still does gets the snapshot. */
+/** Discards a log prefix. A peer that still needs those entries receives the snapshot. */
 export function stepCompact(node: Node, message: Compact): Handled {
   const { index } = message;
   if (!isWhole(index)) return refuse(node, { type: "NotAWholeNumber" });

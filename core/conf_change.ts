@@ -1,5 +1,5 @@
 /**
- * Changes of the configuration (§6): one member at a time, or any number through a joint configuration.
+ * Configuration changes (§6): one voter at a time, or several through joint consensus.
  *
  * @module
  */
@@ -15,31 +15,34 @@ import {
   NO_MEMBERS,
 } from "./configuration.ts";
 
-/** How a change is carried out: `auto` goes through a joint configuration if it has to. */
+/**
+ * `auto` uses joint consensus only for more than one change. `jointImplicit` always uses it and leaves it
+ * automatically. With `jointExplicit`, the host must propose an empty change to leave it.
+ */
 export type Transition = "auto" | "jointImplicit" | "jointExplicit";
 
-/** What happens to one node. */
+/** The operation on one node. */
 export type ChangeType = "addNode" | "removeNode" | "updateNode" | "addLearnerNode";
 
-/** One node's part of a change; id 0 does nothing. */
+/** An operation on one node. ID 0 makes it a no-op. */
 export interface Change {
-  /** What happens to the node. */
+  /** The operation. */
   readonly type: ChangeType;
-  /** The node. */
+  /** The affected node. */
   readonly id: NodeId;
 }
 
-/** A change of the configuration. Without changes it leaves a joint configuration. */
+/** A configuration change. With `auto` and no changes, it leaves a joint configuration. */
 export interface ConfChange {
-  /** How the change is carried out. */
+  /** Whether to use joint consensus, and how to leave it. */
   readonly transition: Transition;
-  /** One for each node, carried out in this order. */
+  /** The operations, applied in order. */
   readonly changes: readonly Change[];
-  /** Whatever the host wants to travel with the change, for example the address of a new node. */
+  /** Opaque application data, such as a new node's address. */
   readonly context: Bytes;
 }
 
-/** A change of nothing: what a host applies in the place of a committed change that it vetoes. */
+/** A no-op change. A host applies it in place of a committed change to veto that change. */
 export const NO_CHANGE: ConfChange = {
   transition: "auto",
   changes: [{ type: "updateNode", id: 0 }],
@@ -57,11 +60,11 @@ export type ConfChangeError =
   | "InvalidConfiguration"
   | "InvalidId";
 
-/** A changed configuration and the members whose progress starts anew, because they were not members throughout. */
+/** The result of applying a configuration change. */
 export interface Changed {
   /** The configuration after the change. */
   readonly configuration: Configuration;
-  /** Members whose progress starts anew. */
+  /** Members that were added, or removed and re-added. The leader resets their progress. */
   readonly fresh: readonly NodeId[];
 }
 
@@ -97,7 +100,7 @@ export function changeConfiguration(
   return simple(current, change.changes);
 }
 
-/** Checks that `ids` is a configuration that changes can lead to, and brings it into canonical form. */
+/** Validates a stored configuration by rebuilding it from changes, and returns its canonical form. */
 export function restoreConfiguration(ids: ConfigurationIds): Either<ConfChangeError, Configuration> {
   if (![ids.voters, ids.votersOutgoing, ids.learners, ids.learnersNext].flat().every(isWhole)) {
     return E.left("InvalidId");
@@ -133,7 +136,7 @@ function simple(current: ConfigurationIds, changes: readonly Change[]): Either<C
   return changed > 1 ? E.left("MoreThanOneVoterChanged") : E.right(draft.finish());
 }
 
-/** §6: from here on, the old and the new majority must both agree. */
+/** Enters joint consensus, where decisions need both the old and the new majority (§6). */
 function enterJoint(
   current: ConfigurationIds,
   changes: readonly Change[],
@@ -147,7 +150,7 @@ function enterJoint(
   return draft.voters.size === 0 ? E.left("NoVotersLeft") : E.right(draft.finish());
 }
 
-/** §6: the new majority alone decides. */
+/** Leaves joint consensus and keeps only the new voters (§6). */
 function leaveJoint(current: ConfigurationIds): Either<ConfChangeError, Changed> {
   if (!isJoint(current)) return E.left("NotJoint");
   return E.right({
@@ -162,7 +165,7 @@ function leaveJoint(current: ConfigurationIds): Either<ConfChangeError, Changed>
   });
 }
 
-/** A configuration while a change is applied to it, one node after the other. */
+/** A mutable configuration, used while a change is applied. */
 class Draft {
   readonly voters: Set<NodeId>;
   readonly outgoing: ReadonlySet<NodeId>;
@@ -192,7 +195,7 @@ class Draft {
         case "removeNode":
           this.#remove(id);
           break;
-        case "updateNode": // only the application knows what has changed
+        case "updateNode": // meaningful only to the application
           break;
       }
     }
@@ -226,7 +229,7 @@ class Draft {
     if (!this.#isMember(id)) this.fresh.add(id);
     if (this.learners.has(id)) return;
     this.voters.delete(id);
-    // A voter of the outgoing half goes on voting until the joint configuration is left.
+    // An outgoing voter keeps voting until joint consensus ends.
     if (this.outgoing.has(id)) this.learnersNext.add(id);
     else this.learners.add(id);
   }

@@ -1,12 +1,12 @@
 /**
- * The bytes of a configuration change in the log: protocol buffers, as etcd writes them.
+ * Encodes configuration changes as protocol buffers, compatible with etcd.
  *
  * ```text
  * ConfChange   { 1: id, 2: type, 3: node id, 4: context }          always one change, transition "auto"
  * ConfChangeV2 { 1: transition, 2: repeated { 1: type, 2: node id }, 3: context }
  * ```
  *
- * A change of the second form without anything takes no bytes at all, so that it is never refused for its size.
+ * An empty ConfChangeV2 encodes to zero bytes, so a size limit never rejects it.
  *
  * @module
  */
@@ -23,11 +23,11 @@ const FIXED64 = 1;
 const LENGTH_DELIMITED = 2;
 const FIXED32 = 5;
 
-/** Why bytes are not a configuration change. */
+/** Why a configuration change could not be decoded. */
 export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValue" | "NotAConfChange";
 
 /**
- * Makes a proposal of `change`.
+ * Encodes `change` as a proposal.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -52,7 +52,7 @@ export function proposeConfChange(change: ConfChange): Proposal {
   return proposal(bytes.length === 0 ? NO_BYTES : Uint8Array.from(bytes), "confChangeV2");
 }
 
-/** Reads the change that an entry of type `confChange` or `confChangeV2` holds. */
+/** Decodes an entry of type `confChange` or `confChangeV2`. */
 export function decodeConfChange(entry: Proposal): Either<UnreadableConfChange, ConfChange> {
   const fields = decodeFields(entry.data);
   if (E.isLeft(fields)) return fields;
@@ -105,9 +105,9 @@ function decodeV2(fields: readonly Field[]): Either<UnreadableConfChange, ConfCh
 
 interface Field {
   readonly number: number;
-  /** Of a varint; 0 for others. */
+  /** The value of a varint field, otherwise 0. */
   readonly value: number;
-  /** Of a length-delimited field; empty for others. */
+  /** The content of a length-delimited field, otherwise empty. */
   readonly bytes: Bytes;
 }
 

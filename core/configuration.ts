@@ -1,27 +1,27 @@
 /**
- * Who is in the cluster, and in which part (§6).
+ * Cluster membership: voters and learners (§6).
  *
  * @module
  */
 import type { NodeId } from "./entry.ts";
 
-/** The members of a cluster, by their parts. A configuration is joint while `votersOutgoing` is not empty. */
+/** The voters and learners of a cluster. A configuration is joint while `votersOutgoing` is not empty. */
 export interface ConfigurationIds {
-  /** The incoming majority, or the only one. */
+  /** The voters. In a joint configuration, the new voters (C_new). */
   readonly voters: readonly NodeId[];
-  /** The outgoing majority of a joint configuration. */
+  /** The old voters of a joint configuration (C_old), otherwise empty. */
   readonly votersOutgoing: readonly NodeId[];
   /** Members that receive the log but do not vote (thesis §4.2.1). */
   readonly learners: readonly NodeId[];
-  /** Voters of the outgoing majority that become learners when the joint configuration is left. */
+  /** Outgoing voters that become learners when joint consensus ends. */
   readonly learnersNext: readonly NodeId[];
   /** Whether the leader itself proposes to leave the joint configuration. */
   readonly autoLeave: boolean;
 }
 
-/** A configuration in canonical form: every list in ascending order, with what follows from the lists beside them. */
+/** A configuration in canonical form: sorted lists, plus derived lookup tables. */
 export interface Configuration extends ConfigurationIds {
-  /** Everybody that the leader replicates to. Whatever is kept by peer position has the order of this list. */
+  /** All voters and learners. Per-member arrays, such as the leader's progress, use this order. */
   readonly members: readonly NodeId[];
   /** The positions of `voters` in `members`. */
   readonly incoming: readonly number[];
@@ -29,7 +29,7 @@ export interface Configuration extends ConfigurationIds {
   readonly outgoing: readonly number[];
 }
 
-/** Nobody. */
+/** The empty configuration. */
 export const NO_MEMBERS: ConfigurationIds = {
   voters: [],
   votersOutgoing: [],
@@ -38,12 +38,12 @@ export const NO_MEMBERS: ConfigurationIds = {
   autoLeave: false,
 };
 
-/** The configuration with these `voters` and nobody else. */
+/** A configuration with only these voters. */
 export function ofVoters(...voters: readonly NodeId[]): Configuration {
   return configuration({ ...NO_MEMBERS, voters });
 }
 
-/** Brings `ids` into canonical form. */
+/** Converts `ids` to canonical form. */
 export function configuration(ids: ConfigurationIds): Configuration {
   const voters = ascending(ids.voters);
   const votersOutgoing = ascending(ids.votersOutgoing);
@@ -67,7 +67,7 @@ export function positionOf(configuration: Configuration, id: NodeId): number {
   return positionIn(configuration.members, id);
 }
 
-// What `indexOf` does, but engines inline it.
+// Unlike `indexOf`, this loop is inlined by JavaScript engines.
 function positionIn(ids: readonly NodeId[], id: NodeId): number {
   for (let i = 0; i < ids.length; i++) if (ids[i] === id) return i;
   return -1;
@@ -78,22 +78,22 @@ export function isLearner(configuration: ConfigurationIds, id: NodeId): boolean 
   return configuration.learners.includes(id);
 }
 
-/** Whether `id` votes, in either half. */
+/** Whether `id` is an incoming or outgoing voter. */
 export function isVoter(configuration: ConfigurationIds, id: NodeId): boolean {
   return positionIn(configuration.voters, id) >= 0 || positionIn(configuration.votersOutgoing, id) >= 0;
 }
 
-/** Whether two majorities have to agree. */
+/** Whether the configuration is in joint consensus. */
 export function isJoint(configuration: ConfigurationIds): boolean {
   return configuration.votersOutgoing.length > 0;
 }
 
-/** Whether one node alone decides everything. */
+/** Whether the configuration has exactly one voter and is not joint. */
 export function isSingleton(configuration: ConfigurationIds): boolean {
   return configuration.voters.length === 1 && !isJoint(configuration);
 }
 
-/** Whether both name the same members in the same parts, whatever their order. */
+/** Whether two configurations are equal, ignoring the order of IDs. */
 export function isEquivalent(a: ConfigurationIds, b: ConfigurationIds): boolean {
   return sameIds(a.voters, b.voters) && sameIds(a.votersOutgoing, b.votersOutgoing) &&
     sameIds(a.learners, b.learners) && sameIds(a.learnersNext, b.learnersNext) && a.autoLeave === b.autoLeave;

@@ -1,8 +1,8 @@
 /**
- * Copies of a node that a handler completes before it returns them: one copy for each step.
+ * Mutable copies of a node for the replication hot path. A handler copies once, updates the copy and returns it.
  *
- * Every member is named, because a literal costs half of a spread, and there is one literal for all roles, so that all
- * nodes share one hidden class. All members are read before the first is written: that is how the copy is made in one go.
+ * One object literal lists every field for all roles: it costs half as much as a spread, and all nodes share a hidden
+ * class. Reading all fields first lets the engine initialize the copy in one pass.
  *
  * @module
  */
@@ -14,11 +14,9 @@ import type { Progress } from "./progress.ts";
 /** A value under construction. Only the step that made it may write to it, and only until it is returned. */
 export type Draft<T> = { -readonly [K in keyof T]: T[K] };
 
-/** A leader under construction, and with it everything that only a leader has. */
+/** A mutable copy of a leader, including its leader-only state. */
 export interface DraftLeader extends Draft<Common> {
-  /** The role. */
   readonly role: "leader";
-  /** What only a leader has. */
   readonly own: DraftLeadership;
 }
 
@@ -26,7 +24,7 @@ interface DraftLeadership extends Draft<Leadership> {
   progress: Progress[];
 }
 
-/** A copy of `node`. */
+/** A shallow, mutable copy of `node`. */
 export function draft(node: Node): Draft<Node> {
   switch (node.role) {
     case "follower":
@@ -40,7 +38,7 @@ export function draft(node: Node): Draft<Node> {
   }
 }
 
-/** A copy of a leader and of everything that only a leader has. */
+/** Copies a leader, its leader-only state and its progress array. */
 export function draftLeader(leader: Leader): DraftLeader {
   const { heartbeatElapsed, transfer, pendingConfIndex, uncommittedSize, reads, progress } = leader.own;
   return draftAs("leader", leader, {
@@ -53,7 +51,7 @@ export function draftLeader(leader: Leader): DraftLeader {
   });
 }
 
-/** A node in `role` that has everything in common with `node`, and `own` for itself. */
+/** Copies the common fields of `node`, with a new role and role-specific state. */
 export function draftAs<Role extends RoleName, Own>(
   role: Role,
   node: Common,

@@ -1,5 +1,5 @@
 /**
- * What the host reports of its disk and its state machine.
+ * Handles the host's reports that writes are durable and that entries are applied.
  *
  * @module
  */
@@ -12,13 +12,13 @@ import type { Applied, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
 import { proposeAutoLeave } from "./propose.ts";
 
-/** A `Persist` is durable, and so is every earlier one. */
+/** Advances `stable` after a write and all earlier writes have become durable. */
 export function stepPersisted(node: Node, message: Persisted): Handled {
   const { term, last, snapshot } = message;
   if (!isWhole(last.index)) return refuse(node, { type: "NotAWholeNumber" });
   if (term > node.term) return fault(node, { type: "PersistedFromTheFuture", term });
-  // In an older term the entries may have been replaced since by others that are not durable, even by ones with the same
-  // index and term as those that were written (the ABA problem). A snapshot holds whatever the term.
+  // Ignore entries reported for an older term: they may have been overwritten since, even by entries with the same
+  // index and term (the ABA problem). A snapshot report is valid in any term.
   const stored = term === node.term && last.index > node.stable && node.log.matches(last.index, last.term);
   if (!stored && O.isNone(snapshot)) return silently(node);
   const after = draft(node);
@@ -32,14 +32,14 @@ export function stepPersisted(node: Node, message: Persisted): Handled {
   return applyTo(after, snapshot.value);
 }
 
-/** The state machine has applied everything up to an index. */
+/** Advances the applied index. */
 export function stepApplied(node: Node, message: Applied): Handled {
   const { index } = message;
   if (!isWhole(index)) return refuse(node, { type: "NotAWholeNumber" });
   if (index > node.commit) return outOfRange(node, index);
   if (node.role !== "leader") return applyTo(draft(node), index);
   const after = draftLeader(node);
-  // An estimate: what earlier leaders left uncommitted was never counted, but is taken off here.
+  // An estimate: this also subtracts entries from earlier leaders, which were never added.
   const uncommitted = node.own.uncommittedSize - payloadBetween(node.log, node.applied, index);
   after.own.uncommittedSize = Math.max(uncommitted, 0);
   return applyTo(after, index);

@@ -7,44 +7,44 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 
-/** Identifies a node for ever: a positive integer that is never reused. */
+/** A node's permanent ID: a positive integer that is never reused. */
 export type NodeId = number;
 
-/** The node with `id`, where 0 stands for none, as in the messages of other implementations. */
+/** Converts an ID to an `Option`. As in etcd, 0 means none. */
 export function idOrNone(id: NodeId): Option<NodeId> {
   return id === 0 ? O.none : O.some(id);
 }
 
-/** Whether both name the same node, or none. */
+/** Whether two optional IDs are equal. */
 export function sameId(a: Option<NodeId>, b: Option<NodeId>): boolean {
   return a === b || (O.isSome(a) ? O.isSome(b) && a.value === b.value : O.isNone(b));
 }
 
-/** Whether `n` can be a term, an index or a position at all: a whole number from 0 on. */
+/** Whether `n` is a non-negative safe integer, as terms and indexes must be. */
 export function isWhole(n: number): boolean {
   return Number.isSafeInteger(n) && n >= 0;
 }
 
-/** Opaque bytes. Whoever holds them must not change them. */
+/** Opaque bytes. They are shared, so they must not be modified. */
 export type Bytes = Uint8Array;
 
-/** A position in a log together with the term of the entry there: the two say "the same log up to here" (§5.3). */
+/** An entry's index and term. Together they identify the whole log up to that entry (§5.3). */
 export interface EntryId {
   /** Position in the log, counted from 1; 0 is the position before the first entry. */
   readonly index: number;
-  /** Term in which a leader made the entry. */
+  /** The term in which a leader created the entry. */
   readonly term: number;
 }
 
 /**
- * What an entry is for. `empty` is the entry that took the place of a refused configuration change; it differs from
- * `normal` only in its encoded size.
+ * The kind of an entry. `empty` replaces a rejected configuration change; it differs from `normal` only in its encoded
+ * size.
  */
 export type EntryType = "normal" | "confChange" | "confChangeV2" | "empty";
 
-/** What a client wants in the log: an {@linkcode Entry} before a leader has given it a term and an index. */
+/** An {@linkcode Entry} before a leader has assigned its term and index. */
 export interface Proposal {
-  /** What it is for. */
+  /** The kind of entry. */
   readonly type: EntryType;
   /** The payload: a command, or an encoded configuration change. */
   readonly data: Bytes;
@@ -52,24 +52,24 @@ export interface Proposal {
   readonly size: number;
 }
 
-/** One position of the replicated log. */
+/** An entry of the replicated log. */
 export interface Entry extends EntryId {
-  /** What it is for. */
+  /** The kind of entry. */
   readonly type: EntryType;
   /** The payload: a command, or an encoded configuration change. */
   readonly data: Bytes;
-  /** Encoded size in bytes, fixed when the entry is made or decoded; what `maxSizePerMsg` limits. */
+  /** Encoded size in bytes. It counts towards `maxSizePerMsg`. */
   readonly size: number;
 }
 
-/** No bytes. */
+/** An empty byte array. */
 export const NO_BYTES: Bytes = new Uint8Array(0);
 
 /** The position before the first entry of a log that was never compacted. */
 export const ORIGIN: EntryId = { index: 0, term: 0 };
 
 /**
- * Makes a proposal of `data`; empty data is absent data.
+ * Creates a proposal and computes its encoded size. Empty data is omitted from the encoding.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -82,18 +82,18 @@ export function proposal(data: Bytes, type: EntryType = "normal"): Proposal {
   return { type, data, size: typeSize(type) + dataSize(data) };
 }
 
-/** The proposal that takes the place of a refused configuration change. */
+/** Replaces a rejected configuration change in the log. */
 export const EMPTY_PROPOSAL: Proposal = proposal(NO_BYTES, "empty");
 
-/** Gives `proposal` its place in the log. */
+/** Creates the entry for `proposal` at an index and term. */
 export function entryAt(proposal: Proposal, index: number, term: number): Entry {
   const { type, data, size } = proposal;
   return { index, term, type, data, size: size + 2 + varintSize(index) + varintSize(term) };
 }
 
 /**
- * No entries. Engines tell a list that never held anything from a list of objects, and code that reads both kinds is
- * slower: so this one has held something.
+ * An empty entry list. It is sliced from a non-empty array so that V8 gives it the same elements kind as other entry
+ * lists, which keeps the code that reads them monomorphic.
  */
 export const NO_ENTRIES: readonly Entry[] = [entryAt(EMPTY_PROPOSAL, 1, 1)].slice(1);
 
@@ -102,7 +102,7 @@ export function isConfChange(entry: Proposal): boolean {
   return entry.type === "confChange" || entry.type === "confChangeV2";
 }
 
-/** Bytes of payload in `entries`: what `maxInflightBytes` and `maxUncommittedSize` limit. */
+/** Total payload bytes, as counted by `maxInflightBytes` and `maxUncommittedSize`. */
 export function payloadSize(entries: readonly Proposal[]): number {
   let sum = 0;
   for (let i = 0; i < entries.length; i++) sum += entries[i].data.length;

@@ -1,5 +1,5 @@
 /**
- * Followers (§5.2): they answer to leaders and candidates, and campaign when they hear of neither.
+ * Followers (§5.2): they respond to leaders and candidates, and campaign when the election timer expires.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import { tickElection } from "./timeout.ts";
 import { forwardTransferLeader } from "./transfer.ts";
 import type { RoleMessage } from "./role_message.ts";
 
-/** What a follower does with a message of its own term. */
+/** Handles a message of the follower's current term. */
 export function stepFollower(follower: Follower, message: RoleMessage): Handled {
   switch (message.type) {
     case "Append":
@@ -30,7 +30,7 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
       return tickElection(follower, message);
     case "Campaign":
       return stepCampaign(follower, ownCampaign(follower));
-    case "TimeoutNow": // the leader vouches for this node: there is nobody whom a pre-vote would protect
+    case "TimeoutNow": // the leader requested this election, so pre-vote is skipped
       return stepCampaign(follower, "transfer");
     case "Propose":
     case "ForwardedPropose":
@@ -45,11 +45,11 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
       return forwardTransferLeader(follower, message);
     case "ForgetLeader":
       return forgetLeader(follower);
-    case "AppendResponse": // answers to what this node sent when it led
+    case "AppendResponse": // late responses from when this node was the leader
     case "HeartbeatResponse":
-    case "RequestVoteResponse": // answers to a campaign that is over
+    case "RequestVoteResponse": // late responses to a finished campaign
     case "RequestPreVoteResponse":
-    case "Beat": // only a leader has heartbeats to send, a quorum to check and peers to keep track of
+    case "Beat": // these four apply only to a leader
     case "CheckQuorum":
     case "Unreachable":
     case "SnapshotStatus":
@@ -57,8 +57,8 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
   }
 }
 
-// The host knows that the leader is gone: this node may vote at once. With leases that would break a promise. Not in the
-// paper; etcd has it.
+// Lets the node vote immediately when the host knows that the leader is down (etcd's MsgForgetLeader). Ignored with
+// lease-based reads, because an early vote would break the lease.
 function forgetLeader(follower: Follower): Handled {
   if (follower.options.readOnlyOption === "leaseBased" || O.isNone(follower.lead)) return silently(follower);
   const after = draftAs("follower", follower, null);

@@ -1,5 +1,5 @@
 /**
- * What the handler of a message answers.
+ * The result of a message handler, and helpers that build it.
  *
  * @module
  */
@@ -10,50 +10,46 @@ import type { Acknowledgement, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
 import { type Effect, type FaultReason, NO_EFFECTS, type Outbox, type Persist, type RefusedReason } from "./outbox.ts";
 
-/**
- * The beginning of a step: the node after the message and what its handler wants done. `conclude` adds what follows from
- * the change of the node by itself; until then the pair, and a `Persist` at the head of its effects, are under
- * construction.
- */
+/** A handler's new node and effects. `deriveEffects` completes the pair, and a leading `Persist`, in place. */
 export type Handled = [node: Node, effects: Outbox];
 
-/** The outbox of a step that is nobody else's business: `conclude` knows it by this list, and compares nothing. */
+/** An empty outbox that marks a step with nothing to persist, apply or report. Compared by identity. */
 export const NO_NEWS: Outbox = NO_EFFECTS.slice();
 
-/** The outbox of a step after which more is durable and nothing else is new: what is committed may have to be applied. */
+/** An empty outbox that marks a step in which only `stable` advanced. Compared by identity. */
 export const ONLY_STABLE: Outbox = NO_EFFECTS.slice();
 
-/** The node after the message, without a word. */
+/** A result without explicit effects. Derived effects are still added. */
 export function silently(node: Node): Handled {
   return [node, NO_EFFECTS];
 }
 
-/** The node after a message that has changed its timers alone, or what it knows of its peers. */
+/** A result in which only timers or peer progress changed, so deriving effects can be skipped. */
 export function quietly(node: Node): Handled {
   return [node, NO_NEWS];
 }
 
-/** The node after the message, and what it wants done. */
+/** A result with one effect. */
 export function saying(node: Node, effect: Effect): Handled {
   return [node, [effect]];
 }
 
-/** The node after the message, and what it answers as soon as that is durable. */
+/** A result that sends `ack` once the node's state is durable. */
 export function acknowledging(node: Node, ack: Acknowledgement): Handled {
   return [node, [persisting(node, ack)]];
 }
 
-/** No correct sender could have produced the message. */
+/** Refuses a message that no correct sender could have produced. */
 export function refuse(node: Node, reason: RefusedReason): Handled {
   return [node, [{ type: "Refused", reason }]];
 }
 
-/** The message contradicts what this node has made durable. */
+/** Reports a message that contradicts this node's durable state. */
 export function fault(node: Node, reason: FaultReason): Handled {
   return [node, [{ type: "Fault", reason }]];
 }
 
-/** The beginning of the `Persist` of a step that ends at `node`: a barrier, and what waits behind it. */
+/** Creates an empty `Persist` that releases `ack`. `deriveEffects` fills in the data to write. */
 export function persisting(node: Node, ack: Acknowledgement | null): Draft<Persist> {
   return {
     type: "Persist",
@@ -65,7 +61,7 @@ export function persisting(node: Node, ack: Acknowledgement | null): Draft<Persi
   };
 }
 
-// While anything is not known to be durable, the disk's own report goes along, so that nothing stays unknown for ever.
+// While any state is unstable, every write requests a `Persisted`, because an earlier one may be ignored as stale.
 function followUp(node: Node, ack: Acknowledgement | null): Persist["then"] {
   if (node.stable < node.log.lastIndex || O.isSome(node.pendingSnapshot)) {
     return ack === null ? [persisted(node)] : [ack, persisted(node)];
@@ -80,5 +76,5 @@ function persisted({ term, log, pendingSnapshot }: Node): Persisted {
 
 const ANY_REPORT: Persisted = { type: "Persisted", term: 0, last: ORIGIN, snapshot: O.none };
 
-// A list of the same kind as others, as NO_ENTRIES is.
+// Sliced for the same reason as NO_ENTRIES.
 const NOTHING: Persist["then"] = [ANY_REPORT].slice(1);

@@ -1,5 +1,5 @@
 /**
- * Heartbeats (§5.2): the leader's sign of life, and what it learns from the answers.
+ * Heartbeats and their responses (§5.2).
  *
  * @module
  */
@@ -16,31 +16,31 @@ import { confirmReads, lastReadPosition } from "./read_index.ts";
 import { Replication } from "./replicate.ts";
 import { send } from "./send.ts";
 
-/** A follower hears from its leader. */
+/** Resets the follower's election timer, advances its commit index and responds. */
 export function stepHeartbeat(follower: Follower, message: Heartbeat): Handled {
   const { from: to, commit, read } = message;
   const { id: from, term, log } = follower;
   if (commit !== follower.commit && !isWhole(commit)) return refuse(follower, { type: "NotAWholeNumber" });
   if (commit > follower.commit && commit > log.lastIndex) {
-    // A correct leader tells of no commit beyond what this node has acknowledged: the disk has lost what it promised to hold.
+    // A heartbeat's commit index never exceeds what this node acknowledged, so the disk has lost acknowledged entries.
     return fault(follower, { type: "CommitBeyondLog", commit, last: log.lastIndex });
   }
   return saying(followed(follower, message), send(follower, { type: "HeartbeatResponse", from, to, term, read }));
 }
 
-/** A leader sends its heartbeats. */
+/** Broadcasts heartbeats. */
 export function beat(leader: DraftLeader): Handled {
   const replication = new Replication(leader);
   replication.heartbeatToAll(lastReadPosition(leader.own.reads));
   return replication.handled();
 }
 
-/** The host asks a leader for its heartbeats. */
+/** Broadcasts heartbeats at the host's request. */
 export function stepBeat(leader: Leader): Handled {
   return beat(draftLeader(leader));
 }
 
-/** A leader hears that a peer lives and follows it. */
+/** Marks the peer as active, resumes replication to it and confirms pending reads. */
 export function stepHeartbeatResponse(leader: Leader, { from, read }: HeartbeatResponse): Handled {
   const position = positionOf(leader.configuration, from);
   if (position < 0) return silently(leader);

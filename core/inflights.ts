@@ -1,35 +1,35 @@
 /**
- * The `Append`s that were sent to a peer and not yet acknowledged (thesis §10.2.2).
+ * The window of unacknowledged `Append`s to a peer (thesis §10.2.2).
  *
- * A first-in first-out queue of two linked lists: messages are added to the back and freed at the front, and the back is
- * turned round when the front is used up. Every version stays valid.
+ * It is a persistent FIFO queue of two linked lists. Messages are added to `back` and removed from `front`; `back` is
+ * reversed when `front` is empty.
  *
  * @module
  */
 
-/** One message on its way. */
+/** One unacknowledged message. */
 export interface Inflight {
   /** Index of its last entry. */
   readonly index: number;
   /** Payload bytes of its entries. */
   readonly bytes: number;
-  /** The one behind it (in `front`) or before it (in `back`). */
+  /** The next newer message in `front`, or the next older one in `back`. */
   readonly next: Inflight | null;
 }
 
-/** The messages on their way to one peer, oldest first. */
+/** The unacknowledged messages to one peer. */
 export interface Inflights {
-  /** The number of messages on their way. */
+  /** The number of messages in flight. */
   readonly count: number;
-  /** Payload bytes on their way. */
+  /** Payload bytes in flight. */
   readonly bytes: number;
-  /** The oldest, in the order in which they were sent. */
+  /** The older messages, oldest first. */
   readonly front: Inflight | null;
-  /** The newest, in the opposite order. */
+  /** The newer messages, newest first. */
   readonly back: Inflight | null;
 }
 
-/** Nothing is on its way. */
+/** An empty window. */
 export const NO_INFLIGHTS: Inflights = { count: 0, bytes: 0, front: null, back: null };
 
 /** Adds a message whose last entry is at `index`. */
@@ -41,7 +41,7 @@ export function addInflight(inflights: Inflights, index: number, bytes: number):
     : { count: count + 1, bytes: sum + bytes, front, back: inflight };
 }
 
-/** Frees the messages whose entries are all acknowledged by `to`. */
+/** Removes the messages whose last index is at most `to`. */
 export function freeInflights(inflights: Inflights, to: number): Inflights {
   let { count, bytes, front, back } = inflights;
   if (front === null || front.index > to) return inflights;

@@ -1,5 +1,5 @@
 /**
- * Receiving a snapshot (§7, InstallSnapshot): how a follower catches up whose next entry the leader has cut from its log.
+ * The follower's side of InstallSnapshot (§7), used when the leader has compacted entries that the follower needs.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { acknowledging, type Handled, refuse } from "./handled.ts";
 import type { InstallSnapshot } from "./message.ts";
 import type { Follower } from "./node.ts";
 
-/** A follower is sent a snapshot by its leader; if it is news, it replaces the whole log. */
+/** Replaces the follower's log with the snapshot, unless the log already contains the snapshot's last entry. */
 export function stepInstallSnapshot(follower: Follower, message: InstallSnapshot): Handled {
   const { from, snapshot } = message;
   const { id, commit, log } = follower;

@@ -1,5 +1,5 @@
 /**
- * Leaders (§5.3): they replicate their log, and make sure that they still lead.
+ * Leaders (§5.3): they replicate their log and check that they still have a quorum.
  *
  * @module
  */
@@ -22,7 +22,7 @@ import { becomeFollower } from "./roles.ts";
 import { abortedTransfer, stepTransferLeader, timeoutNow } from "./transfer.ts";
 import { stepSnapshotStatus, stepUnreachable } from "./transport_report.ts";
 
-/** What a leader does with a message of its own term. */
+/** Handles a message of the leader's current term. */
 export function stepLeader(leader: Leader, message: RoleMessage): Handled {
   switch (message.type) {
     case "AppendResponse":
@@ -48,10 +48,10 @@ export function stepLeader(leader: Leader, message: RoleMessage): Handled {
       return stepUnreachable(leader, message);
     case "SnapshotStatus":
       return stepSnapshotStatus(leader, message);
-    case "Campaign": // it has won already
+    case "Campaign": // already the leader
     case "TimeoutNow":
-    case "ForgetLeader": // it knows who leads
-    case "Append": // there is one leader in a term (§5.2), so that no correct sender sends these
+    case "ForgetLeader": // applies only to a follower
+    case "Append": // only a second leader of this term could send these (§5.2)
     case "Heartbeat":
     case "InstallSnapshot":
     case "ReadIndexResponse":
@@ -61,8 +61,8 @@ export function stepLeader(leader: Leader, message: RoleMessage): Handled {
   }
 }
 
-// What a leader does by the clock: it sends heartbeats (§5.2), checks its quorum (thesis §6.2) and gives up a transfer that
-// has not succeeded within an election timeout (thesis §3.10).
+// Sends heartbeats (§5.2), checks the quorum (thesis §6.2) and aborts a leadership transfer after one election timeout
+// (thesis §3.10).
 function tickLeader(leader: Leader): Handled {
   const { electionTick, heartbeatTick, checkQuorum } = leader.options;
   const after = draftLeader(leader);
@@ -102,7 +102,7 @@ function stepDown(leader: Leader): Handled {
   );
 }
 
-// Those that this leader does not hear are needed for every majority. Of them, whoever has most of the log is likeliest to win.
+// Every majority includes an inactive voter. The one with the longest replicated log is the most likely to win.
 function successor({ configuration, own: { progress } }: Leader): Option<NodeId> {
   let best = -1;
   progress.forEach(({ recentActive, match }, i) => {

@@ -1,10 +1,10 @@
 /**
- * Lists that are copied as often as the state is.
+ * Fast copies of the short arrays that every step creates.
  *
  * @module
  */
 
-/** `items` and `item` behind them, as a new list. Nearly all are short, and then a literal costs a fifth of a spread. */
+/** Returns `[...items, item]`. For short arrays, a literal is five times faster than a spread. */
 export function followedBy<A>(items: readonly A[], item: A): readonly A[] {
   switch (items.length) {
     case 0:
@@ -20,7 +20,7 @@ export function followedBy<A>(items: readonly A[], item: A): readonly A[] {
   }
 }
 
-/** A new list of `items`: quickest for as many as most clusters have members. */
+/** Copies an array, with fast paths for the usual cluster sizes. */
 export function copyOf<A>(items: readonly A[]): A[] {
   switch (items.length) {
     case 3:

@@ -1,10 +1,10 @@
 /**
- * The replicated log (§5.3): immutable versions that share their entries.
+ * The replicated log (§5.3), as a persistent data structure.
  *
- * Entries lie in chunks. All full chunks are in the spine; the last one, the tail, is an append-only array that versions
- * share, each knowing how much of it is its own. A version that ends where the tail ends appends by pushing; any other
- * version copies the tail first. So appending and looking up take constant time at any length, and an older version stays
- * valid for ever.
+ * Entries are stored in fixed-size chunks. The spine holds the full chunks. The tail is an append-only array shared
+ * between versions of the log, each of which knows its own last index. A version that ends at the end of the tail
+ * appends in place; any other version copies the tail first. Appends and lookups take constant time, and old versions
+ * stay valid.
  *
  * @module
  */
@@ -16,7 +16,7 @@ const CHUNK = 1 << CHUNK_BITS;
 const MASK = CHUNK - 1;
 const NO_CHUNKS: Chunks["spine"] = [NO_ENTRIES].slice(1);
 
-/** What versions of a log share until a chunk is full, entries are replaced, or the log is compacted. */
+/** Storage shared between versions until a chunk fills up or the log is truncated or compacted. */
 interface Chunks {
   /** The position just before the first entry. */
   readonly snapshot: EntryId;
@@ -24,25 +24,25 @@ interface Chunks {
   readonly base: number;
   /** The full chunks. */
   readonly spine: readonly (readonly Entry[])[];
-  /** The last chunk; slots beyond the end of a version are those of other versions. */
+  /** The last chunk. Slots after a version's last index belong to other versions. */
   readonly tail: Entry[];
 }
 
 /**
- * One version of a log: entries `first` to `last`, behind the position that a snapshot covers. Its private members are
- * ordinary ones, so that logs with other entries are not equal to whoever compares nodes member by member.
+ * An immutable log: the entries from `first` to `last`, after a snapshot. It uses `private` instead of `#` fields so
+ * that deep equality checks see the entries.
  */
 export class Log {
   private constructor(
     private readonly chunks: Chunks,
-    /** The index of the last position: of the last entry, or of the snapshot if there is none. */
+    /** The index of the last entry, or of the snapshot if the log is empty. */
     readonly lastIndex: number,
     private readonly lastTerm: number,
-    /** The entries that the operation which made this version wrote; what has to be persisted. */
+    /** The entries appended by the operation that created this version. They must be persisted. */
     readonly written: readonly Entry[],
   ) {}
 
-  /** A log without entries, behind `snapshot`. */
+  /** An empty log that starts after `snapshot`. */
   static after(snapshot: EntryId = ORIGIN): Log {
     const chunks = { snapshot, base: snapshot.index + 1, spine: NO_CHUNKS, tail: NO_ENTRIES.slice() };
     return new Log(chunks, snapshot.index, snapshot.term, NO_ENTRIES);
@@ -53,27 +53,27 @@ export class Log {
     return Log.after(snapshot).append(entries);
   }
 
-  /** The position just before the first entry: its term is known, its entry is gone (§7). */
+  /** The index and term of the last compacted entry (§7). */
   get snapshot(): EntryId {
     return this.chunks.snapshot;
   }
 
-  /** The last position, with its term. */
+  /** The index and term of the last entry, or of the snapshot if the log is empty. */
   get last(): EntryId {
     return { index: this.lastIndex, term: this.lastTerm };
   }
 
-  /** The index of the first entry that is held. */
+  /** The first index after the snapshot. */
   get first(): number {
     return this.snapshot.index + 1;
   }
 
-  /** The number of entries that are held. */
+  /** The number of entries after the snapshot. */
   get length(): number {
     return this.lastIndex - this.snapshot.index;
   }
 
-  /** Whether the term at `index` is known: an entry that is held, or the position of the snapshot. */
+  /** Whether the term at `index` is known, from an entry or from the snapshot. */
   knows(index: number): boolean {
     return index >= this.snapshot.index && index <= this.lastIndex;
   }
@@ -85,7 +85,7 @@ export class Log {
     return this.knows(index) ? this.at(index).term : 0;
   }
 
-  /** The position `index`, which must be known, with its term. */
+  /** The index and term at `index`. Requires `knows(index)`. */
   idAt(index: number): EntryId {
     if (index === this.lastIndex) return this.last;
     return index === this.snapshot.index ? this.snapshot : { index, term: this.at(index).term };
@@ -101,13 +101,13 @@ export class Log {
     return theirs.term > this.last.term || (theirs.term === this.last.term && theirs.index >= this.last.index);
   }
 
-  /** The entry at `index`, which must be held. */
+  /** The entry at `index`, which must be between `first` and `lastIndex`. */
   at(index: number): Entry {
     const slot = index - this.chunks.base;
     return chunkAt(this.chunks, slot)[slot & MASK];
   }
 
-  /** The entries `from` to `to`, both included; all of them must be held. */
+  /** The entries from `from` to `to`, inclusive. Both must be in the log. */
   slice(from: number, to: number): readonly Entry[] {
     if (from > to) return NO_ENTRIES;
     const { written } = this;
@@ -123,7 +123,7 @@ export class Log {
     return entries;
   }
 
-  /** The longest run of entries from `from` on whose sizes add up to at most `maxSize`, but at least one if there is one. */
+  /** The entries starting at `from`, up to `maxSize` bytes in total. The first entry is included whatever its size. */
   page(from: number, maxSize: number): readonly Entry[] {
     const last = this.lastIndex;
     if (maxSize === Infinity || from >= last) return this.slice(from, last);
@@ -133,7 +133,7 @@ export class Log {
     return this.slice(from, to);
   }
 
-  /** How many of `entries`, from the first on, this log already holds: those behind them conflict or are new (§5.3). */
+  /** The length of the prefix of `entries` that this log already contains. The rest conflict or are new (§5.3). */
   agreement(entries: readonly Entry[]): number {
     let count = 0;
     while (count < entries.length && this.matches(entries[count].index, entries[count].term)) count++;
@@ -150,7 +150,7 @@ export class Log {
     return ORIGIN;
   }
 
-  /** Writes `entries`, which follow each other without gaps, over whatever is at and behind the first of them. */
+  /** Appends consecutive entries, first truncating any existing entries from their first index on. */
   append(entries: readonly Entry[]): Log {
     if (entries.length === 0) return this;
     const { base } = this.chunks;
@@ -158,13 +158,13 @@ export class Log {
     const slot = entries[0].index - base;
     const chunk = slot >> CHUNK_BITS;
     let length = slot & MASK;
-    if (chunk < spine.length) { // everything from inside a full chunk on goes
+    if (chunk < spine.length) { // truncation inside a full chunk
       tail = spine[chunk].slice(0, length);
       spine = spine.slice(0, chunk);
     } else if (chunk > spine.length) { // the tail is full
       spine = [...spine, tail];
       tail = NO_ENTRIES.slice();
-    } else if (tail.length !== length) { // another version has gone on from here, or entries are replaced
+    } else if (tail.length !== length) { // another version has appended to the tail, or this is a truncation
       tail = tail.slice(0, length);
     }
     for (let i = 0; i < entries.length; i++) {
@@ -180,7 +180,7 @@ export class Log {
     return new Log(chunks, index, term, entries);
   }
 
-  /** Forgets the entries up to `index`, which must be known (§7). */
+  /** Discards the entries up to `index`, inclusive (§7). Requires `knows(index)`. */
   compact(index: number): Log {
     if (index <= this.snapshot.index) return this;
     const snapshot: EntryId = { index, term: this.termAt(index) };
@@ -191,13 +191,13 @@ export class Log {
     return new Log(chunks, this.lastIndex, this.lastTerm, NO_ENTRIES);
   }
 
-  /** A log that holds nothing but the position of `snapshot` (§7). */
+  /** An empty log that starts after a received snapshot (§7). */
   restore(snapshot: Snapshot): Log {
     return Log.after({ index: snapshot.index, term: snapshot.term });
   }
 }
 
-/** The chunk that has `slot`, counted from the first slot of the first chunk. */
+/** The chunk that contains `slot`, an offset from `base`. */
 function chunkAt({ spine, tail }: Chunks, slot: number): readonly Entry[] {
   const chunk = slot >> CHUNK_BITS;
   return chunk < spine.length ? spine[chunk] : tail;

@@ -1,8 +1,8 @@
 /**
- * Everything that a node can be told: one closed union.
+ * The reducer's inputs.
  *
- * Peer messages come from other nodes, or from the node itself by way of {@linkcode Persist.then}; they carry `from`,
- * `to` and `term`. Host messages come from the program that runs the node and carry nothing of that.
+ * Peer messages carry `from`, `to` and `term`. They come from other nodes, or from the node itself through {@linkcode
+ * Persist.then}. Host messages come from the program that runs the node.
  *
  * @module
  */
@@ -12,40 +12,40 @@ import type { ConfigurationIds } from "./configuration.ts";
 import type { ConfChange } from "./conf_change.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** A number by which the host recognizes a request of its own. It never leaves the node. */
+/** A request ID chosen by the host and echoed in effects. It is never sent to peers. */
 export type Ticket = number;
 
-/** A variant of a union, told from the others by its name. */
+/** A variant of a discriminated union. */
 export interface Tagged<Type extends string> {
   /** The name of the variant. */
   readonly type: Type;
 }
 
-/** What every peer message carries. */
+/** The fields common to all peer messages. */
 export interface Header {
   /** The sender. */
   readonly from: NodeId;
   /** The receiver. */
   readonly to: NodeId;
-  /** The sender's term; 0 is "none", and the term rule is skipped. */
+  /** The sender's term. 0 means no term, and skips the term check. */
   readonly term: number;
 }
 
-/** Leader → peer: write `entries` behind `prev` (§5.3, AppendEntries). */
+/** Leader → peer: append `entries` after `prev` (§5.3, AppendEntries). */
 export interface Append extends Header, Tagged<"Append"> {
   /** The position before the first entry, which must match (`prevLogIndex`, `prevLogTerm`). */
   readonly prev: EntryId;
-  /** They follow `prev` without gaps; none where only the commit index is news. */
+  /** Consecutive entries after `prev`. Empty if the message only updates the commit index. */
   readonly entries: readonly Entry[];
   /** The leader's commit index. */
   readonly commit: number;
 }
 
-/** Peer → leader, and leader → itself: the answer to `Append` and `InstallSnapshot`. */
+/** Peer → leader, and leader → itself: the response to `Append` and `InstallSnapshot`. */
 export interface AppendResponse extends Header, Tagged<"AppendResponse"> {
-  /** Acknowledged up to here; or, with `hint`, the position that did not match. */
+  /** The last acknowledged index. In a rejection, the `prev.index` that did not match. */
   readonly index: number;
-  /** Refused: a guess where the logs may agree (end of §5.3). */
+  /** Present only in a rejection: the last position at which the logs may match (end of §5.3). */
   readonly hint: Option<EntryId>;
 }
 
@@ -53,7 +53,7 @@ export interface AppendResponse extends Header, Tagged<"AppendResponse"> {
 export interface RequestVote extends Header, Tagged<"RequestVote"> {
   /** The end of the candidate's log (§5.4.1). */
   readonly last: EntryId;
-  /** The leader itself has asked for this campaign: its lease does not stand in the way (thesis §3.10). */
+  /** Whether this is a leadership transfer, which overrides the leader's lease (thesis §3.10). */
   readonly transfer: boolean;
 }
 
@@ -67,7 +67,7 @@ export interface RequestVoteResponse extends Header, Tagged<"RequestVoteResponse
 export interface RequestPreVote extends Header, Tagged<"RequestPreVote"> {
   /** The end of the candidate's log (§5.4.1). */
   readonly last: EntryId;
-  /** The leader itself has asked for this campaign. */
+  /** Whether this is a leadership transfer. */
   readonly transfer: boolean;
 }
 
@@ -77,38 +77,38 @@ export interface RequestPreVoteResponse extends Header, Tagged<"RequestPreVoteRe
   readonly granted: boolean;
 }
 
-/** Leader → peer: I am here (§5.2). */
+/** Leader → peer: maintains leadership and carries the commit index (§5.2). */
 export interface Heartbeat extends Header, Tagged<"Heartbeat"> {
-  /** The leader's commit index, but not beyond what the peer is known to hold. */
+  /** The leader's commit index, capped at the peer's match index. */
   readonly commit: number;
-  /** The position of the last read that waits for this heartbeat round (thesis §6.4). */
+  /** The sequence number of the last pending read, which this round confirms (thesis §6.4). */
   readonly read: Option<number>;
 }
 
 /** Peer → leader. */
 export interface HeartbeatResponse extends Header, Tagged<"HeartbeatResponse"> {
-  /** The `read` of the heartbeat. */
+  /** Echoes the heartbeat's `read`. */
   readonly read: Option<number>;
 }
 
-/** Leader → peer: the entries that you need are gone; take this instead (§7). */
+/** Leader → peer: a snapshot, sent when the entries that the peer needs are compacted (§7). */
 export interface InstallSnapshot extends Header, Tagged<"InstallSnapshot"> {
-  /** It replaces the log of a peer that does not have its position. */
+  /** Replaces the peer's log, unless that log contains the snapshot's last entry. */
   readonly snapshot: Snapshot;
 }
 
 /** Leader → transfer target: campaign at once (thesis §3.10). */
 export interface TimeoutNow extends Header, Tagged<"TimeoutNow"> {}
 
-/** Follower → leader: a proposal of the follower's host. */
+/** Follower → leader: a proposal made at the follower. */
 export interface ForwardedPropose extends Header, Tagged<"ForwardedPropose"> {
-  /** What the leader is to append, in one run. */
+  /** The proposals, appended consecutively. */
   readonly entries: readonly Proposal[];
 }
 
-/** Follower → leader: a read of the follower's host. */
+/** Follower → leader: a read requested at the follower. */
 export interface ForwardedReadIndex extends Header, Tagged<"ForwardedReadIndex"> {
-  /** By what the follower recognizes the read. */
+  /** The follower's ID for the read. */
   readonly context: Bytes;
 }
 
@@ -116,17 +116,17 @@ export interface ForwardedReadIndex extends Header, Tagged<"ForwardedReadIndex">
 export interface ReadIndexResponse extends Header, Tagged<"ReadIndexResponse"> {
   /** The context of the forwarded read. */
   readonly context: Bytes;
-  /** What must be applied before the read is served. */
+  /** The index to apply before serving the read. */
   readonly index: number;
 }
 
-/** Follower → leader: its host wants `transferee` to lead. */
+/** Follower → leader: a leadership transfer requested at the follower. */
 export interface ForwardedTransferLeader extends Header, Tagged<"ForwardedTransferLeader"> {
-  /** The voter that is to lead. */
+  /** The voter that should become leader. */
   readonly transferee: NodeId;
 }
 
-/** What nodes tell each other. */
+/** A message between nodes. */
 export type PeerMessage =
   | Append
   | AppendResponse
@@ -145,100 +145,103 @@ export type PeerMessage =
 
 /** One tick of the logical clock. */
 export interface Tick extends Tagged<"Tick"> {
-  /** In [0, 1): the only randomness there is. It is used where an election timeout has to be drawn. */
+  /** A random number in [0, 1) for choosing the election timeout. It is the reducer's only randomness. */
   readonly random: number;
 }
 
-/** Campaign now. */
+/** Starts an election immediately. */
 export type Campaign = Tagged<"Campaign">;
 
-/** A leader sends its heartbeats now; what its tick does every `heartbeatTick`. */
+/** Makes a leader send heartbeats now. `Tick` does this every `heartbeatTick` ticks. */
 export type Beat = Tagged<"Beat">;
 
-/** A leader steps down unless a quorum was active since the last check; what its tick does every `electionTick`. */
+/**
+ * Makes a leader step down unless a quorum was active since the last check. With `checkQuorum`, `Tick` does this every
+ * `electionTick` ticks.
+ */
 export type CheckQuorum = Tagged<"CheckQuorum">;
 
 /** Append `entries` to the log. */
 export interface Propose extends Tagged<"Propose"> {
-  /** It comes back with `Appended` or `Rejected`. */
+  /** Echoed in `Appended` or `Rejected`. */
   readonly ticket: Ticket;
-  /** They are appended in one run, or not at all. */
+  /** The proposals, appended together or not at all. */
   readonly entries: readonly Proposal[];
 }
 
-/** From which index on may a linearizable read be served? (thesis §6.4) */
+/** Requests the index at which a linearizable read may be served (thesis §6.4). */
 export interface ReadIndex extends Tagged<"ReadIndex"> {
-  /** It comes back with `ReadReady` or `Rejected`. */
+  /** Echoed in `ReadReady` or `Rejected`. */
   readonly ticket: Ticket;
-  /** By what this node knows the read again if another node answers it: (incarnation, counter), never reused. */
+  /** Identifies the read if it is forwarded. It must be unique, also across restarts. */
   readonly context: Bytes;
 }
 
-/** Hand the leadership to `transferee` (thesis §3.10). */
+/** Transfers leadership to `transferee` (thesis §3.10). */
 export interface TransferLeader extends Tagged<"TransferLeader"> {
-  /** It comes back with `Rejected`; success shows in `RoleChanged`. */
+  /** Echoed in `Rejected`. Success is reported by `RoleChanged`. */
   readonly ticket: Ticket;
-  /** The voter that is to lead. */
+  /** The voter that should become leader. */
   readonly transferee: NodeId;
 }
 
-/** A follower forgets its leader, so that it can vote at once although a leader seems to live. */
+/** Makes a follower forget its leader, so that it can vote without waiting for an election timeout. */
 export type ForgetLeader = Tagged<"ForgetLeader">;
 
 /** A message to `peer` could not be delivered. */
 export interface Unreachable extends Tagged<"Unreachable"> {
-  /** Whom the message was for. */
+  /** The unreachable peer. */
   readonly peer: NodeId;
 }
 
-/** The snapshot that was sent to `peer` arrived, or failed. */
+/** Reports whether a snapshot reached `peer`. */
 export interface SnapshotStatus extends Tagged<"SnapshotStatus"> {
-  /** Whom the snapshot was for. */
+  /** The snapshot's receiver. */
   readonly peer: NodeId;
-  /** Whether the peer has it. */
+  /** Whether the transfer succeeded. */
   readonly arrived: boolean;
 }
 
-/** The committed change is applied, before `Applied` says so. A vetoed change is applied as `NO_CHANGE`. */
+/** Applies a committed configuration change. Send it before `Applied`. Pass `NO_CHANGE` to veto the change. */
 export interface ApplyConfChange extends Tagged<"ApplyConfChange"> {
-  /** What the committed entry holds. */
+  /** The change decoded from the committed entry. */
   readonly change: ConfChange;
 }
 
-/** The node's own report that a `Persist` is durable; it travels in `then`. */
+/** Reports that a `Persist` is durable. The node puts it in `then`, and the host delivers it back. */
 export interface Persisted extends Tagged<"Persisted"> {
-  /** The term when the write was asked for; an older term's `last` may have been replaced since. */
+  /** The node's term when it requested the write. `last` is ignored if the term has changed since. */
   readonly term: number;
-  /** The last entry of the whole log at that moment. */
+  /** The log's last entry when the write was requested. */
   readonly last: EntryId;
   /** Index of the snapshot that was written. */
   readonly snapshot: Option<number>;
 }
 
-/** Everything up to `index` is applied, and will still be after a crash once it was persisted. */
+/** Reports that the state machine has applied all entries up to `index`. */
 export interface Applied extends Tagged<"Applied"> {
   /** The last index that is applied. */
   readonly index: number;
 }
 
-/** The host has a snapshot that can be sent to a peer. It says nothing about the log. */
+/** Reports a snapshot that the host can send to peers. It does not compact the log. */
 export interface SnapshotAvailable extends EntryId, Tagged<"SnapshotAvailable"> {
   /** The configuration as of `index`. */
   readonly configuration: ConfigurationIds;
-  /** Whatever the host needs to find the snapshot; opaque to the protocol. */
+  /** The state, or a reference to it. Opaque to the reducer. */
   readonly data: Bytes;
 }
 
-/** The host has no snapshot to send any more. */
+/** Reports that the host no longer has a snapshot to send. */
 export type SnapshotUnavailable = Tagged<"SnapshotUnavailable">;
 
-/** Forget the log up to `index`: at most the applied index and the available snapshot's. */
+/** Compacts the log up to `index`, which must be applied and covered by the available snapshot. */
 export interface Compact extends Tagged<"Compact"> {
-  /** The last index to forget. */
+  /** The last index to discard. */
   readonly index: number;
 }
 
-/** What the host tells its node. */
+/** A message from the host to its node. */
 export type HostMessage =
   | Tick
   | Campaign
@@ -260,8 +263,8 @@ export type HostMessage =
 /** The input of the reducer. */
 export type Message = PeerMessage | HostMessage;
 
-/** The name of a message. */
+/** The `type` of a message. */
 export type MessageType = Message["type"];
 
-/** The messages that vouch for something durable: they leave only by way of `Persist.then`. */
+/** Responses that depend on durable state. They are sent only through `Persist.then`. */
 export type Acknowledgement = AppendResponse | RequestVoteResponse | RequestPreVoteResponse;

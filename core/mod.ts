@@ -1,6 +1,5 @@
 /**
- * Raft as a fold: the whole protocol is one pure function from a node and a message to a node and an outbox. This module
- * needs nothing of the machine it runs on.
+ * Raft as one pure function from a node and a message to the next node and an outbox. This module performs no I/O.
  *
  * @module
  */

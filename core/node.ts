@@ -12,25 +12,25 @@ import type { Options } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** What every role has. */
+/** The state common to all roles. */
 export interface Common {
-  /** This node. */
+  /** This node's ID. */
   readonly id: NodeId;
-  /** Its fixed settings. */
+  /** The options that the node was started with. */
   readonly options: Options;
   /** The applied configuration (§6). */
   readonly configuration: Configuration;
-  /** The snapshot that can be sent to a peer: none while the host has none, or index 0 where none was ever made (§7). */
+  /** The snapshot that the host can send to peers, if any (§7). Index 0 means that none was ever created. */
   readonly snapshot: Option<Snapshot>;
   /** The latest term this node has seen (§5.1). */
   readonly term: number;
   /** The candidate that got this node's vote in `term` (§5.2). */
   readonly vote: Option<NodeId>;
-  /** The leader of `term`, as far as it is known. */
+  /** The leader of `term`, if known. */
   readonly lead: Option<NodeId>;
   /** The replicated log (§5.3). */
   readonly log: Log;
-  /** The last entry that is known to be durable; below the end of the log while entries are being written. */
+  /** The last index known to be durable. It trails the log's last index while writes are in flight. */
   readonly stable: number;
   /** A snapshot that was accepted from a leader and is not yet durable. */
   readonly pendingSnapshot: Option<Snapshot>;
@@ -40,84 +40,84 @@ export interface Common {
   readonly applied: number;
   /** Ticks since the election timer was restarted; on a leader, since the last quorum check. */
   readonly electionElapsed: number;
-  /** How many ticks of `electionElapsed` begin a campaign; none until a tick draws it. */
+  /** The randomized election timeout in ticks. None after a reset, until the next tick chooses one. */
   readonly timeout: Option<number>;
-  /** Reads that wait until a leader's term has its first commit (thesis §6.4). They survive a step-down. */
+  /** Reads deferred until the leader commits an entry in its term (thesis §6.4). They survive a step-down. */
   readonly heldReads: readonly ReadRequest[];
 }
 
-/** Answers to leaders and candidates, and waits (§5.2). */
+/** A node that responds to leaders and candidates (§5.2). */
 export interface Follower extends Common {
   /** The role. */
   readonly role: "follower";
-  /** A follower has nothing that others have not. */
+  /** Followers have no role-specific state. */
   readonly own: null;
 }
 
-/** Asks whether an election could be won, before it disturbs anybody with a new term (thesis §9.6). */
+/** A node that checks whether it could win an election before it increments its term (thesis §9.6). */
 export interface PreCandidate extends Common {
   /** The role. */
   readonly role: "preCandidate";
-  /** The answers so far. */
+  /** The pre-votes received so far. */
   readonly own: Votes;
 }
 
-/** Asks for votes (§5.2). */
+/** A node that requests votes (§5.2). */
 export interface Candidate extends Common {
   /** The role. */
   readonly role: "candidate";
-  /** The answers so far. */
+  /** The votes received so far. */
   readonly own: Votes;
 }
 
-/** Replicates its log (§5.3). */
+/** A node that accepts proposals and replicates its log (§5.3). */
 export interface Leader extends Common {
   /** The role. */
   readonly role: "leader";
-  /** What only a leader has. */
+  /** Leader-only state. */
   readonly own: Leadership;
 }
 
-/** Figure 2, "volatile state on leaders": it begins anew with every election. */
+/** "Volatile state on leaders" (Figure 2), reinitialized after each election. */
 export interface Leadership {
   /** Ticks since the last heartbeats. */
   readonly heartbeatElapsed: number;
-  /** The transfer that is under way; meanwhile proposals are rejected (thesis §3.10). */
+  /** The leadership transfer in progress, during which proposals are rejected (thesis §3.10). */
   readonly transfer: Option<Transfer>;
   /** A configuration change may be proposed once `applied` has reached this (§6). */
   readonly pendingConfIndex: number;
   /** Payload bytes proposed and not yet reported as applied; an estimate. */
   readonly uncommittedSize: number;
-  /** Reads that are under way (thesis §6.4). */
+  /** Reads awaiting confirmation by a quorum (thesis §6.4). */
   readonly reads: Reads;
-  /** What is known of each member, at its position. */
+  /** Each member's replication progress, in the order of `configuration.members`. */
   readonly progress: readonly Progress[];
 }
 
-/** A node: everything it knows, and nothing that anybody could change. */
+/** The complete, immutable state of a Raft node. */
 export type Node = Follower | PreCandidate | Candidate | Leader;
 
-/** The answers in a campaign, in the order in which they came. The first one of a voter stands. */
+/** The responses in a campaign, in arrival order. Only a voter's first response counts. */
 export type Votes = readonly Vote[];
 
-/** One answer. */
+/** One voter's response. */
 export interface Vote {
   /** The voter. */
   readonly from: NodeId;
-  /** Its answer. */
+  /** Whether it granted its vote. */
   readonly granted: boolean;
 }
 
-/** A request for a linearizable read, of this node's host or of a follower's. */
+/** A linearizable read request, local or forwarded by a follower. */
 export type ReadRequest = ReadIndex | ForwardedReadIndex;
 
-/** The reads of a leader (thesis §6.4). The k-th pending read, from 1, has the position `confirmed` + k. */
+/** A leader's read queue (thesis §6.4). Reads are numbered from 1: `pending[i]` has position `confirmed + i + 1`. */
 export interface Reads {
-  /** How many reads were confirmed in this term of office. */
+  /** The number of reads confirmed in this term. */
   readonly confirmed: number;
   /** Reads that wait for a quorum, oldest first. */
   readonly pending: readonly PendingRead[];
-  /** Up to which position each node has acknowledged this leader. */
+  /** The highest read position that each node has acknowledged. */
   readonly acks: readonly ReadAck[];
 }
 
@@ -125,13 +125,13 @@ export interface Reads {
 export interface PendingRead {
   /** The commit index when the read arrived. */
   readonly index: number;
-  /** Who has asked, and for what. */
+  /** The original request. */
   readonly request: ReadRequest;
 }
 
-/** `from` still followed this leader when the read at `position` was asked. */
+/** Confirms that `from` still followed this leader after the read at `position` arrived. */
 export interface ReadAck {
-  /** The node that has answered a heartbeat. */
+  /** The node that responded to the heartbeat. */
   readonly from: NodeId;
   /** The position that the heartbeat carried. */
   readonly position: number;
@@ -139,8 +139,8 @@ export interface ReadAck {
 
 /** A leadership transfer. */
 export interface Transfer {
-  /** The voter that is to lead. */
+  /** The voter that should become leader. */
   readonly transferee: NodeId;
-  /** The ticket of this leader's host; none if another node's host has asked. */
+  /** The request's ticket. None if a follower forwarded the request. */
   readonly ticket: Option<Ticket>;
 }

@@ -1,5 +1,5 @@
 /**
- * The fixed settings of a node.
+ * The reducer's options, their defaults and their validation.
  *
  * @module
  */
@@ -7,56 +7,62 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 
 /**
- * How a leader makes sure that it still leads before it answers a read (thesis §6.4). `safe` asks a quorum. `leaseBased`
- * trusts the last quorum check, without a message: a leader that was cut off right after one goes on answering for up to
- * two election timeouts, although the others may elect another after one. Such reads may be stale.
+ * How a leader confirms its leadership before a read (thesis §6.4). `safe` waits for a quorum of heartbeat responses.
+ * `leaseBased` trusts the last quorum check: a partitioned leader serves reads for up to two election timeouts, while a
+ * new leader can be elected after one, so those reads may be stale.
  */
 export type ReadOnlyOption = "safe" | "leaseBased";
 
-/** Settings that a node keeps for as long as it runs. Sizes are in bytes, times in ticks; `Infinity` is no limit. */
+/** Options that are fixed while a node runs. For sizes, `Infinity` means no limit. */
 export interface Options {
-  /** Minimum election timeout; also the quorum-check interval, the lease and the time limit of a transfer. */
+  /**
+   * The minimum election timeout in ticks. Also the quorum check interval, the lease duration and the leadership
+   * transfer timeout. Default: 10.
+   */
   readonly electionTick: number;
-  /** Ticks between two heartbeats of a leader; less than `electionTick`. */
+  /** The heartbeat interval in ticks. Must be less than `electionTick`. Default: 1. */
   readonly heartbeatTick: number;
-  /** Encoded size that the entries of one `Append` may have; one entry is always sent. */
+  /** The maximum encoded bytes of entries in one `Append`. At least one entry is always sent. Default: `Infinity`. */
   readonly maxSizePerMsg: number;
-  /** How many unacknowledged `Append`s a peer may be sent. */
+  /** The maximum number of unacknowledged `Append`s per peer. Default: 256. */
   readonly maxInflightMsgs: number;
-  /** Payload bytes in unacknowledged `Append`s beyond which a peer is sent no more; at least `maxSizePerMsg`. */
+  /** The maximum unacknowledged payload bytes per peer. Must be at least `maxSizePerMsg`. Default: `Infinity`. */
   readonly maxInflightBytes: number;
-  /** Payload bytes of proposals not yet applied beyond which a leader drops proposals. */
+  /** The maximum payload bytes of unapplied proposals. The leader rejects proposals above it. Default: `Infinity`. */
   readonly maxUncommittedSize: number;
-  /** A leader steps down without an active quorum, and voters protect a live leader (thesis §6.2, §4.2.3). */
+  /**
+   * Whether a leader steps down without an active quorum, and voters ignore candidates while they have a live leader
+   * (thesis §6.2, §4.2.3). Default: false.
+   */
   readonly checkQuorum: boolean;
-  /** Campaigns begin with a round that changes no terms (thesis §9.6). */
+  /** Whether campaigns start with a pre-vote round, which changes no terms (thesis §9.6). Default: false. */
   readonly preVote: boolean;
-  /** `leaseBased` requires `checkQuorum`. */
+  /** How reads are confirmed. `leaseBased` requires `checkQuorum`. Default: `safe`. */
   readonly readOnlyOption: ReadOnlyOption;
-  /** Followers reject proposals instead of forwarding them to the leader. */
+  /** Whether followers reject proposals instead of forwarding them to the leader. Default: false. */
   readonly disableProposalForwarding: boolean;
-  /** A leader does not check configuration changes that are proposed. */
+  /** Whether the leader skips validating proposed configuration changes. Default: false. */
   readonly disableConfChangeValidation: boolean;
-  /** A leader steps down when it is removed from the configuration or made a learner (§6). */
+  /** Whether a leader steps down when it is removed or demoted to a learner (§6). Default: false. */
   readonly stepDownOnRemoval: boolean;
   /**
-   * A leader that steps down without an active quorum asks a voter to campaign at once: the others may hear a leader that does
-   * not hear them, and would wait for another election timeout. It is off where it is not given.
+   * Whether a leader that loses its quorum asks a voter to campaign immediately. After a one-way partition, followers
+   * still receive its heartbeats and would otherwise wait for another election timeout. Default: false.
    */
   readonly nominateSuccessor?: boolean;
 }
 
-/** Which setting is wrong, and why. */
+/** An invalid option. */
 export interface OptionsError {
   /** The name of the error. */
   readonly type: "OptionsError";
-  /** The setting that cannot be used. */
+  /** The name of the invalid option. */
   readonly option: keyof Options;
-  /** Why, in a sentence. */
+  /** The requirement and the given value. */
   readonly message: string;
 }
 
-/** Ten ticks to an election, one to a heartbeat, no size limits, every optional rule off. */
+/** The defaults: an election timeout of 10 ticks, a heartbeat every tick, no size limits and no extensions. */
 export const DEFAULT_OPTIONS: Required<Options> = {
   electionTick: 10,
   heartbeatTick: 1,
@@ -74,7 +80,7 @@ export const DEFAULT_OPTIONS: Required<Options> = {
 };
 
 /**
- * Completes `settings` with {@linkcode DEFAULT_OPTIONS} and checks the result.
+ * Merges `settings` with {@linkcode DEFAULT_OPTIONS} and validates the result.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -87,18 +93,22 @@ export const DEFAULT_OPTIONS: Required<Options> = {
  */
 export function options(settings: Partial<Options> = {}): Either<OptionsError, Options> {
   const all: Options = { ...DEFAULT_OPTIONS, ...settings };
-  if (!isCount(all.heartbeatTick)) return wrong("heartbeatTick", "must be a whole number above 0");
-  if (!isCount(all.electionTick)) return wrong("electionTick", "must be a whole number above 0");
-  if (all.electionTick <= all.heartbeatTick) return wrong("electionTick", "must be greater than heartbeatTick");
-  if (!isCount(all.maxInflightMsgs)) return wrong("maxInflightMsgs", "must be a whole number above 0");
-  if (!isSize(all.maxSizePerMsg)) return wrong("maxSizePerMsg", "must be a number of bytes, or Infinity");
-  if (!isSize(all.maxInflightBytes)) return wrong("maxInflightBytes", "must be a number of bytes, or Infinity");
-  if (!isSize(all.maxUncommittedSize)) return wrong("maxUncommittedSize", "must be a number of bytes, or Infinity");
-  if (all.maxInflightBytes < all.maxSizePerMsg && all.maxInflightBytes !== Infinity) {
-    return wrong("maxInflightBytes", "must be at least maxSizePerMsg");
+  const invalid = (option: keyof Options, requirement: string): Either<OptionsError, Options> =>
+    E.left({ type: "OptionsError", option, message: `${option} must be ${requirement}, got ${String(all[option])}` });
+  for (const option of ["heartbeatTick", "electionTick", "maxInflightMsgs"] as const) {
+    if (!isCount(all[option])) return invalid(option, "a positive integer");
+  }
+  if (all.electionTick <= all.heartbeatTick) {
+    return invalid("electionTick", `greater than heartbeatTick (${all.heartbeatTick})`);
+  }
+  for (const option of ["maxSizePerMsg", "maxInflightBytes", "maxUncommittedSize"] as const) {
+    if (!isSize(all[option])) return invalid(option, "a non-negative integer or Infinity");
+  }
+  if (all.maxInflightBytes < all.maxSizePerMsg) {
+    return invalid("maxInflightBytes", `at least maxSizePerMsg (${all.maxSizePerMsg})`);
   }
   if (all.readOnlyOption === "leaseBased" && !all.checkQuorum) {
-    return wrong("readOnlyOption", "needs checkQuorum to be leaseBased");
+    return invalid("readOnlyOption", "safe unless checkQuorum is enabled");
   }
   return E.right(all);
 }
@@ -109,8 +119,4 @@ function isCount(n: number): boolean {
 
 function isSize(n: number): boolean {
   return n === Infinity || (Number.isSafeInteger(n) && n >= 0);
-}
-
-function wrong(option: keyof Options, why: string): Either<OptionsError, Options> {
-  return E.left({ type: "OptionsError", option, message: `Cannot use ${option}: it ${why}.` });
 }

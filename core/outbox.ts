@@ -1,5 +1,5 @@
 /**
- * Everything that a node wants done: effects as data, in order.
+ * The reducer's outputs: effects as data, which the host executes in order.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { ConfChangeError } from "./conf_change.ts";
 import type { MessageType, PeerMessage, Persisted, Tagged, Ticket } from "./message.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** What must survive a crash besides the log (Figure 2: persistent state; `commit` saves work after a restart). */
+/** Persistent state other than the log (Figure 2). Storing `commit` is optional in Raft, and speeds up restarts. */
 export interface HardState {
   /** The latest term the node has seen. */
   readonly term: number;
@@ -19,41 +19,41 @@ export interface HardState {
   readonly commit: number;
 }
 
-/** The message may leave at once. */
+/** Send a message. It need not wait for any write. */
 export interface Send extends Tagged<"Send"> {
-  /** It is for `message.to`. */
+  /** The message, addressed by its `to` field. */
   readonly message: PeerMessage;
 }
 
-/** Write this; when it and every earlier `Persist` is durable, deliver `then`. With nothing but `then`, a barrier. */
+/** Write to disk, and deliver `then` once this and all earlier writes are durable. Without data, it is a barrier. */
 export interface Persist extends Tagged<"Persist"> {
-  /** Some if it has changed. */
+  /** The new hard state, if it changed. */
   readonly hardState: Option<HardState>;
-  /** They replace whatever the log holds at and behind the first of them. */
+  /** Entries to append. They replace any stored entries from their first index on. */
   readonly entries: readonly Entry[];
-  /** It replaces the whole log. */
+  /** A received snapshot, which replaces the whole log. */
   readonly snapshot: Option<Snapshot>;
-  /** False when nothing but `commit` moved: such a write may wait for the next one that has to be synced. */
+  /** Whether the write needs an fsync. False if only `commit` changed; such a write may be deferred. */
   readonly sync: boolean;
-  /** To peers, or to the node itself. */
+  /** Messages to deliver afterwards, to peers or to the node itself. */
   readonly then: readonly (PeerMessage | Persisted)[];
 }
 
 /** Apply these committed entries to the state machine, in order, once. */
 export interface Apply extends Tagged<"Apply"> {
-  /** They follow what was applied last. */
+  /** The entries that follow those of the previous `Apply`. */
   readonly entries: readonly Entry[];
 }
 
-/** The durable snapshot replaces the state of the state machine. */
+/** Replace the state machine's state with a snapshot that is now durable. */
 export interface RestoreSnapshot extends Tagged<"RestoreSnapshot"> {
-  /** Where to find the state. */
+  /** The snapshot to restore. */
   readonly snapshot: Snapshot;
 }
 
-/** A peer needs a snapshot and none is available: make one and say `SnapshotAvailable`. */
+/** A peer needs a snapshot and none is available. Create one, then send the node `SnapshotAvailable`. */
 export interface SnapshotWanted extends Tagged<"SnapshotWanted"> {
-  /** The peer. */
+  /** The peer that needs the snapshot. */
   readonly to: NodeId;
 }
 
@@ -61,7 +61,7 @@ export interface SnapshotWanted extends Tagged<"SnapshotWanted"> {
 export interface ReadReady extends Tagged<"ReadReady"> {
   /** The ticket of the `ReadIndex`. */
   readonly ticket: Ticket;
-  /** What must be applied before the read is served. */
+  /** The index to apply before serving the read. */
   readonly index: number;
 }
 
@@ -69,13 +69,13 @@ export interface ReadReady extends Tagged<"ReadReady"> {
 export interface ForwardedReadReady extends Tagged<"ForwardedReadReady"> {
   /** The context of the `ReadIndex`. */
   readonly context: Bytes;
-  /** What must be applied before the read is served. */
+  /** The index to apply before serving the read. */
   readonly index: number;
 }
 
 /**
- * The proposal's entries are in the log from `first` on; it is not committed yet, and may never be. If a configuration
- * change among them had to wait, there is an empty entry in its place, and a `Rejected` for the same ticket says why.
+ * A proposal was appended to the leader's log. It is not committed yet, and may never be. A configuration change that
+ * is not allowed yet is replaced by an empty entry, and a `Rejected` with the same ticket gives the reason.
  */
 export interface Appended extends Tagged<"Appended"> {
   /** The ticket of the `Propose`. */
@@ -105,17 +105,17 @@ export type RejectReason =
   | "TransferTimedOut";
 
 /**
- * A request of the host (or, without a ticket, of a peer's host) certainly has no effect. With a `ConfChange…` reason only
- * the configuration change has none, and `Appended` says where the rest is.
+ * A request was rejected and has no effect. With a `ConfChange…` reason, only the configuration change was rejected,
+ * and `Appended` reports the other entries.
  */
 export interface Rejected extends Tagged<"Rejected"> {
-  /** The ticket of the request; none if another node's host has asked. */
+  /** The request's ticket. None if a follower forwarded the request. */
   readonly ticket: Option<Ticket>;
-  /** Why. */
+  /** Why the request was rejected. */
   readonly reason: RejectReason;
 }
 
-/** The part that a node plays (Figure 4). */
+/** A node's role (Figure 4). */
 export type RoleName = "follower" | "preCandidate" | "candidate" | "leader";
 
 /** Why a node's role, term or leader changed. */
@@ -132,17 +132,17 @@ export type RoleChangeReason =
   | { readonly type: "QuorumInactive" }
   | { readonly type: "RemovedFromConfiguration" };
 
-/** The node's role, term or leader is another than before. */
+/** The node's role, term or known leader changed. */
 export interface RoleChanged extends Tagged<"RoleChanged"> {
-  /** The role before. */
+  /** The previous role. */
   readonly from: RoleName;
-  /** The role after. */
+  /** The new role. */
   readonly to: RoleName;
-  /** The term after. */
+  /** The current term. */
   readonly term: number;
-  /** The leader after, as far as it is known. */
+  /** The current leader, if known. */
   readonly lead: Option<NodeId>;
-  /** Why. */
+  /** The cause of the change. */
   readonly reason: RoleChangeReason;
 }
 
@@ -163,13 +163,13 @@ export type RefusedReason =
   | { readonly type: "NothingToSend"; readonly to: NodeId }
   | { readonly type: "InvalidSnapshot"; readonly error: ConfChangeError };
 
-/** The input is not one that a correct sender produces. The node is unchanged; count it and close the connection. */
+/** No correct sender produces this input. The node is unchanged. Count the refusal and close the connection. */
 export interface Refused extends Tagged<"Refused"> {
   /** What is wrong with the input. */
   readonly reason: RefusedReason;
 }
 
-/** How a node's own past is contradicted. */
+/** The inconsistency behind a `Fault`. */
 export type FaultReason =
   | { readonly type: "CommitBeyondLog"; readonly commit: number; readonly last: number }
   | { readonly type: "AppliedOutOfRange"; readonly index: number; readonly applied: number; readonly commit: number }
@@ -178,13 +178,15 @@ export type FaultReason =
   | { readonly type: "CompactBeyondSnapshot"; readonly index: number }
   | { readonly type: "ConfChangeNotApplicable"; readonly error: ConfChangeError };
 
-/** This node's durable past or its applied configuration is contradicted. The node is unchanged; stop it. */
+/**
+ * The input contradicts the node's durable state or applied configuration. The node is unchanged and must be stopped.
+ */
 export interface Fault extends Tagged<"Fault"> {
-  /** What is contradicted. */
+  /** The inconsistency that was found. */
   readonly reason: FaultReason;
 }
 
-/** One thing that a node wants done. */
+/** An action or notification for the host. */
 export type Effect =
   | Persist
   | Send
@@ -199,10 +201,10 @@ export type Effect =
   | Refused
   | Fault;
 
-/** What a step wants done, in this order. */
+/** The effects of one step, in execution order. */
 export type Outbox = readonly Effect[];
 
 const ANY_EFFECT: Effect = { type: "SnapshotWanted", to: 0 };
 
-/** Nothing, as a list of the same kind as others: see {@linkcode NO_ENTRIES}. */
+/** An empty outbox. Sliced for the same reason as {@linkcode NO_ENTRIES}. */
 export const NO_EFFECTS: Outbox = [ANY_EFFECT].slice(1);

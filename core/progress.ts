@@ -1,12 +1,12 @@
 /**
- * What a leader knows of a peer's log (§5.3: `nextIndex` and `matchIndex`), and how fast it may send.
+ * A leader's replication progress and flow control for one peer (§5.3: `nextIndex` and `matchIndex`).
  *
  * ```text
- *               acknowledged            entries are gone
+ *               acknowledged            log is compacted
  *   Probe ────────────────────▶ Replicate ────────────▶ SnapshotProgress
  *     ▲   rejected, unreachable     │                        │
  *     └─────────────────────────────┴────────────────────────┘
- *                                  snapshot arrived, failed, or was overtaken
+ *                                  snapshot arrived, failed, or became obsolete
  * ```
  *
  * @module
@@ -14,48 +14,48 @@
 import type { Options } from "./options.ts";
 import { addInflight, freeInflights, type Inflights, NO_INFLIGHTS } from "./inflights.ts";
 
-/** What is known of a peer in every state. */
+/** The fields common to all progress states. */
 export interface Peer {
-  /** The peer is known to hold the leader's log up to here. */
+  /** The highest index known to be replicated on the peer. */
   readonly match: number;
-  /** The next entry to send; above `match`. */
+  /** The index of the next entry to send. Always greater than `match`. */
   readonly next: number;
   /** The commit index last sent. */
   readonly sentCommit: number;
-  /** The peer has answered since the last quorum check. */
+  /** Whether the peer has responded since the last quorum check. */
   readonly recentActive: boolean;
 }
 
-/** The leader looks for where the logs agree: one message in flight, until it is answered or a heartbeat is. */
+/** The leader is searching for the last matching index. It sends one `Append` per response or heartbeat response. */
 export interface Probe extends Peer {
-  /** The variant. */
+  /** The progress state. */
   readonly state: "probe";
-  /** An `Append` with entries is on its way. */
+  /** Whether an `Append` with entries is in flight. */
   readonly paused: boolean;
 }
 
-/** The leader sends ahead of the acknowledgements. */
+/** The leader pipelines entries without waiting for acknowledgements. */
 export interface Replicate extends Peer {
-  /** The variant. */
+  /** The progress state. */
   readonly state: "replicate";
-  /** The window was full when something was last sent. */
+  /** Whether the in-flight window was full after the last `Append`. */
   readonly paused: boolean;
-  /** What was sent and not yet acknowledged. */
+  /** The unacknowledged `Append`s. */
   readonly inflights: Inflights;
 }
 
-/** The peer needs entries that are gone: it was sent a snapshot and gets nothing else meanwhile (§7). */
+/** A snapshot is in flight, and replication to the peer is paused (§7). */
 export interface SnapshotProgress extends Peer {
-  /** The variant. */
+  /** The progress state. */
   readonly state: "snapshot";
   /** Index of the snapshot that was sent. */
   readonly pendingSnapshot: number;
 }
 
-/** What a leader knows of one peer. */
+/** A leader's replication progress for one peer. */
 export type Progress = Probe | Replicate | SnapshotProgress;
 
-/** Where a leader starts with a peer of which it knows nothing. */
+/** A peer's initial progress under a new leader. */
 export function unknownProgress(next: number): Probe {
   return { state: "probe", match: 0, next, sentCommit: 0, recentActive: false, paused: false };
 }
@@ -73,12 +73,12 @@ export function ownProgress(match: number): Replicate {
   };
 }
 
-/** The progress of a node that has just become a member: counted as active, so that it is not missed at once. */
+/** A new member's progress. It starts as active so that the next quorum check does not fail because of it. */
 export function newMemberProgress(lastIndex: number): Probe {
   return { ...unknownProgress(Math.max(lastIndex, 1)), recentActive: true };
 }
 
-/** Falls back to looking for where the logs agree; behind a snapshot if one was sent. */
+/** Returns to probing, from after the match index or the pending snapshot. */
 export function becomeProbe(progress: Progress): Probe {
   const { match, recentActive } = progress;
   const next = progress.state === "snapshot" ? Math.max(match, progress.pendingSnapshot) + 1 : match + 1;
@@ -86,7 +86,7 @@ export function becomeProbe(progress: Progress): Probe {
   return { state: "probe", match, next, sentCommit, recentActive, paused: false };
 }
 
-/** A snapshot at `index` was sent. */
+/** Records that a snapshot at `index` was sent. */
 export function becomeSnapshot(progress: Progress, index: number): SnapshotProgress {
   const { match, recentActive } = progress;
   return { state: "snapshot", match, next: index + 1, sentCommit: index, recentActive, pendingSnapshot: index };
@@ -97,17 +97,17 @@ export function isFull(inflights: Inflights, options: Options): boolean {
   return inflights.count >= options.maxInflightMsgs || inflights.bytes >= options.maxInflightBytes;
 }
 
-/** Whether a commit index beyond what was sent would tell the peer something. */
+/** Whether sending `commit` could advance the peer's commit index. */
 export function canBumpCommit(progress: Progress, commit: number): boolean {
   return commit > progress.sentCommit && progress.sentCommit < progress.next - 1;
 }
 
-/** Whether an acknowledgement of `index` says something new, or lets a probed peer be sent to again. */
+/** Whether an acknowledgement of `index` advances the match index or ends probing. */
 export function advances(progress: Progress, index: number): boolean {
   return index > progress.match || (index === progress.match && progress.state === "probe");
 }
 
-/** The peer holds the leader's log up to `index`, which {@linkcode advances}; `first` is the leader's first entry. */
+/** Records an acknowledgement for which {@linkcode advances} is true. `first` is the leader's first log index. */
 export function acknowledged(progress: Progress, index: number, first: number): Progress {
   const { next, sentCommit } = progress;
   switch (progress.state) {
@@ -116,7 +116,7 @@ export function acknowledged(progress: Progress, index: number, first: number): 
     case "replicate":
       return replicating(index, Math.max(next, index + 1), sentCommit, freeInflights(progress.inflights, index));
     case "snapshot": {
-      // Whether the snapshot arrived does not matter: it is enough that the log goes on from where the peer is.
+      // Resume replication if the log has the peer's next entry, whether or not the snapshot arrived.
       if (index + 1 < first) {
         return { ...progress, match: index, next: Math.max(next, index + 1), recentActive: true };
       }
@@ -126,7 +126,7 @@ export function acknowledged(progress: Progress, index: number, first: number): 
   }
 }
 
-/** The `Append` at `index` was refused, with `hint` as the place to try next; the same progress if that is old news. */
+/** Lowers `next` towards `hint` after a rejection at `index`. Returns `progress` itself for a stale rejection. */
 export function rejected(progress: Progress, index: number, hint: number): Progress {
   const { match, next } = progress;
   if (progress.state === "replicate") return index <= match ? progress : becomeProbe(progress);
@@ -138,7 +138,7 @@ export function rejected(progress: Progress, index: number, hint: number): Progr
     : { ...progress, next: lowered, sentCommit };
 }
 
-/** An `Append` with `count` entries of `bytes` payload bytes and the commit index `commit` was sent. */
+/** Records a sent `Append` with `count` entries, `bytes` of payload and the commit index `commit`. */
 export function sentAppend(
   progress: Probe | Replicate,
   count: number,
@@ -162,30 +162,30 @@ export function sentAppend(
   };
 }
 
-/** The commit index `commit` was sent along. */
+/** Records the commit index last sent to the peer. */
 export function sentCommit(progress: Progress, commit: number): Progress {
   return progress.sentCommit === commit ? progress : { ...progress, sentCommit: commit };
 }
 
-/** The peer is alive. */
+/** Marks the peer as recently active. */
 export function active(progress: Progress): Progress {
   return progress.recentActive ? progress : { ...progress, recentActive: true };
 }
 
-/** A new quorum check begins. */
+/** Clears `recentActive` for the next quorum check. */
 export function inactive(progress: Progress): Progress {
   return progress.recentActive ? { ...progress, recentActive: false } : progress;
 }
 
-/** The peer has answered a heartbeat: one more `Append` may be sent even if earlier ones were lost. */
+/** Unpauses the peer after a heartbeat response, so that replication continues even if earlier `Append`s were lost. */
 export function resumed(progress: Progress): Progress {
   const live = active(progress);
   return live.state !== "snapshot" && live.paused ? { ...live, paused: false } : live;
 }
 
 /**
- * The one of `all` at another position that says the same as the one at `position`, or that one itself: what is known of
- * peers that keep up with each other is kept once.
+ * Returns another peer's progress object if it equals the one at `position`, otherwise that one. Sharing objects lets a
+ * broadcast compute one `Append` for all peers that are equally far.
  */
 export function sharedProgress(all: readonly Progress[], position: number): Progress {
   const progress = all[position];
@@ -193,7 +193,7 @@ export function sharedProgress(all: readonly Progress[], position: number): Prog
   return progress;
 }
 
-// Of a window with something in it, versions are not compared: they seldom are the same.
+// Windows are compared by identity, because non-empty windows are rarely equal.
 function saysTheSame(a: Progress, b: Progress): boolean {
   return a.match === b.match && a.next === b.next && a.sentCommit === b.sentCommit &&
     a.recentActive === b.recentActive && a.state === "replicate" && b.state === "replicate" &&

@@ -1,5 +1,5 @@
 /**
- * Proposals (§5.3): what clients want in the log.
+ * Appending and forwarding client proposals (§5.3).
  *
  * @module
  */
@@ -29,10 +29,10 @@ import { send } from "./send.ts";
 
 type Request = Propose | ForwardedPropose;
 
-/** A leader appends the proposals to its log and sends them on (§5.3). */
+/** Appends the proposals to the leader's log and replicates them (§5.3). */
 export function stepPropose(leader: Leader, request: Request): Handled {
   if (request.entries.length === 0) return refuse(leader, { type: "EmptyProposal" });
-  if (!holdBytes(request.entries)) return refuse(leader, { type: "NotAWholeNumber" }); // they have no length
+  if (!holdBytes(request.entries)) return refuse(leader, { type: "NotAWholeNumber" }); // their size is undefined
   if (positionOf(leader.configuration, leader.id) < 0) return saying(leader, rejection(request, "NotAMember"));
   if (O.isSome(leader.own.transfer)) return saying(leader, rejection(request, "TransferInProgress"));
   if (!hasConfChange(request.entries)) return append(leader, request, request.entries, leader.own.pendingConfIndex);
@@ -46,7 +46,7 @@ export function stepPropose(leader: Leader, request: Request): Handled {
     : [handled[0], [...handled[1], ...reasons.map((why) => rejection(request, why))]];
 }
 
-/** Whether the data of all proposals are bytes. What has gone through JSON looks alike, and would be in the log for ever. */
+/** Whether every payload is a byte array. A JSON round trip yields plain objects, which would corrupt the log. */
 function holdBytes(entries: readonly Proposal[]): boolean {
   for (let i = 0; i < entries.length; i++) if (!ArrayBuffer.isView(entries[i].data)) return false;
   return true;
@@ -62,8 +62,8 @@ function append(
   const after = draftLeader(leader);
   const { own } = after;
   own.pendingConfIndex = pendingConfIndex;
-  // One proposal is always let in, whatever its size, and an empty one is never kept out. As in etcd, a change that is kept
-  // out still counts as the last one that was proposed.
+  // The limit never rejects an empty proposal or the only uncommitted one. As in etcd, a configuration change that is
+  // rejected here still updates `pendingConfIndex`.
   if (own.uncommittedSize > 0 && size > 0 && own.uncommittedSize + size > leader.options.maxUncommittedSize) {
     return saying(after, rejection(request, "UncommittedSizeExceeded"));
   }
@@ -76,7 +76,7 @@ function append(
   return replication.handled();
 }
 
-/** A follower is asked: the leader has to do it, if the host allows that (thesis §6.2). */
+/** Forwards a proposal to the leader, unless forwarding is disabled (thesis §6.2). */
 export function forwardPropose(follower: Follower, request: Request): Handled {
   if (O.isNone(follower.lead)) return dropPropose(follower, request);
   if (follower.options.disableProposalForwarding) return saying(follower, rejection(request, "ForwardingDisabled"));
@@ -87,21 +87,21 @@ export function forwardPropose(follower: Follower, request: Request): Handled {
   return saying(follower, send(follower, { type: "ForwardedPropose", from, to, term: 0, entries: request.entries }));
 }
 
-/** There is no leader. */
+/** Rejects a proposal because no leader is known. */
 export function dropPropose(node: Follower | PreCandidate | Candidate, request: Request): Handled {
   return saying(node, rejection(request, "NoLeader"));
 }
 
-/** The first entry of a new leader, without data: with it, everything before it will be committed (§5.4.2, §8). */
+/** Appends a new leader's no-op entry. Committing it also commits all earlier entries (§5.4.2, §8). */
 export function appendNoop(leader: DraftLeader): Handled {
   return appendProposals(leader, NOOP).handled();
 }
 
-/** The leader itself proposes to leave a joint configuration that asks for it, once that one is applied (§6). */
+/** Proposes leaving a joint configuration with `autoLeave`, once that configuration is applied (§6). */
 export function proposeAutoLeave(leader: Leader): Handled {
   const { configuration, id, applied, own } = leader;
   if (!configuration.autoLeave || applied < own.pendingConfIndex) return silently(leader);
-  // While a transfer is under way, the next applied entry or the next leader has another chance.
+  // During a leadership transfer, leave it to the next `Applied` or the next leader.
   if (positionOf(configuration, id) < 0 || O.isSome(own.transfer)) return silently(leader);
   const after = draftLeader(leader);
   after.own.pendingConfIndex = leader.log.lastIndex + 1;
@@ -111,8 +111,8 @@ export function proposeAutoLeave(leader: Leader): Handled {
 const NOOP: readonly Proposal[] = [proposal(NO_BYTES)];
 const LEAVE_JOINT: readonly Proposal[] = [proposal(NO_BYTES, "confChangeV2")];
 
-// "The leader appends the command to its log as a new entry, then issues AppendEntries RPCs in parallel" (§5.3). Its own
-// acknowledgement waits, like everybody else's, until the entries are durable.
+// "The leader appends the command to its log as a new entry, then issues AppendEntries RPCs in parallel" (§5.3). The
+// leader counts towards the quorum only after its own write is durable.
 function appendProposals(leader: DraftLeader, proposals: readonly Proposal[]): Replication {
   const first = leader.log.lastIndex + 1;
   leader.log = leader.log.append(entriesAt(first, leader.term, proposals));
@@ -135,7 +135,7 @@ interface Checked {
   readonly reasons: readonly RejectReason[];
 }
 
-// §6: one change at a time. A change that has to wait is replaced by an empty entry.
+// Only one configuration change may be pending (§6). Any other is replaced by an empty entry.
 function checkConfChanges(leader: Leader, entries: readonly Proposal[]): Either<"Unreadable", Checked> {
   let { pendingConfIndex } = leader.own;
   const checked: Proposal[] = [];

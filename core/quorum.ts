@@ -5,21 +5,21 @@
  */
 import type { Configuration } from "./configuration.ts";
 
-/** How an election stands; `pending` while the missing votes can still decide it. */
+/** The state of an election. It is `pending` while the missing votes can still change the outcome. */
 export type VoteResult = "won" | "lost" | "pending";
 
-/** Something that a member has reached. */
+/** A member's progress, as counted towards a quorum. */
 export interface Reached {
-  /** The index, or position, that it has reached. */
+  /** The highest log index or read position that the member has acknowledged. */
   readonly match: number;
 }
 
 /**
- * The highest index that a majority of each half has reached. A half without voters has reached everything, so that
- * without any voter the answer is `Infinity`.
+ * The highest index acknowledged by a majority of both the incoming and the outgoing voters. An empty voter set imposes
+ * no limit, so a configuration without voters yields `Infinity`.
  *
- * @param reached What the member at each position has reached.
- * @param least What a majority is known to have reached: only members beyond it are counted.
+ * @param reached Each member's progress, in the order of `configuration.members`.
+ * @param least A known lower bound for the result.
  */
 export function quorumMatch(configuration: Configuration, reached: readonly Reached[], least = 0): number {
   const incoming = majorityMatch(configuration.incoming, reached, least);
@@ -29,7 +29,7 @@ export function quorumMatch(configuration: Configuration, reached: readonly Reac
 }
 
 /**
- * What the votes so far decide. A half without voters is won.
+ * The outcome of the votes so far. An empty voter set counts as won.
  *
  * @param votes The vote of the member at each position; `undefined` where it has not voted.
  */
@@ -48,7 +48,7 @@ export function majority(count: number): number {
   return (count >> 1) + 1;
 }
 
-// The answer is the highest value that enough members have reached; counting beats sorting for a handful of members.
+// Finds the highest value that a majority has reached. For a few members, counting is faster than sorting.
 function majorityMatch(positions: readonly number[], reached: readonly Reached[], least: number): number {
   const count = positions.length;
   if (count === 0) return Infinity;

@@ -18,11 +18,11 @@ import { quorumMatch } from "./quorum.ts";
 import { Replication } from "./replicate.ts";
 import { send } from "./send.ts";
 
-/** A leader is asked for a read. */
+/** Handles a read request on the leader. */
 export function stepReadIndex(leader: Leader, request: ReadRequest): Handled {
   if (isSingleton(leader.configuration)) return saying(leader, answer(leader, request, leader.commit));
   const after = draftLeader(leader);
-  // Before its first own commit a leader does not know what is committed (§8); the read waits.
+  // The commit index may be stale until the leader commits an entry in its term (§8), so defer the read.
   if (!hasCommittedInTerm(leader)) {
     after.heldReads = [...leader.heldReads, request];
     return silently(after);
@@ -32,7 +32,7 @@ export function stepReadIndex(leader: Leader, request: ReadRequest): Handled {
   return replication.handled();
 }
 
-/** A follower is asked for a read: only the leader can answer. */
+/** Forwards a read request to the leader. */
 export function forwardReadIndex(follower: Follower, request: ReadRequest): Handled {
   if (O.isNone(follower.lead)) return dropReadIndex(follower, request);
   const own = request.type === "ReadIndex";
@@ -42,18 +42,18 @@ export function forwardReadIndex(follower: Follower, request: ReadRequest): Hand
   return saying(follower, send(follower, { type: "ForwardedReadIndex", from, to, term: 0, context: request.context }));
 }
 
-/** There is nobody who could answer the read; its host asks again, or waits. */
+/** Rejects a local read, or drops a forwarded one, because no leader is known. */
 export function dropReadIndex(node: Follower | PreCandidate | Candidate, request: ReadRequest): Handled {
   if (request.type === "ForwardedReadIndex") return silently(node);
   return saying(node, { type: "Rejected", ticket: O.some(request.ticket), reason: "NoLeader" });
 }
 
-/** A follower gets the answer to a read that it has forwarded. */
+/** Passes the leader's response to a forwarded read on to the host. */
 export function stepReadIndexResponse(follower: Follower, { context, index }: ReadIndexResponse): Handled {
   return saying(follower, { type: "ForwardedReadReady", context, index });
 }
 
-/** The first commit of a term has come: the reads that waited for it go on. */
+/** Resumes deferred reads once the leader has committed an entry in its term. */
 export function releaseHeldReads(leader: DraftLeader, replication: Replication): void {
   if (leader.heldReads.length === 0 || !hasCommittedInTerm(leader)) return;
   const held = leader.heldReads;
@@ -61,14 +61,14 @@ export function releaseHeldReads(leader: DraftLeader, replication: Replication):
   for (const request of held) serve(leader, request, replication);
 }
 
-/** The position of the last read that waits: whoever answers a heartbeat that carries it confirms them all. */
+/** The position of the last pending read. A heartbeat response that echoes it acknowledges all earlier reads too. */
 export function lastReadPosition(reads: Reads): Option<number> {
   return reads.pending.length === 0 ? O.none : O.some(reads.confirmed + reads.pending.length);
 }
 
 /**
- * Counts that `from` has acknowledged the reads up to `position`; those that a majority has acknowledged are answered.
- * Answers false if no read has that position.
+ * Records that `from` acknowledged the reads up to `position`, and completes the reads that now have a quorum. Returns
+ * false if the position is invalid.
  */
 export function confirmReads(
   leader: DraftLeader,
@@ -98,7 +98,7 @@ function serve(leader: DraftLeader, request: ReadRequest, replication: Replicati
       replication.heartbeatToAll(O.some(position));
       return;
     }
-    case "leaseBased": // thesis §6.4.1: the quorum of the last check is taken to follow still, which may be an election timeout too long
+    case "leaseBased": // trusts the last quorum check, which may be out of date (thesis §6.4.1)
       replication.say(answer(leader, request, leader.commit));
       return;
   }

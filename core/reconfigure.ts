@@ -17,7 +17,7 @@ import { Replication } from "./replicate.ts";
 import { becomeFollower } from "./roles.ts";
 import { abortedTransfer } from "./transfer.ts";
 
-/** The change takes effect on this node. */
+/** Switches the node to the changed configuration. */
 export function stepApplyConfChange(node: Node, message: ApplyConfChange): Handled {
   const changed = changeConfiguration(node.configuration, message.change);
   if (E.isLeft(changed)) return fault(node, { type: "ConfChangeNotApplicable", error: changed.left });
@@ -33,11 +33,12 @@ function reconfigureLeader(leader: Leader, changed: Changed): Handled {
   after.configuration = configuration;
   after.own.progress = progressIn(leader, changed);
   if (positionOf(configuration, leader.id) < 0 || isLearner(configuration, leader.id)) {
-    // "The leader steps down once it has committed the Cnew log entry" (§6), or goes on without counting itself.
+    // "The leader steps down once it has committed the Cnew log entry" (§6). Without `stepDownOnRemoval`, it keeps
+    // leading but no longer counts towards the quorum.
     return silently(leader.options.stepDownOnRemoval ? becomeFollower(after, leader.term, O.none) : after);
   }
   if (configuration.voters.length === 0) return silently(after);
-  // With fewer voters, more may be committed; new members need not wait for the next proposal.
+  // A smaller quorum may commit more entries. New members are probed now instead of at the next proposal.
   after.commit = committedIndex(after, after.own.progress);
   const replication = new Replication(after);
   replication.appendToAll(after.commit > leader.commit);

@@ -1,5 +1,5 @@
 /**
- * Replication (§5.3), the leader's side: what each peer is sent next.
+ * The leader's side of replication (§5.3): chooses the next message for each peer.
  *
  * @module
  */
@@ -20,34 +20,30 @@ import {
   sentCommit,
 } from "./progress.ts";
 
-/**
- * What a leader sends in one step. A handler makes one for the leader that it is about to return, and returns what
- * {@linkcode handled} makes of it; what the leader knows of its peers afterwards is written down as they are sent something.
- */
+/** Collects a leader's effects during one step, and updates each peer's progress in the draft as messages are sent. */
 export class Replication {
   readonly #leader: DraftLeader;
   readonly #effects: Effect[] = [];
   #objection: RefusedReason | null = null;
 
-  /** Begins with nothing sent. */
   constructor(leader: DraftLeader) {
     this.#leader = leader;
   }
 
-  /** Whether nothing was sent or said. */
+  /** Whether there are no effects and no refusal. */
   get isSilent(): boolean {
     return this.#effects.length === 0 && this.#objection === null;
   }
 
-  /** What the handler answers. */
+  /** The handler's result. */
   handled(): Handled {
     return this.#objection === null ? [this.#leader, this.#effects] : refuse(this.#leader, this.#objection);
   }
 
-  /** Sends every peer what it lacks; with `evenIfEmpty`, if only the commit index. */
+  /** Sends each peer its missing entries. With `evenIfEmpty`, up-to-date peers receive the commit index. */
   appendToAll(evenIfEmpty: boolean): void {
     const { id, configuration: { members }, own: { progress } } = this.#leader;
-    let before: Progress | null = null; // what was known of the peer at `sent`, before it was sent something
+    let before: Progress | null = null; // the progress of the peer at `sent`, before its Append
     let sent = -1;
     for (let i = 0; i < members.length; i++) {
       if (members[i] === id) continue;
@@ -59,7 +55,7 @@ export class Replication {
     }
   }
 
-  // Of whom the same is known as of the peer at `sent`, which was the last one to be sent anything, gets the same.
+  // Reuses the last `Append`, which went to the peer at `sent`, for a peer with identical progress.
   #sameTo(position: number, sent: number): boolean {
     const last = this.#effects[this.#effects.length - 1];
     if (last.type !== "Send" || last.message.type !== "Append") return false;
@@ -71,8 +67,8 @@ export class Replication {
   }
 
   /**
-   * Sends the peer at `position` the next entries, or a snapshot if they are gone, unless it is paused; without entries
-   * only if `evenIfEmpty`. Answers whether anything was sent.
+   * Sends the peer at `position` its next entries, or a snapshot if they are compacted. Skips a paused peer, and sends
+   * an empty `Append` only if `evenIfEmpty`. Returns whether a message was sent.
    */
   appendTo(position: number, evenIfEmpty: boolean): boolean {
     const { id: from, term, log, commit, options, configuration, own } = this.#leader;
@@ -80,7 +76,7 @@ export class Replication {
     if (progress.state === "snapshot" || progress.paused) return false;
     const { next } = progress;
     if (!log.knows(next - 1)) return this.#snapshotTo(position, progress);
-    // A full window gets an empty message, so that it moves again even if everything in it was lost.
+    // With a full window, send an empty `Append`: its response frees the window even if all earlier ones were lost.
     const full = progress.state === "replicate" && isFull(progress.inflights, options);
     const entries = full || next > log.lastIndex ? NO_ENTRIES : log.page(next, options.maxSizePerMsg);
     if (entries.length === 0 && !evenIfEmpty) return false;
@@ -90,19 +86,19 @@ export class Replication {
     return true;
   }
 
-  /** Sends every peer a heartbeat (§5.2), with the position of the last read that waits for it (thesis §6.4). */
+  /** Sends every peer a heartbeat (§5.2) with the position of the last pending read (thesis §6.4). */
   heartbeatToAll(read: Option<number>): void {
     const { id: from, term, commit: committed, configuration: { members }, own: { progress } } = this.#leader;
     for (let i = 0; i < members.length; i++) {
       if (members[i] === from) continue;
-      // A peer that does not have the entries yet must not be told that they are committed.
+      // A peer must not commit beyond its match index, where its log may differ from the leader's.
       const commit = Math.min(progress[i].match, committed);
       this.#send({ type: "Heartbeat", from, to: members[i], term, commit, read });
       progress[i] = sentCommit(progress[i], commit);
     }
   }
 
-  /** Wants something else done, after what was sent so far. */
+  /** Adds an effect after those collected so far. */
   say(effect: Effect): void {
     this.#effects.push(effect);
   }
@@ -113,7 +109,7 @@ export class Replication {
   }
 
   #snapshotTo(position: number, progress: Probe | Replicate): boolean {
-    if (!progress.recentActive) return false; // it would not arrive
+    if (!progress.recentActive) return false; // the peer is probably down
     const { id: from, term, configuration, pendingSnapshot, snapshot: available, own } = this.#leader;
     const to = configuration.members[position];
     const snapshot = O.isSome(pendingSnapshot) ? pendingSnapshot : available;

@@ -1,5 +1,5 @@
 /**
- * Why a node's role, term or leader changed: no election stays unexplained.
+ * Builds the `RoleChanged` effect, including the cause of the change.
  *
  * @module
  */
@@ -10,12 +10,12 @@ import type { Message } from "./message.ts";
 import type { Node } from "./node.ts";
 import type { RoleChanged, RoleChangeReason } from "./outbox.ts";
 
-/** Whether anybody has to know of the change from `before` to `after`. */
+/** Whether the role, term or known leader differs. */
 export function isRoleChanged(before: Node, after: Node): boolean {
   return before.role !== after.role || before.term !== after.term || !sameId(before.lead, after.lead);
 }
 
-/** What the host is told of a change that `message` has brought. */
+/** Describes the role change that `message` caused. */
 export function roleChanged(before: Node, message: Message, after: Node): RoleChanged {
   const { role: from } = before;
   const { role: to, term, lead } = after;

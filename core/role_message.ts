@@ -1,5 +1,5 @@
 /**
- * The messages that each role treats in its own way.
+ * The messages whose handling depends on the node's role.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import type {
   SnapshotUnavailable,
 } from "./message.ts";
 
-/** The messages that are treated alike in every role. */
+/** Messages that all roles handle in the same way. */
 type SharedMessage =
   | RequestVote
   | RequestPreVote
@@ -26,5 +26,5 @@ type SharedMessage =
   | SnapshotUnavailable
   | Compact;
 
-/** All others. */
+/** Messages that are dispatched by role. */
 export type RoleMessage = Exclude<Message, SharedMessage>;

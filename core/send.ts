@@ -1,5 +1,5 @@
 /**
- * Sending at once, without waiting for the disk.
+ * Sending a message without waiting for the disk.
  *
  * @module
  */
@@ -8,8 +8,8 @@ import type { Node } from "./node.ts";
 import type { Refused, Send } from "./outbox.ts";
 
 /**
- * The effect that sends `message` from `node`. A node has nothing to say to itself at once: what it would say was provoked
- * by a message that only pretends to be from it.
+ * Creates a `Send` effect. A message addressed to the node itself is refused, because only an input with a false sender
+ * can cause one.
  */
 export function send({ id }: Node, message: PeerMessage): Send | Refused {
   return message.to === id ? { type: "Refused", reason: { type: "FromItself" } } : { type: "Send", message };

@@ -1,15 +1,15 @@
 /**
- * Snapshots (§7): what stands in for the part of a log that is gone.
+ * Snapshots (§7), which replace a compacted log prefix.
  *
  * @module
  */
 import type { Bytes, EntryId } from "./entry.ts";
 import type { ConfigurationIds } from "./configuration.ts";
 
-/** A state of the replicated state machine and where in the log it stands. */
+/** The state machine's state at a log index and term. */
 export interface Snapshot extends EntryId {
   /** The configuration as of `index`. */
   readonly configuration: ConfigurationIds;
-  /** Whatever the host needs to find or to hold the state itself; opaque to the protocol. */
+  /** The state, or a reference to it. Opaque to the reducer. */
   readonly data: Bytes;
 }

@@ -1,5 +1,5 @@
 /**
- * Starting from what is durable (§5.2: "when servers start up, they begin as followers"; Figure 2: persistent state).
+ * Starts a node from its persistent state. "When servers start up, they begin as followers" (§5.2).
  *
  * @module
  */
@@ -17,32 +17,32 @@ import { type Effect, type HardState, NO_EFFECTS } from "./outbox.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { Step } from "./step.ts";
 
-/** Who a node is, and how it behaves. */
+/** A node's ID and options. */
 export interface Settings {
-  /** The node. */
+  /** The node's ID, a positive integer. */
   readonly id: NodeId;
-  /** Its fixed settings. */
+  /** The reducer's options. */
   readonly options: Options;
 }
 
-/** What a node finds on its disk. */
+/** The state that a node recovers from disk. */
 export interface Durable {
-  /** None if nothing was ever written. */
+  /** The stored term, vote and commit index. None on the first start. */
   readonly hardState: Option<HardState>;
-  /** All of it is durable. */
+  /** The stored log. */
   readonly log: Log;
   /** A snapshot that can be sent to peers. */
   readonly snapshot: Option<Snapshot>;
-  /** Up to where the state machine has durably applied the log; 0 if it does not say. */
+  /** The last index that the state machine has durably applied, or 0 if unknown. */
   readonly applied: number;
   /**
-   * The configuration as of `applied`: for a new node, the first one of its cluster, not one that it is in. With another
-   * one it would count majorities that never were, until it has applied the changes since.
+   * The configuration as of `applied`. A joining node must pass the cluster's initial configuration, even though it is
+   * not a member of it; otherwise it would compute wrong quorums while it replays the log.
    */
   readonly configuration: ConfigurationIds;
 }
 
-/** Why a node cannot start: what is on its disk contradicts itself. */
+/** Why a node cannot start: its ID is invalid or its stored state is inconsistent. */
 export type StartError =
   | { readonly type: "InvalidId"; readonly id: number }
   | { readonly type: "NotAWholeNumber"; readonly applied: number }
@@ -51,7 +51,7 @@ export type StartError =
   | { readonly type: "CommitOutOfRange"; readonly commit: number; readonly first: number; readonly last: number }
   | { readonly type: "AppliedOutOfRange"; readonly applied: number; readonly first: number; readonly last: number };
 
-/** Makes a follower of what is durable. Its outbox applies what is committed and not yet applied. */
+/** Creates a follower from stored state. The outbox applies any committed entries that are not yet applied. */
 export function start(settings: Settings, durable: Durable): Either<StartError, Step> {
   const { id, options } = settings;
   const { hardState, log, snapshot } = durable;
@@ -70,7 +70,7 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
   }
   const applied = durable.applied === 0 ? first : durable.applied;
   if (applied < first || applied > last) return E.left({ type: "AppliedOutOfRange", applied, first, last });
-  // What was applied was committed, even if the commit index was not written any more.
+  // Applied entries are committed, even if the commit index was not persisted before the crash.
   const commit = Math.max(stored.commit, applied);
   const node: Follower = {
     role: "follower",
@@ -96,7 +96,7 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
 }
 
 /**
- * The first start of a new cluster: an empty log, and `voters` who know of each other.
+ * Creates a node of a new cluster, with an empty log and the given voters.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

@@ -19,7 +19,7 @@ import type { RoleMessage } from "./role_message.ts";
 import { adoptTerm, answerStale, isLeased } from "./term.ts";
 import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 
-/** The node after a message, and what it wants done. */
+/** The next node state and the effects for the host to execute. */
 export type Step = readonly [node: Node, outbox: Outbox];
 
 /**
@@ -36,7 +36,7 @@ export type Step = readonly [node: Node, outbox: Outbox];
  * if (E.isRight(node)) {
  *   const [candidate, outbox] = step(node.right, { type: "Campaign" });
  *   assertEquals(candidate.term, 1);
- *   assertEquals(outbox.map((effect) => effect.type), ["Persist", "RoleChanged"]); // it asks for votes when that is durable
+ *   assertEquals(outbox.map((effect) => effect.type), ["Persist", "RoleChanged"]); // votes are requested after the write
  * }
  * ```
  */
@@ -46,9 +46,8 @@ export function step(before: Node, message: Message): Step {
   return handled;
 }
 
-// Every message of a peer first meets the rule of terms (§5.1). Then comes what is alike in every role, then the role
-// (Figure 4). The most frequent messages are asked for first; terms are read in groups, since an engine
-// remembers few kinds of objects for each place.
+// Checks a peer message's term (§5.1), handles role-independent messages, then dispatches by role (Figure 4). Frequent
+// messages come first. The term check is repeated so that each inline cache sees only a few message shapes.
 function dispatch(node: Node, message: Message): Handled {
   switch (message.type) {
     case "Append":
@@ -89,7 +88,7 @@ function dispatch(node: Node, message: Message): Handled {
     case "RequestPreVote":
       if (message.term !== node.term && message.term !== 0) return stepOtherTerm(node, message);
       return stepRequestPreVote(node, message);
-    default: // every other one of a peer; one of the host that is missing above does not compile here
+    default: // the remaining peer messages; a host message that is missing above is a type error here
       if (message.term !== node.term && message.term !== 0) return stepOtherTerm(node, message);
       break;
   }
@@ -112,7 +111,7 @@ function stepOtherTerm(node: Node, message: PeerMessage): Handled {
   if (message.term < node.term) return answerStale(node, message);
   if (!isWhole(message.term + 1)) return refuse(node, { type: "NotAWholeNumber" });
   if (isLeased(node, message)) return silently(node);
-  // A pre-vote is about a term that may never come: neither the question nor a "yes" makes it this node's (thesis §9.6).
+  // Pre-vote requests and grants carry a future term, which the node must not adopt (thesis §9.6).
   if (message.type === "RequestPreVote") return stepRequestPreVote(node, message);
   if (message.type === "RequestPreVoteResponse" && message.granted) return stepRole(node, message);
   const current = adoptTerm(node, message);

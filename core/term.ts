@@ -1,5 +1,5 @@
 /**
- * Terms (§5.1): what a message's term says before the message itself is looked at.
+ * The term rules (§5.1), which apply before a message is handled.
  *
  * @module
  */
@@ -11,22 +11,22 @@ import type { Follower, Node } from "./node.ts";
 import { acknowledging, type Handled, silently } from "./handled.ts";
 import { becomeFollower } from "./roles.ts";
 
-/** "If a server receives a request with a stale term number, it rejects the request" (§5.1), or says nothing. */
+/** Handles a message from an older term (§5.1). Most such messages are ignored. */
 export function answerStale(node: Node, message: PeerMessage): Handled {
-  if (message.type === "RequestPreVote") { // a candidate of the time before pre-vote must learn that its term is old
+  if (message.type === "RequestPreVote") { // a pre-candidate never raises its term, so it must learn the current one
     const { id, term } = node;
     return acknowledging(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });
   }
   if (message.type === "Append" || message.type === "Heartbeat") {
-    // With either option this node's own campaigns may go unanswered, so the old leader has to hear of the new term in
-    // another way: otherwise a node that came back with a higher term would never hear from a leader again.
+    // With either option, peers may ignore this node's campaigns. Without this response, the leader would never learn
+    // of the higher term, and this node could never rejoin.
     const { checkQuorum, preVote } = node.options;
     if (checkQuorum || preVote) return acknowledging(node, accepted(node, message.from, 0));
   }
-  return silently(node); // whoever leads the new term tells all others of it
+  return silently(node); // the sender will learn the term from the new leader
 }
 
-/** Whether this node protects a live leader from the campaign (§6, thesis §4.2.3). */
+/** Whether to ignore a vote request because the node recently heard from a leader (§6, thesis §4.2.3). */
 export function isLeased(node: Node, message: PeerMessage): boolean {
   return (message.type === "RequestVote" || message.type === "RequestPreVote") && !message.transfer &&
     node.options.checkQuorum && O.isSome(node.lead) && node.electionElapsed < node.options.electionTick;
@@ -38,7 +38,7 @@ export function adoptTerm(node: Node, message: PeerMessage): Follower {
   return becomeFollower(node, message.term, lead);
 }
 
-/** Whether only the leader of its term sends such a message. */
+/** Whether only a leader sends this type of message. */
 function isFromLeader({ type }: PeerMessage): boolean {
   return type === "Append" || type === "Heartbeat" || type === "InstallSnapshot";
 }

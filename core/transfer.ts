@@ -17,7 +17,7 @@ import { send } from "./send.ts";
 
 type Request = TransferLeader | ForwardedTransferLeader;
 
-/** A leader is asked to hand over. */
+/** Starts a leadership transfer, replacing any transfer to another node. */
 export function stepTransferLeader(leader: Leader, request: Request): Handled {
   const { transferee } = request;
   const position = positionOf(leader.configuration, transferee);
@@ -36,7 +36,7 @@ export function stepTransferLeader(leader: Leader, request: Request): Handled {
     if (O.isSome(refusal)) replication.say(refusal.value);
     return replication.handled();
   }
-  // It should be done within one election timeout, so the time for it begins now.
+  // The election timer doubles as the transfer's timeout.
   after.electionElapsed = 0;
   after.own.transfer = O.some({ transferee, ticket: ticketOf(request) });
   if (leader.own.progress[position].match === leader.log.lastIndex) replication.say(timeoutNow(leader, transferee));
@@ -44,7 +44,7 @@ export function stepTransferLeader(leader: Leader, request: Request): Handled {
   return replication.handled();
 }
 
-/** A follower is asked: the leader has to do it. */
+/** Forwards a transfer request to the leader. */
 export function forwardTransferLeader(follower: Follower, request: Request): Handled {
   if (O.isNone(follower.lead)) return dropTransferLeader(follower, request);
   if (request.type === "ForwardedTransferLeader" && request.term !== 0) {
@@ -58,18 +58,18 @@ export function forwardTransferLeader(follower: Follower, request: Request): Han
   );
 }
 
-/** There is no leader that could hand over. */
+/** Rejects a transfer request because no leader is known. */
 export function dropTransferLeader(node: Follower | PreCandidate | Candidate, request: Request): Handled {
   return reject(node, request, "NoLeader");
 }
 
-/** What the leader's host hears when a transfer that it has asked for is given up. */
+/** The rejection for an aborted transfer. None unless the leader's own host requested the transfer. */
 export function abortedTransfer({ own: { transfer } }: Leader, reason: RejectReason): Option<Rejected> {
   if (O.isNone(transfer) || O.isNone(transfer.value.ticket)) return O.none;
   return O.some({ type: "Rejected", ticket: transfer.value.ticket, reason });
 }
 
-/** The target has everything: it may campaign. */
+/** Asks an up-to-date transfer target to campaign. */
 export function timeoutNow(leader: Leader, to: NodeId): Effect {
   return send(leader, { type: "TimeoutNow", from: leader.id, to, term: leader.term });
 }

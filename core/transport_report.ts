@@ -1,6 +1,5 @@
 /**
- * What a leader's transport reports of a peer: a snapshot has arrived or not, or messages were lost. Not in the paper; etcd
- * has it.
+ * Handles the transport's reports of snapshot outcomes and unreachable peers. These come from etcd, not the paper.
  *
  * @module
  */
@@ -11,17 +10,17 @@ import type { SnapshotStatus, Unreachable } from "./message.ts";
 import type { Leader } from "./node.ts";
 import { becomeProbe } from "./progress.ts";
 
-/** A snapshot has arrived at its peer, or has not. */
+/** Returns a peer to probing after its snapshot transfer succeeded or failed. */
 export function stepSnapshotStatus(leader: Leader, message: SnapshotStatus): Handled {
   const position = positionOf(leader.configuration, message.peer);
   const progress = leader.own.progress[position];
   if (position < 0 || progress.state !== "snapshot") return silently(leader);
-  // Arrived or not, the peer says itself where it stands, or a heartbeat interval passes, before the next message.
+  // In both cases, pause until the peer acknowledges the snapshot or responds to a heartbeat.
   const probe = becomeProbe(message.arrived ? progress : { ...progress, pendingSnapshot: 0 });
   return silently(knowing(leader, position, { ...probe, paused: true }));
 }
 
-/** A message was lost: whatever was sent ahead may be lost with it. */
+/** Returns an unreachable peer to probing, because pipelined entries were probably lost. */
 export function stepUnreachable(leader: Leader, message: Unreachable): Handled {
   const position = positionOf(leader.configuration, message.peer);
   if (position < 0 || leader.own.progress[position].state !== "replicate") return silently(leader);
