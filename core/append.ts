@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Draft, draftAs } from "./draft.ts";
 import { type Entry, type EntryId, idOrNone, isWhole, type NodeId } from "./entry.ts";
-import { acknowledging, type Handled, refuse } from "./handled.ts";
+import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
 import type { Append, AppendResponse } from "./message.ts";
 import type { Follower, Node } from "./node.ts";
 
@@ -16,17 +16,17 @@ export function stepAppend(follower: Follower, message: Append): Handled {
   const { from, prev, entries } = message;
   const { log, commit } = follower;
   if (!isWhole(prev.index) || !isWhole(message.commit)) return refuse(follower, { type: "NotAWholeNumber" });
-  const after = heard(follower, from);
+  const after = heardFromLeader(follower, from);
   // The leader has every committed entry, so there is nothing to compare.
-  if (prev.index < commit) return acknowledging(after, accepted(follower, from, commit));
-  if (!log.matches(prev.index, prev.term)) return acknowledging(after, mismatched(follower, from, prev));
+  if (prev.index < commit) return ackWhenDurable(after, accepted(follower, from, commit));
+  if (!log.matches(prev.index, prev.term)) return ackWhenDurable(after, rejectAppend(follower, from, prev));
   const held = log.agreement(entries);
   const last = prev.index + entries.length;
   if (held < entries.length) {
     // "If an existing entry conflicts with a new one, delete the existing entry and all that follow it" (Figure 2).
     // Truncate only on a conflict: a delayed message must not remove entries that a later message appended.
     const skipped = entries[held].index - prev.index - 1;
-    if (!followEachOther(entries, skipped)) return refuse(follower, { type: "EntriesOutOfOrder" });
+    if (!areConsecutive(entries, skipped)) return refuse(follower, { type: "EntriesOutOfOrder" });
     const fresh = skipped === 0 ? entries : entries.slice(skipped);
     if (fresh.length > 0) {
       const first = fresh[0].index;
@@ -41,7 +41,7 @@ export function stepAppend(follower: Follower, message: Append): Handled {
   if (after.commit > after.log.lastIndex) {
     return refuse(follower, { type: "CommitBeyondLog", commit: after.commit, last: after.log.lastIndex });
   }
-  return acknowledging(after, accepted(follower, from, last));
+  return ackWhenDurable(after, accepted(follower, from, last));
 }
 
 /** A successful `AppendResponse` for the log up to `index`. */
@@ -50,7 +50,7 @@ export function accepted(node: Node, to: NodeId, index: number): AppendResponse 
 }
 
 /** Copies `follower`, records its leader and resets its election timer (§5.2). */
-export function heard(follower: Follower, leader: NodeId): Draft<Follower> {
+export function heardFromLeader(follower: Follower, leader: NodeId): Draft<Follower> {
   const after = draftAs("follower", follower, null);
   after.electionElapsed = 0;
   if (O.isNone(follower.lead) || follower.lead.value !== leader) after.lead = idOrNone(leader);
@@ -59,14 +59,14 @@ export function heard(follower: Follower, leader: NodeId): Draft<Follower> {
 
 // A rejection with a hint. The leader's terms before `prev` are at most `prev.term`, so it can skip every entry of this
 // log that has a higher term (end of §5.3).
-function mismatched(follower: Follower, to: NodeId, prev: EntryId): AppendResponse {
+function rejectAppend(follower: Follower, to: NodeId, prev: EntryId): AppendResponse {
   const { id: from, term, log } = follower;
   const hint: Option<EntryId> = O.some(log.lastWithTermUpTo(prev.term, Math.min(prev.index, log.lastIndex)));
   return { type: "AppendResponse", from, to, term, index: prev.index, hint };
 }
 
 // As in etcd, only the entries that will be appended must have consecutive indexes.
-function followEachOther(entries: readonly Entry[], skipped: number): boolean {
+function areConsecutive(entries: readonly Entry[], skipped: number): boolean {
   if (!isWhole(skipped) || skipped > entries.length) return false;
   for (let i = skipped + 1; i < entries.length; i++) if (entries[i].index !== entries[i - 1].index + 1) return false;
   return true;

@@ -8,7 +8,7 @@ import { committedIndex } from "./commit.ts";
 import { positionOf } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
 import { type EntryId, isWhole } from "./entry.ts";
-import { type Handled, persisting, quietly, refuse, silently } from "./handled.ts";
+import { type Handled, noEffects, persistThen, refuse, volatileChange } from "./handled.ts";
 import type { AppendResponse } from "./message.ts";
 import type { Leader } from "./node.ts";
 import { acknowledged, active, advances, canBumpCommit, type Progress, rejected, sharedProgress } from "./progress.ts";
@@ -20,11 +20,11 @@ import { timeoutNow } from "./transfer.ts";
 export function stepAppendResponse(leader: Leader, message: AppendResponse): Handled {
   const { from, index, hint } = message;
   const position = positionOf(leader.configuration, from);
-  if (position < 0) return silently(leader);
+  if (position < 0) return noEffects(leader);
   if (!isWhole(index)) return refuse(leader, { type: "NotAWholeNumber" });
   const before = leader.own.progress[position];
   if (O.isSome(hint)) return stepRejection(leader, position, index, hint.value);
-  if (!advances(before, index)) return silently(knowing(leader, position, active(before)));
+  if (!advances(before, index)) return noEffects(withProgress(leader, position, active(before)));
   const after = draftLeader(leader);
   const { progress } = after.own;
   progress[position] = acknowledged(before, index, leader.log.first);
@@ -32,10 +32,10 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   if (index > leader.commit) after.commit = committedIndex(leader, progress);
   const own = from === leader.id;
   const committed = after.commit > leader.commit;
-  if (own && !committed) return quietly(after);
+  if (own && !committed) return volatileChange(after);
   const replication = new Replication(after);
   if (committed) { // broadcast the new commit index (§5.3)
-    replication.say(persisting(after, null));
+    replication.emit(persistThen(after, null));
     releaseHeldReads(after, replication);
     replication.appendToAll(true);
   } else if (canBumpCommit(progress[position], after.commit)) {
@@ -45,13 +45,13 @@ export function stepAppendResponse(leader: Leader, message: AppendResponse): Han
   while (!own && replication.appendTo(position, false));
   const { transfer } = leader.own;
   if (O.isSome(transfer) && transfer.value.transferee === from && index === leader.log.lastIndex) {
-    replication.say(timeoutNow(leader, from));
+    replication.emit(timeoutNow(leader, from));
   }
-  return replication.isSilent ? quietly(after) : replication.handled();
+  return replication.isEmpty ? volatileChange(after) : replication.handled();
 }
 
 /** Replaces the progress of the member at `position`. */
-export function knowing(leader: Leader, position: number, progress: Progress): Leader {
+export function withProgress(leader: Leader, position: number, progress: Progress): Leader {
   if (leader.own.progress[position] === progress) return leader;
   const after = draftLeader(leader);
   after.own.progress[position] = progress;
@@ -65,7 +65,7 @@ function stepRejection(leader: Leader, position: number, index: number, hint: En
   // The follower's terms up to the hint are at most `hint.term`, so leader entries with a higher term cannot match.
   const next = hint.term > 0 ? leader.log.lastWithTermUpTo(hint.term, hint.index).index : hint.index;
   const probed = rejected(before, index, next);
-  if (probed === before) return silently(knowing(leader, position, before));
+  if (probed === before) return noEffects(withProgress(leader, position, before));
   const after = draftLeader(leader);
   after.own.progress[position] = probed;
   const replication = new Replication(after);

@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
 import { isConfChange } from "./entry.ts";
-import { type Handled, persisting, silently } from "./handled.ts";
+import { type Handled, noEffects, persistThen } from "./handled.ts";
 import type { Candidate, Follower, Node, PreCandidate } from "./node.ts";
 import type { Effect, Persist } from "./outbox.ts";
 import { becomeCandidate, becomePreCandidate } from "./roles.ts";
@@ -27,11 +27,11 @@ export type WhyNot =
 /** Campaigns if it may: for an election timeout, a request of the host, or a leader that hands over. */
 export function stepCampaign(node: Node, kind: CampaignKind): Handled {
   const begun = campaign(node, kind);
-  return E.isRight(begun) ? requestVotes(begun.right, kind) : silently(node);
+  return E.isRight(begun) ? requestVotes(begun.right, kind) : noEffects(node);
 }
 
 /** How a campaign begins that nobody else has asked for. */
-export function ownCampaign(node: Node): CampaignKind {
+export function defaultCampaign(node: Node): CampaignKind {
   return node.options.preVote ? "preVote" : "election";
 }
 
@@ -70,7 +70,7 @@ export function requestVotes(node: PreCandidate | Candidate, kind: CampaignKind)
   if (node.role === "preCandidate") {
     const term = node.term + 1;
     const asked: Effect[] = [];
-    if (votes) asked.push(persisting(node, { type: "RequestPreVoteResponse", from, to: from, term, granted: true }));
+    if (votes) asked.push(persistThen(node, { type: "RequestPreVoteResponse", from, to: from, term, granted: true }));
     for (const to of members) {
       if (to === from || !isVoter(configuration, to)) continue;
       asked.push(send(node, { type: "RequestPreVote", from, to, term, last, transfer }));
@@ -84,7 +84,7 @@ export function requestVotes(node: PreCandidate | Candidate, kind: CampaignKind)
     if (to === from || !isVoter(configuration, to)) continue;
     waiting.push({ type: "RequestVote", from, to, term, last, transfer });
   }
-  const persist = persisting(node, null);
+  const persist = persistThen(node, null);
   for (const report of persist.then) waiting.push(report); // the node's own report stays the last
   persist.then = waiting;
   return [node, [persist]];

@@ -5,10 +5,10 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
-import { ownCampaign, requestVotes, stepCampaign } from "./campaign.ts";
+import { defaultCampaign, requestVotes, stepCampaign } from "./campaign.ts";
 import { draftAs } from "./draft.ts";
 import { idOrNone } from "./entry.ts";
-import { type Handled, refuse, silently } from "./handled.ts";
+import { type Handled, noEffects, refuse } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";
 import type { PeerMessage, RequestPreVoteResponse, RequestVoteResponse } from "./message.ts";
@@ -26,9 +26,9 @@ import { recordVote, tally } from "./vote.ts";
 export function stepCandidate(candidate: PreCandidate | Candidate, message: RoleMessage): Handled {
   switch (message.type) {
     case "RequestVoteResponse": // pre-vote responses can arrive during the election, and vice versa
-      return candidate.role === "candidate" ? countVote(candidate, message) : silently(candidate);
+      return candidate.role === "candidate" ? countVote(candidate, message) : noEffects(candidate);
     case "RequestPreVoteResponse":
-      return candidate.role === "preCandidate" ? countPreVote(candidate, message) : silently(candidate);
+      return candidate.role === "preCandidate" ? countPreVote(candidate, message) : noEffects(candidate);
     case "Append": // "If AppendEntries RPC received from new leader: convert to follower" (Figure 2)
       return stepAppend(concede(candidate, message), message);
     case "Heartbeat":
@@ -38,7 +38,7 @@ export function stepCandidate(candidate: PreCandidate | Candidate, message: Role
     case "Tick":
       return tickElection(candidate, message);
     case "Campaign":
-      return stepCampaign(candidate, ownCampaign(candidate));
+      return stepCampaign(candidate, defaultCampaign(candidate));
     case "Propose":
     case "ForwardedPropose":
       return dropPropose(candidate, message);
@@ -57,21 +57,21 @@ export function stepCandidate(candidate: PreCandidate | Candidate, message: Role
     case "CheckQuorum":
     case "Unreachable":
     case "SnapshotStatus":
-      return silently(candidate);
+      return noEffects(candidate);
   }
 }
 
 function countVote(candidate: Candidate, message: RequestVoteResponse): Handled {
   const votes = recordVote(candidate.own, message.from, message.granted);
   const result = tally(votes, candidate.configuration);
-  if (O.isNone(result)) return silently(draftAs("candidate", candidate, votes));
+  if (O.isNone(result)) return noEffects(draftAs("candidate", candidate, votes));
   return result.value === "won" ? lead(candidate) : giveUp(candidate);
 }
 
 function countPreVote(candidate: PreCandidate, message: RequestPreVoteResponse): Handled {
   const votes = recordVote(candidate.own, message.from, message.granted);
   const result = tally(votes, candidate.configuration);
-  if (O.isNone(result)) return silently(draftAs("preCandidate", candidate, votes));
+  if (O.isNone(result)) return noEffects(draftAs("preCandidate", candidate, votes));
   return result.value === "won" ? requestVotes(becomeCandidate(candidate), "election") : giveUp(candidate);
 }
 
@@ -82,7 +82,7 @@ function lead(candidate: Candidate): Handled {
 }
 
 function giveUp(candidate: PreCandidate | Candidate): Handled {
-  return silently(becomeFollower(candidate, candidate.term, O.none));
+  return noEffects(becomeFollower(candidate, candidate.term, O.none));
 }
 
 // The sender leads the current term. As in etcd, a message with term 0 sets the follower's term to 0.

@@ -7,18 +7,18 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Draft } from "./draft.ts";
 import { NO_ENTRIES, sameId } from "./entry.ts";
-import { type Handled, NO_NEWS, ONLY_STABLE, persisting } from "./handled.ts";
-import { followedBy } from "./lists.ts";
+import { type Handled, ONLY_STABLE, ONLY_VOLATILE, persistThen } from "./handled.ts";
+import { appended } from "./lists.ts";
 import type { Message } from "./message.ts";
 import type { Node } from "./node.ts";
 import type { HardState, Persist } from "./outbox.ts";
 import { isRoleChanged, roleChanged } from "./role_changed.ts";
 
 /** Completes a handler's result in place by adding the derived effects. */
-export function conclude(before: Node, message: Message, handled: Handled): void {
+export function deriveEffects(before: Node, message: Message, handled: Handled): void {
   const after = handled[0];
   const effects = handled[1];
-  if (after === before || effects === NO_NEWS) return;
+  if (after === before || effects === ONLY_VOLATILE) return;
   if (effects === ONLY_STABLE) return apply(before, after, handled);
   let begun: Draft<Persist> | null = null;
   if (effects.length > 0) {
@@ -54,7 +54,7 @@ function persist(before: Node, after: Node, begun: Draft<Persist> | null, handle
 
 function beginPersist(handled: Handled): Draft<Persist> {
   const [after, effects] = handled;
-  const persist = persisting(after, null);
+  const persist = persistThen(after, null);
   handled[1] = effects.length === 0 ? [persist] : [persist, ...effects];
   return persist;
 }
@@ -73,12 +73,12 @@ function apply(before: Node, after: Node, handled: Handled): void {
   const restored = before.pendingSnapshot;
   if (O.isSome(restored)) {
     given = restored.value.index;
-    handled[1] = followedBy(handled[1], { type: "RestoreSnapshot", snapshot: restored.value });
+    handled[1] = appended(handled[1], { type: "RestoreSnapshot", snapshot: restored.value });
   }
   const to = Math.min(after.commit, after.stable);
   if (given >= to) return;
   const entries = after.log.slice(given + 1, to);
-  handled[1] = followedBy(handled[1], { type: "Apply", entries });
+  handled[1] = appended(handled[1], { type: "Apply", entries });
 }
 
 /** Reports a new role, term or leader. A leader that steps down also rejects its pending reads. */
@@ -87,8 +87,8 @@ function reportRoleChange(before: Node, message: Message, after: Node, handled: 
     for (const { request } of before.own.reads.pending) {
       if (request.type !== "ReadIndex") continue;
       const ticket = O.some(request.ticket);
-      handled[1] = followedBy(handled[1], { type: "Rejected", ticket, reason: "SteppedDown" });
+      handled[1] = appended(handled[1], { type: "Rejected", ticket, reason: "SteppedDown" });
     }
   }
-  handled[1] = followedBy(handled[1], roleChanged(before, message, after));
+  handled[1] = appended(handled[1], roleChanged(before, message, after));
 }

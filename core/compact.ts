@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { draft } from "./draft.ts";
 import { isWhole } from "./entry.ts";
-import { fault, type Handled, refuse, silently } from "./handled.ts";
+import { fault, type Handled, noEffects, refuse } from "./handled.ts";
 import type { Compact, SnapshotAvailable } from "./message.ts";
 import type { Node } from "./node.ts";
 
@@ -16,15 +16,15 @@ export function stepSnapshotAvailable(node: Node, message: SnapshotAvailable): H
   if (!isWhole(index) || !isWhole(term)) return refuse(node, { type: "NotAWholeNumber" });
   const after = draft(node);
   after.snapshot = O.some({ index, term, configuration, data });
-  return silently(after);
+  return noEffects(after);
 }
 
 /** Records that the host no longer has a snapshot to send. */
 export function stepSnapshotUnavailable(node: Node): Handled {
-  if (O.isNone(node.snapshot)) return silently(node);
+  if (O.isNone(node.snapshot)) return noEffects(node);
   const after = draft(node);
   after.snapshot = O.none;
-  return silently(after);
+  return noEffects(after);
 }
 
 /** Discards a log prefix. A peer that still needs those entries receives the snapshot. */
@@ -35,8 +35,8 @@ export function stepCompact(node: Node, message: Compact): Handled {
   if (O.isNone(node.snapshot) || index > node.snapshot.value.index) {
     return fault(node, { type: "CompactBeyondSnapshot", index });
   }
-  if (index <= node.log.snapshot.index) return silently(node);
+  if (index <= node.log.snapshot.index) return noEffects(node);
   const after = draft(node);
   after.log = node.log.compact(index);
-  return silently(after);
+  return noEffects(after);
 }

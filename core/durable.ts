@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { type Draft, draft, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";
-import { fault, type Handled, ONLY_STABLE, refuse, silently } from "./handled.ts";
+import { fault, type Handled, noEffects, ONLY_STABLE, refuse } from "./handled.ts";
 import type { Log } from "./log.ts";
 import type { Applied, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
@@ -20,7 +20,7 @@ export function stepPersisted(node: Node, message: Persisted): Handled {
   // Ignore entries reported for an older term: they may have been overwritten since, even by entries with the same
   // index and term (the ABA problem). A snapshot report is valid in any term.
   const stored = term === node.term && last.index > node.stable && node.log.matches(last.index, last.term);
-  if (!stored && O.isNone(snapshot)) return silently(node);
+  if (!stored && O.isNone(snapshot)) return noEffects(node);
   const after = draft(node);
   if (stored) after.stable = last.index;
   if (O.isNone(snapshot)) return [after, ONLY_STABLE];
@@ -47,7 +47,7 @@ export function stepApplied(node: Node, message: Applied): Handled {
 
 function applyTo(after: Draft<Node>, index: number): Handled {
   after.applied = Math.max(after.applied, index);
-  return after.role === "leader" ? proposeAutoLeave(after) : silently(after);
+  return after.role === "leader" ? proposeAutoLeave(after) : noEffects(after);
 }
 
 function payloadBetween(log: Log, from: number, to: number): number {

@@ -5,9 +5,9 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
-import { ownCampaign, stepCampaign } from "./campaign.ts";
+import { defaultCampaign, stepCampaign } from "./campaign.ts";
 import { draftAs } from "./draft.ts";
-import { type Handled, silently } from "./handled.ts";
+import { type Handled, noEffects } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";
 import type { Follower } from "./node.ts";
@@ -29,7 +29,7 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
     case "Tick":
       return tickElection(follower, message);
     case "Campaign":
-      return stepCampaign(follower, ownCampaign(follower));
+      return stepCampaign(follower, defaultCampaign(follower));
     case "TimeoutNow": // the leader requested this election, so pre-vote is skipped
       return stepCampaign(follower, "transfer");
     case "Propose":
@@ -53,15 +53,15 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
     case "CheckQuorum":
     case "Unreachable":
     case "SnapshotStatus":
-      return silently(follower);
+      return noEffects(follower);
   }
 }
 
 // Lets the node vote immediately when the host knows that the leader is down (etcd's MsgForgetLeader). Ignored with
 // lease-based reads, because an early vote would break the lease.
 function forgetLeader(follower: Follower): Handled {
-  if (follower.options.readOnlyOption === "leaseBased" || O.isNone(follower.lead)) return silently(follower);
+  if (follower.options.readOnlyOption === "leaseBased" || O.isNone(follower.lead)) return noEffects(follower);
   const after = draftAs("follower", follower, null);
   after.lead = O.none;
-  return silently(after);
+  return noEffects(after);
 }

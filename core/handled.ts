@@ -14,29 +14,29 @@ import { type Effect, type FaultReason, NO_EFFECTS, type Outbox, type Persist, t
 export type Handled = [node: Node, effects: Outbox];
 
 /** An empty outbox that marks a step with nothing to persist, apply or report. Compared by identity. */
-export const NO_NEWS: Outbox = NO_EFFECTS.slice();
+export const ONLY_VOLATILE: Outbox = NO_EFFECTS.slice();
 
 /** An empty outbox that marks a step in which only `stable` advanced. Compared by identity. */
 export const ONLY_STABLE: Outbox = NO_EFFECTS.slice();
 
 /** A result without explicit effects. Derived effects are still added. */
-export function silently(node: Node): Handled {
+export function noEffects(node: Node): Handled {
   return [node, NO_EFFECTS];
 }
 
 /** A result in which only timers or peer progress changed, so deriving effects can be skipped. */
-export function quietly(node: Node): Handled {
-  return [node, NO_NEWS];
+export function volatileChange(node: Node): Handled {
+  return [node, ONLY_VOLATILE];
 }
 
 /** A result with one effect. */
-export function saying(node: Node, effect: Effect): Handled {
+export function withEffect(node: Node, effect: Effect): Handled {
   return [node, [effect]];
 }
 
 /** A result that sends `ack` once the node's state is durable. */
-export function acknowledging(node: Node, ack: Acknowledgement): Handled {
-  return [node, [persisting(node, ack)]];
+export function ackWhenDurable(node: Node, ack: Acknowledgement): Handled {
+  return [node, [persistThen(node, ack)]];
 }
 
 /** Refuses a message that no correct sender could have produced. */
@@ -50,23 +50,23 @@ export function fault(node: Node, reason: FaultReason): Handled {
 }
 
 /** Creates an empty `Persist` that releases `ack`. `deriveEffects` fills in the data to write. */
-export function persisting(node: Node, ack: Acknowledgement | null): Draft<Persist> {
+export function persistThen(node: Node, ack: Acknowledgement | null): Draft<Persist> {
   return {
     type: "Persist",
     hardState: O.none,
     entries: NO_ENTRIES,
     snapshot: O.none,
     sync: false,
-    then: followUp(node, ack),
+    then: messagesAfterWrite(node, ack),
   };
 }
 
 // While any state is unstable, every write requests a `Persisted`, because an earlier one may be ignored as stale.
-function followUp(node: Node, ack: Acknowledgement | null): Persist["then"] {
+function messagesAfterWrite(node: Node, ack: Acknowledgement | null): Persist["then"] {
   if (node.stable < node.log.lastIndex || O.isSome(node.pendingSnapshot)) {
     return ack === null ? [persisted(node)] : [ack, persisted(node)];
   }
-  return ack === null ? NOTHING : [ack];
+  return ack === null ? NO_MESSAGES : [ack];
 }
 
 function persisted({ term, log, pendingSnapshot }: Node): Persisted {
@@ -77,4 +77,4 @@ function persisted({ term, log, pendingSnapshot }: Node): Persisted {
 const ANY_REPORT: Persisted = { type: "Persisted", term: 0, last: ORIGIN, snapshot: O.none };
 
 // Sliced for the same reason as NO_ENTRIES.
-const NOTHING: Persist["then"] = [ANY_REPORT].slice(1);
+const NO_MESSAGES: Persist["then"] = [ANY_REPORT].slice(1);

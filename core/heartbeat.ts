@@ -4,11 +4,11 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import { heard } from "./append.ts";
+import { heardFromLeader } from "./append.ts";
 import { positionOf } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import { isWhole } from "./entry.ts";
-import { fault, type Handled, refuse, saying, silently } from "./handled.ts";
+import { fault, type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import type { Heartbeat, HeartbeatResponse } from "./message.ts";
 import type { Follower, Leader } from "./node.ts";
 import { resumed } from "./progress.ts";
@@ -25,7 +25,10 @@ export function stepHeartbeat(follower: Follower, message: Heartbeat): Handled {
     // A heartbeat's commit index never exceeds what this node acknowledged, so the disk has lost acknowledged entries.
     return fault(follower, { type: "CommitBeyondLog", commit, last: log.lastIndex });
   }
-  return saying(followed(follower, message), send(follower, { type: "HeartbeatResponse", from, to, term, read }));
+  return withEffect(
+    applyHeartbeat(follower, message),
+    send(follower, { type: "HeartbeatResponse", from, to, term, read }),
+  );
 }
 
 /** Broadcasts heartbeats. */
@@ -43,12 +46,12 @@ export function stepBeat(leader: Leader): Handled {
 /** Marks the peer as active, resumes replication to it and confirms pending reads. */
 export function stepHeartbeatResponse(leader: Leader, { from, read }: HeartbeatResponse): Handled {
   const position = positionOf(leader.configuration, from);
-  if (position < 0) return silently(leader);
+  if (position < 0) return noEffects(leader);
   const before = leader.own.progress[position];
   const alive = resumed(before);
   const behind = alive.match < leader.log.lastIndex || alive.state === "probe";
   const asked = leader.options.readOnlyOption === "safe" && O.isSome(read);
-  if (alive === before && !behind && !asked) return silently(leader);
+  if (alive === before && !behind && !asked) return noEffects(leader);
   const after = draftLeader(leader);
   after.own.progress[position] = alive;
   const replication = new Replication(after);
@@ -59,10 +62,10 @@ export function stepHeartbeatResponse(leader: Leader, { from, read }: HeartbeatR
   return replication.handled();
 }
 
-function followed(follower: Follower, { from, commit }: Heartbeat): Follower {
+function applyHeartbeat(follower: Follower, { from, commit }: Heartbeat): Follower {
   const { lead, electionElapsed } = follower;
   if (O.isSome(lead) && lead.value === from && electionElapsed === 0 && commit <= follower.commit) return follower;
-  const after = heard(follower, from);
+  const after = heardFromLeader(follower, from);
   after.commit = Math.max(follower.commit, commit);
   return after;
 }

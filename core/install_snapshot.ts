@@ -5,10 +5,10 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { accepted, heard } from "./append.ts";
+import { accepted, heardFromLeader } from "./append.ts";
 import { restoreConfiguration } from "./conf_change.ts";
 import { isWhole } from "./entry.ts";
-import { acknowledging, type Handled, refuse } from "./handled.ts";
+import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
 import type { InstallSnapshot } from "./message.ts";
 import type { Follower } from "./node.ts";
 
@@ -17,14 +17,14 @@ export function stepInstallSnapshot(follower: Follower, message: InstallSnapshot
   const { from, snapshot } = message;
   const { id, commit, log } = follower;
   if (!isWhole(snapshot.index) || !isWhole(snapshot.term)) return refuse(follower, { type: "NotAWholeNumber" });
-  const after = heard(follower, from);
+  const after = heardFromLeader(follower, from);
   const { voters, learners, votersOutgoing } = snapshot.configuration;
   const member = voters.includes(id) || learners.includes(id) || votersOutgoing.includes(id);
-  if (snapshot.index <= commit || !member) return acknowledging(after, accepted(follower, from, commit));
+  if (snapshot.index <= commit || !member) return ackWhenDurable(after, accepted(follower, from, commit));
   if (log.matches(snapshot.index, snapshot.term)) {
     // "If existing log entry has same index and term as snapshot's last included entry, retain log entries" (Figure 13).
     after.commit = snapshot.index;
-    return acknowledging(after, accepted(follower, from, snapshot.index));
+    return ackWhenDurable(after, accepted(follower, from, snapshot.index));
   }
   const restored = restoreConfiguration(snapshot.configuration);
   if (E.isLeft(restored)) return refuse(follower, { type: "InvalidSnapshot", error: restored.left });
@@ -33,5 +33,5 @@ export function stepInstallSnapshot(follower: Follower, message: InstallSnapshot
   after.pendingSnapshot = O.some(snapshot);
   after.commit = snapshot.index;
   after.configuration = restored.right;
-  return acknowledging(after, accepted(follower, from, snapshot.index));
+  return ackWhenDurable(after, accepted(follower, from, snapshot.index));
 }

@@ -10,7 +10,7 @@ import { stepAppendResponse } from "./append_response.ts";
 import { isVoter } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
-import { type Handled, quietly, saying, silently } from "./handled.ts";
+import { type Handled, noEffects, volatileChange, withEffect } from "./handled.ts";
 import { beat, stepBeat, stepHeartbeatResponse } from "./heartbeat.ts";
 import type { Leader } from "./node.ts";
 import { inactive, type Progress } from "./progress.ts";
@@ -57,7 +57,7 @@ export function stepLeader(leader: Leader, message: RoleMessage): Handled {
     case "ReadIndexResponse":
     case "RequestVoteResponse": // the election is decided
     case "RequestPreVoteResponse":
-      return silently(leader);
+      return noEffects(leader);
   }
 }
 
@@ -74,13 +74,13 @@ function tickLeader(leader: Leader): Handled {
     after.electionElapsed = 0;
     if (checkQuorum) {
       if (!isQuorumActive(leader)) return stepDown(leader);
-      own.progress = awaitingActivity(leader);
+      own.progress = resetActivity(leader);
     }
     own.transfer = O.none;
   }
   const beats = own.heartbeatElapsed >= heartbeatTick;
   if (beats) own.heartbeatElapsed = 0;
-  const handled = beats ? beat(after) : quietly(after);
+  const handled = beats ? beat(after) : volatileChange(after);
   const aborted = expired ? abortedTransfer(leader, "TransferTimedOut") : O.none;
   return O.isNone(aborted) ? handled : [handled[0], [aborted.value, ...handled[1]]];
 }
@@ -90,15 +90,15 @@ function tickLeader(leader: Leader): Handled {
 function stepCheckQuorum(leader: Leader): Handled {
   if (!isQuorumActive(leader)) return stepDown(leader);
   const after = draftLeader(leader);
-  after.own.progress = awaitingActivity(leader);
-  return silently(after);
+  after.own.progress = resetActivity(leader);
+  return noEffects(after);
 }
 
 function stepDown(leader: Leader): Handled {
   const follower = becomeFollower(leader, leader.term, O.none);
   return pipe(
     leader.options.nominateSuccessor === true ? successor(leader) : O.none,
-    O.match(() => silently(follower), (to) => saying(follower, timeoutNow(leader, to))),
+    O.match(() => noEffects(follower), (to) => withEffect(follower, timeoutNow(leader, to))),
   );
 }
 
@@ -116,6 +116,6 @@ function isQuorumActive({ configuration, own: { progress } }: Leader): boolean {
   return voteResult(configuration, progress.map((peer) => peer.recentActive)) === "won";
 }
 
-function awaitingActivity({ id, configuration, own: { progress } }: Leader): Progress[] {
+function resetActivity({ id, configuration, own: { progress } }: Leader): Progress[] {
   return progress.map((peer, i) => configuration.members[i] === id ? peer : inactive(peer));
 }

@@ -5,7 +5,7 @@
  */
 
 /** Returns `[...items, item]`. For short arrays, a literal is five times faster than a spread. */
-export function followedBy<A>(items: readonly A[], item: A): readonly A[] {
+export function appended<A>(items: readonly A[], item: A): readonly A[] {
   switch (items.length) {
     case 0:
       return [item];

@@ -189,12 +189,12 @@ export function resumed(progress: Progress): Progress {
  */
 export function sharedProgress(all: readonly Progress[], position: number): Progress {
   const progress = all[position];
-  for (let i = 0; i < all.length; i++) if (i !== position && saysTheSame(all[i], progress)) return all[i];
+  for (let i = 0; i < all.length; i++) if (i !== position && isSameProgress(all[i], progress)) return all[i];
   return progress;
 }
 
 // Windows are compared by identity, because non-empty windows are rarely equal.
-function saysTheSame(a: Progress, b: Progress): boolean {
+function isSameProgress(a: Progress, b: Progress): boolean {
   return a.match === b.match && a.next === b.next && a.sentCommit === b.sentCommit &&
     a.recentActive === b.recentActive && a.state === "replicate" && b.state === "replicate" &&
     a.paused === b.paused && a.inflights === b.inflights;

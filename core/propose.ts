@@ -20,7 +20,7 @@ import {
   type Proposal,
   proposal,
 } from "./entry.ts";
-import { type Handled, persisting, refuse, saying, silently } from "./handled.ts";
+import { type Handled, noEffects, persistThen, refuse, withEffect } from "./handled.ts";
 import type { ForwardedPropose, Propose } from "./message.ts";
 import type { Candidate, Follower, Leader, PreCandidate } from "./node.ts";
 import type { Rejected, RejectReason } from "./outbox.ts";
@@ -32,9 +32,9 @@ type Request = Propose | ForwardedPropose;
 /** Appends the proposals to the leader's log and replicates them (§5.3). */
 export function stepPropose(leader: Leader, request: Request): Handled {
   if (request.entries.length === 0) return refuse(leader, { type: "EmptyProposal" });
-  if (!holdBytes(request.entries)) return refuse(leader, { type: "NotAWholeNumber" }); // their size is undefined
-  if (positionOf(leader.configuration, leader.id) < 0) return saying(leader, rejection(request, "NotAMember"));
-  if (O.isSome(leader.own.transfer)) return saying(leader, rejection(request, "TransferInProgress"));
+  if (!hasBytePayloads(request.entries)) return refuse(leader, { type: "NotAWholeNumber" }); // their size is undefined
+  if (positionOf(leader.configuration, leader.id) < 0) return withEffect(leader, rejection(request, "NotAMember"));
+  if (O.isSome(leader.own.transfer)) return withEffect(leader, rejection(request, "TransferInProgress"));
   if (!hasConfChange(request.entries)) return append(leader, request, request.entries, leader.own.pendingConfIndex);
   const checked = checkConfChanges(leader, request.entries);
   if (E.isLeft(checked)) return refuse(leader, { type: "UnreadableConfChange" });
@@ -47,7 +47,7 @@ export function stepPropose(leader: Leader, request: Request): Handled {
 }
 
 /** Whether every payload is a byte array. A JSON round trip yields plain objects, which would corrupt the log. */
-function holdBytes(entries: readonly Proposal[]): boolean {
+function hasBytePayloads(entries: readonly Proposal[]): boolean {
   for (let i = 0; i < entries.length; i++) if (!ArrayBuffer.isView(entries[i].data)) return false;
   return true;
 }
@@ -65,13 +65,13 @@ function append(
   // The limit never rejects an empty proposal or the only uncommitted one. As in etcd, a configuration change that is
   // rejected here still updates `pendingConfIndex`.
   if (own.uncommittedSize > 0 && size > 0 && own.uncommittedSize + size > leader.options.maxUncommittedSize) {
-    return saying(after, rejection(request, "UncommittedSizeExceeded"));
+    return withEffect(after, rejection(request, "UncommittedSizeExceeded"));
   }
   own.uncommittedSize += size;
   const replication = appendProposals(after, entries);
   if (request.type === "Propose") {
     const { ticket } = request;
-    replication.say({ type: "Appended", ticket, first: leader.log.lastIndex + 1, count: entries.length });
+    replication.emit({ type: "Appended", ticket, first: leader.log.lastIndex + 1, count: entries.length });
   }
   return replication.handled();
 }
@@ -79,17 +79,20 @@ function append(
 /** Forwards a proposal to the leader, unless forwarding is disabled (thesis §6.2). */
 export function forwardPropose(follower: Follower, request: Request): Handled {
   if (O.isNone(follower.lead)) return dropPropose(follower, request);
-  if (follower.options.disableProposalForwarding) return saying(follower, rejection(request, "ForwardingDisabled"));
+  if (follower.options.disableProposalForwarding) return withEffect(follower, rejection(request, "ForwardingDisabled"));
   const own = request.type === "Propose";
   if (!own && request.term !== 0) return refuse(follower, { type: "TermOnForwarded" });
   const from = own ? follower.id : request.from;
   const to = follower.lead.value;
-  return saying(follower, send(follower, { type: "ForwardedPropose", from, to, term: 0, entries: request.entries }));
+  return withEffect(
+    follower,
+    send(follower, { type: "ForwardedPropose", from, to, term: 0, entries: request.entries }),
+  );
 }
 
 /** Rejects a proposal because no leader is known. */
 export function dropPropose(node: Follower | PreCandidate | Candidate, request: Request): Handled {
-  return saying(node, rejection(request, "NoLeader"));
+  return withEffect(node, rejection(request, "NoLeader"));
 }
 
 /** Appends a new leader's no-op entry. Committing it also commits all earlier entries (§5.4.2, §8). */
@@ -100,9 +103,9 @@ export function appendNoop(leader: DraftLeader): Handled {
 /** Proposes leaving a joint configuration with `autoLeave`, once that configuration is applied (§6). */
 export function proposeAutoLeave(leader: Leader): Handled {
   const { configuration, id, applied, own } = leader;
-  if (!configuration.autoLeave || applied < own.pendingConfIndex) return silently(leader);
+  if (!configuration.autoLeave || applied < own.pendingConfIndex) return noEffects(leader);
   // During a leadership transfer, leave it to the next `Applied` or the next leader.
-  if (positionOf(configuration, id) < 0 || O.isSome(own.transfer)) return silently(leader);
+  if (positionOf(configuration, id) < 0 || O.isSome(own.transfer)) return noEffects(leader);
   const after = draftLeader(leader);
   after.own.pendingConfIndex = leader.log.lastIndex + 1;
   return appendProposals(after, LEAVE_JOINT).handled();
@@ -117,7 +120,7 @@ function appendProposals(leader: DraftLeader, proposals: readonly Proposal[]): R
   const first = leader.log.lastIndex + 1;
   leader.log = leader.log.append(entriesAt(first, leader.term, proposals));
   const replication = new Replication(leader);
-  replication.say(persisting(leader, accepted(leader, leader.id, leader.log.lastIndex)));
+  replication.emit(persistThen(leader, accepted(leader, leader.id, leader.log.lastIndex)));
   replication.appendToAll(true);
   return replication;
 }
@@ -145,7 +148,7 @@ function checkConfChanges(leader: Leader, entries: readonly Proposal[]): Either<
     if (isConfChange(entry)) {
       const change = decodeConfChange(entry);
       if (E.isLeft(change)) return E.left("Unreadable");
-      const reason = whyNotYet(leader, pendingConfIndex, change.right.changes.length === 0);
+      const reason = confChangeRejection(leader, pendingConfIndex, change.right.changes.length === 0);
       if (reason !== null && !leader.options.disableConfChangeValidation) {
         accepted = EMPTY_PROPOSAL;
         reasons.push(reason);
@@ -163,7 +166,7 @@ function hasConfChange(entries: readonly Proposal[]): boolean {
   return false;
 }
 
-function whyNotYet(leader: Leader, pendingConfIndex: number, leaves: boolean): RejectReason | null {
+function confChangeRejection(leader: Leader, pendingConfIndex: number, leaves: boolean): RejectReason | null {
   if (pendingConfIndex > leader.applied) return "ConfChangePending";
   const joint = isJoint(leader.configuration);
   if (joint && !leaves) return "ConfChangeWhileJoint";

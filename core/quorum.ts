@@ -21,11 +21,11 @@ export interface Reached {
  * @param reached Each member's progress, in the order of `configuration.members`.
  * @param least A known lower bound for the result.
  */
-export function quorumMatch(configuration: Configuration, reached: readonly Reached[], least = 0): number {
-  const incoming = majorityMatch(configuration.incoming, reached, least);
+export function quorumMatch(configuration: Configuration, reached: readonly Reached[], min = 0): number {
+  const incoming = majorityMatch(configuration.incoming, reached, min);
   return configuration.outgoing.length === 0
     ? incoming
-    : Math.min(incoming, majorityMatch(configuration.outgoing, reached, least));
+    : Math.min(incoming, majorityMatch(configuration.outgoing, reached, min));
 }
 
 /**
@@ -49,11 +49,11 @@ export function majority(count: number): number {
 }
 
 // Finds the highest value that a majority has reached. For a few members, counting is faster than sorting.
-function majorityMatch(positions: readonly number[], reached: readonly Reached[], least: number): number {
+function majorityMatch(positions: readonly number[], reached: readonly Reached[], min: number): number {
   const count = positions.length;
   if (count === 0) return Infinity;
   const needed = majority(count);
-  let best = least;
+  let best = min;
   for (let i = 0; i < count; i++) {
     const { match } = reached[positions[i]];
     if (match <= best) continue;

@@ -10,7 +10,7 @@ import { hasCommittedInTerm } from "./commit.ts";
 import { isSingleton } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
-import { type Handled, refuse, saying, silently } from "./handled.ts";
+import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import type { ReadIndexResponse } from "./message.ts";
 import type { Candidate, Follower, Leader, Node, PreCandidate, ReadAck, ReadRequest, Reads } from "./node.ts";
 import type { Effect } from "./outbox.ts";
@@ -20,12 +20,12 @@ import { send } from "./send.ts";
 
 /** Handles a read request on the leader. */
 export function stepReadIndex(leader: Leader, request: ReadRequest): Handled {
-  if (isSingleton(leader.configuration)) return saying(leader, answer(leader, request, leader.commit));
+  if (isSingleton(leader.configuration)) return withEffect(leader, answer(leader, request, leader.commit));
   const after = draftLeader(leader);
   // The commit index may be stale until the leader commits an entry in its term (§8), so defer the read.
   if (!hasCommittedInTerm(leader)) {
     after.heldReads = [...leader.heldReads, request];
-    return silently(after);
+    return noEffects(after);
   }
   const replication = new Replication(after);
   serve(after, request, replication);
@@ -39,18 +39,21 @@ export function forwardReadIndex(follower: Follower, request: ReadRequest): Hand
   if (!own && request.term !== 0) return refuse(follower, { type: "TermOnForwarded" });
   const from = own ? follower.id : request.from;
   const to = follower.lead.value;
-  return saying(follower, send(follower, { type: "ForwardedReadIndex", from, to, term: 0, context: request.context }));
+  return withEffect(
+    follower,
+    send(follower, { type: "ForwardedReadIndex", from, to, term: 0, context: request.context }),
+  );
 }
 
 /** Rejects a local read, or drops a forwarded one, because no leader is known. */
 export function dropReadIndex(node: Follower | PreCandidate | Candidate, request: ReadRequest): Handled {
-  if (request.type === "ForwardedReadIndex") return silently(node);
-  return saying(node, { type: "Rejected", ticket: O.some(request.ticket), reason: "NoLeader" });
+  if (request.type === "ForwardedReadIndex") return noEffects(node);
+  return withEffect(node, { type: "Rejected", ticket: O.some(request.ticket), reason: "NoLeader" });
 }
 
 /** Passes the leader's response to a forwarded read on to the host. */
 export function stepReadIndexResponse(follower: Follower, { context, index }: ReadIndexResponse): Handled {
-  return saying(follower, { type: "ForwardedReadReady", context, index });
+  return withEffect(follower, { type: "ForwardedReadReady", context, index });
 }
 
 /** Resumes deferred reads once the leader has committed an entry in its term. */
@@ -81,7 +84,7 @@ export function confirmReads(
   const count = Math.max(quorumPosition(leader, acks) - confirmed, 0);
   if (!(Number.isInteger(position) && position >= 0) || count > pending.length) return false;
   leader.own.reads = { confirmed: confirmed + count, pending: pending.slice(count), acks };
-  for (const { index, request } of pending.slice(0, count)) replication.say(answer(leader, request, index));
+  for (const { index, request } of pending.slice(0, count)) replication.emit(answer(leader, request, index));
   return true;
 }
 
@@ -99,7 +102,7 @@ function serve(leader: DraftLeader, request: ReadRequest, replication: Replicati
       return;
     }
     case "leaseBased": // trusts the last quorum check, which may be out of date (thesis §6.4.1)
-      replication.say(answer(leader, request, leader.commit));
+      replication.emit(answer(leader, request, leader.commit));
       return;
   }
 }

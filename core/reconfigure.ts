@@ -9,7 +9,7 @@ import { committedIndex } from "./commit.ts";
 import { changeConfiguration, type Changed } from "./conf_change.ts";
 import { isLearner, isVoter, positionOf } from "./configuration.ts";
 import { draft, draftLeader } from "./draft.ts";
-import { fault, type Handled, silently } from "./handled.ts";
+import { fault, type Handled, noEffects } from "./handled.ts";
 import type { ApplyConfChange } from "./message.ts";
 import type { Leader, Node } from "./node.ts";
 import { newMemberProgress, type Progress } from "./progress.ts";
@@ -24,7 +24,7 @@ export function stepApplyConfChange(node: Node, message: ApplyConfChange): Handl
   if (node.role === "leader") return reconfigureLeader(node, changed.right);
   const after = draft(node);
   after.configuration = changed.right.configuration;
-  return silently(after);
+  return noEffects(after);
 }
 
 function reconfigureLeader(leader: Leader, changed: Changed): Handled {
@@ -35,9 +35,9 @@ function reconfigureLeader(leader: Leader, changed: Changed): Handled {
   if (positionOf(configuration, leader.id) < 0 || isLearner(configuration, leader.id)) {
     // "The leader steps down once it has committed the Cnew log entry" (§6). Without `stepDownOnRemoval`, it keeps
     // leading but no longer counts towards the quorum.
-    return silently(leader.options.stepDownOnRemoval ? becomeFollower(after, leader.term, O.none) : after);
+    return noEffects(leader.options.stepDownOnRemoval ? becomeFollower(after, leader.term, O.none) : after);
   }
-  if (configuration.voters.length === 0) return silently(after);
+  if (configuration.voters.length === 0) return noEffects(after);
   // A smaller quorum may commit more entries. New members are probed now instead of at the next proposal.
   after.commit = committedIndex(after, after.own.progress);
   const replication = new Replication(after);
@@ -46,7 +46,7 @@ function reconfigureLeader(leader: Leader, changed: Changed): Handled {
   if (O.isSome(transfer) && !isVoter(configuration, transfer.value.transferee)) {
     after.own.transfer = O.none;
     const aborted = abortedTransfer(leader, "TransfereeUnknown");
-    if (O.isSome(aborted)) replication.say(aborted.value);
+    if (O.isSome(aborted)) replication.emit(aborted.value);
   }
   return replication.handled();
 }

@@ -24,20 +24,20 @@ import {
 export class Replication {
   readonly #leader: DraftLeader;
   readonly #effects: Effect[] = [];
-  #objection: RefusedReason | null = null;
+  #refusal: RefusedReason | null = null;
 
   constructor(leader: DraftLeader) {
     this.#leader = leader;
   }
 
   /** Whether there are no effects and no refusal. */
-  get isSilent(): boolean {
-    return this.#effects.length === 0 && this.#objection === null;
+  get isEmpty(): boolean {
+    return this.#effects.length === 0 && this.#refusal === null;
   }
 
   /** The handler's result. */
   handled(): Handled {
-    return this.#objection === null ? [this.#leader, this.#effects] : refuse(this.#leader, this.#objection);
+    return this.#refusal === null ? [this.#leader, this.#effects] : refuse(this.#leader, this.#refusal);
   }
 
   /** Sends each peer its missing entries. With `evenIfEmpty`, up-to-date peers receive the commit index. */
@@ -48,7 +48,7 @@ export class Replication {
     for (let i = 0; i < members.length; i++) {
       if (members[i] === id) continue;
       const known = progress[i];
-      if (known === before && this.#sameTo(i, sent)) continue;
+      if (known === before && this.#repeatAppend(i, sent)) continue;
       if (!this.appendTo(i, evenIfEmpty)) continue;
       before = known;
       sent = i;
@@ -56,7 +56,7 @@ export class Replication {
   }
 
   // Reuses the last `Append`, which went to the peer at `sent`, for a peer with identical progress.
-  #sameTo(position: number, sent: number): boolean {
+  #repeatAppend(position: number, sent: number): boolean {
     const last = this.#effects[this.#effects.length - 1];
     if (last.type !== "Send" || last.message.type !== "Append") return false;
     const { from, term, prev, entries, commit } = last.message;
@@ -99,13 +99,13 @@ export class Replication {
   }
 
   /** Adds an effect after those collected so far. */
-  say(effect: Effect): void {
+  emit(effect: Effect): void {
     this.#effects.push(effect);
   }
 
   #send(message: PeerMessage): void {
-    if (message.to === this.#leader.id) this.#objection = { type: "FromItself" };
-    this.say({ type: "Send", message });
+    if (message.to === this.#leader.id) this.#refusal = { type: "FromItself" };
+    this.emit({ type: "Send", message });
   }
 
   #snapshotTo(position: number, progress: Probe | Replicate): boolean {
@@ -114,11 +114,11 @@ export class Replication {
     const to = configuration.members[position];
     const snapshot = O.isSome(pendingSnapshot) ? pendingSnapshot : available;
     if (O.isNone(snapshot)) {
-      this.say({ type: "SnapshotWanted", to });
+      this.emit({ type: "SnapshotWanted", to });
       return false;
     }
     if (snapshot.value.index === 0) {
-      this.#objection = { type: "NothingToSend", to };
+      this.#refusal = { type: "NothingToSend", to };
       return false;
     }
     this.#send({ type: "InstallSnapshot", from, to, term, snapshot: snapshot.value });

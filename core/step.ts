@@ -4,19 +4,19 @@
  * @module
  */
 import { stepCandidate } from "./candidate.ts";
-import { conclude } from "./changes.ts";
+import { deriveEffects } from "./changes.ts";
 import { stepCompact, stepSnapshotAvailable, stepSnapshotUnavailable } from "./compact.ts";
 import { stepApplied, stepPersisted } from "./durable.ts";
 import { stepFollower } from "./follower.ts";
 import { isWhole } from "./entry.ts";
-import { type Handled, refuse, silently } from "./handled.ts";
+import { type Handled, noEffects, refuse } from "./handled.ts";
 import { stepLeader } from "./leader.ts";
 import type { Message, PeerMessage } from "./message.ts";
 import type { Node } from "./node.ts";
 import type { Outbox } from "./outbox.ts";
 import { stepApplyConfChange } from "./reconfigure.ts";
 import type { RoleMessage } from "./role_message.ts";
-import { adoptTerm, answerStale, isLeased } from "./term.ts";
+import { adoptTerm, isLeased, stepStaleTerm } from "./term.ts";
 import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 
 /** The next node state and the effects for the host to execute. */
@@ -42,7 +42,7 @@ export type Step = readonly [node: Node, outbox: Outbox];
  */
 export function step(before: Node, message: Message): Step {
   const handled = dispatch(before, message);
-  conclude(before, message, handled);
+  deriveEffects(before, message, handled);
   return handled;
 }
 
@@ -108,9 +108,9 @@ function stepRole(node: Node, message: RoleMessage): Handled {
 }
 
 function stepOtherTerm(node: Node, message: PeerMessage): Handled {
-  if (message.term < node.term) return answerStale(node, message);
+  if (message.term < node.term) return stepStaleTerm(node, message);
   if (!isWhole(message.term + 1)) return refuse(node, { type: "NotAWholeNumber" });
-  if (isLeased(node, message)) return silently(node);
+  if (isLeased(node, message)) return noEffects(node);
   // Pre-vote requests and grants carry a future term, which the node must not adopt (thesis §9.6).
   if (message.type === "RequestPreVote") return stepRequestPreVote(node, message);
   if (message.type === "RequestPreVoteResponse" && message.granted) return stepRole(node, message);

@@ -8,22 +8,22 @@ import { idOrNone } from "./entry.ts";
 import type { PeerMessage } from "./message.ts";
 import { accepted } from "./append.ts";
 import type { Follower, Node } from "./node.ts";
-import { acknowledging, type Handled, silently } from "./handled.ts";
+import { ackWhenDurable, type Handled, noEffects } from "./handled.ts";
 import { becomeFollower } from "./roles.ts";
 
 /** Handles a message from an older term (§5.1). Most such messages are ignored. */
-export function answerStale(node: Node, message: PeerMessage): Handled {
+export function stepStaleTerm(node: Node, message: PeerMessage): Handled {
   if (message.type === "RequestPreVote") { // a pre-candidate never raises its term, so it must learn the current one
     const { id, term } = node;
-    return acknowledging(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });
+    return ackWhenDurable(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });
   }
   if (message.type === "Append" || message.type === "Heartbeat") {
     // With either option, peers may ignore this node's campaigns. Without this response, the leader would never learn
     // of the higher term, and this node could never rejoin.
     const { checkQuorum, preVote } = node.options;
-    if (checkQuorum || preVote) return acknowledging(node, accepted(node, message.from, 0));
+    if (checkQuorum || preVote) return ackWhenDurable(node, accepted(node, message.from, 0));
   }
-  return silently(node); // the sender will learn the term from the new leader
+  return noEffects(node); // the sender will learn the term from the new leader
 }
 
 /** Whether to ignore a vote request because the node recently heard from a leader (§6, thesis §4.2.3). */

@@ -4,9 +4,9 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import { isPromotable, ownCampaign, stepCampaign } from "./campaign.ts";
+import { defaultCampaign, isPromotable, stepCampaign } from "./campaign.ts";
 import { draft } from "./draft.ts";
-import { type Handled, quietly, refuse } from "./handled.ts";
+import { type Handled, refuse, volatileChange } from "./handled.ts";
 import type { Tick } from "./message.ts";
 import type { Candidate, Follower, PreCandidate } from "./node.ts";
 
@@ -23,9 +23,9 @@ export function tickElection(node: Follower | PreCandidate | Candidate, { random
     timeout = drawTimeout(node.options.electionTick, random);
     after.timeout = O.some(timeout);
   }
-  if (elapsed < timeout || !isPromotable(after)) return quietly(after);
+  if (elapsed < timeout || !isPromotable(after)) return volatileChange(after);
   after.electionElapsed = 0;
-  return stepCampaign(after, ownCampaign(after));
+  return stepCampaign(after, defaultCampaign(after));
 }
 
 /** A timeout in ticks, from `electionTick` to twice that, exclusive; `random` is in [0, 1). */

@@ -8,7 +8,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { isLearner, positionOf } from "./configuration.ts";
 import { draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
-import { type Handled, refuse, saying, silently } from "./handled.ts";
+import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import type { ForwardedTransferLeader, Ticket, TransferLeader } from "./message.ts";
 import type { Candidate, Follower, Leader, Node, PreCandidate } from "./node.ts";
 import type { Effect, Rejected, RejectReason } from "./outbox.ts";
@@ -29,17 +29,17 @@ export function stepTransferLeader(leader: Leader, request: Request): Handled {
   const after = draftLeader(leader);
   const replication = new Replication(after);
   const replaced = abortedTransfer(leader, "TransferReplaced");
-  if (O.isSome(replaced)) replication.say(replaced.value);
+  if (O.isSome(replaced)) replication.emit(replaced.value);
   if (transferee === leader.id) {
     after.own.transfer = O.none;
     const refusal = rejection(request, "AlreadyLeader");
-    if (O.isSome(refusal)) replication.say(refusal.value);
+    if (O.isSome(refusal)) replication.emit(refusal.value);
     return replication.handled();
   }
   // The election timer doubles as the transfer's timeout.
   after.electionElapsed = 0;
   after.own.transfer = O.some({ transferee, ticket: ticketOf(request) });
-  if (leader.own.progress[position].match === leader.log.lastIndex) replication.say(timeoutNow(leader, transferee));
+  if (leader.own.progress[position].match === leader.log.lastIndex) replication.emit(timeoutNow(leader, transferee));
   else replication.appendTo(position, true);
   return replication.handled();
 }
@@ -52,7 +52,7 @@ export function forwardTransferLeader(follower: Follower, request: Request): Han
   }
   const { id: from, term } = follower;
   const to = follower.lead.value;
-  return saying(
+  return withEffect(
     follower,
     send(follower, { type: "ForwardedTransferLeader", from, to, term, transferee: request.transferee }),
   );
@@ -76,7 +76,7 @@ export function timeoutNow(leader: Leader, to: NodeId): Effect {
 
 function reject(node: Node, request: Request, reason: RejectReason): Handled {
   const refusal = rejection(request, reason);
-  return O.isNone(refusal) ? silently(node) : saying(node, refusal.value);
+  return O.isNone(refusal) ? noEffects(node) : withEffect(node, refusal.value);
 }
 
 function rejection(request: Request, reason: RejectReason): Option<Rejected> {

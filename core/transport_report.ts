@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { knowing } from "./append_response.ts";
+import { withProgress } from "./append_response.ts";
 import { positionOf } from "./configuration.ts";
-import { type Handled, silently } from "./handled.ts";
+import { type Handled, noEffects } from "./handled.ts";
 import type { SnapshotStatus, Unreachable } from "./message.ts";
 import type { Leader } from "./node.ts";
 import { becomeProbe } from "./progress.ts";
@@ -14,15 +14,15 @@ import { becomeProbe } from "./progress.ts";
 export function stepSnapshotStatus(leader: Leader, message: SnapshotStatus): Handled {
   const position = positionOf(leader.configuration, message.peer);
   const progress = leader.own.progress[position];
-  if (position < 0 || progress.state !== "snapshot") return silently(leader);
+  if (position < 0 || progress.state !== "snapshot") return noEffects(leader);
   // In both cases, pause until the peer acknowledges the snapshot or responds to a heartbeat.
   const probe = becomeProbe(message.arrived ? progress : { ...progress, pendingSnapshot: 0 });
-  return silently(knowing(leader, position, { ...probe, paused: true }));
+  return noEffects(withProgress(leader, position, { ...probe, paused: true }));
 }
 
 /** Returns an unreachable peer to probing, because pipelined entries were probably lost. */
 export function stepUnreachable(leader: Leader, message: Unreachable): Handled {
   const position = positionOf(leader.configuration, message.peer);
-  if (position < 0 || leader.own.progress[position].state !== "replicate") return silently(leader);
-  return silently(knowing(leader, position, becomeProbe(leader.own.progress[position])));
+  if (position < 0 || leader.own.progress[position].state !== "replicate") return noEffects(leader);
+  return noEffects(withProgress(leader, position, becomeProbe(leader.own.progress[position])));
 }

@@ -10,8 +10,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type Configuration, positionOf } from "./configuration.ts";
 import { draft } from "./draft.ts";
 import { idOrNone, type NodeId, sameId } from "./entry.ts";
-import { acknowledging, type Handled, refuse } from "./handled.ts";
-import { followedBy } from "./lists.ts";
+import { ackWhenDurable, type Handled, refuse } from "./handled.ts";
+import { appended } from "./lists.ts";
 import type { RequestPreVote, RequestVote } from "./message.ts";
 import type { Node, Votes } from "./node.ts";
 import { voteResult } from "./quorum.ts";
@@ -44,7 +44,7 @@ function respond(
 ): Handled {
   const term = granted ? request.term : node.term;
   if (term === 0) return refuse(node, { type: "TermMissing" });
-  return acknowledging(node, { type, from: node.id, to: request.from, term, granted });
+  return ackWhenDurable(node, { type, from: node.id, to: request.from, term, granted });
 }
 
 /** Records the vote for the sender of `request` and restarts the election timer, or says why not. */
@@ -71,7 +71,7 @@ export function checkVote(node: Node, request: RequestVote | RequestPreVote): Ei
 /** Adds an answer to `votes`. Only the first one of each voter counts. */
 export function recordVote(votes: Votes, from: NodeId, granted: boolean): Votes {
   for (let i = 0; i < votes.length; i++) if (votes[i].from === from) return votes;
-  return followedBy(votes, { from, granted });
+  return appended(votes, { from, granted });
 }
 
 /** Whether the votes decide the election: a majority, or one that can no longer be reached (§5.2, §6). */
