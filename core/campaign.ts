@@ -5,16 +5,18 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "./configuration.ts";
-import { isConfChange } from "./entry.ts";
+import { type Entry, isConfChange, type NodeId } from "./entry.ts";
 import { type Handled, noEffects, persistThen } from "./handled.ts";
+import type { PeerMessage } from "./message.ts";
 import type { Candidate, Follower, Node, PreCandidate } from "./node.ts";
-import type { Effect, Persist } from "./outbox.ts";
 import { becomeCandidate, becomePreCandidate } from "./roles.ts";
 import { send } from "./send.ts";
 
-/** What a campaign begins with. */
+/** How a campaign starts: with a pre-vote, with an election, or with an election requested by the leader. */
 export type CampaignKind = "preVote" | "election" | "transfer";
 
 /** Why a node does not campaign. */
@@ -24,75 +26,87 @@ export type WhyNot =
   | { readonly type: "SnapshotPending"; readonly index: number }
   | { readonly type: "UnappliedConfChange"; readonly index: number };
 
-/** Campaigns if it may: for an election timeout, a request of the host, or a leader that hands over. */
+/** Starts a campaign if the node is eligible, and otherwise does nothing. */
 export function stepCampaign(node: Node, kind: CampaignKind): Handled {
-  const begun = campaign(node, kind);
-  return E.isRight(begun) ? requestVotes(begun.right, kind) : noEffects(node);
+  return pipe(
+    campaign(node, kind),
+    E.match(
+      () => noEffects(node),
+      (candidate) => candidate.role === "preCandidate" ? requestPreVotes(candidate) : requestVotes(candidate, kind),
+    ),
+  );
 }
 
-/** How a campaign begins that nobody else has asked for. */
+/** The kind of campaign to start when no leadership transfer is involved. */
 export function defaultCampaign(node: Node): CampaignKind {
   return node.options.preVote ? "preVote" : "election";
 }
 
-/** Makes a (pre-)candidate of `node`, or says why not. */
+/** Turns `node` into a candidate or pre-candidate, or returns the reason why it is not eligible. */
 export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCandidate | Candidate> {
-  const checked = electable(node);
-  if (E.isLeft(checked)) return checked;
-  return E.right(kind === "preVote" ? becomePreCandidate(checked.right) : becomeCandidate(checked.right));
+  return pipe(
+    checkEligible(node),
+    E.map((eligible) => kind === "preVote" ? becomePreCandidate(eligible) : becomeCandidate(eligible)),
+  );
 }
 
-function electable(node: Node): Either<WhyNot, Follower | PreCandidate | Candidate> {
-  if (node.role === "leader") return E.left({ type: "AlreadyLeader" });
-  if (!isVoter(node.configuration, node.id)) return E.left({ type: "NotAVoter" });
-  if (O.isSome(node.pendingSnapshot)) {
-    return E.left({ type: "SnapshotPending", index: node.pendingSnapshot.value.index });
-  }
-  const change = unappliedConfChange(node);
-  return change === 0 ? E.right(node) : E.left({ type: "UnappliedConfChange", index: change });
-}
-
-/** Whether `node` could become leader. */
+/** Whether `node` is a voter with no snapshot waiting to be written. */
 export function isPromotable(node: Node): boolean {
   return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);
 }
 
 /**
- * A campaign begins: every voter is asked, in the order of the ids. The own vote counts once it is durable, and nobody is
- * asked for one before: a vote is for a term and a log, and if a crash takes those away after the question was sent, the
- * answer may elect a log that it was not given to (thesis §3.8). A pre-vote binds nobody, so that it may be asked at once.
+ * Votes for the candidate itself and requests the other votes, once its term and log are durable. If requests left
+ * earlier, a crash could lose the log that the votes were granted for, and they could elect a shorter one (thesis §3.8).
  */
-export function requestVotes(node: PreCandidate | Candidate, kind: CampaignKind): Handled {
-  const { id: from, configuration, log: { last } } = node;
-  const { members } = configuration;
+export function requestVotes(candidate: Candidate, kind: CampaignKind): Handled {
+  const { id: from, term, log: { last }, configuration } = candidate;
   const transfer = kind === "transfer";
-  const votes = isVoter(configuration, from);
-  if (node.role === "preCandidate") {
-    const term = node.term + 1;
-    const asked: Effect[] = [];
-    if (votes) asked.push(persistThen(node, { type: "RequestPreVoteResponse", from, to: from, term, granted: true }));
-    for (const to of members) {
-      if (to === from || !isVoter(configuration, to)) continue;
-      asked.push(send(node, { type: "RequestPreVote", from, to, term, last, transfer }));
-    }
-    return [node, asked];
-  }
-  const { term } = node;
-  const waiting: Persist["then"][number][] = [];
-  if (votes) waiting.push({ type: "RequestVoteResponse", from, to: from, term, granted: true });
-  for (const to of members) {
-    if (to === from || !isVoter(configuration, to)) continue;
-    waiting.push({ type: "RequestVote", from, to, term, last, transfer });
-  }
-  const persist = persistThen(node, null);
-  for (const report of persist.then) waiting.push(report); // the node's own report stays the last
-  persist.then = waiting;
-  return [node, [persist]];
+  // A node can be removed between its pre-vote and its election.
+  const ownVote: PeerMessage[] = isVoter(configuration, from)
+    ? [{ type: "RequestVoteResponse", from, to: from, term, granted: true }]
+    : [];
+  const requests = otherVoters(candidate).map((to): PeerMessage => ({
+    type: "RequestVote",
+    from,
+    to,
+    term,
+    last,
+    transfer,
+  }));
+  const persist = persistThen(candidate, null);
+  return [candidate, [{ ...persist, then: [...ownVote, ...requests, ...persist.then] }]];
 }
 
-// A committed change that is not applied yet may have made another majority than the one this node knows of (§6).
-function unappliedConfChange({ log, applied, commit }: Node): number {
-  const entries = log.slice(applied + 1, commit);
-  for (let i = 0; i < entries.length; i++) if (isConfChange(entries[i])) return entries[i].index;
-  return 0;
+/** A pre-vote is not binding, so its requests need not wait for the disk. */
+function requestPreVotes(candidate: PreCandidate): Handled {
+  const { id: from, log: { last } } = candidate;
+  const term = candidate.term + 1;
+  return [candidate, [
+    persistThen(candidate, { type: "RequestPreVoteResponse", from, to: from, term, granted: true }),
+    ...otherVoters(candidate).map((to) =>
+      send(candidate, { type: "RequestPreVote", from, to, term, last, transfer: false })
+    ),
+  ]];
+}
+
+function otherVoters({ id, configuration }: Node): readonly NodeId[] {
+  return configuration.members.filter((member) => member !== id && isVoter(configuration, member));
+}
+
+function checkEligible(node: Node): Either<WhyNot, Follower | PreCandidate | Candidate> {
+  if (node.role === "leader") return E.left({ type: "AlreadyLeader" });
+  if (!isVoter(node.configuration, node.id)) return E.left({ type: "NotAVoter" });
+  if (O.isSome(node.pendingSnapshot)) {
+    return E.left({ type: "SnapshotPending", index: node.pendingSnapshot.value.index });
+  }
+  return pipe(
+    unappliedConfChange(node),
+    O.matchW(() => E.right(node), ({ index }) => E.left<WhyNot>({ type: "UnappliedConfChange", index })),
+  );
+}
+
+// With a committed but unapplied change, the node would count votes against an outdated quorum (§6).
+function unappliedConfChange({ log, applied, commit }: Node): Option<Entry> {
+  return O.fromNullable(log.slice(applied + 1, commit).find(isConfChange));
 }

@@ -3,10 +3,10 @@
  *
  * @module
  */
+import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, requestVotes, stepCampaign } from "./campaign.ts";
-import { draftAs } from "./draft.ts";
 import { idOrNone } from "./entry.ts";
 import { type Handled, noEffects, refuse } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
@@ -28,7 +28,7 @@ export function stepCandidate(candidate: PreCandidate | Candidate, message: Role
     case "RequestVoteResponse": // pre-vote responses can arrive during the election, and vice versa
       return candidate.role === "candidate" ? countVote(candidate, message) : noEffects(candidate);
     case "RequestPreVoteResponse":
-      return candidate.role === "preCandidate" ? countPreVote(candidate, message) : noEffects(candidate);
+      return candidate.role === "preCandidate" ? countVote(candidate, message) : noEffects(candidate);
     case "Append": // "If AppendEntries RPC received from new leader: convert to follower" (Figure 2)
       return stepAppend(concede(candidate, message), message);
     case "Heartbeat":
@@ -61,27 +61,28 @@ export function stepCandidate(candidate: PreCandidate | Candidate, message: Role
   }
 }
 
-function countVote(candidate: Candidate, message: RequestVoteResponse): Handled {
-  const votes = recordVote(candidate.own, message.from, message.granted);
-  const result = tally(votes, candidate.configuration);
-  if (O.isNone(result)) return noEffects(draftAs("candidate", candidate, votes));
-  return result.value === "won" ? lead(candidate) : giveUp(candidate);
+function countVote(
+  candidate: PreCandidate | Candidate,
+  { from, granted }: RequestVoteResponse | RequestPreVoteResponse,
+): Handled {
+  const votes = recordVote(candidate.own, from, granted);
+  return pipe(
+    tally(votes, candidate.configuration),
+    O.match(
+      () => noEffects({ ...candidate, own: votes }),
+      (outcome) => outcome === "won" ? win(candidate) : lose(candidate),
+    ),
+  );
 }
 
-function countPreVote(candidate: PreCandidate, message: RequestPreVoteResponse): Handled {
-  const votes = recordVote(candidate.own, message.from, message.granted);
-  const result = tally(votes, candidate.configuration);
-  if (O.isNone(result)) return noEffects(draftAs("preCandidate", candidate, votes));
-  return result.value === "won" ? requestVotes(becomeCandidate(candidate), "election") : giveUp(candidate);
-}
-
-// The candidate may have been removed from the configuration during the election.
-function lead(candidate: Candidate): Handled {
+function win(candidate: PreCandidate | Candidate): Handled {
+  if (candidate.role === "preCandidate") return requestVotes(becomeCandidate(candidate), "election");
+  // The candidate may have been removed from the configuration during the election.
   if (positionOf(candidate.configuration, candidate.id) < 0) return refuse(candidate, { type: "NotAMember" });
   return appendNoop(becomeLeader(candidate));
 }
 
-function giveUp(candidate: PreCandidate | Candidate): Handled {
+function lose(candidate: PreCandidate | Candidate): Handled {
   return noEffects(becomeFollower(candidate, candidate.term, O.none));
 }
 

@@ -6,7 +6,6 @@
 import * as O from "fp-ts/lib/Option.js";
 import { stepAppend } from "./append.ts";
 import { defaultCampaign, stepCampaign } from "./campaign.ts";
-import { draftAs } from "./draft.ts";
 import { type Handled, noEffects } from "./handled.ts";
 import { stepHeartbeat } from "./heartbeat.ts";
 import { stepInstallSnapshot } from "./install_snapshot.ts";
@@ -61,7 +60,5 @@ export function stepFollower(follower: Follower, message: RoleMessage): Handled 
 // lease-based reads, because an early vote would break the lease.
 function forgetLeader(follower: Follower): Handled {
   if (follower.options.readOnlyOption === "leaseBased" || O.isNone(follower.lead)) return noEffects(follower);
-  const after = draftAs("follower", follower, null);
-  after.lead = O.none;
-  return noEffects(after);
+  return noEffects({ ...follower, lead: O.none });
 }

@@ -96,8 +96,8 @@ export function dropPropose(node: Follower | PreCandidate | Candidate, request: 
 }
 
 /** Appends a new leader's no-op entry. Committing it also commits all earlier entries (§5.4.2, §8). */
-export function appendNoop(leader: DraftLeader): Handled {
-  return appendProposals(leader, NOOP).handled();
+export function appendNoop(leader: Leader): Handled {
+  return appendProposals(draftLeader(leader), NOOP).handled();
 }
 
 /** Proposes leaving a joint configuration with `autoLeave`, once that configuration is applied (§6). */
