@@ -105,7 +105,7 @@ export function options(settings: Partial<Options> = {}): Either<OptionsError, O
     if (!isSize(all[option])) return invalid(option, "a non-negative integer or Infinity");
   }
   if (all.maxInflightBytes < all.maxSizePerMsg) {
-    return invalid("maxInflightBytes", `at min maxSizePerMsg (${all.maxSizePerMsg})`);
+    return invalid("maxInflightBytes", `at least maxSizePerMsg (${all.maxSizePerMsg})`);
   }
   if (all.readOnlyOption === "leaseBased" && !all.checkQuorum) {
     return invalid("readOnlyOption", "safe unless checkQuorum is enabled");
