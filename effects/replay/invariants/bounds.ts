@@ -1,5 +1,5 @@
 /**
- * What a node may hold at most: every queue has an end.
+ * Checks that a node's logs, queues and windows stay bounded.
  *
  * @module
  */
@@ -8,17 +8,17 @@ import type { Common, Leader, Node } from "../../../core/node.ts";
 import type { Status } from "../../runtime/node/raft_node.ts";
 import { type Check, type Stepped, violated } from "../check.ts";
 
-/** How much is too much. What is not given is not limited. */
+/** Upper limits for a node's queues. An omitted limit is not checked. */
 export interface Bounds {
-  /** Entries in the log, behind its snapshot. */
+  /** The maximum number of log entries after the snapshot. */
   readonly logLength?: number;
-  /** Entries that are committed and not yet applied. */
+  /** The maximum number of committed but unapplied entries. */
   readonly unapplied?: number;
-  /** Entries that are not committed. */
+  /** The maximum number of uncommitted entries. */
   readonly uncommitted?: number;
-  /** Reads that wait in a node. */
+  /** The maximum number of pending reads. */
   readonly reads?: number;
-  /** Requests that wait for their answer in the shell of a node. */
+  /** The maximum number of client requests awaiting a reply. */
   readonly waiting?: number;
 }
 
@@ -29,72 +29,75 @@ export function queuesEnd(bounds: Bounds = {}): Check {
   const { logLength = Infinity, unapplied = Infinity, uncommitted = Infinity, reads = Infinity } = bounds;
   return {
     name: NAME,
-    started: (_host, node) => judge(node),
+    started: (_host, node) => verify(node),
     stepped(step) {
       const { before, after, message } = step;
-      if (message.type === "Compact") judgeCompaction(step, message.index);
+      if (message.type === "Compact") checkCompaction(step, message.index);
       if (after === before) return;
-      if (after.log !== before.log || after.commit !== before.commit) judge(after);
-      if (after.heldReads !== before.heldReads) judgeReads(after);
-      if (after.role === "leader" && after.own !== before.own) judgeLeader(after, step);
+      if (after.log !== before.log || after.commit !== before.commit) verify(after);
+      if (after.heldReads !== before.heldReads) checkReads(after);
+      if (after.role === "leader" && after.own !== before.own) checkLeader(after, step);
     },
   };
 
-  function judge(node: Node): void {
+  function verify(node: Node): void {
     const { log, commit, applied } = node;
     limit(node, "entries in its log", log.length, logLength);
     limit(node, "committed entries to apply", toApply(commit, applied, log.snapshot.index), unapplied);
-    limit(node, "entries that are not committed", log.last.index - commit, uncommitted);
+    limit(node, "uncommitted entries", log.last.index - commit, uncommitted);
   }
 
-  function judgeCompaction({ host, after: { log }, outbox }: Stepped, index: number): void {
+  function checkCompaction({ host, after: { log }, outbox }: Stepped, index: number): void {
     if (log.snapshot.index >= index || outbox.some(({ type }) => type === "Fault")) return;
-    violated(NAME, `${host.id} was told to forget its log up to ${index} and has it from ${log.first} on`);
+    violated(
+      NAME,
+      `node ${host.id} was asked to compact up to index ${index}, but its log still starts at ${log.first}`,
+    );
   }
 
-  function judgeReads(node: Node): void {
+  function checkReads(node: Node): void {
     const pending = node.role === "leader" ? node.own.reads.pending.length : 0;
     limit(node, "reads", node.heldReads.length + pending, reads);
   }
 
-  function judgeLeader(leader: Leader, { before }: Stepped): void {
+  function checkLeader(leader: Leader, { before }: Stepped): void {
     const { own, options } = leader;
     const old = before.role === "leader" ? before.own : null;
-    if (old === null || own.reads !== old.reads) judgeReads(leader);
-    // One proposal may go beyond the limit, and no other may follow it.
+    if (old === null || own.reads !== old.reads) checkReads(leader);
+    // A single proposal may exceed the limit, but no further proposal may be accepted after it.
     if (old !== null && old.uncommittedSize > 0 && own.uncommittedSize > old.uncommittedSize) {
       limit(leader, "bytes of proposals", own.uncommittedSize, options.maxUncommittedSize);
     }
     if (old !== null && own.progress === old.progress) return;
     for (const progress of own.progress) {
-      if (progress.state === "replicate") judgeWindow(leader, progress.inflights);
+      if (progress.state === "replicate") checkWindow(leader, progress.inflights);
     }
   }
 }
 
-/** What the shell of a node says of itself is within `bounds`. */
+/** Throws a `Violation` if a running node's status exceeds `bounds`. */
 export function judgeStatus(status: Status, bounds: Bounds): void {
-  limit(status, "requests that wait", status.waiting, bounds.waiting ?? Infinity);
+  limit(status, "pending requests", status.waiting, bounds.waiting ?? Infinity);
   limit(status, "entries in its log", status.last - status.first + 1, bounds.logLength ?? Infinity);
   const { applied, commit, first } = status;
   limit(status, "committed entries to apply", toApply(commit, applied, first - 1), bounds.unapplied ?? Infinity);
 }
 
-// What a snapshot stands for is not applied entry by entry, and none of it is held.
+// Entries covered by a snapshot are not held in memory or applied individually.
 function toApply(commit: number, applied: number, snapshot: number): number {
   return commit - Math.max(applied, snapshot);
 }
 
-function judgeWindow(leader: Leader, { count, bytes, front, back }: Inflights): void {
+function checkWindow(leader: Leader, { count, bytes, front, back }: Inflights): void {
   const { maxInflightMsgs, maxInflightBytes } = leader.options;
-  limit(leader, "messages under way to a peer", count, maxInflightMsgs);
-  // The last message may go beyond the limit. Where it is not at hand, the window was judged when it was added.
+  limit(leader, "messages in flight to a peer", count, maxInflightMsgs);
+  // The last message may exceed the limit. If it is not at the head of a list, it was checked when it was added.
   const last = back ?? (count === 1 ? front : null);
   if (last !== null && count > 1 && bytes - last.bytes >= maxInflightBytes) {
-    violated(NAME, `${leader.id} has sent more to a peer that already had ${bytes - last.bytes} bytes under way`);
+    violated(NAME, `node ${leader.id} sent more to a peer that already had ${bytes - last.bytes} bytes in flight`);
   }
 }
 
-function limit({ id }: Pick<Common, "id">, what: string, amount: number, most: number): void {
-  if (amount > most) violated(NAME, `${id} holds ${amount} ${what}, and at most ${most} are allowed`);
+function limit({ id }: Pick<Common, "id">, what: string, amount: number, max: number): void {
+  if (amount > max) violated(NAME, `node ${id} holds ${amount} ${what}; the limit is ${max}`);
 }

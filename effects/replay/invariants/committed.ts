@@ -1,5 +1,5 @@
 /**
- * What the whole cluster has ever committed, as an observer who sees every node knows it.
+ * Tracks every entry that any node of the cluster has committed.
  *
  * @module
  */
@@ -7,11 +7,11 @@ import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Stepped } from "../check.ts";
 
-/** What is known to be committed, whoever keeps it. */
+/** A read-only view of the committed entries. */
 export interface Commits {
   /** The highest commit index that any node has ever had. */
   readonly highest: number;
-  /** What is committed at `index`, if anybody knows, and the term of the first node that knew. */
+  /** The committed entry at `index`, if observed, and the term in which it was first seen committed. */
   at(index: number): { readonly entry: Entry | EntryId; readonly term: number } | undefined;
 }
 
@@ -19,11 +19,11 @@ export interface Commits {
 export interface Committed {
   /** The entry. */
   readonly entry: Entry;
-  /** The term of the first node that knew; of the leader that has counted it, unless the node has just started. */
+  /** The term of the first node seen to commit it: the leader, unless the commit was read from disk at startup. */
   readonly term: number;
 }
 
-/** The committed entries, by index. Several checks may learn the same things together. */
+/** The committed entries by index. Several checks can share one instance. */
 export class CommittedEntries implements Commits {
   readonly #byIndex = new Map<number, Committed>();
   #highest = 0;
@@ -33,17 +33,17 @@ export class CommittedEntries implements Commits {
     return this.#highest;
   }
 
-  /** Takes what a node that starts knows to be committed: it was committed at some time before. */
+  /** Records the entries that a starting node already has committed. */
   learnStart(node: Node): void {
     this.#add(node, node.log.snapshot.index);
   }
 
-  /** Learns from a step. The first node that knows of a commit is the leader that has counted it. */
+  /** Records the entries that a step commits. */
   learn({ before, after }: Stepped): void {
     if (after.commit !== before.commit) this.#add(after, Math.max(before.commit, after.log.snapshot.index));
   }
 
-  /** What is committed at `index`, if anybody knows. */
+  /** The committed entry at `index`, if observed. */
   at(index: number): Committed | undefined {
     return this.#byIndex.get(index);
   }

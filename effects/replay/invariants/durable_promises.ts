@@ -1,7 +1,7 @@
 /**
- * What a node has promised holds after a crash (§5.2, thesis §3.8): a vote is never given again in its term, and what was
- * acknowledged to a leader is still there. Promises are what has left the node, so a promise that is made before it is
- * durable shows at the next crash; and at any time, in what a crash would leave behind.
+ * Checks that votes and acknowledged entries survive a crash (§5.2, thesis §3.8). A promise is a vote or
+ * acknowledgement that a node has sent. One that was sent before it was durable is detected at the next restart or disk
+ * audit.
  *
  * @module
  */
@@ -15,11 +15,11 @@ import { CommittedEntries } from "./committed.ts";
 import { describeEntry, position } from "./entries.ts";
 import { holds } from "./logs.ts";
 
-/** What a node has promised last; what came before is part of it. */
+/** A node's latest promises, which subsume its earlier ones. */
 interface Promised {
-  /** Whom it has voted for, and when; itself if it has asked for votes. */
+  /** Its latest vote. Requesting votes implies a vote for itself. */
   vote: { readonly term: number; readonly candidate: NodeId };
-  /** The highest index that it has acknowledged, and the term of the leader that was told. */
+  /** The highest index that it acknowledged, and the term of that acknowledgement. */
   ack: EntryId;
 }
 
@@ -33,10 +33,10 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
   const logs = new Map<number, Log>();
   return {
     name,
-    released: (message) => hear(message),
+    released: (message) => record(message),
     started({ id }, node) {
       committed.learnStart(node);
-      judge(id, node, node.log);
+      verify(id, node, node.log);
     },
     stepped(step) {
       const { before, after, message, host } = step;
@@ -44,27 +44,27 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
       if (after.role === "leader" && (after.log !== before.log || before.role !== "leader")) {
         logs.set(after.term, after.log);
       }
-      // What a node tells itself does not pass the network: it is heard when it arrives.
-      if ("from" in message && message.from === host.id) hear(message);
+      // Self-addressed messages bypass the network, so record them on delivery.
+      if ("from" in message && message.from === host.id) record(message);
     },
     wiped: ({ id }) => void promises.delete(id),
-    audited: ({ hardState, log }, { id }) => judge(id, O.isSome(hardState) ? hardState.value : NOTHING, log),
+    audited: ({ hardState, log }, { id }) => verify(id, O.isSome(hardState) ? hardState.value : NOTHING, log),
   };
 
-  function hear(message: PeerMessage): void {
+  function record(message: PeerMessage): void {
     switch (message.type) {
       case "RequestVoteResponse":
         if (message.granted) vote(message.from, message.term, message.to);
         break;
-      case "RequestVote": // nobody is asked before the vote for oneself is durable
-      case "Append": // and nobody leads before
+      case "RequestVote": // campaigning and leading both imply a durable vote for itself
+      case "Append":
       case "Heartbeat":
         vote(message.from, message.term, message.from);
         break;
       case "AppendResponse":
         if (O.isNone(message.hint)) acknowledge(message.from, message);
         break;
-      default: // nothing else vouches for anything durable
+      default: // other messages promise nothing
     }
   }
 
@@ -84,21 +84,23 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
     if (term > known.ack.term || (term === known.ack.term && index > known.ack.index)) known.ack = { index, term };
   }
 
-  function judge(id: NodeId, hard: Pick<HardState, "term" | "vote">, log: Log): void {
+  function verify(id: NodeId, hard: Pick<HardState, "term" | "vote">, log: Log): void {
     const known = promises.get(id);
     if (known === undefined) return;
     const { ack, vote: { term, candidate } } = known;
-    if (hard.term < ack.term) violated(name, `${id} has acknowledged in term ${ack.term} and is in ${hard.term} again`);
-    if (hard.term < term) violated(name, `${id} has voted in term ${term} and is in term ${hard.term} again`);
-    if (hard.term === term && !(O.isSome(hard.vote) && hard.vote.value === candidate)) {
-      const now = O.isSome(hard.vote) ? `for ${hard.vote.value}` : "for nobody";
-      violated(name, `${id} has voted for ${candidate} in term ${term} and has now voted ${now}`);
+    if (hard.term < ack.term) {
+      violated(name, `node ${id} acknowledged entries in term ${ack.term}, but recovered with term ${hard.term}`);
     }
-    judgeLog(id, ack, log, hard.term === ack.term ? logs.get(ack.term) : undefined);
+    if (hard.term < term) violated(name, `node ${id} voted in term ${term}, but recovered with term ${hard.term}`);
+    if (hard.term === term && !(O.isSome(hard.vote) && hard.vote.value === candidate)) {
+      const now = O.isSome(hard.vote) ? `a vote for node ${hard.vote.value}` : "no vote";
+      violated(name, `node ${id} voted for node ${candidate} in term ${term}, but recovered with ${now}`);
+    }
+    checkLog(id, ack, log, hard.term === ack.term ? logs.get(ack.term) : undefined);
   }
 
-  // A leader of a later term may have replaced what it acknowledged, but not what was committed by then.
-  function judgeLog(id: NodeId, ack: EntryId, log: Log, leaders: Log | undefined): void {
+  // A later leader may overwrite acknowledged entries, unless they were committed.
+  function checkLog(id: NodeId, ack: EntryId, log: Log, leaders: Log | undefined): void {
     for (let index = log.first; index <= ack.index; index++) {
       const known = committed.at(index);
       const isCommitted = known !== undefined && known.term <= ack.term;
@@ -110,7 +112,7 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
         : `it has ${describeEntry(log.at(index))}`;
       violated(
         name,
-        `${id} has acknowledged ${describeEntry(entry)} to the leader of term ${ack.term}, and now ${has}`,
+        `node ${id} acknowledged entry ${describeEntry(entry)} in term ${ack.term}, but after recovery ${has}`,
       );
     }
   }

@@ -1,5 +1,5 @@
 /**
- * Elections (§5.2).
+ * Election invariants (§5.2).
  *
  * @module
  */
@@ -18,7 +18,7 @@ export function electionSafety(): Check {
     name,
     stepped({ host, before, after }) {
       if (after.role !== "leader" || (before.role === "leader" && before.term === after.term)) return;
-      // A node that crashes and is elected again in its term is another leader: it may have lost what it has sent.
+      // A node that is re-elected in the same term after a crash counts as a second leader: it may have lost entries.
       const leader = `node ${host.id} (start ${host.incarnation})`;
       const other = leaders.get(after.term);
       if (other === undefined) leaders.set(after.term, leader);
@@ -30,7 +30,7 @@ export function electionSafety(): Check {
 /** The name of {@linkcode oneVotePerTerm}. */
 export const ONE_VOTE = "A node votes once in a term";
 
-/** A vote never changes within a term (§5.2), and no node tells two candidates of one term that they have it. */
+/** A vote never changes within a term, and no node grants its vote to two candidates in one term (§5.2). */
 export function oneVotePerTerm(): Check {
   const name = ONE_VOTE;
   const granted = new Map<string, number>();
@@ -40,14 +40,16 @@ export function oneVotePerTerm(): Check {
       if (before.vote === after.vote || before.term !== after.term || O.isNone(before.vote)) return;
       if (sameId(before.vote, after.vote)) return;
       const now = O.isSome(after.vote) ? String(after.vote.value) : "nobody";
-      violated(name, `in term ${after.term} the vote of ${host.id} went from ${before.vote.value} to ${now}`);
+      violated(name, `in term ${after.term}, node ${host.id} changed its vote from ${before.vote.value} to ${now}`);
     },
     released(message) {
       if (message.type !== "RequestVoteResponse" || !message.granted) return;
       const { from, to, term } = message;
       const first = granted.get(`${from} ${term}`);
       if (first === undefined) granted.set(`${from} ${term}`, to);
-      else if (first !== to) violated(name, `in term ${term}, ${from} has voted for ${first} and for ${to}`);
+      else if (first !== to) {
+        violated(name, `in term ${term}, node ${from} voted for both node ${first} and node ${to}`);
+      }
     },
   };
 }

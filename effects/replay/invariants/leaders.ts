@@ -1,6 +1,5 @@
 /**
- * What holds of leaders: they only append (§5.3), they have everything that is committed (§5.4), and they count only
- * entries of their own term (§5.4.2).
+ * Leader invariants: append-only logs (§5.3), Leader Completeness (§5.4) and the commit rule (§5.4.2).
  *
  * @module
  */
@@ -20,7 +19,7 @@ export function leaderAppendOnly(): Check {
       if (before.log === after.log || before.role !== "leader" || after.role !== "leader") return;
       const { log } = before;
       if (after.log.last.index < log.last.index) {
-        violated(name, `leader ${host.id} has deleted the end of its log, from ${position(after.log.last)}`);
+        violated(name, `leader ${host.id} truncated its log after ${position(after.log.last)}`);
       }
       for (const entry of after.log.written) {
         if (entry.index > log.last.index) break;
@@ -41,7 +40,7 @@ export function leaderCompleteness(committed: CommittedEntries = new CommittedEn
     started: (_host, node) => committed.learnStart(node),
     stepped(step, { hosts }) {
       const { before, after } = step;
-      // An election is judged by all that was committed in earlier terms, a commit by all leaders of later ones.
+      // Check a new leader against earlier commits, and a new commit against the leaders of later terms.
       if (after.role === "leader" && before.role !== "leader") demandCommits(after, committed, 0);
       if (after.commit === before.commit) return;
       committed.learn(step);
@@ -55,7 +54,7 @@ export function leaderCompleteness(committed: CommittedEntries = new CommittedEn
   };
 }
 
-/** The leader of a term has all that was `committed` behind `from` in earlier terms. */
+/** Asserts that a leader has every entry after index `from` that was committed in an earlier term. */
 export function demandCommits({ log, term }: Pick<Node, "log" | "term">, committed: Commits, from: number): void {
   for (let index = Math.max(from, log.snapshot.index) + 1; index <= committed.highest; index++) {
     const known = committed.at(index);
@@ -74,7 +73,12 @@ export function leadersCountTheirOwnTerm(): Check {
       if (after.commit === before.commit || after.role !== "leader") return;
       const { id, term, commit, log } = after;
       if (log.termAt(commit) !== term) {
-        violated(name, `${id} leads term ${term} and counts ${position({ index: commit, term: log.termAt(commit) })}`);
+        violated(
+          name,
+          `node ${id}, the leader of term ${term}, committed entry ${commit}/${
+            log.termAt(commit)
+          } by counting replicas`,
+        );
       }
     },
   };
@@ -87,7 +91,7 @@ export function oneChangeAtATime(): Check {
     name,
     stepped({ before, after }) {
       if (after.log === before.log || after.role !== "leader") return;
-      // Only an election and a new change can make more of them.
+      // Only an election or a newly appended change can increase the count.
       if (before.role === "leader" && !after.log.written.some(isConfChange)) return;
       const { applied, id, log } = after;
       const pending: string[] = [];
@@ -95,7 +99,7 @@ export function oneChangeAtATime(): Check {
         const entry = log.at(index);
         if (isConfChange(entry)) pending.push(describeEntry(entry));
       }
-      if (pending.length > 1) violated(name, `leader ${id} has not applied ${pending.join(" and ")}`);
+      if (pending.length > 1) violated(name, `leader ${id} has several unapplied changes: ${pending.join(" and ")}`);
     },
   };
 }
@@ -112,7 +116,7 @@ export function matchesOnlyGrow(): Check {
         const known = before.own.progress[i].match;
         if (match >= known) return;
         const member = after.configuration.members[i];
-        violated(name, `leader ${host.id} knew that ${member} holds ${known} and now takes it to hold ${match}`);
+        violated(name, `leader ${host.id} lowered the match index of node ${member} from ${known} to ${match}`);
       });
     },
   };

@@ -1,5 +1,5 @@
 /**
- * What can be said of logs as they are, without their history: whole logs are compared here.
+ * Stateless comparisons of whole logs and nodes.
  *
  * @module
  */
@@ -8,10 +8,7 @@ import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import { agrees, isSameEntry } from "./entries.ts";
 
-/**
- * Log Matching (§5.3): the first index at which two logs differ although they have the same term there or further on; 0 if
- * there is none.
- */
+/** Log Matching (§5.3): the first index at which two logs differ although their terms match there or later, or 0. */
 export function firstMismatch(a: Log, b: Log): number {
   let agreed = Math.min(a.last.index, b.last.index);
   const from = Math.max(a.first, b.first);
@@ -20,7 +17,7 @@ export function firstMismatch(a: Log, b: Log): number {
   return 0;
 }
 
-/** Leader Append-Only (§5.3): the first index whose entry in `before` is another one, or none, in `after`; 0 if all stayed. */
+/** Leader Append-Only (§5.3): the first index of `before` that is overwritten or missing in `after`, or 0. */
 export function firstReplaced(before: Log, after: Log): number {
   for (let index = Math.max(before.first, after.first); index <= before.last.index; index++) {
     if (index > after.last.index || !isSameEntry(before.at(index), after.at(index))) return index;
@@ -33,14 +30,14 @@ export function isAppendOnly(before: Log, after: Log): boolean {
   return after.last.index >= before.last.index && firstReplaced(before, after) === 0;
 }
 
-/** Whether the log has `entry`, or stands behind a snapshot that covers it. */
+/** Whether the log contains `entry` or its snapshot covers it. */
 export function holds(log: Log, entry: Entry | EntryId): boolean {
   const { index, term } = entry;
   if (index <= log.snapshot.index) return index < log.snapshot.index || term === log.snapshot.term;
   return index <= log.last.index && agrees(log.at(index), entry);
 }
 
-/** State Machine Safety (§5.4.3): the first index that both nodes take to be committed, with different entries; 0 if none. */
+/** State Machine Safety (§5.4.3): the first index at which two nodes committed different entries, or 0. */
 export function firstConflict(a: Node, b: Node): number {
   const to = Math.min(a.commit, b.commit, a.log.last.index, b.log.last.index);
   for (let index = Math.max(a.log.first, b.log.first); index <= to; index++) {
@@ -50,8 +47,8 @@ export function firstConflict(a: Node, b: Node): number {
 }
 
 /**
- * Leader Completeness (§5.4): the first index that `other`, in no later term, knows to be committed and `leader` does not
- * have; 0 if there is none.
+ * Leader Completeness (§5.4): the first index that `other` has committed and `leader` lacks. Returns 0 if there is
+ * none, or if `other` is in a later term.
  */
 export function firstMissing(leader: Node, other: Node): number {
   if (other.term > leader.term) return 0;

@@ -1,5 +1,5 @@
 /**
- * What a running node never takes back.
+ * Monotonicity invariants: terms, indexes and committed entries never regress.
  *
  * @module
  */
@@ -12,20 +12,20 @@ import { agrees, describeEntry, position } from "./entries.ts";
 /** The name of {@linkcode nothingGoesBack}. */
 export const NOTHING_GOES_BACK = "Term, commit and applied never go back";
 
-/** Term, commit index and applied index of a running node never go back (Figure 2: "increases monotonically"). */
+/** A running node's term, commit index and applied index never decrease (Figure 2). */
 export function nothingGoesBack(): Check {
   const name = NOTHING_GOES_BACK;
   return {
     name,
     stepped({ host, before, after }) {
       if (after.term < before.term) back(host, "term", before.term, after.term);
-      if (after.commit < before.commit) back(host, "commit", before.commit, after.commit);
-      if (after.applied < before.applied) back(host, "applied", before.applied, after.applied);
+      if (after.commit < before.commit) back(host, "commit index", before.commit, after.commit);
+      if (after.applied < before.applied) back(host, "applied index", before.applied, after.applied);
     },
   };
 
   function back({ id }: HostView, what: string, from: number, to: number): void {
-    violated(name, `the ${what} of ${id} went from ${from} back to ${to}`);
+    violated(name, `the ${what} of node ${id} decreased from ${from} to ${to}`);
   }
 }
 
@@ -37,7 +37,10 @@ export function onlyDurableIsApplied(): Check {
     stepped({ before, after }) {
       const { id, applied, commit, stable } = after;
       if (after === before || (applied <= commit && applied <= stable)) return;
-      violated(name, `${id} has applied ${applied}; ${commit} is committed, and ${stable} durable`);
+      violated(
+        name,
+        `node ${id} applied index ${applied}, but its commit index is ${commit} and its last durable index is ${stable}`,
+      );
     },
   };
 }
@@ -45,51 +48,53 @@ export function onlyDurableIsApplied(): Check {
 /** The name of {@linkcode committedStays}. */
 export const COMMITTED_STAYS = "What is committed stays";
 
-/** What any node has known to be committed stays at its place in every log that claims to hold it (§5.3). */
+/** A committed entry is never replaced or removed in the committed part of any log (§5.3). */
 export function committedStays(committed: CommittedEntries = new CommittedEntries()): Check {
   return {
     name: COMMITTED_STAYS,
     started(host, node) {
       committed.learnStart(node);
-      judge(host, node.log, node.log.first, node.commit);
+      verify(host, node.log, node.log.first, node.commit);
     },
     stepped(step) {
       const { host, before, after } = step;
       const { log, commit } = after;
       if (commit !== before.commit) {
         committed.learn(step);
-        judge(host, log, Math.max(before.commit + 1, log.first), commit);
+        verify(host, log, Math.max(before.commit + 1, log.first), commit);
       }
       if (log === before.log) return;
-      if (log.last.index < commit) lacks(host, log.last.index + 1, "nothing", committed);
+      if (log.last.index < commit) reportMismatch(host, log.last.index + 1, "nothing", committed);
       for (const entry of log.written) if (entry.index <= commit) demandCommitted(host, entry, committed);
-      if (log.snapshot !== before.log.snapshot) judgeSnapshot(host, log);
+      if (log.snapshot !== before.log.snapshot) checkSnapshot(host, log);
     },
   };
 
-  function judge(host: HostView, log: Log, from: number, to: number): void {
+  function verify(host: HostView, log: Log, from: number, to: number): void {
     for (let index = from; index <= to; index++) {
-      if (index > log.last.index) lacks(host, index, "nothing", committed);
+      if (index > log.last.index) reportMismatch(host, index, "nothing", committed);
       demandCommitted(host, log.at(index), committed);
     }
   }
 
-  function judgeSnapshot(host: HostView, { snapshot }: Log): void {
+  function checkSnapshot(host: HostView, { snapshot }: Log): void {
     const known = committed.at(snapshot.index);
     if (known !== undefined && known.entry.term !== snapshot.term) {
-      lacks(host, snapshot.index, `a snapshot of ${position(snapshot)}`, committed);
+      reportMismatch(host, snapshot.index, `a snapshot of ${position(snapshot)}`, committed);
     }
   }
 }
 
-/** The node has, or commits, what is `committed` at this index, and nothing else. */
+/** Asserts that `entry` equals the entry already committed at its index. */
 export function demandCommitted(node: Pick<HostView, "id">, entry: Entry | EntryId, committed: Commits): void {
   const known = committed.at(entry.index);
-  if (known === undefined || !agrees(entry, known.entry)) lacks(node, entry.index, describeEntry(entry), committed);
+  if (known === undefined || !agrees(entry, known.entry)) {
+    reportMismatch(node, entry.index, describeEntry(entry), committed);
+  }
 }
 
-function lacks({ id }: Pick<HostView, "id">, index: number, has: string, committed: Commits): never {
+function reportMismatch({ id }: Pick<HostView, "id">, index: number, has: string, committed: Commits): never {
   const known = committed.at(index);
   const entry = known === undefined ? "unknown" : describeEntry(known.entry);
-  return violated(COMMITTED_STAYS, `at ${index}, ${id} has ${has}; committed is ${entry}`);
+  return violated(COMMITTED_STAYS, `node ${id} has ${has} at index ${index}, but the committed entry is ${entry}`);
 }

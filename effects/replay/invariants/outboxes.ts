@@ -1,5 +1,5 @@
 /**
- * What must hold of each outbox.
+ * Invariants on the effects of a single step.
  *
  * @module
  */
@@ -14,17 +14,17 @@ export function everyRoleChangeIsExplained(): Check {
     name,
     stepped({ host, before, after, outbox }) {
       const changed = before.role !== after.role || before.term !== after.term || !sameId(before.lead, after.lead);
-      let said = 0;
-      for (let i = 0; i < outbox.length; i++) if (outbox[i].type === "RoleChanged") said++;
-      if (said === (changed ? 1 : 0)) return;
+      let emitted = 0;
+      for (let i = 0; i < outbox.length; i++) if (outbox[i].type === "RoleChanged") emitted++;
+      if (emitted === (changed ? 1 : 0)) return;
       const what = `${before.role} of term ${before.term} to ${after.role} of term ${after.term}`;
-      violated(name, `${host.id} went from ${what} and said so ${said} times`);
+      violated(name, `node ${host.id} went from ${what} and emitted RoleChanged ${emitted} times`);
     },
   };
 }
 
 /**
- * The same by its earlier name.
+ * The former name of {@linkcode everyRoleChangeIsExplained}.
  *
  * @deprecated Use {@linkcode everyRoleChangeIsExplained}.
  */
@@ -44,7 +44,10 @@ export function acknowledgementsAreVerified(): Check {
         if (effect.type !== "Persist") continue;
         for (const then of effect.then) {
           if (then.type !== "AppendResponse" || O.isSome(then.hint) || then.index <= verified) continue;
-          violated(name, `${host.id} acknowledges ${then.index} where ${verified} is verified`);
+          violated(
+            name,
+            `node ${host.id} acknowledged index ${then.index}, but the Append verified its log only up to ${verified}`,
+          );
         }
       }
     },
@@ -60,7 +63,7 @@ export function nobodyObjects(): Check {
       for (let i = 0; i < outbox.length; i++) {
         const effect = outbox[i];
         if (effect.type !== "Refused" && effect.type !== "Fault") continue;
-        violated(name, `${host.id} says ${effect.type} ${JSON.stringify(effect.reason)}`);
+        violated(name, `node ${host.id} returned ${effect.type} ${JSON.stringify(effect.reason)}`);
       }
     },
   };

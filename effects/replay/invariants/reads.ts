@@ -1,13 +1,11 @@
 /**
- * Linearizable reads (§8, thesis §6.4).
+ * Checks that reads are linearizable (§8, thesis §6.4).
  *
- * A client that was told of a write was told so by a node that knew it to be committed. So a read that is asked later
- * has to see everything up to the highest commit index that any node, wherever it is and whether it still runs, had when
- * the read was asked. That is what is checked of `readOnlyOption` "safe": the index that a read is answered with is at
- * least that one, and at most what is committed when the answer is given.
+ * A write is acknowledged only after some node commits it. A read index must therefore be at least the highest commit
+ * index of any node when the read was requested, and at most the highest when it completes.
  *
- * "leaseBased" makes the same promise only while the clocks of all nodes run at about the same speed, and a schedule may
- * stop any clock. There, an answer is held against what the asked node itself knew to be committed.
+ * Lease-based reads guarantee this only if clocks advance at similar rates, and a test may stop any clock. For them,
+ * the lower bound is the requesting node's own commit index.
  *
  * @module
  */
@@ -18,21 +16,21 @@ import type { Node } from "../../../core/node.ts";
 import { type Check, type HostView, type Stepped, violated } from "../check.ts";
 import { CommittedEntries } from "./committed.ts";
 
-/** What may be decided of the check. */
+/** Options for {@linkcode readsAreLinearizable}. */
 export interface ReadOptions {
   /**
-   * Whether answers of a leader whose configuration has a single voter are judged. The reducer answers them at once, and
-   * whoever uses it has to know when they cannot be relied on.
+   * Whether to check reads in single-voter configurations, which the reducer serves without confirmation and which can
+   * be stale. Default: false.
    */
   readonly loneVoters?: boolean;
-  /** What is committed, shared with other checks. */
+  /** A commit tracker to share with other checks. Default: a new one. */
   readonly committed?: CommittedEntries;
 }
 
 /** The name of {@linkcode readsAreLinearizable}. */
 export const LINEARIZABLE_READS = "Reads are linearizable";
 
-/** A read sees everything that was committed when it was asked. */
+/** A read sees every entry that was committed when the read was requested. */
 export function readsAreLinearizable(
   { loneVoters = false, committed = new CommittedEntries() }: ReadOptions = {},
 ): Check {
@@ -47,10 +45,10 @@ export function readsAreLinearizable(
       committed.learn(step);
       for (let i = 0; i < outbox.length; i++) {
         const effect = outbox[i];
-        if (effect.type === "ReadReady") judge(step.after, byTicket(host, effect.ticket), effect.index);
-        else if (effect.type === "ForwardedReadReady") judge(step.after, byContext(effect.context), effect.index);
+        if (effect.type === "ReadReady") verify(step.after, byTicket(host, effect.ticket), effect.index);
+        else if (effect.type === "ForwardedReadReady") verify(step.after, byContext(effect.context), effect.index);
         else if (effect.type === "Send" && effect.message.type === "ReadIndexResponse") {
-          judge(step.after, byContext(effect.message.context), effect.message.index);
+          verify(step.after, byContext(effect.message.context), effect.message.index);
         }
       }
     },
@@ -62,19 +60,22 @@ export function readsAreLinearizable(
     floors.set(byContext(context), floor);
   }
 
-  function judge(by: Node, read: string, index: number): void {
+  function verify(by: Node, read: string, index: number): void {
     if (!loneVoters && by.role === "leader" && isSingleton(by.configuration)) floors.set(read, 0);
     const floor = floors.get(read);
-    if (floor === undefined) return violated(name, `${by.id} answers the read of ${read}, which nobody has asked`);
+    if (floor === undefined) return violated(name, `node ${by.id} served a read that was never requested: ${read}`);
     demandFreshRead(by.id, index, floor);
-    if (index > committed.highest) violated(name, `${by.id} answers a read with ${index}, which is not committed`);
+    if (index > committed.highest) violated(name, `node ${by.id} served a read at uncommitted index ${index}`);
   }
 }
 
-/** The node `id` answers a read with at least the index that was committed when the read was asked. */
+/** Asserts that a read index is at least `floor`, the commit index when the read was requested. */
 export function demandFreshRead(id: NodeId, index: number, floor: number): void {
   if (index >= floor) return;
-  violated(LINEARIZABLE_READS, `${id} answers with ${index} a read that was asked when ${floor} was committed`);
+  violated(
+    LINEARIZABLE_READS,
+    `node ${id} served a read at index ${index}, but index ${floor} was committed before the request`,
+  );
 }
 
 function byTicket({ id, incarnation }: HostView, ticket: number): string {

@@ -1,5 +1,5 @@
 /**
- * What is handed over to state machines (§5.3, §5.4.3).
+ * Checks the entries and snapshots that nodes pass to their state machines (§5.3, §5.4.3).
  *
  * @module
  */
@@ -15,30 +15,30 @@ import { describeEntry, isSameEntry, position } from "./entries.ts";
 export function stateMachineSafety(): Check {
   const name = "State Machine Safety";
   const applied = new Map<number, Entry>();
-  const handed = new Map<NodeId, number>();
+  const lastApplied = new Map<NodeId, number>();
   return {
     name,
     started(host, node, outbox) {
-      handed.set(host.id, node.applied);
-      judge(host, outbox);
+      lastApplied.set(host.id, node.applied);
+      verify(host, outbox);
     },
-    stepped: ({ host, outbox }) => judge(host, outbox),
+    stepped: ({ host, outbox }) => verify(host, outbox),
   };
 
-  function judge(host: HostView, outbox: Outbox): void {
+  function verify(host: HostView, outbox: Outbox): void {
     for (let i = 0; i < outbox.length; i++) {
       const effect = outbox[i];
-      if (effect.type === "Apply") handOver(host, effect.entries);
+      if (effect.type === "Apply") checkApply(host, effect.entries);
       else if (effect.type === "RestoreSnapshot") restore(host, effect.snapshot);
     }
   }
 
-  function handOver(host: HostView, entries: readonly Entry[]): void {
-    if (entries.length === 0) violated(name, `${host.id} hands over nothing`);
-    let last = handed.get(host.id);
+  function checkApply(host: HostView, entries: readonly Entry[]): void {
+    if (entries.length === 0) violated(name, `node ${host.id} emitted an Apply without entries`);
+    let last = lastApplied.get(host.id);
     for (const entry of entries) {
       if (last !== undefined && entry.index !== last + 1) {
-        violated(name, `${host.id} hands over ${entry.index} where ${last + 1} is next`);
+        violated(name, `node ${host.id} applied index ${entry.index}, expected ${last + 1}`);
       }
       last = entry.index;
       const first = applied.get(entry.index);
@@ -46,24 +46,26 @@ export function stateMachineSafety(): Check {
       else if (!isSameEntry(first, entry)) {
         violated(
           name,
-          `${host.id} applies ${describeEntry(entry)}, and another one has applied ${describeEntry(first)}`,
+          `node ${host.id} applied ${describeEntry(entry)}, but another node applied ${describeEntry(first)}`,
         );
       }
     }
-    if (last !== undefined) handed.set(host.id, last);
+    if (last !== undefined) lastApplied.set(host.id, last);
   }
 
   function restore(host: HostView, { index, term }: EntryId): void {
-    const last = handed.get(host.id) ?? 0;
-    if (index <= last) violated(name, `${host.id} goes from ${last} back to a snapshot at ${index}`);
+    const last = lastApplied.get(host.id) ?? 0;
+    if (index <= last) {
+      violated(name, `node ${host.id} restored a snapshot at index ${index} after applying index ${last}`);
+    }
     const first = applied.get(index);
     if (first !== undefined && first.term !== term) {
       const snapshot = position({ index, term });
       violated(
         name,
-        `${host.id} restores a snapshot at ${snapshot}, and another one has applied ${describeEntry(first)}`,
+        `node ${host.id} restored a snapshot at ${snapshot}, but another node applied ${describeEntry(first)}`,
       );
     }
-    handed.set(host.id, index);
+    lastApplied.set(host.id, index);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The invariants that compare a node before a step with the node after it, and remember nothing of earlier steps.
+ * The invariants that need only the node before and after one step.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import { acknowledgementsAreVerified, everyRoleChangeIsExplained, nobodyObjects 
 import { onlyVotersCampaign, votersAreLoyal, votersWait } from "./voters.ts";
 import { logsSayWhatTheyWrote, ownCommitsStay } from "./whole_logs.ts";
 
-/** Their `stepped` can be asked about any step of any run, in any order. */
+/** Checks whose `stepped` is stateless, so it can be called for steps of any run in any order. */
 export const STEP_CHECKS: readonly Check[] = [
   nobodyObjects(),
   nothingGoesBack(),

@@ -1,5 +1,5 @@
 /**
- * What holds of voters and candidates besides safety: without these rules a cluster is safe, and is disturbed.
+ * Election rules that protect availability. Breaking them causes needless elections but loses no data.
  *
  * @module
  */
@@ -16,7 +16,10 @@ export function votersWait(): Check {
     name,
     stepped({ host, message, after, outbox }) {
       if (message.type !== "RequestVote" || after.electionElapsed === 0 || !grants(message, outbox)) return;
-      violated(name, `${host.id} votes for ${message.from} and has waited for ${after.electionElapsed} ticks already`);
+      violated(
+        name,
+        `node ${host.id} voted for node ${message.from} without resetting its election timer (${after.electionElapsed} ticks)`,
+      );
     },
   };
 }
@@ -29,7 +32,10 @@ export function votersAreLoyal(): Check {
     stepped({ host, before, message, outbox }) {
       if (message.type !== "RequestVote" || message.term !== before.term) return;
       if (O.isNone(before.lead) || O.isSome(before.vote) || !grants(message, outbox)) return;
-      violated(name, `${host.id} follows ${before.lead.value} in term ${before.term} and votes for ${message.from}`);
+      violated(
+        name,
+        `node ${host.id} voted for node ${message.from} while following node ${before.lead.value} in term ${before.term}`,
+      );
     },
   };
 }
@@ -42,17 +48,17 @@ export function onlyVotersCampaign(): Check {
     stepped({ host, before, after }) {
       if (before.role === after.role || before.role !== "follower" || after.role === "follower") return;
       if (isVoter(after.configuration, host.id)) return;
-      violated(name, `${host.id} campaigns in term ${after.term} and is no voter`);
+      violated(name, `node ${host.id} campaigned in term ${after.term}, but is not a voter`);
     },
   };
 }
 
-/** Whether the outbox gives the vote away that was asked for. */
+/** Whether the outbox grants the requested vote. */
 function grants(request: RequestVote, outbox: Outbox): boolean {
   return outbox.some((effect) => grantsIn(request, effect));
 }
 
 function grantsIn({ from }: RequestVote, effect: Effect): boolean {
-  const said = effect.type === "Persist" ? effect.then : effect.type === "Send" ? [effect.message] : [];
-  return said.some((message) => message.type === "RequestVoteResponse" && message.granted && message.to === from);
+  const emitted = effect.type === "Persist" ? effect.then : effect.type === "Send" ? [effect.message] : [];
+  return emitted.some((message) => message.type === "RequestVoteResponse" && message.granted && message.to === from);
 }

@@ -1,6 +1,5 @@
 /**
- * Whole logs, compared entry by entry: for runs whose logs are short. The other invariants look only at what a log says was
- * written.
+ * Checks that compare whole logs entry by entry, for runs with short logs. The other checks trust `Log.written`.
  *
  * @module
  */
@@ -25,12 +24,12 @@ export function wholeLogsMatch(): Check {
   };
 }
 
-/** The logs of two nodes match. */
+/** Asserts Log Matching for two nodes. */
 export function demandMatch(id: NodeId, log: Log, otherId: NodeId, other: Log): void {
   const index = firstMismatch(log, other);
   if (index === 0) return;
   const entries = `${describeEntry(log.at(index))} and ${describeEntry(other.at(index))}`;
-  violated(WHOLE_LOGS_MATCH, `the logs of ${id} and ${otherId} agree further on and have ${entries}`);
+  violated(WHOLE_LOGS_MATCH, `the logs of nodes ${id} and ${otherId} match at a later index, but have ${entries}`);
 }
 
 /** A log changes only where it reports that it was written. */
@@ -44,21 +43,26 @@ export function logsSayWhatTheyWrote(): Check {
       const [written, last] = [log.written, log.last];
       const end = written.length > 0 ? written[written.length - 1] : log.length > 0 ? before.log.last : log.snapshot;
       if (end.index !== last.index || end.term !== last.term) {
-        violated(name, `the log of ${host.id} ends at ${position(last)}, and it was written to ${position(end)}`);
+        violated(
+          name,
+          `the log of node ${host.id} ends at ${position(last)}, but its last reported write ends at ${position(end)}`,
+        );
       }
       const kept = Math.min(before.log.last.index, written.length > 0 ? written[0].index - 1 : last.index);
       for (let index = Math.max(log.first, before.log.first); index <= kept; index++) {
         if (isSameEntry(before.log.at(index), log.at(index))) continue;
-        violated(name, `${host.id} had ${describeEntry(before.log.at(index))} and has ${describeEntry(log.at(index))}`);
+        violated(name, `node ${host.id} replaced ${describeEntry(before.log.at(index))} without reporting the write`);
       }
       for (const entry of written) {
-        if (log.at(entry.index) !== entry) violated(name, `${host.id} does not have ${describeEntry(entry)}`);
+        if (log.at(entry.index) !== entry) {
+          violated(name, `node ${host.id} reported writing ${describeEntry(entry)}, but lacks it`);
+        }
       }
     },
   };
 }
 
-/** What a node itself knows to be committed stays in its log: the part of `committedStays` that needs no memory. */
+/** A node never overwrites entries up to its own commit index. This is the stateless part of `committedStays`. */
 export function ownCommitsStay(): Check {
   return {
     name: COMMITTED_STAYS,
@@ -67,7 +71,7 @@ export function ownCommitsStay(): Check {
       const replaced = firstReplaced(before.log, after.log);
       const lost = after.log.last.index < before.commit ? after.log.last.index + 1 : 0;
       const index = replaced > 0 && replaced <= before.commit ? replaced : lost;
-      if (index > 0) violated(COMMITTED_STAYS, `${host.id} replaces or removes its committed entry ${index}`);
+      if (index > 0) violated(COMMITTED_STAYS, `node ${host.id} replaced or removed its committed entry ${index}`);
     },
   };
 }

@@ -1,5 +1,5 @@
 /**
- * What a host has to know of its state machine, whatever that computes: how far it is, and the configuration as of there.
+ * The part of a state machine that the host tracks: the applied index and the configuration at that index.
  *
  * @module
  */
@@ -10,25 +10,25 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type Entry, isConfChange } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 
-/** A state machine: how much it has applied, and the configuration as of there. */
+/** A state machine's position in the log. */
 export interface Machine {
   /** The last index that is applied. */
   readonly index: number;
-  /** The term of the entry there. */
+  /** The term of the last applied entry. */
   readonly term: number;
-  /** The configuration as of there. */
+  /** The configuration at `index`. */
   readonly configuration: ConfigurationIds;
 }
 
-/** What a state machine has still to do: apply an entry, or replace its state by that of a snapshot. */
+/** Pending state machine work: an entry to apply or a snapshot to restore. */
 export type Work = { readonly entry: Entry } | { readonly snapshot: Snapshot };
 
-/** The state machine of a snapshot. */
+/** The state machine's position after restoring a snapshot. */
 export function machineOf({ index, term, configuration }: Snapshot): Machine {
   return { index, term, configuration };
 }
 
-/** The machine after one more entry, and the configuration change that the node is to apply; an impossible one is vetoed. */
+/** Applies one entry. Also returns its configuration change, if any; an invalid change becomes `NO_CHANGE`. */
 export function advanced({ configuration }: Machine, entry: Entry): readonly [Machine, ConfChange | null] {
   const { index, term } = entry;
   if (!isConfChange(entry)) return [{ index, term, configuration }, null];
@@ -38,7 +38,7 @@ export function advanced({ configuration }: Machine, entry: Entry): readonly [Ma
   return [{ index, term, configuration: idsOf(changed.right.configuration) }, change.right];
 }
 
-/** The lists of a configuration, without what follows from them. */
+/** Strips the derived fields from a configuration. */
 export function idsOf(configuration: ConfigurationIds): ConfigurationIds {
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = configuration;
   return { voters, votersOutgoing, learners, learnersNext, autoLeave };

@@ -1,5 +1,5 @@
 /**
- * A disk in memory: what a node has made durable, as a value.
+ * An immutable in-memory disk.
  *
  * @module
  */
@@ -8,20 +8,20 @@ import { Log } from "../../../core/log.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 
-/** What survives a crash. */
+/** The state that survives a crash. */
 export interface DurableState {
   /** Null if nothing was ever written. */
   readonly hardState: HardState | null;
-  /** All of it is durable. */
+  /** The stored log. */
   readonly log: Log;
-  /** The last snapshot that was made here or received. */
+  /** The last snapshot that the node created or received. */
   readonly snapshot: Snapshot | null;
 }
 
-/** A disk on which nothing was written. */
+/** The disk of a new node. */
 export const EMPTY_DISK: DurableState = { hardState: null, log: Log.after(), snapshot: null };
 
-/** The disk when `persist` is durable: a snapshot replaces the log, entries replace whatever is at and behind the first. */
+/** The disk after a write. A snapshot replaces the log; entries overwrite the log from their first index on. */
 export function written(disk: DurableState, { hardState, entries, snapshot }: Persist): DurableState {
   const log = O.isSome(snapshot) ? disk.log.restore(snapshot.value) : disk.log;
   if (entries.length > 0 && entries[0].index > log.lastIndex + 1) {

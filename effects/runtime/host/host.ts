@@ -1,8 +1,8 @@
 /**
- * The contract for hosts (docs/core.md) as code. A host is a value; what happens to it makes the next one, and messages.
+ * A pure, in-memory host. Numbers in comments refer to the host contract in docs/reference/reducer.md.
  *
- * {@linkcode runHost} lets its disk and its state machine finish at once. Whoever wants them to take their time, to crash or
- * to be looked at in between, calls the functions behind it one by one.
+ * {@linkcode drainHost} finishes all writes and applies immediately. To model a slow disk or a crash between them, call
+ * {@linkcode flush} and {@linkcode apply} individually.
  *
  * @module
  */
@@ -17,30 +17,25 @@ import { advanced, type Machine, machineOf, type Work } from "./applied_state.ts
 
 /** A node with its disk and its state machine. */
 export interface Host {
-  /** The number of its node. */
+  /** The node's ID. */
   readonly id: NodeId;
-  /** Its node. */
+  /** The reducer state. */
   readonly node: Node;
-  /** What is durable. */
+  /** The durable state. */
   readonly disk: DurableState;
-  /** What was asked to be written and is not durable yet, oldest first. */
+  /** Writes that are not durable yet, oldest first. */
   readonly queue: readonly Persist[];
-  /** Its state machine. */
+  /** The state machine's position. */
   readonly machine: Machine;
-  /** What was committed and is not applied yet, oldest first. */
+  /** Entries and snapshots that are not applied yet, oldest first. */
   readonly pending: readonly Work[];
 }
 
-/** What a node says to its host alone: what became of requests, what it needs, and what is wrong. */
+/** An effect that only informs the host, such as a request's outcome or a fault. */
 export type Notice = Exclude<Effect, Persist | Send | Apply | RestoreSnapshot>;
 
-/** A host after something has happened to it, the messages that come of it, for peers or for its own node, and notices. */
+/** The next host, the messages to deliver to peers or to its own node, and any notices. */
 export type HostStep = readonly [after: Host, messages: readonly Message[], notices: readonly Notice[]];
-
-/** Steps the node and finishes all resulting disk and state machine work. The returned messages are for peers. */
-export function runHost(host: Host, message: Message): HostStep {
-  return drainHost(tell(host, message));
-}
 
 /** Continues a step until the node's own messages, its writes and its applies are all done. */
 export function drainHost(first: HostStep, reducer: typeof step = step): HostStep {
@@ -65,7 +60,7 @@ export function tell(host: Host, message: Message, reducer: typeof step = step):
   return runEffects({ ...host, node }, outbox);
 }
 
-/** Carries out an outbox, in order. */
+/** Executes an outbox in order. */
 export function runEffects(host: Host, outbox: Outbox): HostStep {
   let { queue, pending } = host;
   const messages: PeerMessage[] = [];
@@ -74,7 +69,7 @@ export function runEffects(host: Host, outbox: Outbox): HostStep {
     switch (effect.type) {
       case "Persist": // (2) its `then` waits until it is flushed
         queue = [...queue, effect];
-        if (O.isSome(effect.snapshot)) pending = []; // the snapshot stands for all of it
+        if (O.isSome(effect.snapshot)) pending = []; // the snapshot supersedes unapplied entries
         break;
       case "Send": // (3)
         messages.push(effect.message);
@@ -100,13 +95,13 @@ export function runEffects(host: Host, outbox: Outbox): HostStep {
   return [{ ...host, queue, pending }, messages, notices];
 }
 
-/** The oldest write becomes durable (2): only now its `then` is delivered, to peers and to the node itself. */
+/** Makes the oldest write durable, and only then releases its `then` messages (2). */
 export function flush(host: Host): HostStep {
   const [write, ...queue] = host.queue;
   return write === undefined ? [host, [], []] : [{ ...host, queue, disk: written(host.disk, write) }, write.then, []];
 }
 
-/** The state machine does the oldest `count` pieces of its work (4, 5); the messages tell the node. */
+/** Applies the oldest `count` entries or snapshots (4, 5), and returns the reports for the node. */
 export function apply(host: Host, count: number = host.pending.length): HostStep {
   let { machine } = host;
   const reports: Message[] = [];
@@ -126,7 +121,7 @@ export function apply(host: Host, count: number = host.pending.length): HostStep
   return [{ ...host, machine, pending: host.pending.slice(count) }, reports, []];
 }
 
-/** Whether a message is for another node than `id`. */
+/** Whether a message is addressed to a node other than `id`. */
 export function isForPeer(message: Message, id: NodeId): message is PeerMessage {
   return "to" in message && message.to !== id;
 }

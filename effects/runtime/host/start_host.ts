@@ -1,5 +1,5 @@
 /**
- * How a host starts, and how it makes room on its disk.
+ * Starting an in-memory host and compacting its log.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import type { DurableState } from "./durable_state.ts";
 import type { Host, HostStep } from "./host.ts";
 import type { Machine } from "./applied_state.ts";
 
-/** Starts a node from what a crash has left. What it wants done is not carried out yet. */
+/** Starts a node from its disk. The caller must execute the returned outbox. */
 export function startHost(
   settings: Settings,
   disk: DurableState,
@@ -37,21 +37,21 @@ export function startHost(
   ])(started);
 }
 
-/** How a snapshot is made. */
+/** Options for {@linkcode makeSnapshot}. */
 export interface SnapshotOptions {
-  /** The state of the state machine, or what is needed to find it. */
+  /** The state, or a reference to it. Default: empty. */
   readonly data?: Bytes;
-  /** So many entries before the snapshot stay in the log, for peers that are not far behind. */
+  /** The number of entries to retain before the snapshot, for slightly lagging peers. Default: 0. */
   readonly keep?: number;
 }
 
-/** The state machine makes a snapshot, the disk forgets the log up to there, and the node is told. */
+/** Snapshots the state machine and compacts the log on disk. Returns the messages that report this to the node. */
 export function makeSnapshot(host: Host, { data = NO_BYTES, keep = 0 }: SnapshotOptions = {}): HostStep {
   const { machine: { index, term, configuration }, disk } = host;
-  // A state machine that has still to take over the snapshot at the beginning of its log has nothing to offer.
+  // Skip if nothing is applied, or if a received snapshot has not been restored yet.
   if (index === 0 || index < disk.log.snapshot.index) return [host, [], []];
   const snapshot: Snapshot = { index, term, configuration, data };
-  const commit = disk.hardState === null ? 0 : disk.hardState.commit; // `start` would miss the entries up to there
+  const commit = disk.hardState === null ? 0 : disk.hardState.commit; // `start` rejects a log compacted beyond this
   const until = Math.min(index - keep, commit);
   const forgets = until > disk.log.snapshot.index;
   const log = forgets ? disk.log.compact(until) : disk.log;

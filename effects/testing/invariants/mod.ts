@@ -1,13 +1,13 @@
 /**
- * What must hold of every cluster while it runs: Figure 3 of the paper, and what a node promises besides. A check is told
- * of every step of every node, and throws a {@linkcode Violation} when it objects. In the steady state a step costs all
- * of them together about a microsecond, at any length of the log.
+ * Raft's invariants as checks: the properties of Figure 3, and further rules on durability, elections and reads. A
+ * check observes every step of every node and throws a {@linkcode Violation} when its invariant fails. In the steady
+ * state, all checks together cost about a microsecond per step, whatever the log's length.
  *
  * ```ts
  * import { assertThrows } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { bootstrap, DEFAULT_OPTIONS, step } from "../../../core/mod.ts";
- * import { nothingGoesBack, Violation } from "./mod.ts";
+ * import { bootstrap, DEFAULT_OPTIONS, step } from "@raftfold/raftfold/core";
+ * import { nothingGoesBack, Violation } from "@raftfold/raftfold/invariants";
  *
  * const check = nothingGoesBack();
  * const node = bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]);
@@ -18,7 +18,7 @@
  *   const cluster = { hosts: [host] };
  *   check.stepped?.({ host, before: node.right, message, after: candidate, outbox }, cluster);
  *   const back = { host, before: candidate, message, after: node.right, outbox };
- *   assertThrows(() => check.stepped?.(back, cluster), Violation, "the term of 1 went from 1 back to 0");
+ *   assertThrows(() => check.stepped?.(back, cluster), Violation, "the term of node 1 decreased from 1 to 0");
  * }
  * ```
  *

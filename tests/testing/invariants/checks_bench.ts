@@ -1,6 +1,6 @@
 /**
- * What the checks cost: five nodes replicate commands as fast as they can, once without checks and once with them. What
- * passes the network is copied, as it is when it is encoded and decoded.
+ * Measures the cost of the checks: five nodes replicate with and without them. Entries are copied in transit, as
+ * encoding and decoding would copy them.
  *
  * ```sh
  * deno run tests/testing/invariants/checks_bench.ts
@@ -107,7 +107,7 @@ function newNode(id: number): Node {
   return node.right;
 }
 
-/** The least that a run took, of several. */
+/** The fastest of five runs, in nanoseconds per step. */
 function best(make: () => readonly Check[]): number {
   return Math.min(...Array.from({ length: 5 }, () => run(make()).ns));
 }

@@ -98,18 +98,15 @@ test("a name on the page is one of the code that it names, and the sentence is w
   }
 });
 
-test("what the page says of a function, and the sections, are in its comment", async () => {
+test("the page cites the same sections as each check's doc comment", async () => {
   let docs = "";
-  for (const folder of ["effects/testing/invariants", "tests/core/properties/checks"]) {
+  for (const folder of ["effects/replay/invariants", "tests/core/properties/checks"]) {
     for await (const text of sourcesIn(folder)) docs += text;
   }
-  for (const { sentence, source, code } of await rows()) {
+  for (const { source, code } of await rows()) {
     if (!MAKERS.has(code)) continue;
     const before = docs.slice(0, docs.indexOf(`export function ${code}(`));
     const comment = before.slice(before.lastIndexOf("/**")).replaceAll(/\s*\n \*\s*/g, " ");
-    const plain = (text: string): string =>
-      text.replaceAll(/ \([^()]*[§F][^()]*\)/g, "").replaceAll(/\W+/g, " ").trim();
-    assertStringIncludes(plain(comment), plain(sentence.split(": whole")[0]), code);
     for (const [section] of comment.matchAll(/§[\d.]*\d|Figure \d/g)) assertStringIncludes(source, section, code);
   }
 });

@@ -1,5 +1,5 @@
 /**
- * Histories that were never run: what checks are shown, made by hand.
+ * Builds synthetic histories, including impossible ones, to test the checks themselves.
  *
  * @module
  */
@@ -27,10 +27,10 @@ import {
 } from "../../../core/mod.ts";
 import { type Check, type HostView, Violation } from "../../../effects/testing/invariants/mod.ts";
 
-/** What a node is besides a new one. */
+/** Fields that override those of a new node. */
 export type NodeParts = Partial<Omit<Follower, "role" | "own">>;
 
-/** A machine whose node a test puts in. */
+/** A host whose node the test sets directly. */
 class TestHost implements HostView {
   incarnation = 0;
   node: Node | null = null;
@@ -42,7 +42,7 @@ class TestHost implements HostView {
   }
 }
 
-/** A history of nodes 1 to 5, told to one check. */
+/** Feeds events of nodes 1 to 5 to one check. */
 export class History {
   readonly hosts: readonly TestHost[] = [1, 2, 3, 4, 5].map((id) => new TestHost(id));
 
@@ -65,13 +65,13 @@ export class History {
     return this;
   }
 
-  /** `message` leaves its node. */
+  /** Sends messages. */
   release(...messages: readonly PeerMessage[]): this {
     for (const message of messages) this.check.released?.(message, this.#host(message.from), this);
     return this;
   }
 
-  /** The machine of node `id` loses its power; or its disk. */
+  /** Crashes a node. Losing the disk also wipes it. */
   lose(id: number, what: "power" | "disk"): this {
     const host = this.#host(id);
     host.node = null;
@@ -80,7 +80,7 @@ export class History {
     return this;
   }
 
-  /** A crash of its machine would leave `node` behind. */
+  /** Audits a disk that holds this node's persistent state. */
   audit({ id, term, vote, commit, log }: Node): this {
     this.check.audited?.({ hardState: O.some({ term, vote, commit }), log }, this.#host(id), this);
     return this;
@@ -143,7 +143,7 @@ export function leader(id: number, parts: NodeParts = {}, own: Partial<Leadershi
   };
 }
 
-/** The entry of `term` at `index`; its command is `command`, or follows from where it is. */
+/** An entry whose one-byte command is derived from its position by default. */
 export function entry(index: number, term: number, command: number = 16 * index + term): Entry {
   return entryAt(proposal(Uint8Array.of(command)), index, term);
 }
@@ -153,7 +153,7 @@ export function change(index: number, term: number): Entry {
   return entryAt(proposal(Uint8Array.of(index), "confChangeV2"), index, term);
 }
 
-/** A log of entries with these terms, from index 1 on or behind `snapshot`. */
+/** A log with these entry terms, starting after `snapshot`. */
 export function logOf(terms: readonly number[], snapshot: EntryId = ORIGIN): Log {
   return Log.of(snapshot, terms.map((term, i) => entry(snapshot.index + i + 1, term)));
 }
@@ -168,18 +168,18 @@ export function ack(from: number, to: number, term: number, index: number): Peer
   return { type: "AppendResponse", from, to, term, index, hint: O.none };
 }
 
-/** The check objects to the history that `tell` goes on with, and not before; what it says is returned. */
-export function objection(tell: () => unknown): string {
+/** Returns the detail of the violation that `run` throws. */
+export function violationOf(run: () => unknown): string {
   try {
-    tell();
+    run();
   } catch (error) {
     if (error instanceof Violation) return error.sentence;
     throw error;
   }
-  throw new AssertionError("Nobody has objected.");
+  throw new AssertionError("expected a violation");
 }
 
-/** The check objects with `sentence`. */
-export function assertObjects(tell: () => unknown, sentence: string): void {
-  assertEquals(objection(tell), sentence);
+/** Asserts that `run` throws a violation with this detail. */
+export function assertViolation(run: () => unknown, sentence: string): void {
+  assertEquals(violationOf(run), sentence);
 }

@@ -1,9 +1,5 @@
-/**
- * Logs and nodes compared as they are, without their history.
- *
- * @module
- */
 import { assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import {
   describeEntry,
   disputedTerm,
@@ -17,8 +13,8 @@ import {
 } from "../../../effects/testing/invariants/mod.ts";
 import { entry, follower, leader, logOf } from "./history.ts";
 
-Deno.test("isSameEntry()", async (t) => {
-  await t.step("compares place, kind and bytes", () => {
+describe("isSameEntry()", () => {
+  it("compares index, term, type and data", () => {
     assertEquals(isSameEntry(entry(1, 1), entry(1, 1)), true);
     assertEquals(isSameEntry(entry(1, 1, 5), entry(2, 1, 5)), false);
     assertEquals(isSameEntry(entry(1, 1, 5), entry(1, 2, 5)), false);
@@ -27,33 +23,33 @@ Deno.test("isSameEntry()", async (t) => {
     assertEquals(isSameEntry(entry(1, 1), { ...entry(1, 1), data: new Uint8Array(2) }), false);
   });
 
-  await t.step(
-    "and describeEntry() tells them apart",
+  it(
+    "has a text form that shows the same fields",
     () => assertEquals(describeEntry(entry(3, 2, 9)), "3/2 normal [9]"),
   );
 });
 
-Deno.test("firstMismatch()", async (t) => {
-  await t.step("is 0 where logs agree on no term, on all entries, or have none in common", () => {
+describe("firstMismatch()", () => {
+  it("is 0 where logs agree on no term, on all entries, or have none in common", () => {
     assertEquals(firstMismatch(logOf([1, 1]), logOf([2, 2, 2])), 0);
     assertEquals(firstMismatch(logOf([1, 1, 2]), logOf([1, 1])), 0);
     assertEquals(firstMismatch(logOf([1, 1]), logOf([2], { index: 7, term: 1 })), 0);
   });
 
-  await t.step("is the first index that differs before one that agrees", () => {
+  it("is the first index that differs before one that agrees", () => {
     assertEquals(firstMismatch(logOf([1, 1, 3]), logOf([1, 2, 3, 3])), 2);
     assertEquals(firstMismatch(logOf([1]).append([entry(2, 1, 9)]), logOf([1, 1, 1])), 2);
   });
 });
 
-Deno.test("firstReplaced() and isAppendOnly()", async (t) => {
-  await t.step("find what an append leaves alone", () => {
+describe("firstReplaced() and isAppendOnly()", () => {
+  it("accept appends and compaction", () => {
     assertEquals(firstReplaced(logOf([1, 1]), logOf([1, 1, 2])), 0);
     assertEquals(isAppendOnly(logOf([1, 1]), logOf([1, 1, 2])), true);
     assertEquals(isAppendOnly(logOf([1, 1]), logOf([1, 1]).compact(2)), true);
   });
 
-  await t.step("find what was replaced or cut off", () => {
+  it("detect overwritten and truncated entries", () => {
     assertEquals(firstReplaced(logOf([1, 1]), logOf([1, 2, 2])), 2);
     assertEquals(firstReplaced(logOf([1, 1]), logOf([1])), 2);
     assertEquals(isAppendOnly(logOf([1, 1]), logOf([1, 2, 2])), false);
@@ -61,8 +57,8 @@ Deno.test("firstReplaced() and isAppendOnly()", async (t) => {
   });
 });
 
-Deno.test("holds()", async (t) => {
-  await t.step("finds an entry in a log, or under a snapshot", () => {
+describe("holds()", () => {
+  it("finds an entry in a log, or under a snapshot", () => {
     const log = logOf([1, 1, 2], { index: 4, term: 1 });
     assertEquals([entry(2, 9), entry(4, 1), entry(6, 1), entry(7, 2)].map((at) => holds(log, at)), [
       true,
@@ -74,30 +70,30 @@ Deno.test("holds()", async (t) => {
   });
 });
 
-Deno.test("firstConflict()", async (t) => {
-  await t.step("is the first index that two nodes have committed differently", () => {
+describe("firstConflict()", () => {
+  it("is the first index that two nodes have committed differently", () => {
     const a = follower(1, { log: logOf([1, 1]), commit: 2 });
     assertEquals(firstConflict(a, follower(2, { log: logOf([1, 2]), commit: 1 })), 0);
     assertEquals(firstConflict(a, follower(2, { log: logOf([1, 2]), commit: 2 })), 2);
   });
 });
 
-Deno.test("firstMissing()", async (t) => {
-  await t.step("is the first index that another one has committed and the leader does not have", () => {
+describe("firstMissing()", () => {
+  it("is the first committed index that the leader lacks", () => {
     const other = follower(1, { term: 1, log: logOf([1, 1]), commit: 2 });
     assertEquals(firstMissing(leader(2, { term: 2, log: logOf([1, 1, 2]) }), other), 0);
     assertEquals(firstMissing(leader(2, { term: 2, log: logOf([1]) }), other), 2);
     assertEquals(firstMissing(leader(2, { term: 2, log: logOf([1, 2]) }), other), 2);
   });
 
-  await t.step("says nothing about a leader that was deposed", () => {
+  it("ignores a deposed leader", () => {
     const other = follower(1, { term: 3, log: logOf([1, 1]), commit: 2 });
     assertEquals(firstMissing(leader(2, { term: 2, log: logOf([1]) }), other), 0);
   });
 });
 
-Deno.test("disputedTerm()", async (t) => {
-  await t.step("is a term that two nodes lead", () => {
+describe("disputedTerm()", () => {
+  it("is a term that two nodes lead", () => {
     assertEquals(disputedTerm([leader(1, { term: 1 }), follower(2, { term: 2 }), leader(3, { term: 2 })]), 0);
     assertEquals(disputedTerm([leader(1, { term: 2 }), follower(2, { term: 2 }), leader(3, { term: 2 })]), 2);
   });

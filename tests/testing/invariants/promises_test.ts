@@ -1,12 +1,8 @@
-/**
- * Promises and crashes: what a faulty disk brings back, and what a correct one may.
- *
- * @module
- */
+import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
 import type { PeerMessage } from "../../../core/mod.ts";
 import { promisesAreKept } from "../../../effects/testing/invariants/mod.ts";
-import { ack, assertObjects, entry, follower, History, leader, logOf, vote } from "./history.ts";
+import { ack, assertViolation, entry, follower, History, leader, logOf, vote } from "./history.ts";
 
 const LOG = logOf([1, 1, 2]);
 
@@ -16,70 +12,73 @@ function promised(): History {
   return history.release(ack(2, 1, 2, 1), ack(2, 1, 2, 3));
 }
 
-/** What node 2 has to come back with. */
+/** The state that node 2 must recover. */
 const KEPT = follower(2, { term: 2, vote: O.some(1), log: LOG });
 
-Deno.test("A node that comes back from a crash keeps its promises", async (t) => {
-  await t.step("with its vote, its term and its log", () => {
+describe("promisesAreKept() after a restart", () => {
+  it("accepts an intact term, vote and log", () => {
     promised().audit(KEPT).lose(2, "power").start(KEPT);
   });
 
-  await t.step("or the check objects to an earlier term", () => {
+  it("reports an earlier term", () => {
     const history = promised().lose(2, "power");
-    assertObjects(() => history.start({ ...KEPT, term: 1 }), "2 has acknowledged in term 2 and is in 1 again");
+    assertViolation(
+      () => history.start({ ...KEPT, term: 1 }),
+      "node 2 acknowledged entries in term 2, but recovered with term 1",
+    );
     const other = new History(promisesAreKept()).release(vote(3, 1, 5)).lose(3, "power");
-    assertObjects(() => other.start(follower(3, { term: 4 })), "3 has voted in term 5 and is in term 4 again");
+    assertViolation(() => other.start(follower(3, { term: 4 })), "node 3 voted in term 5, but recovered with term 4");
   });
 
-  await t.step("or the check objects to a vote that is forgotten, or another one", () => {
+  it("reports a lost or changed vote", () => {
     const history = promised().lose(2, "power");
-    const sentence = (now: string): string => `2 has voted for 1 in term 2 and has now voted ${now}`;
-    assertObjects(() => history.start({ ...KEPT, vote: O.none }), sentence("for nobody"));
-    assertObjects(() => history.start({ ...KEPT, vote: O.some(3) }), sentence("for 3"));
+    const sentence = (now: string): string => `node 2 voted for node 1 in term 2, but recovered with ${now}`;
+    assertViolation(() => history.start({ ...KEPT, vote: O.none }), sentence("no vote"));
+    assertViolation(() => history.start({ ...KEPT, vote: O.some(3) }), sentence("a vote for node 3"));
   });
 
-  await t.step("or the check objects to an acknowledged entry that is missing, or another one", () => {
+  it("reports a lost or changed acknowledged entry", () => {
     const history = promised().lose(2, "power");
-    const sentence = "2 has acknowledged 3/2 normal [50] to the leader of term 2, and now";
-    assertObjects(() => history.start({ ...KEPT, log: logOf([1, 1]) }), `${sentence} its log ends at 2/1`);
-    assertObjects(
+    const sentence = "node 2 acknowledged entry 3/2 normal [50] in term 2, but after recovery";
+    assertViolation(() => history.start({ ...KEPT, log: logOf([1, 1]) }), `${sentence} its log ends at 2/1`);
+    assertViolation(
       () => history.start({ ...KEPT, log: logOf([1, 1]).append([entry(3, 2, 9)]) }),
       `${sentence} it has 3/2 normal [9]`,
     );
   });
 
-  await t.step("or the check objects to an entry before it that is another one", () => {
+  it("reports a changed entry before the acknowledged index", () => {
     const history = promised().lose(2, "power");
-    assertObjects(
+    assertViolation(
       () => history.start({ ...KEPT, log: logOf([1, 2, 2]) }),
-      "2 has acknowledged 2/1 normal [33] to the leader of term 2, and now it has 2/2 normal [34]",
+      "node 2 acknowledged entry 2/1 normal [33] in term 2, but after recovery it has 2/2 normal [34]",
     );
   });
 
-  await t.step("and may have forgotten what a snapshot covers", () => {
+  it("accepts compacted entries", () => {
     promised().lose(2, "power").start({ ...KEPT, log: LOG.compact(3) });
   });
 
-  await t.step("and a leader of a later term may have replaced what was not committed", () => {
+  it("accepts uncommitted entries overwritten in a later term", () => {
     promised().lose(2, "power").start({ ...KEPT, term: 3, vote: O.none, log: logOf([1, 3]) });
   });
 
-  await t.step("but nobody may have replaced what was committed", () => {
+  it("reports committed entries overwritten in a later term", () => {
     const history = promised().step(leader(1, { term: 2, log: LOG, commit: 2 })).lose(2, "power");
-    assertObjects(
+    assertViolation(
       () => history.start({ ...KEPT, term: 3, vote: O.none, log: logOf([1, 3]) }),
-      "2 has acknowledged 2/1 normal [33] to the leader of term 2, and now it has 2/3 normal [35]",
+      "node 2 acknowledged entry 2/1 normal [33] in term 2, but after recovery it has 2/3 normal [35]",
     );
   });
 
-  await t.step("and what was committed in a later term it need not have had", () => {
+  it("does not require entries committed in a later term", () => {
     const history = promised().step(leader(3, { term: 3, log: logOf([1, 3]), commit: 2 })).lose(2, "power");
     history.start({ ...KEPT, term: 3, vote: O.none });
   });
 });
 
-Deno.test("What counts as a promise", async (t) => {
-  await t.step("is the vote of a candidate and of a leader for itself", () => {
+describe("A promise", () => {
+  it("includes the implied self-vote of a candidate or leader", () => {
     const header = { from: 3, to: 1, term: 4 };
     const messages: readonly PeerMessage[] = [
       { type: "RequestVote", ...header, last: LOG.last, transfer: false },
@@ -90,19 +89,19 @@ Deno.test("What counts as a promise", async (t) => {
       const history = new History(promisesAreKept()).release(message).lose(3, "power");
       history.start(follower(3, { term: 4, vote: O.some(3) })).start(follower(3, { term: 5 }));
       const forgotten = follower(3, { term: 4 });
-      assertObjects(() => history.start(forgotten), "3 has voted for 3 in term 4 and has now voted for nobody");
+      assertViolation(() => history.start(forgotten), "node 3 voted for node 3 in term 4, but recovered with no vote");
     }
   });
 
-  await t.step("is what a node has told itself", () => {
+  it("includes self-addressed acknowledgements", () => {
     const history = new History(promisesAreKept()).step(leader(1, { term: 2, log: LOG }), ack(1, 1, 2, 3));
-    assertObjects(
+    assertViolation(
       () => history.start(follower(1, { term: 2, vote: O.some(1), log: logOf([1, 1]) })),
-      "1 has acknowledged 3/2 normal [50] to the leader of term 2, and now its log ends at 2/1",
+      "node 1 acknowledged entry 3/2 normal [50] in term 2, but after recovery its log ends at 2/1",
     );
   });
 
-  await t.step("is no pre-vote, no refusal, and no answer to a heartbeat", () => {
+  it("excludes pre-votes, rejections and heartbeat responses", () => {
     const header = { from: 2, to: 1, term: 7 };
     const history = new History(promisesAreKept()).release(
       { type: "RequestPreVote", ...header, last: LOG.last, transfer: false },
@@ -114,13 +113,13 @@ Deno.test("What counts as a promise", async (t) => {
     history.lose(2, "power").start(follower(2));
   });
 
-  await t.step("is nothing that went with a disk", () => {
+  it("ends when the disk is wiped", () => {
     promised().lose(2, "disk").start(follower(2));
   });
 });
 
-Deno.test("What a crash would leave behind, at any time,", async (t) => {
-  await t.step("keeps the promises that were made by then", () => {
+describe("A disk audit", () => {
+  it("accepts a disk that holds all promises so far", () => {
     const history = new History(promisesAreKept()).audit(follower(2)).release(vote(2, 1, 2)).audit({
       ...KEPT,
       log: logOf([]),
@@ -128,23 +127,23 @@ Deno.test("What a crash would leave behind, at any time,", async (t) => {
     history.step(leader(1, { term: 2, log: LOG })).release(ack(2, 1, 2, 2)).audit({ ...KEPT, log: logOf([1, 1]) });
   });
 
-  await t.step("or the check objects, before any crash", () => {
-    assertObjects(
+  it("reports a broken promise without a crash", () => {
+    assertViolation(
       () => promised().audit({ ...KEPT, vote: O.none }),
-      "2 has voted for 1 in term 2 and has now voted for nobody",
+      "node 2 voted for node 1 in term 2, but recovered with no vote",
     );
-    assertObjects(
+    assertViolation(
       () => promised().audit({ ...KEPT, log: logOf([1]) }),
-      "2 has acknowledged 2/1 normal [33] to the leader of term 2, and now its log ends at 1/1",
+      "node 2 acknowledged entry 2/1 normal [33] in term 2, but after recovery its log ends at 1/1",
     );
   });
 
-  await t.step("and an empty disk keeps none", () => {
+  it("reports an empty disk", () => {
     const history = promised();
     const [, host] = history.hosts;
-    assertObjects(
+    assertViolation(
       () => history.check.audited?.({ hardState: O.none, log: logOf([]) }, host, history),
-      "2 has acknowledged in term 2 and is in 0 again",
+      "node 2 acknowledged entries in term 2, but recovered with term 0",
     );
   });
 });

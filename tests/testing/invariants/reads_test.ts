@@ -1,11 +1,7 @@
-/**
- * Reads, shown answers that are right and answers that are wrong.
- *
- * @module
- */
+import { describe, it } from "@std/testing/bdd";
 import { DEFAULT_OPTIONS, type Message, ofVoters, type Outbox } from "../../../core/mod.ts";
 import { readsAreLinearizable } from "../../../effects/testing/invariants/mod.ts";
-import { assertObjects, follower, History, leader, logOf } from "./history.ts";
+import { assertViolation, follower, History, leader, logOf } from "./history.ts";
 
 const READ: Message = { type: "ReadIndex", ticket: 7, context: Uint8Array.of(1, 7) };
 const LOG = logOf([1, 1, 1]);
@@ -21,32 +17,32 @@ function ready(index: number, ticket = 7): Outbox {
   return [{ type: "ReadReady", ticket, index }];
 }
 
-Deno.test("Reads are linearizable", async (t) => {
+describe("Reads are linearizable", () => {
   const now = leader(1, { term: 1, log: LOG, commit: 3 });
 
-  await t.step("whether they are answered with what was committed then, or later", () => {
+  it("accepts the commit index at the time of the request, or a later one", () => {
     asked().step(now, undefined, ready(2)).step(now, undefined, ready(3));
   });
 
-  await t.step("or the check objects to an answer that is too old", () => {
-    assertObjects(
+  it("reports a stale read", () => {
+    assertViolation(
       () => asked().step(now, undefined, ready(1)),
-      "1 answers with 1 a read that was asked when 2 was committed",
+      "node 1 served a read at index 1, but index 2 was committed before the request",
     );
   });
 
-  await t.step(
-    "or the check objects to an answer that nobody has committed, and to one that nobody has asked for",
+  it(
+    "reports an uncommitted read index and an unrequested read",
     () => {
-      assertObjects(() => asked().step(now, undefined, ready(4)), "1 answers a read with 4, which is not committed");
-      assertObjects(
+      assertViolation(() => asked().step(now, undefined, ready(4)), "node 1 served a read at uncommitted index 4");
+      assertViolation(
         () => asked().step(now, undefined, ready(3, 8)),
-        "1 answers the read of ticket 8 of node 1 (start 1), which nobody has asked",
+        "node 1 served a read that was never requested: ticket 8 of node 1 (start 1)",
       );
     },
   );
 
-  await t.step("also when another node is asked, and when it gets the answer", () => {
+  it("checks forwarded reads on both the leader and the follower", () => {
     const context = Uint8Array.of(2, 1);
     const answer = (index: number): Message => ({ type: "ReadIndexResponse", from: 1, to: 2, term: 1, context, index });
     const send = (index: number): Outbox => [
@@ -55,30 +51,31 @@ Deno.test("Reads are linearizable", async (t) => {
     const receive = (index: number): Outbox => [{ type: "ForwardedReadReady", context, index }];
     const history = asked().step(follower(2), { type: "ReadIndex", ticket: 1, context });
     history.step(now, undefined, send(3)).step(follower(2), answer(3), receive(3));
-    const sentence = (id: number): string => `${id} answers with 2 a read that was asked when 3 was committed`;
-    assertObjects(() => history.step(now, undefined, send(2)), sentence(1));
-    assertObjects(() => history.step(follower(2), answer(2), receive(2)), sentence(2));
+    const sentence = (id: number): string =>
+      `node ${id} served a read at index 2, but index 3 was committed before the request`;
+    assertViolation(() => history.step(now, undefined, send(2)), sentence(1));
+    assertViolation(() => history.step(follower(2), answer(2), receive(2)), sentence(2));
   });
 
-  await t.step("but a leader that trusts its lease answers for what it knew itself", () => {
+  it("checks lease reads only against the leader's own commit index", () => {
     const options = { ...DEFAULT_OPTIONS, checkQuorum: true, readOnlyOption: "leaseBased" } as const;
     const stale = leader(3, { term: 0, options, log: LOG, commit: 1 });
     const history = asked().step(stale).step(stale, READ).step(stale, undefined, ready(1));
-    assertObjects(
+    assertViolation(
       () => history.step(stale, undefined, ready(0)),
-      "3 answers with 0 a read that was asked when 1 was committed",
+      "node 3 served a read at index 0, but index 1 was committed before the request",
     );
   });
 
-  await t.step("and a lone voter is only judged if that is wanted", () => {
+  it("checks a single voter only on request", () => {
     const configuration = ofVoters(1);
     const lone = leader(1, { term: 1, log: LOG, configuration });
     const history = (loneVoters: boolean): History =>
       new History(readsAreLinearizable({ loneVoters })).start(follower(2, { log: LOG, commit: 2 })).step(lone);
     history(false).step(lone, READ, ready(0));
-    assertObjects(
+    assertViolation(
       () => history(true).step(lone, READ, ready(0)),
-      "1 answers with 0 a read that was asked when 2 was committed",
+      "node 1 served a read at index 0, but index 2 was committed before the request",
     );
   });
 });
