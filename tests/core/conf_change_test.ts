@@ -1,9 +1,10 @@
 /**
- * Changes of the configuration (§6): what each of them makes of a configuration, and what cannot be made of it.
+ * Valid and invalid configuration changes (§6).
  *
  * @module
  */
 import { assertEquals, assertGreater, assertNotEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import {
@@ -27,36 +28,36 @@ import {
 import { right } from "../either.ts";
 import { times } from "../long.ts";
 
-Deno.test("A simple change", async (t) => {
-  await t.step("adds a voter", () => {
+describe("A simple change", () => {
+  it("adds a voter", () => {
     assertBecomes(ofVoters(1, 2), auto(["addNode", 3]), { voters: [1, 2, 3] });
   });
 
-  await t.step("removes a voter", () => {
+  it("removes a voter", () => {
     assertBecomes(ofVoters(1, 2, 3), auto(["removeNode", 2]), { voters: [1, 3] });
   });
 
-  await t.step("adds a learner, which replicates and does not vote (thesis §4.2.1)", () => {
+  it("adds a learner, which replicates and does not vote (thesis §4.2.1)", () => {
     const after = assertBecomes(ofVoters(1, 2), auto(["addLearnerNode", 3]), { voters: [1, 2], learners: [3] });
     assertEquals([after.members, after.incoming], [[1, 2, 3], [0, 1]]);
   });
 
-  await t.step("makes a voter of a learner, and a learner of a voter", () => {
+  it("promotes a learner and demotes a voter", () => {
     const current = config({ voters: [1, 2], learners: [3] });
     assertBecomes(current, auto(["addNode", 3]), { voters: [1, 2, 3] });
     assertBecomes(current, auto(["addLearnerNode", 2]), { voters: [1], learners: [2, 3] });
   });
 
-  await t.step("removes a learner", () => {
+  it("removes a learner", () => {
     assertBecomes(config({ voters: [1, 2], learners: [3] }), auto(["removeNode", 3]), { voters: [1, 2] });
   });
 
-  await t.step("changes nothing where it adds who is there, removes who is not, updates, or names nobody", () => {
+  it("is a no-op for an existing voter, an unknown node, an update or ID 0", () => {
     const changes = [["addNode", 1], ["removeNode", 9], ["updateNode", 2], ["addNode", 0]] as const;
     for (const change of changes) assertBecomes(ofVoters(1, 2), auto(change), { voters: [1, 2] });
   });
 
-  await t.step("tells of whom nothing is known yet: new members, but not members whose part changes", () => {
+  it("resets progress for new members, but not for promoted or demoted ones", () => {
     assertEquals(freshOf(ofVoters(1, 2), auto(["addNode", 3])), [3]);
     assertEquals(freshOf(ofVoters(1, 2), auto(["addLearnerNode", 3])), [3]);
     assertEquals(freshOf(config({ voters: [1, 2], learners: [3] }), auto(["addNode", 3])), []);
@@ -64,8 +65,8 @@ Deno.test("A simple change", async (t) => {
   });
 });
 
-Deno.test("A change through a joint configuration", async (t) => {
-  await t.step("keeps the old majority beside the new one", () => {
+describe("A change through a joint configuration", () => {
+  it("keeps the old voters alongside the new ones", () => {
     const after = assertBecomes(ofVoters(1, 2, 3), auto(["addNode", 4], ["removeNode", 1]), {
       voters: [2, 3, 4],
       votersOutgoing: [1, 2, 3],
@@ -74,13 +75,13 @@ Deno.test("A change through a joint configuration", async (t) => {
     assertEquals([after.members, after.incoming, after.outgoing], [[1, 2, 3, 4], [1, 2, 3], [0, 1, 2]]);
   });
 
-  await t.step("is left by the leader itself unless it was entered explicitly", () => {
+  it("is left by the leader itself unless it was entered explicitly", () => {
     const leavesAlone = (transition: Transition): boolean =>
       apply(ofVoters(1), { transition, changes: [{ type: "addNode", id: 2 }], context: NO_BYTES }).autoLeave;
     assertEquals([leavesAlone("jointImplicit"), leavesAlone("jointExplicit")], [true, false]);
   });
 
-  await t.step("lets a voter that becomes a learner vote in the old majority until it is left", () => {
+  it("keeps a demoted voter in the old majority until joint consensus ends", () => {
     const joint = assertBecomes(ofVoters(1, 2), auto(["addLearnerNode", 2], ["addNode", 3]), {
       voters: [1, 3],
       votersOutgoing: [1, 2],
@@ -90,29 +91,29 @@ Deno.test("A change through a joint configuration", async (t) => {
     assertBecomes(joint, LEAVE, { voters: [1, 3], learners: [2] });
   });
 
-  await t.step("takes what was said of a node last", () => {
+  it("uses the last operation on each node", () => {
     const change = auto(["addNode", 3], ["removeNode", 3], ["addLearnerNode", 4], ["addNode", 4]);
     assertBecomes(ofVoters(1, 2), change, { voters: [1, 2, 4], votersOutgoing: [1, 2], autoLeave: true });
   });
 
-  await t.step("may change nothing at all", () => {
+  it("may change nothing at all", () => {
     const change: ConfChange = { transition: "jointExplicit", changes: [], context: NO_BYTES };
     assertBecomes(ofVoters(1, 2), change, { voters: [1, 2], votersOutgoing: [1, 2] });
   });
 
-  await t.step("ends with the new majority alone, for which an empty change is the sign", () => {
+  it("is ended by an empty change, which keeps only the new voters", () => {
     const joint = config({ voters: [2, 3, 4], votersOutgoing: [1, 2, 3], learners: [5], autoLeave: true });
     assertBecomes(joint, LEAVE, { voters: [2, 3, 4], learners: [5] });
     assertEquals([leavesJoint(LEAVE), leavesJoint(auto(["addNode", 1]))], [true, false]);
   });
 
-  await t.step("forgets of a node that is removed and added again only what it never had", () => {
+  it("does not reset progress when an addition and a removal cancel out", () => {
     assertEquals(freshOf(ofVoters(1, 2), auto(["removeNode", 2], ["addNode", 2])), []);
     assertEquals(freshOf(ofVoters(1, 2), auto(["addNode", 3], ["removeNode", 3])), []);
   });
 });
 
-Deno.test("A change that cannot be made", async (t) => {
+describe("An invalid change", () => {
   const joint = config({ voters: [1, 2, 3], votersOutgoing: [1, 2] });
   const double: ConfigurationIds = { ...NO_MEMBERS, voters: [1, 2, 2] };
   const errors: { readonly [K in ConfChangeError]: readonly (readonly [string, () => E.Either<string, unknown>])[] } = {
@@ -120,21 +121,21 @@ Deno.test("A change that cannot be made", async (t) => {
       "enters a joint configuration twice",
       () => changeConfiguration(joint, auto(["addNode", 4], ["addNode", 5])),
     ]],
-    NotJoint: [["leaves a joint configuration that is none", () => changeConfiguration(ofVoters(1, 2), LEAVE)]],
+    NotJoint: [["leaves a configuration that is not joint", () => changeConfiguration(ofVoters(1, 2), LEAVE)]],
     NoVoters: [[
-      "begins a joint configuration where nobody votes",
+      "enters joint consensus without voters",
       () => changeConfiguration(NO_MEMBERS, auto(["addNode", 1], ["addNode", 2])),
     ]],
     NoVotersLeft: [
       ["removes the last voter", () => changeConfiguration(ofVoters(1), auto(["removeNode", 1]))],
-      ["makes a learner of the last voter", () => changeConfiguration(ofVoters(1), auto(["addLearnerNode", 1]))],
+      ["demotes the last voter", () => changeConfiguration(ofVoters(1), auto(["addLearnerNode", 1]))],
       [
         "removes all voters at once",
         () => changeConfiguration(ofVoters(1, 2), auto(["removeNode", 1], ["removeNode", 2])),
       ],
-      ["adds nobody but a learner to nobody", () => changeConfiguration(NO_MEMBERS, auto(["addLearnerNode", 1]))],
+      ["adds a learner to an empty configuration", () => changeConfiguration(NO_MEMBERS, auto(["addLearnerNode", 1]))],
     ],
-    // One change concerns one node; it takes a list that names one twice.
+    // A simple change affects one node, so this error needs a voter list with a duplicate.
     MoreThanOneVoterChanged: [[
       "changes more than one vote",
       () => changeConfiguration(double, auto(["removeNode", 2])),
@@ -144,7 +145,7 @@ Deno.test("A change that cannot be made", async (t) => {
       () => changeConfiguration(joint, auto(["addNode", 4])),
     ]],
     InvalidId: [
-      ["a node whose id is no number", () =>
+      ["has a non-integer ID", () =>
         changeConfiguration(ofVoters(1, 2, 3), {
           transition: "auto",
           changes: [{ type: "addNode", id: NaN }],
@@ -154,24 +155,24 @@ Deno.test("A change that cannot be made", async (t) => {
     InvalidConfiguration: [
       ["has a voter that is a learner", () => restoreConfiguration({ ...NO_MEMBERS, voters: [1, 2], learners: [2] })],
       [
-        "has learners to come without being joint",
+        "has learnersNext without being joint",
         () => restoreConfiguration({ ...NO_MEMBERS, voters: [1], learnersNext: [2] }),
       ],
       [
-        "is to be left without being joint",
+        "has autoLeave without being joint",
         () => restoreConfiguration({ ...NO_MEMBERS, voters: [1], autoLeave: true }),
       ],
-      ["has a learner to come that has no vote to lose", () => restoreConfiguration({ ...joint, learnersNext: [7] })],
+      ["lists a non-voter in learnersNext", () => restoreConfiguration({ ...joint, learnersNext: [7] })],
     ],
   };
   for (const [name, cases] of Object.entries(errors)) {
     for (const [what, attempt] of cases) {
-      await t.step(`is ${name} where it ${what}`, () => assertEquals(attempt(), E.left(name)));
+      it(`fails with ${name} if it ${what}`, () => assertEquals(attempt(), E.left(name)));
     }
   }
 });
 
-Deno.test("Whatever changes are made, one after the other", async (t) => {
+describe("After any sequence of changes", () => {
   const change: fc.Arbitrary<ConfChange> = fc.record({
     transition: fc.constantFrom<Transition>("auto", "auto", "jointImplicit", "jointExplicit"),
     changes: fc.array(
@@ -195,7 +196,7 @@ Deno.test("Whatever changes are made, one after the other", async (t) => {
     return history;
   });
 
-  await t.step("everybody has one part, only outgoing voters are learners to come, and somebody votes", () => {
+  it("voters exist, no learner votes, and learnersNext holds only outgoing voters", () => {
     always(histories, (_, { voters, votersOutgoing, learners, learnersNext }) => {
       assertGreater(voters.length, 0);
       assertEquals(learners.filter((id) => voters.includes(id) || votersOutgoing.includes(id)), []);
@@ -203,17 +204,17 @@ Deno.test("Whatever changes are made, one after the other", async (t) => {
     });
   });
 
-  await t.step("any majority of one configuration overlaps with any majority of the next (§6)", () => {
+  it("any majority of one configuration overlaps with any majority of the next (§6)", () => {
     always(histories, (before, after) => {
       for (const old of majorities(before)) for (const next of majorities(after)) assertNotEquals(old & next, 0);
     });
   });
 
-  await t.step("the configuration that is reached can be restored from its five lists", () => {
+  it("the configuration that is reached can be restored from its five lists", () => {
     always(histories, (_, after) => assertEquals(restoreConfiguration(after), E.right(after)));
   });
 
-  await t.step("the positions say where the voters are among the members", () => {
+  it("incoming and outgoing index the voters in members", () => {
     always(histories, (_, { voters, votersOutgoing, members, incoming, outgoing }) => {
       assertEquals([incoming.map((i) => members[i]), outgoing.map((i) => members[i])], [voters, votersOutgoing]);
       assertEquals(members, [...members].sort((a, b) => a - b));
@@ -232,7 +233,7 @@ Deno.test("Whatever changes are made, one after the other", async (t) => {
     );
   }
 
-  // Every set of nodes, as bits, that has a majority of each half.
+  // Every quorum, as a bit mask of node IDs.
   function majorities(config: Configuration): readonly number[] {
     const halves = isJoint(config) ? [config.voters, config.votersOutgoing] : [config.voters];
     const sets = Array.from({ length: 128 }, (_, bits) => bits);

@@ -1,22 +1,23 @@
 /**
- * The messages on their way against a plain array.
+ * Tests the in-flight window against an array model.
  *
  * @module
  */
 import { assertEquals, assertStrictEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { addInflight, freeInflights, type Inflights, listInflights, NO_INFLIGHTS } from "../../core/mod.ts";
 import { times } from "../long.ts";
 
 type Model = readonly (readonly [index: number, bytes: number])[];
 
-/** A version of the queue and what it holds. */
+/** A version of the window and its expected content. */
 interface Version {
   readonly inflights: Inflights;
   readonly model: Model;
 }
 
-/** Adds a message some entries on, or frees up to some entries behind the first message. */
+/** An operation on the version at position `of`. */
 type Operation =
   | { readonly type: "add"; readonly of: number; readonly entries: number; readonly bytes: number }
   | { readonly type: "free"; readonly of: number; readonly ahead: number };
@@ -31,13 +32,13 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
   fc.record({ type: fc.constant("free" as const), of: fc.nat({ max: 40 }), ahead: fc.nat({ max: 12 }) }),
 );
 
-Deno.test("Inflights", async (t) => {
-  await t.step("hold in every version what an array would hold, also in versions that others were made of", () => {
+describe("Inflights", () => {
+  it("match the array model in every version, including forked ones", () => {
     fc.assert(
       fc.property(fc.array(operations, { maxLength: 60 }), (list) => {
         const versions: Version[] = [{ inflights: NO_INFLIGHTS, model: [] }];
         for (const operation of list) {
-          // Mostly the newest version goes on, sometimes an older one.
+          // Usually extend the newest version, and sometimes fork an older one.
           const position = operation.of < 30 ? versions.length - 1 : operation.of % versions.length;
           versions.push(operate(versions[position], operation));
         }
@@ -47,7 +48,7 @@ Deno.test("Inflights", async (t) => {
     );
   });
 
-  await t.step("are freed from the oldest on, a message when its last entry is acknowledged", () => {
+  it("free the oldest messages once their last entry is acknowledged", () => {
     const three = [3, 5, 9].reduce((inflights, index) => addInflight(inflights, index, 10), NO_INFLIGHTS);
     assertEquals(listInflights(freeInflights(three, 2)), [[3, 10], [5, 10], [9, 10]]);
     assertEquals(listInflights(freeInflights(three, 3)), [[5, 10], [9, 10]]);
@@ -55,14 +56,14 @@ Deno.test("Inflights", async (t) => {
     assertEquals(listInflights(freeInflights(three, 9)), []);
   });
 
-  await t.step("count their messages and bytes", () => {
+  it("count their messages and bytes", () => {
     const two = addInflight(addInflight(NO_INFLIGHTS, 1, 7), 2, 5);
     assertEquals([two.count, two.bytes], [2, 12]);
     const one = freeInflights(two, 1);
     assertEquals([one.count, one.bytes], [1, 5]);
   });
 
-  await t.step("are the very same when nothing is freed", () => {
+  it("return the same object when nothing is freed", () => {
     const one = addInflight(NO_INFLIGHTS, 4, 1);
     assertStrictEquals(freeInflights(one, 3), one);
     assertStrictEquals(freeInflights(NO_INFLIGHTS, 9), NO_INFLIGHTS);

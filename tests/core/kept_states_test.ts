@@ -1,26 +1,27 @@
 /**
- * What a node remembers twice is kept once: all states of a run that replicates take little more than what is new in them.
+ * Checks that successive states share structure, so that keeping all of them is cheap.
  *
  * @module
  */
 import { assert, assertStrictEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import { type Message, type Node, type NodeId, step } from "../../core/mod.ts";
 import { record } from "./bench/recorded_run.ts";
 
 const VOTERS: readonly NodeId[] = [1, 2, 3];
 const LIMIT = 300;
 
-Deno.test("The states of a run that replicates, if all of them are kept,", async (t) => {
-  const { first, inputs } = record({ proposals: 500, together: 1 });
+describe("The retained states of a replication run", () => {
+  const { first, inputs } = record({ proposals: 500, batchSize: 1 });
   for (const id of VOTERS) {
-    await t.step(`take at most ${LIMIT} bytes each on node ${id}`, () => {
+    it(`take at most ${LIMIT} bytes each on node ${id}`, () => {
       const messages = inputs.filter(({ to }) => to === id).map(({ message }) => message);
       const bytes = bytesOf(first[id], statesOf(first[id], messages)) / messages.length;
       assert(bytes <= LIMIT, `they take ${bytes.toFixed(1)}`);
     });
   }
 
-  await t.step("know followers that keep up with each other once", () => {
+  it("share one progress object between equally advanced followers", () => {
     const messages = inputs.filter(({ to }) => to === 1).map(({ message }) => message);
     const leader = statesOf(first[1], messages)[messages.length - 1];
     if (leader.role !== "leader") throw new Error(`Node 1 is a ${leader.role}`);
@@ -33,8 +34,8 @@ function statesOf(first: Node, messages: readonly Message[]): readonly Node[] {
   return messages.map((message) => node = step(node, message)[0]);
 }
 
-// What `states` hold that `first` does not: eight bytes for each member of an object, and three such words, or six for a
-// list, besides. So V8 lays them out; what the host has handed in as bytes is its own.
+// Estimates the V8 heap bytes that `states` add to `first`: 8 per field, plus a header of 3 words per object or 6 per
+// array. Payloads belong to the host and are excluded.
 function bytesOf(first: Node, states: readonly Node[]): number {
   const seen = new Set<unknown>();
   const add = (value: unknown): number => {

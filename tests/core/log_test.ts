@@ -1,30 +1,29 @@
 /**
- * The log against a plain array: whatever is appended, cut off, compacted and forked, every version says what its array
- * says.
+ * Tests the log against an array model, under appends, truncations, compactions and forks.
  *
  * @module
  */
 import { assertEquals, assertStrictEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { type Entry, entryAt, type EntryId, Log, NO_MEMBERS, ORIGIN, proposal } from "../../core/mod.ts";
 import { times } from "../long.ts";
 
-/** The chunks of the log have so many entries; what is of interest happens around multiples of it. */
+/** The log's chunk size. Edge cases occur near its multiples. */
 const CHUNK = 1024;
 
-/** What a log is: a position whose entry is gone, and the entries behind it. */
 interface Model {
   readonly snapshot: EntryId;
   readonly entries: readonly Entry[];
 }
 
-/** One version of the log and what it has to say. */
+/** A version of the log and its expected content. */
 interface Version {
   readonly log: Log;
   readonly model: Model;
 }
 
-/** What makes a new version of the version `of` (modulo their number). */
+/** An operation on the version at position `of`, modulo the number of versions. */
 type Operation =
   | {
     readonly type: "append";
@@ -64,9 +63,9 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
   },
 );
 
-Deno.test("Log", async (t) => {
-  await t.step(
-    "says in every version what an array would say, in the first versions still after the last ones were made",
+describe("Log", () => {
+  it(
+    "matches the array model in every version, including old ones",
     () => {
       fc.assert(
         fc.property(
@@ -86,30 +85,30 @@ Deno.test("Log", async (t) => {
     },
   );
 
-  await t.step("is empty behind the position at which it starts", () => {
+  it("starts empty after its snapshot", () => {
     const log = Log.after({ index: 5, term: 2 });
     assertEquals([log.first, log.length, log.last, log.snapshot], [6, 0, { index: 5, term: 2 }, { index: 5, term: 2 }]);
     assertEquals(Log.after().last, ORIGIN);
   });
 
-  await t.step("knows the term at the position of its snapshot, and none before it", () => {
+  it("knows the term at the position of its snapshot, and none before it", () => {
     const log = Log.of({ index: 5, term: 2 }, entriesFrom(6, 2, 3));
     assertEquals([4, 5, 6, 7, 8].map((index) => log.knows(index)), [false, true, true, true, false]);
     assertEquals([4, 5, 6, 7, 8].map((index) => log.termAt(index)), [0, 2, 3, 3, 0]);
   });
 
-  await t.step("prefers the log with the higher last term, whatever the lengths (§5.4.1)", () => {
+  it("prefers the log with the higher last term, whatever the lengths (§5.4.1)", () => {
     const log = Log.of(ORIGIN, [...entriesFrom(1, 3, 1), ...entriesFrom(4, 1, 2)]);
     assertEquals(log.isUpToDate({ index: 1, term: 3 }), true);
     assertEquals(log.isUpToDate({ index: 9, term: 1 }), false);
   });
 
-  await t.step("prefers the longer log if the last terms are equal (§5.4.1)", () => {
+  it("prefers the longer log if the last terms are equal (§5.4.1)", () => {
     const log = Log.of(ORIGIN, entriesFrom(1, 3, 1));
     assertEquals([2, 3, 4].map((index) => log.isUpToDate({ index, term: 1 })), [false, true, true]);
   });
 
-  await t.step("finds how many of the given entries it holds already, whatever lies behind them", () => {
+  it("counts the leading entries that it already contains", () => {
     const log = Log.of(ORIGIN, entriesFrom(1, 5, 1));
     assertEquals(log.agreement(entriesFrom(2, 2, 1)), 2);
     assertEquals(log.agreement([...entriesFrom(4, 2, 1), ...entriesFrom(6, 1, 1)]), 2);
@@ -117,30 +116,30 @@ Deno.test("Log", async (t) => {
     assertEquals(log.agreement([]), 0);
   });
 
-  await t.step("finds the last position of at most a term, to leave out a whole term at once (end of §5.3)", () => {
+  it("finds the last entry at or below a term, to skip whole terms (end of §5.3)", () => {
     const log = Log.of({ index: 2, term: 1 }, [...entriesFrom(3, 2, 1), ...entriesFrom(5, 2, 4)]);
     assertEquals(log.lastWithTermUpTo(4, 6), { index: 6, term: 4 });
     assertEquals(log.lastWithTermUpTo(3, 6), { index: 4, term: 1 });
-    // Where the term is not known, it may be any.
+    // An unknown term is reported as 0.
     assertEquals(log.lastWithTermUpTo(0, 6), { index: 1, term: 0 });
     assertEquals(log.lastWithTermUpTo(3, 9), { index: 9, term: 0 });
     assertEquals(Log.of(ORIGIN, entriesFrom(1, 2, 3)).lastWithTermUpTo(2, 2), ORIGIN);
   });
 
-  await t.step("gives out at least one entry, and then as many as fit", () => {
+  it("pages as many entries as fit, and at least one", () => {
     const log = Log.of(ORIGIN, entriesFrom(1, 5, 1));
     const { size } = log.at(1);
     assertEquals([0, size, 2 * size, 3 * size - 1, Infinity].map((max) => log.page(2, max).length), [1, 1, 2, 2, 4]);
     assertEquals(log.page(6, Infinity), []);
   });
 
-  await t.step("forgets everything up to the end if it is compacted there, and goes on behind it", () => {
+  it("accepts appends after being fully compacted", () => {
     const log = Log.of(ORIGIN, entriesFrom(1, 3, 2)).compact(3);
     assertEquals([log.first, log.length, log.last], [4, 0, { index: 3, term: 2 }]);
     assertEquals(log.append(entriesFrom(4, 1, 2)).slice(4, 4), entriesFrom(4, 1, 2));
   });
 
-  await t.step("is the same log after compaction to where it begins already, and after appending nothing", () => {
+  it("returns itself for a redundant compaction or an empty append", () => {
     const log = Log.of({ index: 5, term: 2 }, entriesFrom(6, 2, 3));
     assertStrictEquals(log.compact(5), log);
     assertStrictEquals(log.compact(3), log);
@@ -181,7 +180,7 @@ function assertAgrees({ log, model: { snapshot, entries } }: Version): void {
   assertEquals([log.first, log.length], [snapshot.index + 1, entries.length]);
   assertEquals({ index: log.last.index, term: log.last.term }, { index: last, term: lastTerm });
   assertEquals({ index: log.snapshot.index, term: log.snapshot.term }, snapshot);
-  // Whole logs are compared entry by entry without the price of a deep comparison.
+  // Compare by identity, because deep comparison of whole logs is slow.
   const wrong = entries.findIndex((entry) => log.at(entry.index) !== entry || log.termAt(entry.index) !== entry.term);
   assertEquals(wrong, -1, "at() and termAt() differ from the array");
   const slice = log.slice(log.first, last);
@@ -200,7 +199,7 @@ function assertAgrees({ log, model: { snapshot, entries } }: Version): void {
   }
 }
 
-/** `count` entries from `first` on; each is an object of its own, so that versions can be told apart. */
+/** Creates distinct entry objects, so that identity comparisons can distinguish versions. */
 function entriesFrom(first: number, count: number, term: number): readonly Entry[] {
   return Array.from({ length: count }, (_, i) => entryAt(proposal(Uint8Array.of(i & 255)), first + i, term));
 }

@@ -1,20 +1,16 @@
-/**
- * Which settings a node accepts.
- *
- * @module
- */
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { DEFAULT_OPTIONS, type Options, options } from "../../core/mod.ts";
 import { right } from "../either.ts";
 
-Deno.test("options()", async (t) => {
-  await t.step("completes settings with the defaults", () => {
+describe("options()", () => {
+  it("completes settings with the defaults", () => {
     assertEquals(options(), E.right(DEFAULT_OPTIONS));
     assertEquals(options({ electionTick: 20 }), E.right({ ...DEFAULT_OPTIONS, electionTick: 20 }));
   });
 
-  await t.step("has every optional rule off and no limits by default", () => {
+  it("has every optional rule off and no limits by default", () => {
     const { maxSizePerMsg, maxInflightBytes, maxUncommittedSize, readOnlyOption } = DEFAULT_OPTIONS;
     assertEquals([maxSizePerMsg, maxInflightBytes, maxUncommittedSize], [Infinity, Infinity, Infinity]);
     const { checkQuorum, preVote, disableProposalForwarding, disableConfChangeValidation, stepDownOnRemoval } =
@@ -25,14 +21,14 @@ Deno.test("options()", async (t) => {
 
   const counts = ["heartbeatTick", "electionTick", "maxInflightMsgs"] as const;
   for (const option of counts) {
-    await t.step(`wants ${option} to be a whole number above 0`, () => {
+    it(`requires ${option} to be a positive integer`, () => {
       for (const value of [0, -1, 1.5, NaN, Infinity, 2 ** 53]) {
-        assertWrong({ [option]: value }, option, "whole number");
+        assertWrong({ [option]: value }, option, "a positive integer");
       }
     });
   }
 
-  await t.step("wants electionTick to be greater than heartbeatTick", () => {
+  it("requires electionTick to be greater than heartbeatTick", () => {
     assertWrong({ electionTick: 3, heartbeatTick: 3 }, "electionTick", "greater than heartbeatTick");
     assertWrong({ electionTick: 2, heartbeatTick: 3 }, "electionTick", "greater than heartbeatTick");
     right(options({ electionTick: 4, heartbeatTick: 3 }));
@@ -40,34 +36,34 @@ Deno.test("options()", async (t) => {
 
   const sizes = ["maxSizePerMsg", "maxInflightBytes", "maxUncommittedSize"] as const;
   for (const option of sizes) {
-    await t.step(`wants ${option} to be a number of bytes, or no limit`, () => {
-      for (const value of [-1, 0.5, NaN, -Infinity]) assertWrong({ [option]: value }, option, "a number of bytes");
+    it(`requires ${option} to be a byte count or Infinity`, () => {
+      for (const value of [-1, 0.5, NaN, -Infinity]) assertWrong({ [option]: value }, option, "a non-negative integer");
       right(options({ [option]: Infinity }));
     });
   }
 
-  await t.step("accepts 0 as a size: one entry a message, one proposal at a time", () => {
+  it("accepts 0 as a size: one entry a message, one proposal at a time", () => {
     right(options({ maxSizePerMsg: 0, maxInflightBytes: 0, maxUncommittedSize: 0 }));
   });
 
-  await t.step("wants room in flight for one full message", () => {
+  it("requires the in-flight window to fit one full message", () => {
     assertWrong({ maxSizePerMsg: 100, maxInflightBytes: 99 }, "maxInflightBytes", "at least maxSizePerMsg");
     assertWrong({ maxInflightBytes: 99 }, "maxInflightBytes", "at least maxSizePerMsg");
     right(options({ maxSizePerMsg: 100, maxInflightBytes: 100 }));
     right(options({ maxSizePerMsg: 100 }));
   });
 
-  await t.step("wants a lease to be kept by quorum checks", () => {
-    assertWrong({ readOnlyOption: "leaseBased" }, "readOnlyOption", "needs checkQuorum");
+  it("requires checkQuorum for lease-based reads", () => {
+    assertWrong({ readOnlyOption: "leaseBased" }, "readOnlyOption", "unless checkQuorum");
     right(options({ readOnlyOption: "leaseBased", checkQuorum: true }));
   });
 
-  await t.step("says which setting is wrong, and why, in a sentence", () => {
+  it("reports the option, the requirement and the given value", () => {
     const result = options({ electionTick: 0 });
     assertEquals(E.isLeft(result) && result.left, {
       type: "OptionsError",
       option: "electionTick",
-      message: "Cannot use electionTick: it must be a whole number above 0.",
+      message: "electionTick must be a positive integer, got 0",
     });
   });
 });

@@ -1,10 +1,10 @@
 /**
- * Majorities, counted in another way: by sorting what was reached, and by trying every way in which the missing votes can
- * turn out.
+ * Tests quorum calculations against naive models: sorting match indexes, and enumerating the missing votes.
  *
  * @module
  */
 import { assertEquals, assertGreater } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import {
   type Configuration,
@@ -28,18 +28,18 @@ const configurations: fc.Arbitrary<Configuration> = fc.tuple(ids, fc.oneof(fc.co
   },
 );
 
-Deno.test("majority()", async (t) => {
-  await t.step("is more than half", () => {
+describe("majority()", () => {
+  it("is more than half", () => {
     assertEquals([1, 2, 3, 4, 5, 6, 7].map(majority), [1, 2, 2, 3, 3, 4, 4]);
   });
 
-  await t.step("overlaps with every other majority", () => {
+  it("overlaps with every other majority", () => {
     for (let count = 1; count < 100; count++) assertGreater(2 * majority(count), count);
   });
 });
 
-Deno.test("quorumMatch()", async (t) => {
-  await t.step("is what sorting finds, in each half, and the lower of the two", () => {
+describe("quorumMatch()", () => {
+  it("equals the lower of the two voter sets' sorted medians", () => {
     fc.assert(
       fc.property(configurations, fc.array(fc.nat({ max: 9 }), { minLength: 21, maxLength: 21 }), (config, values) => {
         const reached = config.members.map((_, i) => ({ match: values[i] }));
@@ -55,31 +55,31 @@ Deno.test("quorumMatch()", async (t) => {
     );
   });
 
-  await t.step("is the median of three and of five, and the lower one of two", () => {
+  it("is the median of three and of five, and the lower one of two", () => {
     const match = (...values: readonly number[]): number =>
       quorumMatch(ofVoters(...values.map((_, i) => i + 1)), values.map((match) => ({ match })));
     assertEquals([match(5, 2, 9), match(1, 8, 3, 9, 4), match(7, 4), match(6)], [5, 4, 4, 6]);
   });
 
-  await t.step("does not count learners", () => {
+  it("does not count learners", () => {
     const config = configuration({ ...NO_MEMBERS, voters: [1, 2, 3], learners: [4, 5] });
     assertEquals(quorumMatch(config, [1, 1, 2, 9, 9].map((match) => ({ match }))), 1);
   });
 
-  await t.step("needs both majorities of a joint configuration (§6)", () => {
+  it("needs both majorities of a joint configuration (§6)", () => {
     const config = configuration({ ...NO_MEMBERS, voters: [1, 2, 3], votersOutgoing: [3, 4, 5] });
     assertEquals(quorumMatch(config, [9, 9, 9, 2, 1].map((match) => ({ match }))), 2);
   });
 
-  await t.step("is beyond every index where nobody votes", () => {
+  it("is Infinity without voters", () => {
     assertEquals(quorumMatch(ofVoters(), []), Infinity);
   });
 });
 
-Deno.test("voteResult()", async (t) => {
+describe("voteResult()", () => {
   const vote = fc.constantFrom(true, false, undefined);
 
-  await t.step("is won or lost when every outcome of the missing votes is the same, and pending otherwise", () => {
+  it("is won or lost when every outcome of the missing votes is the same, and pending otherwise", () => {
     fc.assert(
       fc.property(configurations, fc.array(vote, { minLength: 21, maxLength: 21 }), (config, values) => {
         const votes = config.members.map((_, i) => values[i]);
@@ -91,14 +91,14 @@ Deno.test("voteResult()", async (t) => {
     );
   });
 
-  await t.step("is lost as soon as one half of a joint configuration is lost (§6)", () => {
+  it("is lost as soon as one half of a joint configuration is lost (§6)", () => {
     const config = configuration({ ...NO_MEMBERS, voters: [1, 2, 3], votersOutgoing: [4, 5, 6] });
     assertEquals(voteResult(config, [true, true, undefined, false, false, undefined]), "lost");
     assertEquals(voteResult(config, [true, true, undefined, true, undefined, false]), "pending");
     assertEquals(voteResult(config, [true, true, undefined, true, true, false]), "won");
   });
 
-  await t.step("is won where nobody votes", () => {
+  it("is won without voters", () => {
     assertEquals(voteResult(ofVoters(), []), "won");
   });
 

@@ -1,5 +1,5 @@
 /**
- * Steps of one kind, from states in which a cluster that works is.
+ * Benchmarks for each kind of step, starting from states of a healthy cluster.
  *
  * @module
  */
@@ -7,15 +7,15 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Node, step } from "../../../core/mod.ts";
 import { record } from "./recorded_run.ts";
 
-// Below the number of messages that a leader sends without an answer.
+// Less than the default `maxInflightMsgs`.
 const LENGTH = 200;
 
-/** Takes the next step of its kind, and answers the node after it. */
+/** Runs one step and returns the new node. */
 export type Steps = () => Node;
 
-/** The kinds of steps that make up almost all of a run, by their names. */
+/** The most frequent kinds of steps, by name. */
 export function kinds(): Readonly<Record<string, Steps>> {
-  const { first, inputs, last } = record({ proposals: LENGTH, together: LENGTH });
+  const { first, inputs, last } = record({ proposals: LENGTH, batchSize: LENGTH });
   const given = (id: number, type: Message["type"]): readonly Message[] => {
     return inputs.filter(({ to, message }) => to === id && message.type === type).map(({ message }) => message);
   };
@@ -27,7 +27,7 @@ export function kinds(): Readonly<Record<string, Steps>> {
     return answers.filter((message) => message.type === "AppendResponse" && message.from === id).slice(0, LENGTH);
   };
 
-  // The leader has appended everything and knows that it is durable, but has no answer yet; then it has those of node 2.
+  // `waiting` has persisted every entry but has no peer acknowledgements. `committed` also has those of node 2.
   const waiting = takeAll(first[1], [...proposals, ...given(1, "Persisted"), ...from(1)]);
   const committed = takeAll(waiting, from(2));
   const [leader, follower] = [last[1], last[2]];
@@ -38,11 +38,11 @@ export function kinds(): Readonly<Record<string, Steps>> {
   const heartbeatResponse: Message = { type: "HeartbeatResponse", ...peers, from: 2, to: 1, read: O.none };
 
   return {
-    "proposal of an entry, sent to two followers": inTurn(first[1], proposals),
-    "append of one entry": inTurn(first[2], appends),
-    "report of the disk that an entry is durable": inTurn(takeAll(first[2], appends), reports),
-    "acknowledgement that commits an entry": inTurn(waiting, from(2)),
-    "acknowledgement of an entry that is committed": inTurn(committed, from(3)),
+    "proposal of an entry, sent to two followers": cycle(first[1], proposals),
+    "append of one entry": cycle(first[2], appends),
+    "report of the disk that an entry is durable": cycle(takeAll(first[2], appends), reports),
+    "acknowledgement that commits an entry": cycle(waiting, from(2)),
+    "acknowledgement of an entry that is committed": cycle(committed, from(3)),
     "heartbeat after a tick": again(takeAll(follower, [tick]), heartbeat),
     "answer to a heartbeat": again(leader, heartbeatResponse),
     "tick of a follower": again(follower, tick),
@@ -54,8 +54,8 @@ function takeAll(node: Node, messages: readonly Message[]): Node {
   return messages.reduce((before, message) => step(before, message)[0], node);
 }
 
-// The messages one after the other, each to the node after the one before; then from the beginning.
-function inTurn(first: Node, messages: readonly Message[]): Steps {
+// Folds the messages one per call, and restarts at the end.
+function cycle(first: Node, messages: readonly Message[]): Steps {
   let node = first;
   let next = 0;
   return () => {
@@ -67,7 +67,7 @@ function inTurn(first: Node, messages: readonly Message[]): Steps {
   };
 }
 
-// The same message to the same node.
+// Repeats one step from the same state.
 function again(node: Node, message: Message): Steps {
   return () => step(node, message)[0];
 }

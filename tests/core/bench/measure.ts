@@ -1,14 +1,12 @@
 /**
- * Measures memory; a program of its own, because it needs flags of V8 that `memory_bench.ts` gives to it.
+ * Measures memory per step. `memory_bench.ts` runs it as a subprocess, because it needs V8 flags.
  *
- * Allocated bytes: the young generation is so large that nothing is collected while a run is replayed, so that the used heap
- * grows by exactly what is allocated. It is read every 1,000 steps, and must not have shrunk: that is how a collection would
- * be noticed.
+ * Allocated bytes: the young generation is large enough to avoid any collection, so heap growth equals allocation. The
+ * heap is sampled every 1,000 steps to detect an unexpected collection.
  *
- * Retained bytes: a run is replayed and every state is kept in an array that was there before; the used heap after a
- * collection is compared with the one before the replay, also after a collection.
+ * Retained bytes: every state is stored in a preallocated array, and the heap is compared after full collections.
  *
- * In both cases the messages are there before, as recorded, and code is warm.
+ * Both use prerecorded messages and warmed-up code.
  *
  * @module
  */
@@ -16,13 +14,13 @@ import type { Node } from "../../../core/mod.ts";
 import { kinds, type Steps } from "./kinds.ts";
 import { record, replay, type Run } from "./recorded_run.ts";
 
-/** What is measured, in bytes per step. */
+/** Results in bytes per step. */
 export interface Figures {
-  /** By load. */
+  /** Allocated bytes by workload. */
   readonly allocated: Readonly<Record<string, number>>;
-  /** By load. */
+  /** Retained bytes by workload. */
   readonly retained: Readonly<Record<string, number>>;
-  /** By kind of step. */
+  /** Allocated bytes by kind of step. */
   readonly kinds: Readonly<Record<string, number>>;
 }
 
@@ -38,8 +36,8 @@ declare const gc: () => void;
 function measure(): Figures {
   const allocated: Record<string, number> = {};
   const retained: Record<string, number> = {};
-  for (const [name, together] of Object.entries(LOADS)) {
-    const run = record({ proposals: PROPOSALS, together });
+  for (const [name, batchSize] of Object.entries(LOADS)) {
+    const run = record({ proposals: PROPOSALS, batchSize });
     for (let i = 0; i < WARM_UP; i++) replay(run, () => {});
     allocated[name] = median(() => allocatedBy(run) / run.inputs.length);
     retained[name] = median(() => retainedBy(run) / run.inputs.length);
@@ -50,45 +48,45 @@ function measure(): Figures {
 function byKind(): Readonly<Record<string, number>> {
   const figures: Record<string, number> = {};
   for (const [name, steps] of Object.entries(kinds())) {
-    const times = (count: number, look: () => void): void => take(steps, count, look);
+    const times = (count: number, sample: () => void): void => take(steps, count, sample);
     for (let i = 0; i < WARM_UP; i++) times(STEPS, () => {});
-    figures[name] = median(() => growth((look) => times(STEPS, look)) / STEPS);
+    figures[name] = median(() => growth((sample) => times(STEPS, sample)) / STEPS);
   }
   return figures;
 }
 
-function take(steps: Steps, count: number, look: () => void): void {
+function take(steps: Steps, count: number, sample: () => void): void {
   for (let i = 0; i < count; i++) {
     steps();
-    if (i % 1_000 === 0) look();
+    if (i % 1_000 === 0) sample();
   }
 }
 
-// By how much the used heap grows, without the looks at it, which allocate a little themselves. It may shrink because V8 has
-// thrown away code; then the work is done and measured again.
-function growth(work: (look: () => void) => void): number {
+// Heap growth during `work`, excluding the sampling itself. Retries if the heap shrinks, as it does when V8 discards
+// code.
+function growth(work: (sample: () => void) => void): number {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     gc();
     let sum = 0;
     let shrunk = false;
     let before = Deno.memoryUsage().heapUsed;
-    const look = (): void => {
+    const sample = (): void => {
       const grown = Deno.memoryUsage().heapUsed - before;
       if (grown < 0) shrunk = true;
       sum += grown;
       before = Deno.memoryUsage().heapUsed;
     };
-    work(look);
-    look();
+    work(sample);
+    sample();
     if (!shrunk) return sum;
   }
   throw new Error(`Cannot measure: memory was collected in each of ${ATTEMPTS} attempts.`);
 }
 
 function allocatedBy(run: Run): number {
-  return growth((look) =>
+  return growth((sample) =>
     replay(run, (_, i) => {
-      if (i % 1_000 === 0) look();
+      if (i % 1_000 === 0) sample();
     })
   );
 }

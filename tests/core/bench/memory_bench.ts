@@ -1,20 +1,20 @@
 /**
- * Memory per step: `deno bench -A tests/core/bench/memory_bench.ts` prints the figures, and then times the runs that they are
- * about. How they are measured is said in `measure.ts`.
+ * Prints memory per step, then times the same runs: `deno bench -A tests/core/bench/memory_bench.ts`. See `measure.ts`
+ * for the method.
  *
  * @module
  */
 import type { Figures } from "./measure.ts";
 import { record, replay } from "./recorded_run.ts";
 
-// A young generation in which nothing is collected while 3,200 proposals are replicated, and collections on demand.
+// Exposes `gc()`, and makes the young generation large enough for 3,200 proposals.
 const FLAGS = "--v8-flags=--expose-gc,--min-semi-space-size=128,--max-semi-space-size=128";
 
 console.log(table(await measured()));
 
-for (const together of [1, 64]) {
-  const run = record({ proposals: 3_200, together });
-  Deno.bench(`${run.inputs.length} steps, ${together} proposals at a time`, () => replay(run, () => {}));
+for (const batchSize of [1, 64]) {
+  const run = record({ proposals: 3_200, batchSize });
+  Deno.bench(`${run.inputs.length} steps, ${batchSize} proposals at a time`, () => replay(run, () => {}));
 }
 
 async function measured(): Promise<Figures> {

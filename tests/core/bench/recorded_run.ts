@@ -1,6 +1,5 @@
 /**
- * A run of three nodes in memory, recorded as the messages that its nodes were given. Since a step depends on nothing else,
- * replaying the messages takes the same steps again, and whatever a replay costs is what `step` costs: its host is an array.
+ * Records the inputs of a three-node run. Replaying them measures `step` alone, without a host.
  *
  * @module
  */
@@ -12,49 +11,46 @@ const PAYLOAD = 64;
 
 /** One input of one node. */
 export interface Input {
-  /** The node. */
   readonly to: NodeId;
-  /** What it was given. */
   readonly message: Message;
 }
 
-/** A run; nodes lie at the position of their id, and at position 0 is none of them. */
+/** A recorded run. Node arrays are indexed by ID; position 0 is a placeholder. */
 export interface Run {
-  /** The nodes at its beginning. */
+  /** The initial states. */
   readonly first: readonly Node[];
-  /** What they were given since then. */
   readonly inputs: readonly Input[];
-  /** The nodes at its end. */
+  /** The final states. */
   readonly last: readonly Node[];
 }
 
-/** How a run replicates. */
+/** A replication workload. */
 export interface Load {
   /** The number of proposals of 64 bytes. */
   readonly proposals: number;
-  /** How many of them are proposed before any of them is delivered. */
-  readonly together: number;
+  /** The number of proposals in flight at a time. */
+  readonly batchSize: number;
 }
 
 /** Records the steady state of a cluster that replicates. Node 1 leads; the election is not part of the run. */
-export function record({ proposals, together }: Load): Run {
+export function record({ proposals, batchSize }: Load): Run {
   const nodes = [newNode(1), ...VOTERS.map(newNode)];
   advance(nodes, [{ to: 1, message: { type: "Campaign" } }]);
   const first = [...nodes];
   const inputs: Input[] = [];
   const data = new Uint8Array(PAYLOAD);
-  for (let ticket = 0; ticket < proposals; ticket += together) {
-    const batch = Array.from({ length: together }, (_, i): Input => {
+  for (let ticket = 0; ticket < proposals; ticket += batchSize) {
+    const batch = Array.from({ length: batchSize }, (_, i): Input => {
       return { to: 1, message: { type: "Propose", ticket: ticket + i, entries: [proposal(data)] } };
     });
     inputs.push(...advance(nodes, batch));
-    // Once in a round the state machines report what they have applied.
+    // Report the applied index once per round.
     inputs.push(...advance(nodes, nodes.slice(1).map(applied)));
   }
   return { first, inputs, last: nodes };
 }
 
-/** Takes all steps of the run again and hands each new state to `keep`. */
+/** Replays the run and passes each new state to `keep`. */
 export function replay({ first, inputs }: Run, keep: (node: Node, position: number) => void): void {
   const nodes = [...first];
   for (let i = 0; i < inputs.length; i++) {
@@ -65,8 +61,7 @@ export function replay({ first, inputs }: Run, keep: (node: Node, position: numb
   }
 }
 
-// Delivers `inputs` and all that comes of them, first in, first out, and answers all of it in this order. What waits for a
-// disk is delivered like everything else.
+// Delivers `inputs` and all resulting messages in FIFO order, and returns them all. Writes complete immediately.
 function advance(nodes: Node[], inputs: readonly Input[]): readonly Input[] {
   const delivered = [...inputs];
   for (let i = 0; i < delivered.length; i++) {

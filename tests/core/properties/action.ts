@@ -1,32 +1,31 @@
 /**
- * What can happen to a simulated cluster. A schedule is a list of actions, and actions are plain data, so that schedules
- * can be generated, shrunk, printed and run again.
+ * Actions on a simulated cluster. They are plain data, so that schedules can be generated, shrunk, printed and
+ * replayed.
  *
  * @module
  */
 import type { ConfChange } from "../../../core/mod.ts";
 
 /**
- * Whom an action concerns: a node by its number from 1, taken modulo the number of nodes, or 0 for whoever leads. Where
- * that node has nothing to deliver, to write, to apply or to restart, the next node that has is meant.
+ * A node ID, modulo the cluster size, or 0 for the leader. If the action does not apply to that node, the next node to
+ * which it applies is used.
  */
 export type Target = number;
 
-/** One thing that happens. What is impossible when its turn comes (a message that is not there) does nothing. */
+/** One event in a schedule. An action that is impossible at its turn does nothing. */
 export type Action =
   /** The `nth` oldest of the messages that can reach `to` arrives. */
   | { readonly type: "deliver"; readonly to: Target; readonly nth: number }
   /** The message is lost. */
   | { readonly type: "drop"; readonly to: Target; readonly nth: number }
-  /** The message is there twice. */
+  /** The message is duplicated. */
   | { readonly type: "duplicate"; readonly to: Target; readonly nth: number }
-  /** The message falls behind all others to `to`. */
+  /** The message moves to the end of the receiver's queue. */
   | { readonly type: "delay"; readonly to: Target; readonly nth: number }
   /**
-   * Several rounds in which every message arrives, every disk finishes and everything committed is applied; but the disks
-   * of the nodes whose bit is set in `slow` (node 1 is bit 0) finish nothing, and the state machines of those in `idle`
-   * apply nothing. With `shuffle` 0 the messages arrive in their order; any other number stands for another order, in
-   * which some do not arrive yet. With `ticking`, every clock moves once in each round.
+   * Runs rounds that deliver all messages, flush all writes and apply all entries. `slow` and `idle` are bit masks
+   * (node 1 is bit 0) of nodes that skip flushing and applying. A non-zero `shuffle` seeds reordering and delays. With
+   * `ticking`, every node ticks once per round.
    */
   | {
     readonly type: "settle";
@@ -36,7 +35,7 @@ export type Action =
     readonly shuffle: number;
     readonly ticking: boolean;
   }
-  /** The clock of `node` moves. */
+  /** Ticks `node` `count` times. */
   | { readonly type: "tick"; readonly node: Target; readonly count: number; readonly random: number }
   | { readonly type: "campaign"; readonly node: Target }
   | { readonly type: "beat"; readonly node: Target }
@@ -49,16 +48,16 @@ export type Action =
   | { readonly type: "read"; readonly node: Target }
   /** The disk of `node` finishes its next `count` writes. */
   | { readonly type: "flush"; readonly node: Target; readonly count: number }
-  /** The state machine of `node` applies the next `count` entries that it was handed. */
+  /** Applies the next `count` pending entries of `node`. */
   | { readonly type: "apply"; readonly node: Target; readonly count: number }
-  /** The state machine of `node` makes a snapshot; the log is compacted but for the last `keep` entries before it. */
+  /** Snapshots `node` and compacts its log, retaining `keep` entries before the snapshot. */
   | { readonly type: "snapshot"; readonly node: Target; readonly keep: number }
-  /** The machine of `node` goes down; with `restart`, it comes up again at once. */
+  /** Crashes `node`, and with `restart` restarts it immediately. */
   | { readonly type: "crash"; readonly node: Target; readonly restart: boolean }
   | { readonly type: "restart"; readonly node: Target }
   /**
-   * The nodes whose bit is set in `mask` (node 1 is bit 0) are cut off from the others. What is sent across meanwhile is
-   * lost if the cut is `lossy`, otherwise it arrives afterwards.
+   * Partitions the nodes in `mask` (node 1 is bit 0) from the rest. Messages across the partition are lost if `lossy`,
+   * and otherwise delayed until it heals.
    */
   | { readonly type: "partition"; readonly mask: number; readonly lossy: boolean }
   | { readonly type: "heal" }
@@ -66,7 +65,6 @@ export type Action =
   | { readonly type: "unreachable"; readonly node: Target; readonly peer: Target }
   | { readonly type: "snapshotStatus"; readonly node: Target; readonly peer: Target; readonly arrived: boolean };
 
-/** The action in words. */
 export function describeAction(action: Action): string {
   switch (action.type) {
     case "deliver":
@@ -74,7 +72,7 @@ export function describeAction(action: Action): string {
     case "drop":
       return `lose the ${ordinal(action.nth)} message to ${name(action.to)}`;
     case "duplicate":
-      return `double the ${ordinal(action.nth)} message to ${name(action.to)}`;
+      return `duplicate the ${ordinal(action.nth)} message to ${name(action.to)}`;
     case "delay":
       return `delay the ${ordinal(action.nth)} message to ${name(action.to)}`;
     case "settle":
@@ -94,7 +92,7 @@ export function describeAction(action: Action): string {
     case "proposeConfChange":
       return `${name(action.node)} is asked to change the configuration: ${describeChange(action.change)}`;
     case "transfer":
-      return `${name(action.node)} is asked to hand over to ${action.transferee}`;
+      return `${name(action.node)} is asked to transfer leadership to ${action.transferee}`;
     case "read":
       return `${name(action.node)} is asked for a read`;
     case "flush":
@@ -118,7 +116,6 @@ export function describeAction(action: Action): string {
   }
 }
 
-/** A change of the configuration in a few words. */
 export function describeChange({ transition, changes }: ConfChange): string {
   return `${transition} [${changes.map(({ type, id }) => `${type} ${id}`).join(", ")}]`;
 }

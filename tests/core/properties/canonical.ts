@@ -1,11 +1,11 @@
 /**
- * One text for each value: what two nodes, messages or outboxes are compared by, whatever they are made of inside.
+ * A canonical string form for comparing nodes, messages and outboxes, independent of their representation.
  *
  * @module
  */
 import { type Entry, Log } from "../../../core/mod.ts";
 
-/** The value in a text that is the same for equal values only. Members are in alphabetical order. */
+/** Serializes a value with sorted fields. Only equal values give the same string. */
 export function canonical(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value !== "object" || value === null) return Object.is(value, -0) ? "-0" : String(value);
@@ -31,7 +31,7 @@ export function hashOf(value: unknown): number {
   return 4294967296 * (2097151 & high) + (low >>> 0);
 }
 
-// By what a log says of itself, not by how it is stored.
+// Uses the public interface, because equal logs can be chunked differently.
 function canonicalLog(log: Log): string {
   let entries = "";
   for (let index = log.first; index <= log.last.index; index++) entries += canonicalEntry(log.at(index));

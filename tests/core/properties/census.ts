@@ -1,5 +1,5 @@
 /**
- * How often something of interest happened. A property that never saw an election says nothing about elections.
+ * Counts notable events, to verify that the random schedules exercise the behavior that they claim to check.
  *
  * @module
  */
@@ -48,7 +48,7 @@ export const EVENTS: readonly Event[] = [
   "requests rejected",
 ];
 
-/** A check that objects to nothing and counts into `census`. */
+/** An observer that counts events into `census`. */
 export function counting(census: Census): Check {
   const count = (event: Event, times = 1): void => void census.set(event, (census.get(event) ?? 0) + times);
   const transferred = new Set<number>();
@@ -97,7 +97,7 @@ export function counting(census: Census): Check {
           case "Send":
             if (effect.message.type === "ForwardedPropose") count("proposals forwarded");
             break;
-          case "Persist": // these say nothing that is not counted already
+          case "Persist": // not counted
           case "SnapshotWanted":
           case "Appended":
           case "Refused":
@@ -108,7 +108,7 @@ export function counting(census: Census): Check {
   };
 }
 
-/** Objects if something never happened: then the run was no proof. */
+/** Fails if any kind of event never occurred. */
 export function assertEverythingHappened(census: Census): void {
   const missing = EVENTS.filter((event) => (census.get(event) ?? 0) === 0);
   if (missing.length > 0) violated("Census", `the schedules had no ${missing.join(", no ")}`);

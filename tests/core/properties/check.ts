@@ -1,6 +1,5 @@
 /**
- * What can be said of a run while it happens: a check of `effects/replay/invariants/` that may also look at the disks and state
- * machines of this simulation.
+ * An invariant check that can also inspect the simulated disks and state machines.
  *
  * @module
  */
@@ -17,22 +16,21 @@ export interface Stepped extends SteppedNode {
   readonly host: Host;
 }
 
-/** A named property. Each member is called at its moment; what a check does not care for it leaves out. */
+/** A named property with optional event hooks. */
 export interface Check {
   readonly name: string;
   acting?(action: Action, world: World): void;
   /** A node has started from its disk. */
   started?(host: Host, node: Node, outbox: Outbox, world: World): void;
-  /** A node has taken a message; nothing of its outbox was carried out yet. */
+  /** Called after a step, before its outbox is executed. */
   stepped?(step: Stepped, world: World): void;
   /** A message leaves its node, at once or because its write is durable. */
   released?(message: PeerMessage, host: Host, world: World): void;
-  /** A state machine is handed entries, or a snapshot. */
+  /** Called when entries or a snapshot are queued for a state machine. */
   handed?(work: readonly Entry[] | Snapshot, host: Host, world: World): void;
-  /** A state machine has reached a further state. */
+  /** Called after a state machine applies an entry or a snapshot. */
   applied?(host: Host, world: World): void;
-  /** The machine of a node went down. */
   crashed?(host: Host, world: World): void;
-  /** An action is over. */
+  /** Called after each action. */
   acted?(world: World): void;
 }

@@ -1,9 +1,5 @@
-/**
- * The bytes in which a change of the configuration stands in the log.
- *
- * @module
- */
 import { assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import {
@@ -19,8 +15,8 @@ import {
 } from "../../../core/mod.ts";
 import { times } from "../../long.ts";
 
-Deno.test("The bytes of a change", async (t) => {
-  await t.step("can be read again", () => {
+describe("An encoded configuration change", () => {
+  it("round-trips", () => {
     const change: fc.Arbitrary<ConfChange> = fc.record({
       transition: fc.constantFrom<Transition>("auto", "jointImplicit", "jointExplicit"),
       changes: fc.array(
@@ -38,11 +34,11 @@ Deno.test("The bytes of a change", async (t) => {
     );
   });
 
-  await t.step("are none for the change that leaves a joint configuration, so that it fits everywhere", () => {
+  it("is empty for leaving joint consensus, so that it fits any size limit", () => {
     assertEquals(proposeConfChange(simple()).data.length, 0);
   });
 
-  await t.step("of the first form are a single simple change with its context", () => {
+  it("in the V1 format decodes to one simple change with its context", () => {
     // 1: id, which is not used; 2: type; 3: node; 4: context.
     const data = Uint8Array.of(0x08, 0x07, 0x10, 0x03, 0x18, 0x05, 0x22, 0x02, 0xaa, 0xbb);
     assertEquals(
@@ -59,7 +55,7 @@ Deno.test("The bytes of a change", async (t) => {
     );
   });
 
-  await t.step("may have fields that nobody knows, of every kind that can be passed over", () => {
+  it("may contain unknown fields of any skippable wire type", () => {
     const unknown = [0x78, 0x01, 0x79, ...new Array<number>(8).fill(9), 0x7d, 9, 9, 9, 9, 0x7a, 0x01, 0x00];
     const known = [...proposeConfChange(simple(["addNode", 4])).data];
     for (const bytes of [[...unknown, ...known], [...known, ...unknown]]) {
@@ -71,37 +67,37 @@ Deno.test("The bytes of a change", async (t) => {
     readonly [K in UnreadableConfChange]: readonly (readonly [string, () => E.Either<string, unknown>])[];
   } = {
     CutShort: [
-      ["a number ends in the middle", () => v2(0x08, 0x80)],
-      ["a key ends in the middle", () => v2(0x80)],
-      ["a block is longer than what is there", () => v2(0x12, 0x05, 0x08)],
-      ["a number inside a change ends in the middle", () => v2(0x12, 0x02, 0x10, 0x80)],
-      ["four bytes are fewer than four", () => v2(0x7d, 1, 2)],
-      ["eight bytes are fewer than eight", () => v2(0x79, 1, 2)],
+      ["a varint is truncated", () => v2(0x08, 0x80)],
+      ["a key is truncated", () => v2(0x80)],
+      ["a length exceeds the remaining bytes", () => v2(0x12, 0x05, 0x08)],
+      ["a nested varint is truncated", () => v2(0x12, 0x02, 0x10, 0x80)],
+      ["a fixed32 is truncated", () => v2(0x7d, 1, 2)],
+      ["a fixed64 is truncated", () => v2(0x79, 1, 2)],
     ],
-    UnknownWireType: [["a field is of a kind that there is not", () => v2(0x0b)]],
+    UnknownWireType: [["the wire type is unsupported", () => v2(0x0b)]],
     UnknownValue: [
-      ["there is no such transition", () => v2(0x08, 0x03)],
-      ["there is no such change", () => v2(0x12, 0x02, 0x08, 0x04)],
+      ["the transition is unknown", () => v2(0x08, 0x03)],
+      ["the change type is unknown", () => v2(0x12, 0x02, 0x08, 0x04)],
       [
-        "there is no such change, in the first form",
+        "the V1 change type is unknown",
         () => decodeConfChange(proposal(Uint8Array.of(0x10, 4), "confChange")),
       ],
     ],
     NotAConfChange: [
       ["the entry is a command", () => decodeConfChange(proposal(NO_BYTES, "normal"))],
       [
-        "the entry is the empty one in the place of a refused change",
+        "the entry replaces a rejected change",
         () => decodeConfChange(proposal(NO_BYTES, "empty")),
       ],
     ],
   };
   for (const [name, cases] of Object.entries(unreadable)) {
     for (const [what, attempt] of cases) {
-      await t.step(`are ${name} where ${what}`, () => assertEquals(attempt(), E.left(name)));
+      it(`fails with ${name} if ${what}`, () => assertEquals(attempt(), E.left(name)));
     }
   }
 
-  await t.step("are read or not, but never make the reader throw", () => {
+  it("never makes the decoder throw", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20 }), fc.constantFrom("confChange", "confChangeV2"), (data, type) => {
         const read = decodeConfChange(proposal(data, type));

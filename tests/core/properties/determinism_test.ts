@@ -1,10 +1,10 @@
 /**
- * `step` is a function: the same messages lead to the same states and outboxes, it answers whatever it is given, and a
- * message that it refuses changes nothing.
+ * `step` is deterministic and total, and a refused message leaves the node unchanged.
  *
  * @module
  */
 import { assert, assertEquals, AssertionError, assertStrictEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { type Message, type MessageType, type Node, type Outbox, step } from "../../../core/mod.ts";
 import { describeMessage, position } from "../../../effects/replay/timeline/describe.ts";
@@ -18,8 +18,8 @@ import { World } from "./world.ts";
 
 const NODES = nodesOfEachRole(60);
 
-Deno.test("The same messages lead to the same states and outboxes", async (t) => {
-  await t.step("when every node of a run hears copies of its messages again", () => {
+describe("The same messages lead to the same states and outboxes", () => {
+  it("when each node replays copies of its messages", () => {
     assertAlways(anySchedule(60), budget(150), (setup, actions) => {
       const lives: Life[] = [];
       const world = new World(setup, [recording(lives)]);
@@ -36,7 +36,7 @@ Deno.test("The same messages lead to the same states and outboxes", async (t) =>
     });
   });
 
-  await t.step("and the fold over the messages is the last state", () => {
+  it("when random messages are folded twice", () => {
     const [first] = NODES;
     const messages = fc.sample(plausibleMessages(), { seed: 1, numRuns: 500 });
     const fold = (): Node => messages.reduce((node, message) => step(node, message)[0], first);
@@ -44,29 +44,29 @@ Deno.test("The same messages lead to the same states and outboxes", async (t) =>
   });
 });
 
-Deno.test("step() answers every message of the union, in every role", async (t) => {
+describe("step() in every role", () => {
   const pool = fc.constantFrom(...NODES);
 
-  await t.step("which the nodes that are tried have", () => {
+  it("is tested on 60 nodes per role", () => {
     for (const role of ROLES) assertEquals(NODES.filter((node) => node.role === role).length, 60);
   });
 
   const small = arbitraries(fc.integer({ min: 0, max: 12 }));
   for (const type of Object.keys(small) as readonly MessageType[]) {
-    await t.step(`${type}, without throwing; and if it objects, the node is the very same`, () => {
+    it(`handles ${type} without throwing, and a refusal returns the same node`, () => {
       assertAnswered(small[type].map((message): readonly Message[] => [message]), 1000);
     });
   }
 
-  await t.step("several in a row, whoever sends them", () => {
+  it("handles message sequences from arbitrary senders", () => {
     assertAnswered(fc.array(plausibleMessages(), { maxLength: 8 }), 10000);
   });
 
-  await t.step("several in a row, with whole numbers that nobody counts to", () => {
+  it("handles huge integers", () => {
     assertAnswered(fc.array(wildMessages(HUGE), { maxLength: 8 }), 10000);
   });
 
-  await t.step("several in a row, with numbers that are not whole", () => {
+  it("handles fractions, NaN and infinities", () => {
     assertAnswered(fc.array(wildMessages(BROKEN), { maxLength: 8 }), 5000);
   });
 
@@ -106,7 +106,7 @@ function answersAll(first: Node, messages: readonly Message[]): void {
     const objects = outbox.some(({ type }) => type === "Refused" || type === "Fault");
     if (objects) {
       assertStrictEquals(after, node, `${describeMessage(message)} was refused and changed the node.`);
-      assertEquals(outbox.length, 1, "An objection is all that is said.");
+      assertEquals(outbox.length, 1, "A refusal must be the only effect.");
     }
     assert(after.id === first.id && after.options === first.options, "A node keeps its id and its options.");
     node = after;

@@ -1,158 +1,73 @@
-/**
- * Figures 7 and 8 of the paper as stories.
- *
- * @module
- */
 import { assertEquals, assertLessOrEqual } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/mod.ts";
-import type { Check } from "./check.ts";
-import { allChecks } from "./checks/mod.ts";
-import { pastOf, Scenario } from "./scenario.ts";
-import { PLAIN } from "./setup.ts";
+import { createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";
 
-/** The log of the figure's leader, and what its logs become: the leader adds its first entry of term 8. */
-const LEADER = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
-const IN_LINE = [...LEADER, 8];
+describe("Figure 7: the leader of term 8", () => {
+  const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
+  const followerLogs = [
+    [1, 1, 1, 4, 4, 5, 5, 6, 6],
+    [1, 1, 1, 4],
+    [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
+    [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7],
+    [1, 1, 1, 4, 4, 4, 4],
+    [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
+  ];
+  const disks = Object.fromEntries([leaderLog, ...followerLogs].map((log, i) => [i + 1, { log, term: 7 }]));
+  const elected = () => createCluster(7, { disks }).elect(1);
 
-/** The figure's followers: their letter, what is wrong with their log, the log, and its node's term. */
-const FOLLOWERS: readonly (readonly [string, string, readonly number[], number])[] = [
-  ["a", "lacks the last entry", [1, 1, 1, 4, 4, 5, 5, 6, 6], 6],
-  ["b", "lacks all entries of two terms and one of a third", [1, 1, 1, 4], 6],
-  ["c", "has an entry too many of the leader's last term", [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6], 6],
-  ["d", "has entries of a term that the leader never heard of", [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7], 7],
-  ["e", "has too many entries of one term and lacks two others", [1, 1, 1, 4, 4, 4, 4], 6],
-  ["f", "led twice without committing anything", [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], 6],
-];
+  it("is elected by (a), (b), (e) and (f), but not by (c) and (d), whose logs are more up-to-date", () => {
+    const cluster = elected();
+    assertEquals(cluster.ids.map((id) => O.toNullable(cluster.node(id).vote)), [1, 1, 1, null, null, 1, 1]);
+  });
 
-Deno.test("Figure 7: whatever a follower's log lacks or has too much, the leader of term 8 brings it in line", async (t) => {
-  for (const [i, [letter, what, terms]] of FOLLOWERS.entries()) {
-    const follower = i + 2;
-    await t.step(`(${letter}) ${what}`, () => {
-      const rejections = new Map<NodeId, number>();
-      const story = elect(rejections);
-      assertEquals(story.terms(1), IN_LINE);
-      assertEquals(story.terms(follower), terms);
-      story.settle(20);
-      assertEquals(story.terms(follower), IN_LINE);
-      // Section 5.3 ends: one refusal is enough for each term in which the logs differ, however many entries it has.
-      const differing = new Set([...LEADER, ...terms].filter((term) => term > 1)).size;
-      assertLessOrEqual(rejections.get(follower) ?? 0, differing);
-      assertEquals(story.world.host(follower).node?.commit, 11);
+  followerLogs.forEach((log, i) => {
+    it(`repairs log (${"abcdef"[i]}) with at most one rejection per differing term`, () => {
+      const [cluster, id] = [elected(), i + 2];
+      assertEquals([cluster.logTerms(id), cluster.node(id).commit], [[...leaderLog, 8], 11]);
+      const rejections = cluster.events().filter((event) =>
+        event.type === "sent" && event.message.from === id && event.message.type === "AppendResponse" &&
+        O.isSome(event.message.hint)
+      );
+      assertLessOrEqual(rejections.length, new Set([...leaderLog, ...log]).size - 1);
     });
-  }
-
-  await t.step(
-    "and it is elected by those whose logs are no better than its own: a, b, e and f, but not c and d",
-    () => {
-      const story = elect(new Map());
-      const votedFor = (node: NodeId) => O.toNullable(story.world.host(node).node?.vote ?? O.none);
-      assertEquals([2, 3, 4, 5, 6, 7].map(votedFor), [1, 1, null, null, 1, 1]);
-    },
-  );
-
-  // Node 1 is the leader, nodes 2 to 7 are a to f. It is elected, and nobody has heard of that yet.
-  function elect(rejections: Map<NodeId, number>): Scenario {
-    const past = [pastOf(LEADER, 7), ...FOLLOWERS.map(([, , terms, term]) => pastOf(terms, term))];
-    const story = new Scenario({ ...PLAIN, voters: 7, past }, [...allChecks(), countingRejections(rejections)]);
-    story.act({ type: "campaign", node: 1 }, { type: "flush", node: 1, count: 1 });
-    for (let id = 2; id <= 7; id++) story.deliver("RequestVote", 1, id);
-    for (let id = 2; id <= 7; id++) story.deliver("RequestVoteResponse", id, 1);
-    return story;
-  }
+  });
 });
 
-Deno.test("Figure 8: an entry of an earlier term is not committed because a majority has it", async (t) => {
-  await t.step("(a) S1 leads term 2 and gets its entry to S2 alone", () => {
-    const story = a();
-    assertEquals([1, 2, 3, 4, 5].map((id) => story.terms(id)), [[1, 2], [1, 2], [1], [1], [1]]);
+describe("Figure 8: an entry from an earlier term is not committed by counting replicas", () => {
+  const logs = (cluster: TestCluster) => cluster.ids.map((id) => cluster.logTerms(id));
+  const vote = (cluster: TestCluster, id: number) => cluster.drop().campaign(id).deliver().deliver();
+  const start = () => createCluster(5, { raft: { maxSizePerMsg: 0 } }).elect(2);
+  const a = () => vote(start(), 1).deliver({ to: 2 });
+  const b = () => vote(a().crash(1), 5);
+  // S1 loses term 3 and wins term 4. S3 rejects the first Append, then receives only the old entry.
+  const c = () => vote(vote(b().crash(5).restart(1), 1), 1).drop({ to: 4 }).deliver().deliver().deliver().deliver();
+
+  it("(a) S1 leads term 2 and replicates its entry only to S2", () => {
+    assertEquals(logs(a()), [[1, 2], [1, 2], [1], [1], [1]]);
   });
 
-  await t.step(
-    "(b) S1 is down; S5 is elected for term 3 by S3 and S4 and appends another entry at the same index",
-    () => {
-      const story = b();
-      assertEquals([1, 2, 3, 4, 5].map((id) => story.terms(id)), [[1, 2], [1, 2], [1], [1], [1, 3]]);
-    },
-  );
-
-  await t.step("(c) S5 is down; S1 leads again, its old entry is on a majority, and yet it is not committed", () => {
-    const story = c();
-    // A leader learns what a follower has by its answer only, so S2 has the first entry of term 4 as well.
-    assertEquals([1, 2, 3, 4, 5].map((id) => story.terms(id)), [[1, 2, 4], [1, 2, 4], [1, 2], [1], [1, 3]]);
-    assertEquals(story.world.host(1).node?.commit, 1);
+  it("(b) S5 wins term 3 and appends a different entry at the same index", () => {
+    assertEquals(logs(b()), [[1, 2], [1, 2], [1], [1], [1, 3]]);
   });
 
-  await t.step(
-    "(d) S1 is down again; S5 is elected for term 5 and replaces the old entry everywhere, and nobody had applied it",
-    () => {
-      const story = c().act({ type: "crash", node: 1, restart: false }, { type: "restart", node: 5 });
-      campaign(story, 5, 5, [3, 4]);
-      story.settle(9);
-      assertEquals([2, 3, 4, 5].map((id) => story.terms(id)), [[1, 3, 5], [1, 3, 5], [1, 3, 5], [1, 3, 5]]);
-      story.act({ type: "restart", node: 1 }, { type: "beat", node: 5 }).settle(9);
-      assertEquals(story.terms(1), [1, 3, 5]);
-    },
-  );
+  it("(c) S1 leads again and has its old entry on a majority, but does not commit it", () => {
+    const leader = c().node(1);
+    assertEquals(logs(c()), [[1, 2, 4], [1, 2, 4], [1, 2], [1], [1, 3]]);
+    assertEquals(leader.role === "leader" && leader.own.progress.map(({ match }) => match), [3, 3, 2, 0, 0]);
+    assertEquals(leader.commit, 1);
+  });
 
-  await t.step(
-    "(e) but once an entry of S1's own term is on a majority, so is all before it committed, and S5 cannot win",
-    () => {
-      const story = c().deliver("Append", 1, 3).deliver("AppendResponse", 3, 1);
-      assertEquals(story.world.host(1).node?.commit, 3);
-      story.act({ type: "crash", node: 1, restart: false }, { type: "restart", node: 5 });
-      story.act({ type: "campaign", node: 5 }).settle(3).act({ type: "campaign", node: 5 }).settle(3);
-      assertEquals(story.world.host(5).node?.role, "candidate");
-      story.act({ type: "campaign", node: 3 }).settle(20);
-      assertEquals([2, 3, 4, 5].map((id) => story.terms(id).slice(0, 3)), [[1, 2, 4], [1, 2, 4], [1, 2, 4], [1, 2, 4]]);
-    },
-  );
+  it("(d) S5 wins term 5 and overwrites the old entry everywhere", () => {
+    const cluster = vote(c().crash(1).restart(5), 5).elect(5).restart(1).tick();
+    assertEquals(logs(cluster), new Array(5).fill([1, 3, 5]));
+  });
 
-  function a(): Scenario {
-    const options = { electionTick: 3, maxSizePerMsg: 0 };
-    const past = [1, 2, 3, 4, 5].map(() => pastOf([1], 1, 1));
-    const story = campaign(new Scenario({ ...PLAIN, voters: 5, options, past }), 1, 2, [2, 3]);
-    return story.lose("Append", 1, 3).lose("Append", 1, 4).lose("Append", 1, 5).deliver("Append", 1, 2);
-  }
-
-  function b(): Scenario {
-    const story = campaign(a().act({ type: "crash", node: 1, restart: false }), 5, 3, [3, 4]);
-    for (let id = 1; id <= 4; id++) story.lose("Append", 5, id);
-    return story;
-  }
-
-  function c(): Scenario {
-    const story = b().act({ type: "crash", node: 5, restart: false }, { type: "restart", node: 1 });
-    campaign(story, 1, 4, [2, 3]);
-    // S3 has nothing of term 2 and refuses; then it gets one entry at a time, the old one first.
-    story.deliver("Append", 1, 2).deliver("Append", 1, 3).deliver("AppendResponse", 3, 1).deliver("Append", 1, 3);
-    while (story.isInFlight("AppendResponse", 2, 1)) story.deliver("AppendResponse", 2, 1);
-    return story.deliver("AppendResponse", 3, 1);
-  }
-
-  // Lets `candidate` campaign until it stands for `term`, and win by the votes of `voters`. Everybody else gets nothing.
-  function campaign(story: Scenario, candidate: NodeId, term: number, voters: readonly NodeId[]): Scenario {
-    do {
-      for (let id = 1; id <= 5; id++) {
-        while (story.isInFlight("RequestVote", candidate, id)) story.lose("RequestVote", candidate, id);
-      }
-      story.act({ type: "campaign", node: candidate }, { type: "flush", node: candidate, count: 9 });
-    } while ((story.world.host(candidate).node?.term ?? term) < term);
-    for (const id of voters) story.deliver("RequestVote", candidate, id);
-    for (const id of voters) story.deliver("RequestVoteResponse", id, candidate);
-    for (let id = 1; id <= 5; id++) {
-      while (story.isInFlight("RequestVote", candidate, id)) story.lose("RequestVote", candidate, id);
-    }
-    return story;
-  }
+  it("(e) once S1 commits an entry of its own term, the old entry is safe and S5 cannot win", () => {
+    const committed = c().settle();
+    assertEquals(committed.node(1).commit, 3);
+    const cluster = vote(vote(committed.crash(1).restart(5), 5), 5);
+    assertEquals(cluster.leaders(), []);
+    assertEquals(logs(cluster.elect(3)).map((log) => log.slice(0, 3)), new Array(5).fill([1, 2, 4]));
+  });
 });
-
-function countingRejections(rejections: Map<NodeId, number>): Check {
-  return {
-    name: "rejections",
-    released(message) {
-      if (message.type !== "AppendResponse" || O.isNone(message.hint)) return;
-      rejections.set(message.from, (rejections.get(message.from) ?? 0) + 1);
-    },
-  };
-}

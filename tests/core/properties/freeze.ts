@@ -1,16 +1,11 @@
-/**
- * Freezing everything that a value reaches.
- *
- * @module
- */
 import { Log } from "../../../core/mod.ts";
 
-/** What versions of a log share and append to; no other version can see what one appends. */
+/** Storage that log versions share and append to. Appends are invisible to other versions. */
 const PRIVATE_OF_LOG: ReadonlySet<PropertyKey> = new Set(["chunks"]);
 
 /**
- * Freezes `value` and everything that it reaches, and returns it. Left out are the private storage of logs, whose entries
- * are frozen all the same, and bytes, which the language cannot freeze.
+ * Recursively freezes `value`. Skips byte arrays, which cannot be frozen, and a log's shared chunks, but not its
+ * entries.
  */
 export function deepFreeze<T>(value: T): T {
   freezeAll(value);

@@ -1,6 +1,5 @@
 /**
- * A simulated machine: a host of `effects/runtime/host/` with a state that can be compared, and with the habits that a setup
- * gives to its disk.
+ * Wraps the in-memory host with a state digest and with the disk behavior that a `Setup` selects.
  *
  * @module
  */
@@ -30,25 +29,25 @@ import { violated } from "./check.ts";
 import { bytesOf, digestAfter, digestOf } from "./digest.ts";
 import type { Setup } from "./setup.ts";
 
-/** Where a state machine stands, and in which state it is. */
+/** A state machine's position and digest. */
 interface State {
   readonly machine: Machine;
   readonly digest: number;
 }
 
 export class Host {
-  /** How often it was started. */
+  /** The number of starts. */
   incarnation = 0;
-  /** The last index that its state machine was handed. */
+  /** The last index queued for the state machine. */
   handed: number;
-  /** What it has applied, as a number. */
+  /** A hash of the applied entries. */
   digest = 0;
   readonly options: Options;
   #state: HostState | null = null; // while it is down, only the disk is left
   #disk: DurableState;
-  // A hard state that nothing waits for: it is written along with the next write that has to be synced.
+  // An unsynced hard state, deferred until the next synced write.
   #lazy: HardState | null = null;
-  // What the state machine comes back to after a crash.
+  // The state that the state machine recovers after a crash.
   #durable: State;
 
   constructor(readonly id: number, readonly setup: Setup) {
@@ -56,7 +55,8 @@ export class Host {
     const voters = idsOf(ofVoters(...Array.from({ length: setup.voters }, (_, i) => i + 1)));
     const isMember = id <= setup.voters;
     const genesis: EntryId = isMember && setup.genesis > 0 ? { index: setup.genesis, term: 1 } : ORIGIN;
-    // Without a first snapshot everybody has to know the first configuration; with one, a new node learns it from there.
+    // Without an initial snapshot, every node needs the initial configuration. With one, a new node learns it from the
+    // snapshot.
     const configuration = isMember || setup.genesis === 0 ? voters : NO_MEMBERS;
     this.#durable = { machine: { ...genesis, configuration }, digest: 0 };
     this.#disk = genesis.index === 0 ? EMPTY_DISK : {
@@ -90,7 +90,7 @@ export class Host {
     return this.#state === null ? 0 : this.#state.queue.length;
   }
 
-  /** The number of entries and snapshots that were handed over and are not applied yet. */
+  /** The number of queued entries and snapshots. */
   get pending(): number {
     return this.#state === null ? 0 : this.#state.pending.length;
   }
@@ -117,7 +117,7 @@ export class Host {
     return [host.node, outbox];
   }
 
-  /** The machine goes down; what is not durable is lost. */
+  /** Discards all volatile state. */
   crash(): void {
     this.#disk = this.disk;
     this.#state = null;
@@ -130,12 +130,12 @@ export class Host {
     this.handed = this.#durable.machine.index;
   }
 
-  /** The node has become `node`. */
+  /** Replaces the reducer state. */
   become(node: Node): void {
     if (this.#state !== null) this.#state = { ...this.#state, node };
   }
 
-  /** Carries out an outbox; returns what leaves at once. */
+  /** Executes an outbox and returns the messages to send immediately. */
   run(outbox: Outbox): readonly Message[] {
     if (this.#state === null) return [];
     const { pending } = this.#state;
@@ -145,7 +145,7 @@ export class Host {
     return messages;
   }
 
-  /** Makes the oldest write durable; returns what has waited for it. */
+  /** Makes the oldest write durable and returns its `then` messages. */
   flush(): readonly Message[] {
     if (this.#state === null || this.#state.queue.length === 0) return [];
     const { disk, queue: [persist] } = this.#state;
@@ -162,7 +162,7 @@ export class Host {
     return then;
   }
 
-  /** Applies the next entry, or takes the state of a snapshot over; returns what the node is to be told. */
+  /** Applies the next entry or snapshot and returns the reports for the node. */
   apply(): readonly Message[] {
     if (this.#state === null || this.#state.pending.length === 0) return [];
     const [work] = this.#state.pending;
@@ -173,12 +173,12 @@ export class Host {
     return reports;
   }
 
-  /** What the state machine has applied is durable. */
+  /** Makes the applied state durable. */
   keep(): void {
     this.#durable = { machine: this.machine, digest: this.digest };
   }
 
-  /** The state machine makes a snapshot; the log is compacted but for the last `keep` entries before it. */
+  /** Takes a snapshot and compacts the log, retaining `keep` entries before the snapshot. */
   snapshot(keep: number): readonly Message[] {
     if (this.#state === null) return [];
     const [after, messages] = makeSnapshot(this.#state, { keep, data: bytesOf(this.digest) });

@@ -1,73 +1,74 @@
 /**
- * Why a host has certain duties: each of these stories goes wrong with a host that neglects one, although every node does
- * what the recordings of etcd's library do. The random schedules run with hosts that fulfil them.
+ * Shows why the host contract has its rules. These scenarios fail if the host breaks a rule, even though the reducer
+ * behaves like etcd-io/raft.
  *
  * @module
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import { type ConfChange, NO_BYTES } from "../../../core/mod.ts";
 import { readsAreLinearizable } from "../../../effects/testing/invariants/mod.ts";
 import { maskOf, Scenario, violationOf } from "./scenario.ts";
 import { PLAIN, type Setup } from "./setup.ts";
 
-Deno.test("Nobody is asked for a vote before the term and the log that it is for are durable", async (t) => {
-  // A vote is given to a term and to a log (thesis §3.8). If node 3 asked at once, node 2 could vote for a log that node 3
-  // has only in memory; node 3 would lose it in a crash, come to the same term again, find the vote, and lead without it.
+describe("Vote requests wait until the candidate's term and log are durable", () => {
+  // Otherwise a voter could vote for a log that exists only in memory. The candidate could lose that log in a crash,
+  // reach the same term again and win with the delayed vote (thesis §3.8).
 
-  await t.step("so that a crash before that leaves no vote behind", () => {
-    const story = new Scenario(PLAIN).act({ type: "campaign", node: 1 });
-    assertEquals(story.isInFlight("RequestVote", 1, 2), false);
-    story.act({ type: "crash", node: 1, restart: true });
-    assertEquals(story.isInFlight("RequestVote", 1, 2), false);
+  it("sends none if the candidate crashes first", () => {
+    const scenario = new Scenario(PLAIN).act({ type: "campaign", node: 1 });
+    assertEquals(scenario.isInFlight("RequestVote", 1, 2), false);
+    scenario.act({ type: "crash", node: 1, restart: true });
+    assertEquals(scenario.isInFlight("RequestVote", 1, 2), false);
   });
 
-  await t.step("and then everybody is", () => {
-    const story = new Scenario(PLAIN).act({ type: "campaign", node: 1 });
-    story.act({ type: "flush", node: 1, count: 1 });
-    for (const to of [2, 3]) assert(story.isInFlight("RequestVote", 1, to), `nothing for node ${to}`);
+  it("sends them after the flush", () => {
+    const scenario = new Scenario(PLAIN).act({ type: "campaign", node: 1 });
+    scenario.act({ type: "flush", node: 1, count: 1 });
+    for (const to of [2, 3]) assert(scenario.isInFlight("RequestVote", 1, to), `nothing for node ${to}`);
   });
 });
 
-Deno.test("Nobody relies on a read that a leader answers whose configuration has a single voter", async (t) => {
-  // Before it answers, a leader has to commit an entry of its term and to hear from a majority (thesis §6.4). Where a single
-  // node votes, the library skips both, whoever that node is.
+describe("A read in a single-voter configuration can be stale", () => {
+  // A leader must commit an entry in its term and confirm a quorum before a read (thesis §6.4). With a single voter,
+  // the reducer skips both, as etcd does.
 
-  await t.step("unless it has committed an entry of its term: until then it may not know what is committed", () => {
+  it("before the leader commits an entry in its term", () => {
     const violation = violationOf(() => {
-      const story = new Scenario({ ...PLAIN, voters: 1, durableApplies: false }, [
+      const scenario = new Scenario({ ...PLAIN, voters: 1, durableApplies: false }, [
         readsAreLinearizable({ loneVoters: true }),
       ]);
-      story.act({ type: "campaign", node: 1 }, { type: "flush", node: 1, count: 2 });
-      story.act({ type: "crash", node: 1, restart: true }, { type: "campaign", node: 1 });
-      story.act({ type: "flush", node: 1, count: 1 }, { type: "read", node: 1 });
+      scenario.act({ type: "campaign", node: 1 }, { type: "flush", node: 1, count: 2 });
+      scenario.act({ type: "crash", node: 1, restart: true }, { type: "campaign", node: 1 });
+      scenario.act({ type: "flush", node: 1, count: 1 }, { type: "read", node: 1 });
     });
-    assertEquals(violation.sentence, "1 answers with 0 a read that was asked when 1 was committed");
+    assertEquals(violation.sentence, "node 1 served a read at index 0, but index 1 was committed before the request");
   });
 
-  await t.step("unless it is that voter: one that was removed and has not stepped down may have been deposed", () => {
+  it("on a removed leader that has not stepped down", () => {
     const remove: ConfChange = { transition: "auto", changes: [{ type: "removeNode", id: 1 }], context: NO_BYTES };
     const violation = violationOf(() => {
-      const story = new Scenario({ ...PLAIN, voters: 2 }, [readsAreLinearizable({ loneVoters: true })]);
-      story.act({ type: "campaign", node: 1 }).settle(6);
-      story.act({ type: "proposeConfChange", node: 1, change: remove }).settle(6);
-      // Node 2, the only voter that is left, elects itself and goes on; node 1 does not hear of it.
-      story.isolate(1).act({ type: "campaign", node: 2 }).settle(2);
-      story.act({ type: "read", node: 1 });
+      const scenario = new Scenario({ ...PLAIN, voters: 2 }, [readsAreLinearizable({ loneVoters: true })]);
+      scenario.act({ type: "campaign", node: 1 }).settle(6);
+      scenario.act({ type: "proposeConfChange", node: 1, change: remove }).settle(6);
+      // Node 2, the only remaining voter, elects itself while node 1 is partitioned.
+      scenario.isolate(1).act({ type: "campaign", node: 2 }).settle(2);
+      scenario.act({ type: "read", node: 1 });
     });
-    assertEquals(violation.sentence, "1 answers with 2 a read that was asked when 3 was committed");
+    assertEquals(violation.sentence, "node 1 served a read at index 2, but index 3 was committed before the request");
   });
 });
 
-Deno.test("A host forgets what it was handed and has not applied when a snapshot begins to be written", async (t) => {
-  // The snapshot has the configuration as of a later index, and the node takes it over at once (§7).
+describe("A host that receives a snapshot while entries are unapplied", () => {
+  // The node adopts the snapshot's later configuration immediately (§7).
 
-  await t.step("or else it applies a configuration change to a configuration that has it already", () => {
+  it("applies a configuration change twice if it keeps those entries", () => {
     const violation = violationOf(() => supersede({ ...PLAIN, voters: 4, forgetsSuperseded: false }));
     assertEquals(violation.check, "The reducer refuses nothing from correct nodes");
     assertStringIncludes(violation.sentence, "ConfChangeNotApplicable");
   });
 
-  await t.step("and then it goes on with the snapshot", () => {
+  it("breaks no invariant if it discards them", () => {
     supersede({ ...PLAIN, voters: 4 });
   });
 
@@ -78,15 +79,15 @@ Deno.test("A host forgets what it was handed and has not applied when a snapshot
       context: NO_BYTES,
     };
     const leave: ConfChange = { transition: "auto", changes: [], context: NO_BYTES };
-    const story = new Scenario(setup);
-    story.act({ type: "campaign", node: 1 }).settle(6);
-    story.act({ type: "proposeConfChange", node: 1, change: enter }).settle(6);
-    // Node 3 is handed the end of the joint configuration, and its state machine takes its time.
+    const scenario = new Scenario(setup);
+    scenario.act({ type: "campaign", node: 1 }).settle(6);
+    scenario.act({ type: "proposeConfChange", node: 1, change: enter }).settle(6);
+    // Node 3 commits the entry that leaves joint consensus, but does not apply it yet.
     const idle = maskOf(3);
-    story.act({ type: "proposeConfChange", node: 1, change: leave }).settle(6, { idle });
-    story.isolate(3).act({ type: "propose", node: 1, count: 3 }).settle(6, { idle });
-    story.act({ type: "snapshot", node: 1, keep: 0 }, { type: "heal" }, { type: "beat", node: 1 });
-    story.settle(4, { idle }).settle(2, { idle, slow: maskOf(3) });
-    story.act({ type: "apply", node: 3, count: 1 }).settle(4);
+    scenario.act({ type: "proposeConfChange", node: 1, change: leave }).settle(6, { idle });
+    scenario.isolate(3).act({ type: "propose", node: 1, count: 3 }).settle(6, { idle });
+    scenario.act({ type: "snapshot", node: 1, keep: 0 }, { type: "heal" }, { type: "beat", node: 1 });
+    scenario.settle(4, { idle }).settle(2, { idle, slow: maskOf(3) });
+    scenario.act({ type: "apply", node: 3, count: 1 }).settle(4);
   }
 });

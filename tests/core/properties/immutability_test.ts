@@ -1,9 +1,10 @@
 /**
- * Nodes, messages and outboxes are values: nobody changes one that exists.
+ * The reducer never mutates an existing node, message or outbox.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { entryAt, type Message, type Node, type Outbox, proposal, type Step, step } from "../../../core/mod.ts";
 import type { Action } from "./action.ts";
@@ -17,8 +18,8 @@ import { PLAIN, type Setup } from "./setup.ts";
 import { type Reducer, World } from "./world.ts";
 import { times } from "../../long.ts";
 
-Deno.test("A run whose nodes, messages and outboxes are all frozen", async (t) => {
-  await t.step("is the same run", () => {
+describe("A run whose nodes, messages and outboxes are all frozen", () => {
+  it("equals the unfrozen run", () => {
     assertAlways(anySchedule(60), budget(150), (setup, actions) => {
       assertEquals(resultsOf(setup, actions, frozen), resultsOf(setup, actions, step));
     });
@@ -42,19 +43,19 @@ Deno.test("A run whose nodes, messages and outboxes are all frozen", async (t) =
   }
 });
 
-Deno.test("Every state of a long run is still what it was when it was made", async (t) => {
-  await t.step("after all others were made, and after other futures of some of them", () => {
+describe("Old states of a long run stay unchanged", () => {
+  it("after later steps and forks", () => {
     const kept = longRun({ ...PLAIN, spare: 2, options: { electionTick: 3, maxSizePerMsg: 40 } }, times(30, 6));
     assert(kept.length > times(4000, 600), `a long run has more than ${kept.length} states`);
     forkFrom(kept);
     assertUnchanged(kept);
   });
 
-  await t.step("also where the log fills a chunk of 1,024 entries and begins another", () => {
+  it("across the log's chunk boundary at 1,024 entries", () => {
     const past = [1, 2, 3].map(() => pastOf(new Array<number>(1022).fill(1), 1, 1000));
     const kept = longRun({ ...PLAIN, past }, times(12, 5));
     const lengths = kept.map(({ node: { log } }) => log.last.index);
-    assert(Math.min(...lengths) < 1024 && Math.max(...lengths) > 1030, "logs end before and behind the first chunk");
+    assert(Math.min(...lengths) < 1024 && Math.max(...lengths) > 1030, "the logs must cross the first chunk boundary");
     forkFrom(kept);
     assertUnchanged(kept);
   });
@@ -85,7 +86,7 @@ Deno.test("Every state of a long run is still what it was when it was made", asy
     return kept;
   }
 
-  // Other futures: entries that replace and follow what the state has, and whatever else a node may hear.
+  // Forks every seventh state with appends, truncations and random messages.
   function forkFrom(kept: Kept[]): void {
     const foreign = fc.sample(plausibleMessages(), { seed: 2, numRuns: 400 });
     const count = kept.length;

@@ -1,5 +1,5 @@
 /**
- * Random messages of every type, from anybody to anybody: what a node must be able to hear without throwing.
+ * Generators for arbitrary messages of every type.
  *
  * @module
  */
@@ -23,20 +23,20 @@ import {
 
 type Arbitraries = { readonly [K in MessageType]: fc.Arbitrary<Extract<Message, { type: K }>> };
 
-/** Whole numbers that nobody counts to. */
+/** Extreme integers. */
 export const HUGE: readonly number[] = [
   ...[-1, -0, -(2 ** 40), 1e15, 2 ** 31, 2 ** 32 + 1, 2 ** 53 - 1, 2 ** 53, 2 ** 60, Number.MAX_VALUE],
 ];
 
-/** Numbers that are no index and no term; no codec lets them pass, and no type rules them out. */
+/** Invalid indexes and terms. The codecs reject them, but the types allow them. */
 export const BROKEN: readonly number[] = [0.5, 1.5, 2.5, -1, NaN, Infinity, -Infinity];
 
-/** Messages whose numbers are whole and small, as correct and as faulty senders write them. */
+/** Messages with small non-negative integers. */
 export function plausibleMessages(): fc.Arbitrary<Message> {
   return anyOf(SMALL);
 }
 
-/** The same, with some of the `wild` numbers among them. */
+/** Messages in which some numbers are drawn from `wild`. */
 export function wildMessages(wild: readonly number[]): fc.Arbitrary<Message> {
   return anyOf(fc.oneof({ weight: 4, arbitrary: SMALL }, { weight: 1, arbitrary: fc.constantFrom(...wild) }));
 }
@@ -92,7 +92,7 @@ export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
       type: fc.constant("Append" as const),
       ...constants({ ...rest, prev }),
       entries: fc.oneof(
-        // In order behind `prev`, or in any order.
+        // Either consecutive after `prev`, or arbitrary.
         fc.tuple(proposals, number).map(([proposals, term]): readonly Entry[] =>
           proposals.map((proposal, i) => entry(proposal, prev.index + 1 + i, term))
         ),
@@ -143,7 +143,7 @@ export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
   };
 }
 
-// `entryAt` writes numbers down; wild ones have no such form.
+// `entryAt` computes varint sizes, which exist only for safe integers.
 function entry(proposal: Proposal, index: number, term: number): Entry {
   if (Number.isSafeInteger(index) && Number.isSafeInteger(term)) return entryAt(proposal, index, term);
   return { ...proposal, index, term };

@@ -1,16 +1,16 @@
 /**
- * The network of a simulated cluster: it loses, doubles, delays and reorders, but never invents or alters.
+ * A simulated network that drops, duplicates, delays and reorders messages, but never forges or corrupts them.
  *
  * @module
  */
 import type { NodeId, PeerMessage } from "../../../core/mod.ts";
 
-/** So many messages may wait for one node; older ones are lost. */
+/** The maximum number of queued messages per receiver. The oldest are dropped first. */
 const CAPACITY = 64;
 
 /** A message in flight. */
 export interface Envelope {
-  /** Counted from 1. */
+  /** A sequence number, starting at 1. */
   readonly number: number;
   readonly message: PeerMessage;
 }
@@ -29,12 +29,12 @@ export class Network {
     if (waiting.length > CAPACITY) waiting.shift();
   }
 
-  /** What can reach `to` now, oldest first. */
+  /** The messages to `to` that no partition blocks, oldest first. */
   deliverable(to: NodeId): readonly Envelope[] {
     return this.#to(to).filter(({ message }) => !this.#isCut(message));
   }
 
-  /** Takes `envelope` out, as lost or as delivered. */
+  /** Removes a delivered or dropped message. */
   take(envelope: Envelope): void {
     const waiting = this.#to(envelope.message.to);
     const position = waiting.indexOf(envelope);
@@ -42,8 +42,8 @@ export class Network {
   }
 
   /**
-   * Cuts the nodes whose bit is set off from the others; 0 heals. What is sent across meanwhile is lost if the cut is
-   * `lossy`, otherwise it arrives afterwards.
+   * Partitions the nodes in `mask` from the rest; 0 heals. Messages across it are lost if `lossy`, and otherwise
+   * delayed.
    */
   partition(mask: number, lossy: boolean): void {
     this.#mask = mask;
@@ -66,7 +66,7 @@ export function isIn(mask: number, id: NodeId): boolean {
   return ((mask >> (id - 1)) & 1) === 1;
 }
 
-/** Most of `envelopes` in another order, always the same for the same `number`; the others are late. */
+/** Shuffles deterministically by the seed `number`, and omits about a quarter of the messages to delay them. */
 export function shuffled(envelopes: readonly Envelope[], number: number): readonly Envelope[] {
   const keyed = envelopes.map((envelope) => ({
     envelope,

@@ -1,5 +1,5 @@
 /**
- * Nodes in every role, from runs that are always the same.
+ * Sample nodes in every role, taken from seeded runs.
  *
  * @module
  */
@@ -12,13 +12,13 @@ import { times } from "../../long.ts";
 
 export const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
 
-/** So many nodes of each role, in all kinds of circumstances. */
+/** Returns `count` varied nodes per role. */
 export function nodesOfEachRole(count: number): readonly Node[] {
   pools ??= collected();
   return [...pools.values()].flatMap((nodes) => spread(nodes, count));
 }
 
-/** The nodes of each role; collected once, because many tests want some. */
+/** Cached, because many tests use the samples. */
 let pools: ReadonlyMap<RoleName, readonly Node[]> | undefined;
 
 function collected(): ReadonlyMap<RoleName, readonly Node[]> {
@@ -38,7 +38,7 @@ function collected(): ReadonlyMap<RoleName, readonly Node[]> {
   return pools;
 }
 
-// `count` of the nodes, from all runs.
+// Picks `count` evenly spaced nodes.
 function spread(nodes: readonly Node[], count: number): readonly Node[] {
   return Array.from({ length: count }, (_, i) => nodes[Math.floor((i * nodes.length) / count)]);
 }

@@ -14,18 +14,18 @@ import { trace } from "./trace.ts";
 import { World } from "./world.ts";
 import { times } from "../../long.ts";
 
-/** How much is tried. */
+/** The seed and number of runs of a property test. */
 export interface Budget {
   readonly seed: number;
   readonly runs: number;
 }
 
-/** `runs` runs, or `few` if there is little time (see long.ts), always the same; `RAFTFOLD_RUNS` and `RAFTFOLD_SEED` in the environment ask for more, or for others. */
+/** Uses `runs` in long mode and `few` otherwise. `RAFTFOLD_RUNS` and `RAFTFOLD_SEED` override the defaults. */
 export function budget(runs: number, few?: number): Budget {
   return { seed: fromEnvironment("RAFTFOLD_SEED") ?? 1, runs: fromEnvironment("RAFTFOLD_RUNS") ?? times(runs, few) };
 }
 
-/** A cluster that goes through `actions` under all checks and the `further` ones. */
+/** Runs `actions` under the standard checks and any `further` checks. */
 export function run(setup: Setup, actions: readonly Action[], further: readonly Check[] = []): World {
   const world = new World(setup, [...further, ...allChecks()]);
   for (const action of actions) world.act(action);
@@ -41,13 +41,13 @@ export function assertHolds(
   assertAlways(schedule, budget, (setup, actions) => void run(setup, actions, further));
 }
 
-/** Lets `judge` have a look at random runs. One to which it objects is made as small as possible and told step by step. */
+/** Asserts a property of random runs. A failing run is shrunk and printed step by step. */
 export function assertAlways(
   schedule: fc.Arbitrary<readonly Action[]>,
   { seed, runs }: Budget,
-  judge: (setup: Setup, actions: readonly Action[]) => void,
+  property: (setup: Setup, actions: readonly Action[]) => void,
 ): void {
-  const details = fc.check(fc.property(setups, schedule, judge), { seed, numRuns: runs });
+  const details = fc.check(fc.property(setups, schedule, property), { seed, numRuns: runs });
   if (!details.failed || details.counterexample === null) return;
   const { errorInstance: error, counterexample: [setup, actions] } = details;
   const what = error instanceof Violation || !(error instanceof Error) ? String(error) : error.stack ?? error.message;
@@ -55,7 +55,7 @@ export function assertAlways(
   throw new AssertionError(`${what}\n\n${explain(setup, actions)}\n${again}`);
 }
 
-/** The run in words, up to where a check objects. */
+/** A trace of the run up to its first violation. */
 export function explain(setup: Setup, actions: readonly Action[]): string {
   const lines = [`A cluster of ${describeSetup(setup)}:`];
   try {
@@ -70,6 +70,6 @@ function fromEnvironment(name: string): number | undefined {
   if (Deno.permissions.querySync({ name: "env", variable: name }).state !== "granted") return undefined;
   const value = Deno.env.get(name);
   if (value === undefined) return undefined;
-  if (!/^\d+$/.test(value)) throw new Error(`Cannot use ${name}: "${value}" is not a whole number.`);
+  if (!/^\d+$/.test(value)) throw new Error(`${name} must be a non-negative integer, got "${value}".`);
   return Number(value);
 }

@@ -1,5 +1,5 @@
 /**
- * What a scenario is written with: runs that are told action by action instead of drawn at random.
+ * Scripted scenarios that need slow disks or state machines. Other scenarios use the public test cluster.
  *
  * @module
  */
@@ -8,13 +8,12 @@ import { entryAt, type MessageType, type NodeId, type PeerMessage, proposal } fr
 import type { Action } from "./action.ts";
 import { type Check, Violation } from "./check.ts";
 import { allChecks } from "./checks/mod.ts";
-import type { Envelope } from "./network.ts";
 import type { Past, Setup } from "./setup.ts";
 import { World } from "./world.ts";
 
 type Settling = Extract<Action, { type: "settle" }>;
 
-/** A cluster that a test leads through a story, under all checks. */
+/** A cluster that a test drives action by action. */
 export class Scenario {
   readonly world: World;
 
@@ -27,43 +26,19 @@ export class Scenario {
     return this;
   }
 
-  /** Lets every message arrive, every disk finish and everything be applied, so many times. */
+  /** Runs rounds that deliver, flush and apply everything. */
   settle(rounds: number, otherwise: Partial<Omit<Settling, "type" | "rounds">> = {}): this {
     return this.act({ type: "settle", rounds, slow: 0, idle: 0, shuffle: 0, ticking: false, ...otherwise });
   }
 
-  /** Lets the oldest message of `type` between the two arrive, and the disk of its receiver finish. */
-  deliver(type: MessageType, from: NodeId, to: NodeId): this {
-    this.world.arrive(this.#find(type, from, to));
-    return this.act({ type: "flush", node: to, count: 9 });
-  }
-
-  /** Loses the oldest message of `type` between the two. */
-  lose(type: MessageType, from: NodeId, to: NodeId): this {
-    this.world.network.take(this.#find(type, from, to));
-    return this;
-  }
-
-  /** Whether a message of `type` is on its way between the two. */
+  /** Whether a matching message is in flight. */
   isInFlight(type: MessageType, from: NodeId, to: NodeId): boolean {
     return this.world.network.deliverable(to).some(({ message }) => isFrom(message, type, from));
   }
 
-  /** Only the links among `ids` work; everything that crosses the line is lost. */
+  /** Partitions `ids` from the other nodes. */
   isolate(...ids: readonly NodeId[]): this {
     return this.act({ type: "partition", mask: maskOf(...ids), lossy: true });
-  }
-
-  /** The terms of the log of node `id`, from its first entry on. */
-  terms(id: NodeId): readonly number[] {
-    const log = this.world.host(id).log();
-    return log.slice(log.first, log.last.index).map(({ term }) => term);
-  }
-
-  #find(type: MessageType, from: NodeId, to: NodeId): Envelope {
-    const envelope = this.world.network.deliverable(to).find(({ message }) => isFrom(message, type, from));
-    if (envelope === undefined) throw new AssertionError(`There is no ${type} from ${from} to ${to} in flight.`);
-    return envelope;
   }
 }
 
@@ -78,10 +53,10 @@ export function maskOf(...ids: readonly NodeId[]): number {
   return ids.reduce((mask, id) => mask | (1 << (id - 1)), 0);
 }
 
-/** The violation that `story` ends in. */
-export function violationOf(story: () => void): Violation {
+/** Returns the violation that `scenario` throws. */
+export function violationOf(scenario: () => void): Violation {
   try {
-    story();
+    scenario();
   } catch (error) {
     if (error instanceof Violation) return error;
     throw error;

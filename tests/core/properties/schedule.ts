@@ -1,6 +1,6 @@
 /**
- * Random schedules. A schedule has a profile: which actions are likely in it. An action that is one of many hardly ever
- * meets the few others that it takes to go wrong; in a profile of few actions it does.
+ * Generates random schedules. Each uses a profile that favors a few actions, because uniform choices rarely produce the
+ * combinations that expose a bug.
  *
  * @module
  */
@@ -13,7 +13,6 @@ type Kind = Action["type"];
 
 /** A kind of schedule. */
 export interface Profile {
-  /** What it is good for. */
   readonly name: string;
   /** How likely each action is, relative to the others; 0 where it is not named. */
   readonly weights: Readonly<Partial<Record<Kind, number>>>;
@@ -21,7 +20,7 @@ export interface Profile {
 
 export const PROFILES: readonly Profile[] = [
   {
-    name: "everything that can happen",
+    name: "all actions",
     weights: {
       ...{ deliver: 20, drop: 2, duplicate: 2, delay: 1, settle: 14, tick: 6, campaign: 6, beat: 1, checkQuorum: 1 },
       ...{ forgetLeader: 1, propose: 8, proposeConfChange: 5, transfer: 3, read: 5, flush: 8, apply: 4, snapshot: 5 },
@@ -33,18 +32,18 @@ export const PROFILES: readonly Profile[] = [
     weights: { deliver: 6, settle: 6, campaign: 5, flush: 3, crash: 4, restart: 2, propose: 2 },
   },
   {
-    name: "leaders that are cut off, deposed and come back",
+    name: "partitioned, deposed and returning leaders",
     weights: { settle: 8, campaign: 3, propose: 4, partition: 3, heal: 2, crash: 2, restart: 2, deliver: 3, tick: 1 },
   },
   {
-    name: "members that come and go",
+    name: "membership changes",
     weights: {
       ...{ settle: 9, proposeConfChange: 7, campaign: 2, propose: 2, crash: 2, restart: 2, apply: 2, deliver: 3 },
       ...{ partition: 1, heal: 1 },
     },
   },
   {
-    name: "snapshots for those who were away",
+    name: "snapshots for lagging nodes",
     weights: {
       ...{ settle: 9, snapshot: 5, propose: 4, partition: 3, heal: 4, crash: 1, restart: 1, proposeConfChange: 3 },
       ...{ apply: 1, snapshotStatus: 1, unreachable: 1 },
@@ -63,10 +62,10 @@ export const PROFILES: readonly Profile[] = [
   },
 ];
 
-/** Every second thing concerns node 1: what goes wrong takes several things that happen to the same node. */
+/** Biased towards node 1, because most bugs need several events on the same node. */
 const id: fc.Arbitrary<number> = fc.oneof(fc.constant(1), fc.integer({ min: 1, max: LARGEST }));
 
-/** 0, who leads, is as good as all others together: most things have to happen to a leader to be of interest. */
+/** Targets the leader half of the time. */
 const target: fc.Arbitrary<number> = fc.oneof(fc.constant(0), id);
 const nth: fc.Arbitrary<number> = mostly(0, fc.integer({ min: 0, max: 9 }));
 const mask: fc.Arbitrary<number> = fc.oneof(fc.constant(1), fc.integer({ min: 0, max: (1 << LARGEST) - 1 }));
@@ -131,7 +130,7 @@ const beginning: fc.Arbitrary<readonly Action[]> = fc.integer({ min: 0, max: 9 }
   ]
 );
 
-/** A beginning, and up to `length` actions that are likely in `profile`. */
+/** An optional election, followed by up to `length` actions weighted by `profile`. */
 export function schedules(profile: Profile, length: number): fc.Arbitrary<readonly Action[]> {
   const kinds = Object.entries(profile.weights).map(([kind, weight]) => ({ weight, arbitrary: ACTIONS[kind as Kind] }));
   const actions = fc.array(fc.oneof(...kinds), { maxLength: length, size: "max" });

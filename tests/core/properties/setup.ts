@@ -1,15 +1,15 @@
 /**
- * What a simulated cluster begins with.
+ * The parameters of a simulated cluster.
  *
  * @module
  */
 import type { Entry, Options } from "../../../core/mod.ts";
 
-/** A cluster and the habits of its hosts. */
+/** A cluster's size, options and host behavior. */
 export interface Setup {
   /** Nodes 1 to `voters` are the first voters. */
   readonly voters: number;
-  /** So many further nodes run, and wait to be added. */
+  /** The number of extra nodes that can be added later. */
   readonly spare: number;
   readonly options: Partial<Options>;
   /** The first voters begin with a snapshot at this index, so that others need one; 0 begins with an empty log. */
@@ -18,22 +18,22 @@ export interface Setup {
   readonly lazyCommit: boolean;
   /** A state machine loses nothing that it has applied; otherwise it goes back to its last snapshot. */
   readonly durableApplies: boolean;
-  /** Of the `Persisted` of several writes that become durable together, only the last is delivered. */
+  /** Whether a batch of writes delivers only its last `Persisted`. */
   readonly groupCommit: boolean;
-  /** A host duty: what was handed over and not yet applied is forgotten when a snapshot begins to be written. */
+  /** Whether the host discards unapplied entries when it writes a snapshot, as the contract requires. */
   readonly forgetsSuperseded: boolean;
-  /** What the disks of nodes 1, 2, … hold instead. */
+  /** Initial disk contents, in ID order. */
   readonly past?: readonly Past[];
 }
 
-/** What a disk holds. */
+/** A node's initial disk contents. */
 export interface Past {
   readonly term: number;
   readonly commit: number;
   readonly entries: readonly Entry[];
 }
 
-/** Three voters with the shortest timers, and disks and state machines without peculiarities. */
+/** Three voters with a short election timeout and the simplest host behavior. */
 export const PLAIN: Setup = {
   voters: 3,
   spare: 0,
@@ -50,7 +50,7 @@ export function sizeOf(setup: Setup): number {
   return setup.voters + setup.spare;
 }
 
-/** The setup in words: what is not as in `PLAIN`. */
+/** Describes a setup for a failure report. */
 export function describeSetup(setup: Setup): string {
   const { voters, spare, genesis, lazyCommit, durableApplies, groupCommit, past, forgetsSuperseded } = setup;
   const words = [`${voters} voters`];
@@ -60,7 +60,7 @@ export function describeSetup(setup: Setup): string {
   if (!durableApplies) words.push("volatile state machines");
   if (groupCommit) words.push("group commit");
   if (!forgetsSuperseded) words.push("hosts that apply what a snapshot supersedes");
-  if (past !== undefined) words.push("a past");
+  if (past !== undefined) words.push("preloaded disks");
   const options = Object.entries(setup.options).map(([name, value]) => `${name} ${value}`);
   return `${words.join(", ")}; ${options.join(", ")}`;
 }

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import type { Options } from "../../../core/mod.ts";
 import type { Setup } from "./setup.ts";
 
-/** No cluster has more nodes. */
+/** The maximum cluster size. */
 export const LARGEST = 7;
 
 /** Small limits and every optional rule, in combinations that `options` accepts. */
@@ -26,7 +26,7 @@ export const randomOptions: fc.Arbitrary<Partial<Options>> = fc.record({
   ...rest,
   maxSizePerMsg,
   maxInflightBytes: maxSizePerMsg > maxInflightBytes ? Infinity : maxInflightBytes,
-  nominateSuccessor: rest.stepDownOnRemoval, // not drawn: half of the clusters have it
+  nominateSuccessor: rest.stepDownOnRemoval, // reuses another random flag
   readOnlyOption: leaseBased && rest.checkQuorum ? "leaseBased" : "safe",
 }));
 

@@ -1,6 +1,5 @@
 /**
- * A run told in words: the numbered actions, and for each step the node, its message, and its role, term and commit
- * index afterwards.
+ * Traces a run: each action, each message and the node's state afterwards.
  *
  * @module
  */
@@ -9,7 +8,7 @@ import { describeMessage, position } from "../../../effects/replay/timeline/desc
 import { describeAction } from "./action.ts";
 import type { Check } from "./check.ts";
 
-/** A check that objects to nothing and writes `lines`. */
+/** An observer that appends the trace to `lines`. */
 export function trace(lines: string[]): Check {
   let count = 0;
   return {

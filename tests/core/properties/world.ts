@@ -1,9 +1,6 @@
 /**
- * A small simulated cluster: nodes, their disks and state machines, and a network between them. What happens is decided
- * by actions alone, so that the same setup and the same actions are the same run.
- *
- * The hosts are those of `effects/runtime/host/`; an action decides when a disk finishes a write, and when a state machine
- * applies an entry.
+ * A deterministic cluster for property tests. Unlike in the public test cluster, actions also decide when each write
+ * becomes durable and when each entry is applied.
  *
  * @module
  */
@@ -27,7 +24,7 @@ import { Host } from "./host.ts";
 import { type Envelope, isIn, Network, shuffled } from "./network.ts";
 import { type Setup, sizeOf } from "./setup.ts";
 
-/** The reducer, or one that does the same and something besides. */
+/** `step`, or a wrapper around it. */
 export type Reducer = typeof step;
 
 export class World {
@@ -47,7 +44,7 @@ export class World {
     return this.hosts[id - 1];
   }
 
-  /** Whom `target` means now. */
+  /** The host that `target` currently refers to. */
   resolve(target: Target): Host {
     if (target > 0) return this.hosts[(target - 1) % this.hosts.length];
     let leader = this.hosts[0];
@@ -66,7 +63,7 @@ export class World {
     for (const check of this.checks) check.acted?.(this);
   }
 
-  /** Tells the node of `host` something, and does what it wants done; a node that is down hears nothing. */
+  /** Steps a running node and executes its outbox. */
   tell(host: Host, message: Message): void {
     const before = host.node;
     if (before === null) return;
@@ -76,7 +73,7 @@ export class World {
     this.#runEffects(host, outbox);
   }
 
-  /** Lets `envelope`, which is in flight, arrive. */
+  /** Delivers a message in flight. */
   arrive(envelope: Envelope): void {
     this.network.take(envelope);
     this.tell(this.host(envelope.message.to), envelope.message);
@@ -148,7 +145,7 @@ export class World {
     }
   }
 
-  // The first host from `target` on that is as wanted; if none is, it does not matter which.
+  // The first matching host from `target` on, or the target itself if none matches.
   #first(target: Target, isWanted: (host: Host) => boolean): Host {
     const { id } = this.resolve(target);
     for (let i = 0; i < this.hosts.length; i++) {
@@ -164,7 +161,7 @@ export class World {
     if (envelopes.length > 0) use(envelopes[nth % envelopes.length]);
   }
 
-  // What is on its way when the round begins arrives; what that provokes waits for the next round.
+  // Delivers the messages that are in flight at the start of the round. Replies wait for the next round.
   #settle({ slow, idle, shuffle, ticking }: Extract<Action, { type: "settle" }>): void {
     if (ticking) {
       this.#rounds++;
@@ -180,11 +177,11 @@ export class World {
 
   #command(): Proposal {
     const number = ++this.#commands;
-    // Commands are told apart by their bytes and have several lengths.
+    // Each command is unique, and lengths vary.
     return proposal(Uint8Array.of(number >> 8, number & 255, ...new Array<number>(number % 3).fill(7)));
   }
 
-  // The same change of nodes that exist.
+  // Maps the change's IDs onto existing nodes.
   #among({ transition, changes, context }: ConfChange): ConfChange {
     return { transition, changes: changes.map(({ type, id }) => ({ type, id: this.resolve(id).id })), context };
   }

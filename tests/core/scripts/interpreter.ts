@@ -14,12 +14,12 @@ import { Trace } from "./text/trace.ts";
 
 const COMMANDS: Commands = { ...NODE_COMMANDS, ...INPUT_COMMANDS, ...NETWORK_COMMANDS, ...SHOW_COMMANDS };
 
-/** One run: its commands come one after the other and all talk to one cluster. */
+/** Runs one transcript's commands against one cluster. */
 export class Interpreter {
   readonly #trace = new Trace();
   readonly #cluster = new Cluster(this.#trace);
 
-  /** Runs a command line and answers what it prints; `quiet COMMAND` prints only roles, refusals and faults. */
+  /** Runs a command and returns its output. `quiet COMMAND` prints only role changes, refusals and faults. */
   run(line: string): readonly string[] {
     const args = new Arguments(line);
     const name = args.word();

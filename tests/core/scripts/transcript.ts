@@ -18,11 +18,11 @@
  * @module
  */
 
-/** Runs a command line and answers what it prints. */
+/** Runs a command and returns its output. */
 export type Run = (line: string) => readonly string[];
 
 /**
- * The text of a transcript with what the commands print now in the place of what they printed before.
+ * Returns the transcript with each command's recorded output replaced by its actual output.
  *
  * @throws Where a command cannot be run; the message names its line.
  */

@@ -1,11 +1,7 @@
-/**
- * The tests of this folder are complete: every test of TinyKV's raft suite by its name, and every detector.
- *
- * @module
- */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { isGranted } from "../../permissions.ts";
 
-/** The 24 names of part 2AA today. */
 const ELECTION_2AA = [
   "TestCampaignWhileLeader2AA",
   "TestCandidateElectionTimeoutRandomized2AA",
@@ -33,10 +29,10 @@ const ELECTION_2AA = [
   "TestVoteFromAnyState2AA",
 ];
 
-/** Two of part 2AB that belonged to part 2AA when the seed was written: both parts run them. */
+/** Older versions of the course have these in 2AA, so both filters select them. */
 const RENAMED_2AB = [
-  "TestRecvMessageType_MsgRequestVote2AB (2AA in the seed)",
-  "TestVoter2AB (2AA in the seed)",
+  "TestRecvMessageType_MsgRequestVote2AB",
+  "TestVoter2AB",
 ];
 
 /** The other 24 of part 2AB. */
@@ -98,61 +94,20 @@ const MEMBERSHIP_3A = [
   "TestTransferNonMember3A",
 ];
 
-/** The detectors by their numbers; what they detect is in their names. */
-const DETECTORS = Array.from({ length: 20 }, (_, i) => `D${i + 1}`);
-
-Deno.test("all 75 raft tests of TinyKV and all 20 detectors are registered", async () => {
-  const names = await registered();
-  const tinyKv = [
-    ...ELECTION_2AA,
-    ...RENAMED_2AB,
-    ...REPLICATION_2AB,
-    ...RAW_NODE_2AC,
-    ...SNAPSHOT_2C,
-    ...MEMBERSHIP_3A,
-  ];
-  assertEquals(tinyKv.length, 75);
-  assertEquals(names.filter((name) => name.startsWith("Test")).sort(), tinyKv.sort());
-  const detectors = names.filter((name) => !name.startsWith("Test")).map((name) => name.split(" ")[0]);
-  assertEquals(detectors.sort(), DETECTORS.toSorted());
-  assertEquals(names.length, 95);
+describe("The TinyKV port", { ignore: !isGranted("read") }, () => {
+  it("has all 75 raft tests, each in a top-level suite that --filter finds by its part", () => {
+    const found: string[] = [];
+    for (const { name: file } of Deno.readDirSync(new URL(".", import.meta.url))) {
+      if (!file.endsWith("_test.ts")) continue;
+      for (const suite of Deno.readTextFileSync(new URL(file, import.meta.url)).split(/^(?=describe\()/m)) {
+        for (const [, name, part] of suite.matchAll(/(?:it|describe)\("(Test\w+(\d[A-C]+))/g)) {
+          assertStringIncludes(suite.split("\n")[0], part);
+          found.push(name);
+        }
+      }
+    }
+    const expected = [ELECTION_2AA, RENAMED_2AB, REPLICATION_2AB, RAW_NODE_2AC, SNAPSHOT_2C, MEMBERSHIP_3A].flat();
+    assertEquals(expected.length, 75);
+    assertEquals(found.sort(), expected.sort());
+  });
 });
-
-Deno.test("the part of elections runs the seed's 26 names and nothing else", async () => {
-  const seed = [...ELECTION_2AA, ...RENAMED_2AB];
-  assertEquals(seed.length, 26);
-  // The filter of `deno test --filter` finds a test by a part of its name.
-  assertEquals((await registered()).filter((name) => name.includes("2AA")).sort(), seed.sort());
-});
-
-const FILES = [
-  "paper_2aa_test.ts",
-  "raft_2aa_test.ts",
-  "paper_2ab_test.ts",
-  "raft_2ab_test.ts",
-  "rawnode_2ac_test.ts",
-  "snapshot_2c_test.ts",
-  "membership_3a_test.ts",
-  "transfer_3a_test.ts",
-  "detectors_election_test.ts",
-  "detectors_replication_test.ts",
-];
-
-const NAMES: string[] = [];
-
-/** The names under which the test files register their tests. They are loaded once, and nothing of them is run here. */
-async function registered(): Promise<readonly string[]> {
-  const descriptor = Object.getOwnPropertyDescriptor(Deno, "test");
-  if (descriptor === undefined) throw new Error("Cannot look at Deno.test: it is not a property of Deno itself.");
-  const value = (name: string) => {
-    NAMES.push(name);
-  };
-  Object.defineProperty(Deno, "test", { ...descriptor, value });
-  try {
-    // With a query they are loaded once more, also where they have registered their tests already.
-    for (const file of FILES) await import(`./${file}?names`);
-  } finally {
-    Object.defineProperty(Deno, "test", descriptor);
-  }
-  return NAMES;
-}

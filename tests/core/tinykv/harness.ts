@@ -1,17 +1,15 @@
 /**
- * The bench on which the raft tests of TinyKV's project 2 run against this reducer.
+ * Helpers for the ported TinyKV tests.
  *
- * TinyKV's tests reach into a mutable node; here a {@linkcode Member} holds a node value, steps it, and plays its host:
- * it makes each `Persist` durable and delivers what the node has addressed to itself before the next input. So a leader
- * has always counted its own entries, and a candidate its own vote, when a test looks.
+ * Multi-node tests use the public test cluster. Single-node tests use {@linkcode Member}, because they feed a node
+ * messages that no peer sent and put it into unreachable states. It completes each write and delivers self-addressed
+ * messages before the next input.
  *
  * @module
  */
 export * from "./harness/entries.ts";
 export * from "./harness/member.ts";
 export * from "./harness/messages.ts";
-export * from "./harness/network.ts";
-export * from "./harness/random.ts";
 export * from "./harness/raw_node.ts";
 export * from "./harness/roles.ts";
 export * from "./harness/views.ts";

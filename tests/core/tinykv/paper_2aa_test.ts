@@ -5,7 +5,9 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import {
   append,
   assertLead,
@@ -20,152 +22,153 @@ import {
   NOBODY,
   propose,
   requestVote,
-  seeded,
   voteResponse,
 } from "./harness.ts";
 
 const THREE = [1, 2, 3];
 const FIVE = [1, 2, 3, 4, 5];
 
-// What is said of random timeouts must hold whatever the seed, and for the shortest and the longest timeout too.
+// The timeout tests must hold for several seeds, and for the shortest and longest timeout.
 const SEEDS = [1, 2, 3];
 const DRAWS = [0, 0.5, 1 - Number.EPSILON];
 
-// The timeouts that five hundred rounds must bring.
+// The timeouts that must occur within 500 rounds.
 const TIMEOUTS = [11, 12, 13, 14, 15, 16, 17, 18, 19];
 
-Deno.test("TestFollowerUpdateTermFromMessage2AA", () => {
-  const member = new Member(1, { members: THREE });
-  becomeFollower(member, 1, 2);
-  assertFollowsHigherTerm(member);
-});
-
-Deno.test("TestCandidateUpdateTermFromMessage2AA", () => {
-  const member = new Member(1, { members: THREE });
-  becomeCandidate(member);
-  assertFollowsHigherTerm(member);
-});
-
-Deno.test("TestLeaderUpdateTermFromMessage2AA", () => {
-  const member = new Member(1, { members: THREE });
-  becomeLeader(member);
-  assertFollowsHigherTerm(member);
-});
-
-Deno.test("TestStartAsFollower2AA", () => {
-  const member = new Member(1, { members: THREE });
-  assertRole(member, "follower", 0);
-  assertLead(member, 0);
-});
-
-Deno.test("TestLeaderBcastBeat2AA", () => {
-  const member = new Member(1, { members: THREE });
-  becomeLeader(member);
-  member.step(propose(""));
-  member.readOutbox();
-  member.tick();
-  assertEquals(byReceiver(member.readOutbox()), [
-    heartbeat({ from: 1, to: 2, term: 1 }),
-    heartbeat({ from: 1, to: 3, term: 1 }),
-  ]);
-});
-
-Deno.test("TestFollowerStartElection2AA", () => {
-  for (const draw of DRAWS) {
-    const member = new Member(1, { members: THREE, random: () => draw });
+describe("TinyKV 2AA: elections (raft_paper_test.go)", () => {
+  it("TestFollowerUpdateTermFromMessage2AA", () => {
+    const member = new Member(1, { members: THREE });
     becomeFollower(member, 1, 2);
-    assertCampaignsOnce(member);
-  }
-});
+    assertFollowsHigherTerm(member);
+  });
 
-Deno.test("TestCandidateStartNewElection2AA", () => {
-  for (const draw of DRAWS) {
-    const member = new Member(1, { members: THREE, random: () => draw });
+  it("TestCandidateUpdateTermFromMessage2AA", () => {
+    const member = new Member(1, { members: THREE });
     becomeCandidate(member);
-    assertCampaignsOnce(member);
-  }
-});
+    assertFollowsHigherTerm(member);
+  });
 
-Deno.test("TestLeaderElectionInOneRoundRPC2AA", async (t) => {
-  // Table A. The voters who grant and those who refuse; the three rows with refusals only are etcd's.
-  const rows = [
-    { size: 1, granted: [], refused: [], role: "leader" },
-    { size: 3, granted: [2, 3], refused: [], role: "leader" },
-    { size: 3, granted: [2], refused: [], role: "leader" },
-    { size: 5, granted: [2, 3, 4, 5], refused: [], role: "leader" },
-    { size: 5, granted: [2, 3, 4], refused: [], role: "leader" },
-    { size: 5, granted: [2, 3], refused: [], role: "leader" },
-    { size: 3, granted: [], refused: [], role: "candidate" },
-    { size: 5, granted: [2], refused: [], role: "candidate" },
-    { size: 5, granted: [], refused: [2, 3], role: "candidate" },
-    { size: 5, granted: [], refused: [], role: "candidate" },
-    { size: 3, granted: [], refused: [2, 3], role: "follower" },
-    { size: 5, granted: [], refused: [2, 3, 4, 5], role: "follower" },
-    { size: 5, granted: [2], refused: [3, 4, 5], role: "follower" },
-  ] as const;
-  for (const { size, granted, refused, role } of rows) {
-    await t.step(`${size} members, granted by [${granted}], refused by [${refused}]`, () => {
-      const member = new Member(1, { members: FIVE.slice(0, size) });
-      member.step({ type: "Campaign" });
-      for (const from of granted) member.step(voteResponse({ from, to: 1, term: 1 }, true));
-      for (const from of refused) member.step(voteResponse({ from, to: 1, term: 1 }, false));
-      assertRole(member, role, 1);
-      assertLead(member, role === "leader" ? 1 : 0);
-    });
-  }
-});
+  it("TestLeaderUpdateTermFromMessage2AA", () => {
+    const member = new Member(1, { members: THREE });
+    becomeLeader(member);
+    assertFollowsHigherTerm(member);
+  });
 
-Deno.test("TestFollowerVote2AA", async (t) => {
-  // Table B: who got the vote before, who asks, and whether it is refused.
-  const rows = [
-    { vote: O.none, from: 1, refused: false },
-    { vote: O.none, from: 2, refused: false },
-    { vote: O.some(1), from: 1, refused: false },
-    { vote: O.some(2), from: 2, refused: false },
-    { vote: O.some(1), from: 2, refused: true },
-    { vote: O.some(2), from: 1, refused: true },
-  ];
-  for (const { vote, from, refused } of rows) {
-    await t.step(`voted for ${O.toNullable(vote)}, asked by ${from}`, () => {
-      const member = new Member(1, { members: THREE, hardState: { term: 1, vote } });
-      const answers = messagesIn(member.step(requestVote({ from, to: 1, term: 1 })));
-      assertEquals(answers, [voteResponse({ from: 1, to: from, term: 1 }, !refused)]);
-      assertEquals(member.node.vote, refused ? vote : O.some(from));
-    });
-  }
-});
+  it("TestStartAsFollower2AA", () => {
+    const member = new Member(1, { members: THREE });
+    assertRole(member, "follower", 0);
+    assertLead(member, 0);
+  });
 
-Deno.test("TestCandidateFallback2AA", async (t) => {
-  for (const term of [1, 2]) {
-    await t.step(`an append of term ${term}`, () => {
-      const member = new Member(1, { members: THREE });
+  it("TestLeaderBcastBeat2AA", () => {
+    const member = new Member(1, { members: THREE });
+    becomeLeader(member);
+    member.step(propose(""));
+    member.readOutbox();
+    member.tick();
+    assertEquals(byReceiver(member.readOutbox()), [
+      heartbeat({ from: 1, to: 2, term: 1 }),
+      heartbeat({ from: 1, to: 3, term: 1 }),
+    ]);
+  });
+
+  it("TestFollowerStartElection2AA", () => {
+    for (const draw of DRAWS) {
+      const member = new Member(1, { members: THREE, random: () => draw });
+      becomeFollower(member, 1, 2);
+      assertCampaignsOnce(member);
+    }
+  });
+
+  it("TestCandidateStartNewElection2AA", () => {
+    for (const draw of DRAWS) {
+      const member = new Member(1, { members: THREE, random: () => draw });
       becomeCandidate(member);
-      assertRole(member, "candidate", 1);
-      member.step(append({ from: 2, to: 1, term }));
-      assertRole(member, "follower", term);
-      assertLead(member, 2);
-    });
-  }
-});
+      assertCampaignsOnce(member);
+    }
+  });
 
-Deno.test("TestFollowerElectionTimeoutRandomized2AA", () => {
-  for (const seed of SEEDS) {
-    assertEquals(timeoutsSeen(seed, (member) => becomeFollower(member, member.node.term + 1, 2)), TIMEOUTS);
-  }
-});
+  describe("TestLeaderElectionInOneRoundRPC2AA", () => {
+    // The three rows that end as follower come from etcd's version of the test.
+    const rows = [
+      { size: 1, granted: [], refused: [], role: "leader" },
+      { size: 3, granted: [2, 3], refused: [], role: "leader" },
+      { size: 3, granted: [2], refused: [], role: "leader" },
+      { size: 5, granted: [2, 3, 4, 5], refused: [], role: "leader" },
+      { size: 5, granted: [2, 3, 4], refused: [], role: "leader" },
+      { size: 5, granted: [2, 3], refused: [], role: "leader" },
+      { size: 3, granted: [], refused: [], role: "candidate" },
+      { size: 5, granted: [2], refused: [], role: "candidate" },
+      { size: 5, granted: [], refused: [2, 3], role: "candidate" },
+      { size: 5, granted: [], refused: [], role: "candidate" },
+      { size: 3, granted: [], refused: [2, 3], role: "follower" },
+      { size: 5, granted: [], refused: [2, 3, 4, 5], role: "follower" },
+      { size: 5, granted: [2], refused: [3, 4, 5], role: "follower" },
+    ] as const;
+    for (const { size, granted, refused, role } of rows) {
+      it(`${size} members, granted by [${granted}], refused by [${refused}]`, () => {
+        const member = new Member(1, { members: FIVE.slice(0, size) });
+        member.step({ type: "Campaign" });
+        for (const from of granted) member.step(voteResponse({ from, to: 1, term: 1 }, true));
+        for (const from of refused) member.step(voteResponse({ from, to: 1, term: 1 }, false));
+        assertRole(member, role, 1);
+        assertLead(member, role === "leader" ? 1 : 0);
+      });
+    }
+  });
 
-Deno.test("TestCandidateElectionTimeoutRandomized2AA", () => {
-  for (const seed of SEEDS) assertEquals(timeoutsSeen(seed, becomeCandidate), TIMEOUTS);
-});
+  describe("TestFollowerVote2AA", () => {
+    // Each row: the previous vote, the requesting node and whether the request is refused.
+    const rows = [
+      { vote: O.none, from: 1, refused: false },
+      { vote: O.none, from: 2, refused: false },
+      { vote: O.some(1), from: 1, refused: false },
+      { vote: O.some(2), from: 2, refused: false },
+      { vote: O.some(1), from: 2, refused: true },
+      { vote: O.some(2), from: 1, refused: true },
+    ];
+    for (const { vote, from, refused } of rows) {
+      it(`voted for ${O.toNullable(vote)}, asked by ${from}`, () => {
+        const member = new Member(1, { members: THREE, hardState: { term: 1, vote } });
+        const answers = messagesIn(member.step(requestVote({ from, to: 1, term: 1 })));
+        assertEquals(answers, [voteResponse({ from: 1, to: from, term: 1 }, !refused)]);
+        assertEquals(member.node.vote, refused ? vote : O.some(from));
+      });
+    }
+  });
 
-Deno.test("TestFollowersElectionTimeoutNonconflict2AA", () => {
-  for (const seed of SEEDS) {
-    assertRarelyInConflict(conflictShare(seed, (member) => becomeFollower(member, member.node.term + 1, 0)));
-  }
-});
+  describe("TestCandidateFallback2AA", () => {
+    for (const term of [1, 2]) {
+      it(`an append of term ${term}`, () => {
+        const member = new Member(1, { members: THREE });
+        becomeCandidate(member);
+        assertRole(member, "candidate", 1);
+        member.step(append({ from: 2, to: 1, term }));
+        assertRole(member, "follower", term);
+        assertLead(member, 2);
+      });
+    }
+  });
 
-Deno.test("TestCandidatesElectionTimeoutNonconflict2AA", () => {
-  for (const seed of SEEDS) assertRarelyInConflict(conflictShare(seed, becomeCandidate));
+  it("TestFollowerElectionTimeoutRandomized2AA", () => {
+    for (const seed of SEEDS) {
+      assertEquals(timeoutsSeen(seed, (member) => becomeFollower(member, member.node.term + 1, 2)), TIMEOUTS);
+    }
+  });
+
+  it("TestCandidateElectionTimeoutRandomized2AA", () => {
+    for (const seed of SEEDS) assertEquals(timeoutsSeen(seed, becomeCandidate), TIMEOUTS);
+  });
+
+  it("TestFollowersElectionTimeoutNonconflict2AA", () => {
+    for (const seed of SEEDS) {
+      assertRarelyInConflict(conflictShare(seed, (member) => becomeFollower(member, member.node.term + 1, 0)));
+    }
+  });
+
+  it("TestCandidatesElectionTimeoutNonconflict2AA", () => {
+    for (const seed of SEEDS) assertRarelyInConflict(conflictShare(seed, becomeCandidate));
+  });
 });
 
 function assertFollowsHigherTerm(member: Member): void {
@@ -186,9 +189,9 @@ function assertCampaignsOnce(member: Member): void {
   ]);
 }
 
-/** After how many ticks the node campaigns, in 500 rounds, but for the shortest time that may be missing. */
+/** The distinct timeouts in 500 rounds, excluding the shortest, which TinyKV does not require. */
 function timeoutsSeen(seed: number, begin: (member: Member) => void): readonly number[] {
-  const member = new Member(1, { members: THREE, random: seeded(seed) });
+  const member = new Member(1, { members: THREE, random: seededRandom(seed).next });
   const seen = new Set<number>();
   for (let round = 0; round < 500; round++) {
     begin(member);
@@ -200,9 +203,9 @@ function timeoutsSeen(seed: number, begin: (member: Member) => void): readonly n
   return [...seen].sort((a, b) => a - b);
 }
 
-/** In what share of 1000 rounds more than one of five nodes campaigns in the first tick in which any does. */
+/** The fraction of 1000 rounds in which several of five nodes time out first in the same tick. */
 function conflictShare(seed: number, begin: (member: Member) => void): number {
-  const members = FIVE.map((id) => new Member(id, { members: FIVE, random: seeded(seed * 100 + id) }));
+  const members = FIVE.map((id) => new Member(id, { members: FIVE, random: seededRandom(seed * 100 + id).next }));
   let conflicts = 0;
   for (let round = 0; round < 1000; round++) {
     for (const member of members) begin(member);

@@ -1,5 +1,5 @@
 /**
- * What nodes promise and believe, held against the disks of this simulation.
+ * Checks the nodes' messages and state against the simulated disks.
  *
  * @module
  */
@@ -28,7 +28,7 @@ export function electionsAreDurable(): Check {
   };
 }
 
-/** What a leader commits is on the disks of a majority (§5.3); in a joint configuration, of both majorities (§6). */
+/** A committed entry is on the disks of a majority (§5.3); in a joint configuration, of both majorities (§6). */
 export function commitsAreDurable(): Check {
   return {
     name: DISK_INVARIANTS.commits,
@@ -64,7 +64,7 @@ export function promisesAreDurable(): Check {
     const log = logs.get(term);
     for (let at = disk.log.first; at <= index; at++) {
       const ours = disk.log.at(at);
-      if (log === undefined) return violated(name, `${id} acknowledges ${at} to nobody`);
+      if (log === undefined) return violated(name, `node ${id} acknowledged index ${at} in a term without a leader`);
       if (at < log.first) continue;
       if (at <= log.last.index && isSameEntry(ours, log.at(at))) continue;
       violated(
@@ -75,7 +75,7 @@ export function promisesAreDurable(): Check {
   }
 }
 
-/** What a node takes to be durable is on its disk (its first reports may be of entries that were replaced since). */
+/** A node's log is on disk up to its `stable` index. */
 export function stableIsDurable(): Check {
   return {
     name: DISK_INVARIANTS.stable,
@@ -85,7 +85,7 @@ export function stableIsDurable(): Check {
   };
 }
 
-/** When a disk has nothing left to write, it holds the same as the node. */
+/** Once all writes are flushed, the disk matches the node. */
 export function writesAddUp(): Check {
   const name = DISK_INVARIANTS.writes;
   return {
@@ -97,7 +97,7 @@ export function writesAddUp(): Check {
         if (hard.term !== node.term || !sameId(hard.vote, node.vote)) {
           violated(name, `${id} has lost its term or vote`);
         }
-        // A start may know a higher commit index from its state machine.
+        // After a restart, the applied index may raise the commit index above the stored one.
         if (hard.commit > node.commit) violated(name, `the disk of ${id} has another commit index`);
         const { last } = node.log;
         const { last: durable } = disk.log;

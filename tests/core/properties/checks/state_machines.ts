@@ -1,5 +1,5 @@
 /**
- * What state machines are handed, and what becomes of them.
+ * Checks the inputs and states of the simulated state machines.
  *
  * @module
  */
@@ -39,14 +39,14 @@ export function appliesAreContiguous(): Check {
         if (work.index <= handed) violated(name, `${id} goes from ${handed} back to ${work.index}`);
         return;
       }
-      if (work.length === 0) violated(name, `${id} hands over nothing`);
+      if (work.length === 0) violated(name, `node ${id} emitted an Apply without entries`);
       if (node !== null && O.isSome(node.pendingSnapshot)) violated(name, `${id} applies while a snapshot is pending`);
       let expected = handed;
       for (const entry of work) {
         expected++;
-        if (entry.index !== expected) violated(name, `${id} hands over ${entry.index} where ${expected} is next`);
+        if (entry.index !== expected) violated(name, `node ${id} applied index ${entry.index}, expected ${expected}`);
         if (entry.index >= disk.log.first && holds(disk.log, entry)) continue;
-        violated(name, `${id} hands over ${describeEntry(entry)}, which is not on its disk`);
+        violated(name, `node ${id} applied ${describeEntry(entry)}, which is not on its disk`);
       }
     },
   };

@@ -5,14 +5,13 @@
  */
 import type { NodeId } from "../../../../core/mod.ts";
 
-/** A command line. Whatever nobody asks for is a mistake, which {@linkcode Arguments.finish} reports. */
+/** A parsed command line. {@linkcode Arguments.finish} reports unused arguments. */
 export class Arguments {
   readonly #words: readonly string[];
   readonly #settings: ReadonlyMap<string, string>;
   readonly #used = new Set<string>();
   #next = 0;
 
-  /** Takes a command line apart. */
   constructor(readonly line: string) {
     const words = line.split(/\s+/).filter((word) => word !== "");
     this.#words = words.filter((word) => !word.includes("="));
@@ -39,7 +38,7 @@ export class Arguments {
     return toNumber(this.word());
   }
 
-  /** The id of a node, or of all `others` if no word is left. */
+  /** The remaining words as node IDs, or `others` if there are none. */
   nodes(others: readonly NodeId[]): readonly NodeId[] {
     if (!this.hasMore) return others;
     const ids: NodeId[] = [];
@@ -54,7 +53,7 @@ export class Arguments {
     return rest;
   }
 
-  /** A setting as it stands; undefined if it is not there. */
+  /** A setting's raw value, if present. */
   setting(name: string): string | undefined {
     this.#used.add(name);
     return this.#settings.get(name);
@@ -72,15 +71,15 @@ export class Arguments {
     return text === undefined ? [] : text.split(",").map(toNumber);
   }
 
-  /** The names of the settings that nobody has asked for yet. */
+  /** The names of the settings that have not been read. */
   unused(): readonly string[] {
     return [...this.#settings.keys()].filter((name) => !this.#used.has(name));
   }
 
-  /** Every word and every setting must have had a meaning. */
+  /** Throws if any argument is unused. */
   finish(): void {
     const [unused] = [...this.unused(), ...this.rest()];
-    if (unused !== undefined) throw new Error(`Cannot run the command: "${unused}" means nothing to it.`);
+    if (unused !== undefined) throw new Error(`Unexpected argument "${unused}".`);
   }
 }
 

@@ -33,6 +33,6 @@ export function readConfChange(args: Arguments): ConfChange {
 
 function transitionOf(word: string): Transition {
   const transition = TRANSITIONS.get(word);
-  if (transition === undefined) throw new Error(`Cannot read the change: "${word}" is no part of one.`);
+  if (transition === undefined) throw new Error(`Unknown configuration change "${word}".`);
   return transition;
 }

@@ -1,5 +1,5 @@
 /**
- * Commands that deliver, lose, double and reorder messages.
+ * Commands that deliver, drop, duplicate and reorder messages.
  *
  * @module
  */
@@ -15,53 +15,53 @@ const MAX_ROUNDS = 100;
 
 /** `deliver`, `stabilize`, `network`, `drop`, `double`, `reverse`, `cut`, `heal`. */
 export const NETWORK_COMMANDS: Commands = {
-  // deliver 2 from=1 type=Append: what is on its way now, but not what comes of it.
+  // deliver 2 from=1 type=Append: delivers matching messages, but not their replies.
   deliver(cluster, args) {
     cluster.deliver(cluster.network.take(readSelection(args)));
   },
 
-  // Delivers until nothing is on its way.
+  // Delivers until no message is in flight.
   stabilize(cluster, _args) {
     stabilize(cluster);
   },
 
-  // elect 1: node 1 campaigns, everything is delivered, and it has to lead then.
+  // elect 1: node 1 campaigns, all messages are delivered, and it must win.
   elect(cluster, args) {
     const id = args.number();
     cluster.trace.level = "silent";
-    cluster.hand(id, { type: "Campaign" });
+    cluster.receive(id, { type: "Campaign" });
     stabilize(cluster);
     cluster.trace.level = "all";
     const { node } = cluster.server(id);
     if (node.role !== "leader") throw new Error(`Cannot elect node ${id}: it is a ${node.role}.`);
-    cluster.trace.say(`${id} leads term ${node.term}`);
+    cluster.trace.print(`${id} leads term ${node.term}`);
   },
 
-  // Shows what is on its way.
+  // Prints the messages in flight.
   network(cluster, _args) {
-    for (const message of cluster.network.waiting) cluster.trace.say(routeText(message));
+    for (const message of cluster.network.waiting) cluster.trace.print(routeText(message));
   },
 
   drop(cluster, args) {
     for (const message of cluster.network.take(readSelection(args))) {
-      cluster.trace.say(`lost: ${routeText(message)}`);
+      cluster.trace.print(`lost: ${routeText(message)}`);
     }
   },
 
   double(cluster, args) {
     for (const message of cluster.network.double(readSelection(args))) {
-      cluster.trace.say(`doubled: ${routeText(message)}`);
+      cluster.trace.print(`doubled: ${routeText(message)}`);
     }
   },
 
   // The selected messages change places, so that the last one arrives first.
   reverse(cluster, args) {
     for (const message of cluster.network.reverse(readSelection(args))) {
-      cluster.trace.say(`reordered: ${routeText(message)}`);
+      cluster.trace.print(`reordered: ${routeText(message)}`);
     }
   },
 
-  // cut 3: nothing gets to node 3 or away from it. cut from=1 to=3: only this line. What is on its way still arrives.
+  // cut 3: partitions node 3. cut from=1 to=3: blocks one direction. Messages already in flight still arrive.
   cut(cluster, args) {
     if (args.hasMore) {
       const ids = args.nodes([]);
@@ -82,7 +82,7 @@ export const NETWORK_COMMANDS: Commands = {
 
 function stabilize(cluster: Cluster): void {
   for (let round = 0; cluster.network.waiting.length > 0; round++) {
-    if (round === MAX_ROUNDS) throw new Error(`Cannot come to rest: ${MAX_ROUNDS} rounds are over.`);
+    if (round === MAX_ROUNDS) throw new Error(`Messages are still in flight after ${MAX_ROUNDS} rounds.`);
     cluster.deliver(cluster.network.take({}));
   }
 }

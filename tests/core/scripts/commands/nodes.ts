@@ -19,8 +19,8 @@ export const NODE_COMMANDS: Commands = {
     for (const id of [...voters, ...learners]) cluster.add(id, options, cluster.first);
   },
 
-  // node 4: a node that is to be added by a change. Like everybody else, it knows with which members the cluster has begun,
-  // because the log holds only the changes since then. node 4 empty: it does not, and needs a snapshot.
+  // node 4: starts a joining node with the initial configuration, because the log holds only later changes. node 4
+  // empty: starts it without one, so that it needs a snapshot.
   node(cluster, args) {
     const id = args.number();
     const [{ options }] = cluster.servers;
@@ -42,7 +42,7 @@ export const NODE_COMMANDS: Commands = {
     cluster.restart(id);
   },
 
-  // disk 2 manual: writes of node 2 wait for `flush`. disk 2 instant: no longer.
+  // disk 2 manual: writes of node 2 wait for `flush`. disk 2 instant: restores the default.
   disk(cluster, args) {
     const id = args.number();
     const server = cluster.server(id);
@@ -55,7 +55,7 @@ export const NODE_COMMANDS: Commands = {
     cluster.flush(args.number(), args.numberSetting("writes", Infinity));
   },
 
-  // machine 2 manual: what node 2 hands out waits for `apply`. machine 2 instant: no longer.
+  // machine 2 manual: committed entries of node 2 wait for `apply`. machine 2 instant: restores the default.
   machine(cluster, args) {
     const id = args.number();
     const server = cluster.server(id);
@@ -63,7 +63,7 @@ export const NODE_COMMANDS: Commands = {
     if (!server.slowMachine) cluster.apply(id, false);
   },
 
-  // apply 2 veto: changes of the configuration are applied as changes of nothing.
+  // apply 2 veto: applies configuration changes as no-ops.
   apply(cluster, args) {
     const id = args.number();
     const veto = args.hasMore;
@@ -74,6 +74,8 @@ export const NODE_COMMANDS: Commands = {
 
 function isManual(args: Arguments): boolean {
   const word = args.word();
-  if (word !== "manual" && word !== "instant") throw new Error(`Cannot be ${word}: it is manual or instant.`);
+  if (word !== "manual" && word !== "instant") {
+    throw new Error(`The mode must be manual or instant, got ${word}.`);
+  }
   return word === "manual";
 }

@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { DEFAULT_OPTIONS, type Options, options as checkOptions } from "../../../../core/mod.ts";
 import type { Arguments } from "./arguments.ts";
 
-/** `base` with what the command says; names are in snake case. */
+/** Overrides `base` with the command's snake-case settings. */
 export function readOptions(base: Options, args: Arguments): Options {
   const read = { ...base };
   read.electionTick = args.numberSetting("election_tick", base.electionTick);
@@ -28,7 +28,7 @@ export function readOptions(base: Options, args: Arguments): Options {
   return checked.right;
 }
 
-/** Where a command starts if there is no node yet. */
+/** The base options for a new cluster. */
 export const FIRST_OPTIONS: Options = DEFAULT_OPTIONS;
 
 function flag(args: Arguments, name: string, otherwise: boolean): boolean {
@@ -40,6 +40,6 @@ function flag(args: Arguments, name: string, otherwise: boolean): boolean {
     case "false":
       return false;
     default:
-      throw new Error(`Cannot use ${name}: it is true or false.`);
+      throw new Error(`${name} must be true or false.`);
   }
 }

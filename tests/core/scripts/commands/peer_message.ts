@@ -1,5 +1,5 @@
 /**
- * Messages between nodes written by hand, for what no correct sender would send or what was sent long ago:
+ * Parses injected peer messages, which model faulty senders and long delays:
  * `message 2 Append from=1 term=1 prev=1@1 entries=2@1,3@1 commit=1`.
  *
  * @module

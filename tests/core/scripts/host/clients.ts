@@ -1,5 +1,5 @@
 /**
- * What the clients of a node hear.
+ * Replies to the clients of a transcript's nodes.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Entry, Rejected, Ticket } from "../../../../core/mod.ts";
 import type { Trace } from "../text/trace.ts";
 import type { Server } from "./server.ts";
 
-/** A proposal that has a place in the log. */
+/** An appended proposal that awaits its outcome. */
 export interface Proposed {
   readonly ticket: Ticket;
   /** The index of its last entry. */
@@ -23,17 +23,17 @@ export interface ReadyRead {
   readonly index: number;
 }
 
-/** `entry` is applied: whoever has proposed what stands at its index hears whether it was this entry. */
+/** Replies to the proposals at an applied entry's index: either applied or overwritten. */
 export function answer(server: Server, entry: Entry, trace: Trace): void {
   for (const { ticket, index, term } of server.proposed) {
     if (index !== entry.index) continue;
     const result = term === entry.term ? `applied at ${index}` : `lost, another entry is at ${index}`;
-    trace.say(`${server.id} answers #${ticket}: ${result}`);
+    trace.print(`${server.id} answers #${ticket}: ${result}`);
   }
   server.proposed = server.proposed.filter(({ index }) => index !== entry.index);
 }
 
-/** A request was rejected; of a change for which an empty entry was appended, nothing more is heard. */
+/** Stops tracking a rejected proposal, even if an empty entry was appended in its place. */
 export function abandon(server: Server, { ticket }: Rejected): void {
   if (O.isSome(ticket)) server.proposed = server.proposed.filter((proposed) => proposed.ticket !== ticket.value);
 }
@@ -42,7 +42,7 @@ export function abandon(server: Server, { ticket }: Rejected): void {
 export function serveReads(server: Server, trace: Trace): void {
   const { commands, machine: { index: applied } } = server.state;
   for (const { ticket, index } of server.reads) {
-    if (index <= applied) trace.say(`${server.id} serves read #${ticket}: [${commands.join(" ")}]`);
+    if (index <= applied) trace.print(`${server.id} serves read #${ticket}: [${commands.join(" ")}]`);
   }
   server.reads = server.reads.filter(({ index }) => index > applied);
 }

@@ -1,5 +1,5 @@
 /**
- * A cluster of nodes in memory: what a transcript talks to.
+ * The cluster that transcripts drive. Unlike the public test cluster, it has slow disks and can misbehave as a host.
  *
  * @module
  */
@@ -17,14 +17,14 @@ import type { ClusterView, HostView } from "../../../../effects/testing/invarian
 import { reasonText } from "../text/effect.ts";
 import { peerMessageText } from "../text/message.ts";
 import type { Trace } from "../text/trace.ts";
-import { Driver, QUIETLY, type Showing, SHOWN } from "./driver.ts";
+import { type Display, Driver, QUIETLY, SHOWN } from "./driver.ts";
 import { Network } from "./network.ts";
 import { Server } from "./server.ts";
 
 /** The nodes, and the network between them. */
 export class Cluster implements ClusterView {
   readonly network = new Network();
-  /** The configuration with which the cluster has begun: the one as of index 0. */
+  /** The initial configuration, at index 0. */
   first: ConfigurationIds = NO_MEMBERS;
   readonly #servers = new Map<NodeId, Server>();
   readonly #driver: Driver;
@@ -40,7 +40,7 @@ export class Cluster implements ClusterView {
     return [...this.#servers.values()].sort((a, b) => a.id - b.id);
   }
 
-  /** The same, as checks see them. */
+  /** The servers, for the invariant checks. */
   get hosts(): readonly HostView[] {
     return this.servers;
   }
@@ -58,26 +58,26 @@ export class Cluster implements ClusterView {
     this.#servers.set(id, new Server(id, options, configuration));
   }
 
-  /** A number that no earlier request had. */
+  /** Allocates a request ticket. */
   ticket(): Ticket {
     return ++this.#tickets;
   }
 
-  /** Hands a message to node `id`, and shows what comes of it. */
-  hand(id: NodeId, message: Message): void {
-    this.#hand(id, message, SHOWN);
+  /** Steps a node and prints the effects. */
+  receive(id: NodeId, message: Message): void {
+    this.#receive(id, message, SHOWN);
   }
 
-  /** Hands node `id` a tick, which is shown only if something comes of it, with a note which one it was. */
+  /** Ticks a node. The tick is printed, with `note`, only if it has effects. */
   tick(id: NodeId, random: number, note: string): void {
-    this.#hand(id, { type: "Tick", random }, { ...QUIETLY, note });
+    this.#receive(id, { type: "Tick", random }, { ...QUIETLY, note });
   }
 
-  /** Delivers messages that are off the network; a node that is down does not get its own. */
+  /** Delivers messages taken from the network. Messages to crashed nodes are lost. */
   deliver(messages: readonly PeerMessage[]): void {
     for (const message of messages) {
-      if (this.#servers.get(message.to)?.running) this.hand(message.to, message);
-      else this.trace.say(`${message.to} is down: ${peerMessageText(message)} from ${message.from} is lost`);
+      if (this.#servers.get(message.to)?.running) this.receive(message.to, message);
+      else this.trace.print(`${message.to} is down: ${peerMessageText(message)} from ${message.from} is lost`);
     }
   }
 
@@ -86,7 +86,7 @@ export class Cluster implements ClusterView {
     this.#driver.flush(this.server(id), count);
   }
 
-  /** Lets the state machine of node `id` do what was handed to it; with `veto`, changes are applied as none. */
+  /** Applies a node's pending entries. With `veto`, configuration changes become no-ops. */
   apply(id: NodeId, veto: boolean): void {
     this.#driver.apply(this.server(id), veto);
   }
@@ -94,21 +94,21 @@ export class Cluster implements ClusterView {
   crash(id: NodeId): void {
     const lost = this.server(id).crash();
     const writes = lost === 1 ? "a write" : `${lost} writes`;
-    this.trace.say(lost === 0 ? `${id} crashes` : `${id} crashes and loses ${writes}`);
+    this.trace.print(lost === 0 ? `${id} crashes` : `${id} crashes and loses ${writes}`);
   }
 
   /** Starts node `id` from its disk. */
   restart(id: NodeId): void {
     const server = this.server(id);
-    if (server.running) throw new Error(`Cannot start node ${id}: it runs.`);
+    if (server.running) throw new Error(`Cannot start node ${id}: it is already running.`);
     const started = server.restart();
     if (E.isLeft(started)) this.trace.answer(`${id} cannot start: ${reasonText(started.left)}`);
     else this.#driver.begin(server, started.right);
   }
 
-  #hand(id: NodeId, message: Message, showing: Showing): void {
+  #receive(id: NodeId, message: Message, display: Display): void {
     const server = this.server(id);
     if (!server.running) throw new Error(`Cannot use node ${id}: it is down.`);
-    this.#driver.hand(server, message, showing);
+    this.#driver.receive(server, message, display);
   }
 }

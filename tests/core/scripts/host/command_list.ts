@@ -1,6 +1,6 @@
 /**
- * The replicated state machine of a transcript: the list of the commands that it was given. What it has applied is durable
- * at once, together with the applied index and the configuration as of it.
+ * The transcripts' state machine: a list of commands. Each apply is durable immediately, with its index and
+ * configuration.
  *
  * @module
  */
@@ -19,12 +19,11 @@ export class CommandList {
   // Every version, so that a test can go back to an earlier one.
   #versions: readonly Version[];
 
-  /** No commands, in the first configuration. */
   constructor(configuration: ConfigurationIds) {
     this.#versions = [{ machine: { index: 0, term: 0, configuration }, commands: [] }];
   }
 
-  /** How far it is, and the configuration as of there. */
+  /** The applied position and its configuration. */
   get machine(): Machine {
     return this.#last().machine;
   }
@@ -34,7 +33,7 @@ export class CommandList {
     return this.#last().commands;
   }
 
-  /** Applies an entry, by which the state machine comes to `machine`. */
+  /** Applies an entry. `machine` is the position after it. */
   apply(entry: Entry, machine: Machine): void {
     const { index } = this.machine;
     if (entry.index !== index + 1) throw new Error(`Cannot apply entry ${entry.index}: the last one was ${index}.`);
@@ -42,7 +41,7 @@ export class CommandList {
     this.#versions = [...this.#versions, { machine, commands: [...this.commands, ...command] }];
   }
 
-  /** Takes the state of a snapshot in place of its own. */
+  /** Replaces the state with a snapshot. */
   restore(snapshot: Snapshot): void {
     const text = new TextDecoder().decode(snapshot.data);
     this.#versions = [{ machine: machineOf(snapshot), commands: text === "" ? [] : text.split(" ") }];
@@ -53,7 +52,7 @@ export class CommandList {
     return new TextEncoder().encode(this.commands.join(" "));
   }
 
-  /** Forgets everything behind `index`, as if it had not been durable. */
+  /** Reverts to `index`, as if later applies had not been durable. */
   rollBack(index: number): void {
     this.#versions = this.#versions.filter(({ machine }) => machine.index <= index);
     if (this.#versions.length === 0 || this.machine.index !== index) {

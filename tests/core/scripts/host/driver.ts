@@ -1,9 +1,8 @@
 /**
- * What a host does with a node: it hands it messages and carries out what it wants done.
+ * Steps the nodes of a transcript and executes their effects.
  *
- * Unless a command says otherwise, a disk makes a write durable at the end of the step that has asked for it, and a state
- * machine applies an entry as soon as it is handed out; messages wait for a command that delivers them. What a node tells
- * itself (its own acknowledgement, `Persisted`, `Applied`) is shown only where something comes of it.
+ * By default, writes and applies complete immediately, while messages wait for a delivery command. A node's messages to
+ * itself are printed only if they have effects.
  *
  * @module
  */
@@ -19,44 +18,49 @@ import {
 } from "../../../../core/mod.ts";
 import { apply, flush, isForPeer, runEffects } from "../../../../effects/runtime/host/host.ts";
 import type { Work } from "../../../../effects/runtime/host/applied_state.ts";
-import type { Check, ClusterView } from "../../../../effects/testing/invariants/mod.ts";
+import {
+  type Check,
+  type ClusterView,
+  electionSafety,
+  stateMachineSafety,
+} from "../../../../effects/testing/invariants/mod.ts";
 import { effectLines } from "../text/effect.ts";
 import { contextText, messageText, peerMessageText } from "../text/message.ts";
 import type { Line, Trace } from "../text/trace.ts";
 import { abandon, answer, serveReads } from "./clients.ts";
 import { explain } from "./explain.ts";
-import { checksOfTranscripts } from "./invariants.ts";
+import { wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";
 import type { Network } from "./network.ts";
 import type { Server } from "./server.ts";
 
 /** How a step is shown. */
-export interface Showing {
-  /** Only if something comes of it. */
+export interface Display {
+  /** Whether to hide a step without effects. */
   readonly quietly: boolean;
-  /** Behind the input. */
+  /** Text printed after the input. */
   readonly note: string;
 }
 
-/** As it is. */
-export const SHOWN: Showing = { quietly: false, note: "" };
+/** Always prints the step. */
+export const SHOWN: Display = { quietly: false, note: "" };
 
-/** Only if something comes of it. */
-export const QUIETLY: Showing = { quietly: true, note: "" };
+/** Prints the step only if it has effects. */
+export const QUIETLY: Display = { quietly: true, note: "" };
 
 /** Drives the nodes of a cluster, one step after the other. */
 export class Driver {
-  readonly checks: readonly Check[] = checksOfTranscripts();
+  readonly checks: readonly Check[] = [electionSafety(), stateMachineSafety(), wholeLogsMatch()];
 
   /** Sends over `network`, checks what happens in `cluster` and prints to `trace`. */
   constructor(readonly network: Network, readonly cluster: ClusterView, readonly trace: Trace) {}
 
-  /** Hands `server` a message, and does at once what can be done at once. */
-  hand(server: Server, message: Message, showing: Showing): void {
-    this.#step(server, message, showing);
+  /** Steps a server, then completes all work that needs no further command. */
+  receive(server: Server, message: Message, display: Display): void {
+    this.#step(server, message, display);
     this.#settle(server);
   }
 
-  /** Carries out what the start of `server` wants done. */
+  /** Executes a server's startup outbox. */
   begin(server: Server, outbox: Outbox): void {
     [server.host] = runEffects(server.host, outbox);
     for (const check of this.checks) check.started?.(server, server.node, outbox, this.cluster);
@@ -72,13 +76,13 @@ export class Driver {
     }
   }
 
-  /** Lets the state machine of `server` do what was handed to it. */
+  /** Applies a server's pending entries. */
   apply(server: Server, veto: boolean): void {
     while (server.running && server.host.pending.length > 0) this.#apply(server, veto);
     this.#settle(server);
   }
 
-  #step(server: Server, message: Message, { quietly, note }: Showing): void {
+  #step(server: Server, message: Message, { quietly, note }: Display): void {
     const before = server.node;
     const [after, outbox] = step(before, message);
     [server.host] = runEffects({ ...server.host, node: after }, outbox);
@@ -116,7 +120,7 @@ export class Driver {
       }
       const lost = this.network.send(message) ? "" : " is lost";
       // An instant disk has nothing to add to the line of its `Persist`, unless the message is lost.
-      if (slowDisk || lost !== "") this.trace.say(`${id} → ${message.to} ${peerMessageText(message)}${lost}`);
+      if (slowDisk || lost !== "") this.trace.print(`${id} → ${message.to} ${peerMessageText(message)}${lost}`);
     }
   }
 
@@ -126,7 +130,7 @@ export class Driver {
     server.host = host;
     if ("snapshot" in work) {
       state.restore(work.snapshot);
-      this.trace.say(`${id} state at ${work.snapshot.index}: [${state.commands.join(" ")}]`);
+      this.trace.print(`${id} state at ${work.snapshot.index}: [${state.commands.join(" ")}]`);
     }
     for (const report of reports) {
       if (report.type !== "ApplyConfChange") server.own = [...server.own, report];
@@ -180,7 +184,7 @@ export class Driver {
   }
 }
 
-/** The change that the committed entry holds, whether it is possible or not: only the command `veto` stops any. */
+/** Decodes a committed change without validating it, so that transcripts can show the resulting fault. */
 function changeIn(work: Work): ConfChange {
   const change = "entry" in work ? decodeConfChange(work.entry) : E.left("there is only a snapshot");
   if (E.isLeft(change)) throw new Error(`Cannot read a committed change: ${change.left}.`);

@@ -1,6 +1,5 @@
 /**
- * What a step leaves unsaid: why there is no campaign, why a vote is refused, which timeout was drawn, what a change makes
- * of the configuration.
+ * Annotates steps with facts that the outbox omits, such as why a vote was refused or which timeout was chosen.
  *
  * @module
  */
@@ -22,7 +21,7 @@ export function explain(before: Node, message: Message, after: Node, outbox: Out
     case "RequestPreVote": {
       if (outbox.length === 0) return ["(no answer)"];
       if (message.term < before.term) return ["(refuses: the term is old)"];
-      // What spoke against it is still there after the step: a refusal changes no vote, no leader and no log.
+      // A refusal leaves the vote, leader and log unchanged, so the reason can be recomputed afterwards.
       const vote = checkVote(after, message);
       return E.isLeft(vote) ? [`(refuses: ${reasonText(vote.left)})`] : [];
     }

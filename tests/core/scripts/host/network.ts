@@ -1,31 +1,30 @@
 /**
- * A network in memory: first in, first out, unless a command loses, doubles or reorders messages.
+ * A FIFO network whose messages a transcript can drop, duplicate or reorder.
  *
  * @module
  */
 import type { NodeId, PeerMessage } from "../../../../core/mod.ts";
 
-/** Which messages a command means. Whatever is left out does not matter. */
+/** A message filter. Omitted fields match anything. */
 export interface Selection {
   readonly from?: NodeId;
   readonly to?: NodeId;
-  /** The name of the message. */
   readonly type?: string;
 }
 
-/** The messages on their way, and the lines that are cut. */
+/** The messages in flight and the blocked links. */
 export class Network {
   #waiting: readonly PeerMessage[] = [];
-  #cuts = new Set<string>();
+  #blocked = new Set<string>();
 
-  /** The messages on their way, oldest first. */
+  /** The messages in flight, oldest first. */
   get waiting(): readonly PeerMessage[] {
     return this.#waiting;
   }
 
-  /** Takes a message; answers whether it is on its way, or lost because the line is cut. */
+  /** Queues a message. Returns false if its link is blocked. */
   send(message: PeerMessage): boolean {
-    if (this.#cuts.has(line(message.from, message.to))) return false;
+    if (this.#blocked.has(line(message.from, message.to))) return false;
     this.#waiting = [...this.#waiting, message];
     return true;
   }
@@ -37,9 +36,9 @@ export class Network {
     return taken;
   }
 
-  /** Sends the selected messages once more, behind all others. */
+  /** Queues a second copy of the selected messages. */
   double(selection: Selection): readonly PeerMessage[] {
-    // A copy, because a message is known by its identity here.
+    // Copied because `take` compares by identity.
     const copies = this.#waiting.filter((message) => isSelected(message, selection)).map((message) => ({ ...message }));
     this.#waiting = [...this.#waiting, ...copies];
     return copies;
@@ -53,14 +52,14 @@ export class Network {
     return reversed;
   }
 
-  /** Whatever is sent from `from` to `to` from now on is lost. */
+  /** Drops all future messages from `from` to `to`. */
   cut(from: NodeId, to: NodeId): void {
-    this.#cuts.add(line(from, to));
+    this.#blocked.add(line(from, to));
   }
 
-  /** Every line works again. */
+  /** Restores all links. */
   heal(): void {
-    this.#cuts.clear();
+    this.#blocked.clear();
   }
 }
 

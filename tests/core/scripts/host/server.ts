@@ -23,9 +23,7 @@ import type { Proposed, ReadyRead } from "./clients.ts";
 import { CommandList } from "./command_list.ts";
 
 export class Server implements HostView {
-  /** The node, its disk, and what both have still to do. */
   host: Host;
-  /** What the state machine has applied. */
   readonly state: CommandList;
   /** Whether a write waits for the command `flush`. */
   slowDisk = false;
@@ -33,11 +31,11 @@ export class Server implements HostView {
   slowMachine = false;
   /** Whether the node runs; a fault or a crash ends that. */
   running = true;
-  /** What the node has told itself and is to be delivered next. */
+  /** Self-addressed messages awaiting delivery. */
   own: readonly Message[] = [];
   /** Proposals that are in its log. */
   proposed: readonly Proposed[] = [];
-  /** Reads that were asked here and are under way, by their contexts. */
+  /** The tickets of pending reads, by context. */
   asked: ReadonlyMap<string, Ticket> = new Map();
   /** Reads that wait for the state machine. */
   reads: readonly ReadyRead[] = [];
@@ -61,7 +59,7 @@ export class Server implements HostView {
     return this.node.log;
   }
 
-  /** The node is gone, with all that is not durable; answers how many writes were lost. */
+  /** Discards all volatile state, and returns the number of lost writes. */
   crash(): number {
     const { disk: { snapshot }, queue: { length: lost } } = this.host;
     // A snapshot may have become durable without being restored.
@@ -75,7 +73,7 @@ export class Server implements HostView {
     return lost;
   }
 
-  /** Starts the node from what is durable, or says why it cannot. */
+  /** Restarts the node from its disk. */
   restart(): E.Either<StartError, Outbox> {
     return E.map(([host, outbox]: readonly [Host, Outbox]): Outbox => {
       this.incarnation++;

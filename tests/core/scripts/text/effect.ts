@@ -1,5 +1,5 @@
 /**
- * Effects as a transcript shows them, a line for each, and one more for everything that waits behind a write.
+ * Formats effects for transcripts: one line each, plus one per message in `Persist.then`.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Effect, Persist, Rejected, RoleChanged, RoleChangeReason, Send } f
 import { entryText, idText } from "./entry.ts";
 import { contextText, peerMessageText, persistedText } from "./message.ts";
 
-/** All effects but `Send`, whose line also tells what the network does with the message. */
+/** Formats any effect except `Send`, whose line depends on the network. */
 export function effectLines(effect: Exclude<Effect, Send>, showPersisted: boolean): readonly string[] {
   switch (effect.type) {
     case "Persist":
@@ -85,7 +85,7 @@ function roleReasonText(reason: RoleChangeReason): string {
   }
 }
 
-/** A reason of any kind: its name and its members. */
+/** Formats a reason as its type and fields. */
 export function reasonText(reason: { readonly type: string }): string {
   const members = Object.entries(reason).filter(([name]) => name !== "type").map(([name, value]) => `${name}=${value}`);
   return [reason.type, ...members].join(" ");

@@ -23,13 +23,13 @@ export function idText({ index, term }: EntryId): string {
   return `${index}@${term}`;
 }
 
-/** Bytes that hold text; of a long one, its beginning and its size. */
+/** Decodes text, and abbreviates it if it is long. */
 export function dataText(data: Bytes): string {
   const text = new TextDecoder().decode(data);
   return data.length <= SHOWN ? text : `${text.slice(0, SHOWN / 2)}…(${data.length} bytes)`;
 }
 
-/** What an entry is for, without its place in the log. */
+/** Formats an entry's payload. */
 export function proposalText(proposal: Proposal): string {
   switch (proposal.type) {
     case "normal":
@@ -44,12 +44,11 @@ export function proposalText(proposal: Proposal): string {
   }
 }
 
-/** An entry with its place in the log. */
+/** Formats an entry's position and payload. */
 export function entryText(entry: Entry): string {
   return `${idText(entry)} ${proposalText(entry)}`;
 }
 
-/** Entries in brackets. */
 export function entriesText(entries: readonly Entry[]): string {
   return `[${entries.map(entryText).join(", ")}]`;
 }
@@ -70,7 +69,7 @@ const WORD_OF_CHANGE = {
   addLearnerNode: "learner",
 } as const;
 
-/** Who is in the cluster; parts without anybody are left out. */
+/** Formats a configuration, omitting empty lists. */
 export function configurationText(ids: ConfigurationIds): string {
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = ids;
   const parts = [`voters=${voters.join(",")}`];

@@ -7,13 +7,12 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, HostMessage, Message, NodeId, PeerMessage, Persisted } from "../../../../core/mod.ts";
 import { confChangeText, configurationText, entriesText, idText, proposalText, snapshotText } from "./entry.ts";
 
-/** A message that node `id` gets; one of a peer with its sender. */
+/** Formats a message received by node `id`, with its sender if it has one. */
 export function messageText(id: NodeId, message: Message): string {
   if (!("from" in message)) return hostMessageText(message);
   return `${message.from === id ? "itself" : message.from} ${peerMessageText(message)}`;
 }
 
-/** A message between nodes. */
 export function peerMessageText(message: PeerMessage): string {
   // Term 0 is "none".
   const head = message.term === 0 ? message.type : `${message.type} term=${message.term}`;
@@ -51,7 +50,6 @@ export function peerMessageText(message: PeerMessage): string {
   }
 }
 
-/** A message of the node's own host. */
 export function hostMessageText(message: HostMessage): string {
   switch (message.type) {
     case "Tick":
@@ -84,13 +82,12 @@ export function hostMessageText(message: HostMessage): string {
   }
 }
 
-/** The disk's report. */
 export function persistedText({ term, last, snapshot }: Persisted): string {
   const received = O.isSome(snapshot) ? ` snapshot=${snapshot.value}` : "";
   return `Persisted term=${term} last=${idText(last)}${received}`;
 }
 
-/** By what a host knows a read again. */
+/** Decodes a read's context. */
 export function contextText(context: Bytes): string {
   return new TextDecoder().decode(context);
 }

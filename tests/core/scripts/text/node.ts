@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { listInflights, type Node, type Progress } from "../../../../core/mod.ts";
 import { entryText, idText } from "./entry.ts";
 
-/** Role, term, vote, leader and how far the node has come. */
+/** Formats the role, term, vote, leader and log indexes. */
 export function statusText(node: Node): string {
   const { id, role, term, vote, lead, log, stable, commit, applied, pendingSnapshot } = node;
   const parts = [`${id} ${role} term=${term} vote=${optionText(vote)} leader=${optionText(lead)}`];
@@ -29,7 +29,7 @@ export function timersText({ id, electionElapsed, timeout }: Node): string {
   return `${id} elapsed=${electionElapsed} timeout=${O.isSome(timeout) ? timeout.value : "undrawn"}`;
 }
 
-/** The log; what is committed stands before the bar. */
+/** Formats the log, with a bar after the committed entries. */
 export function logText({ id, log, commit }: Node): string {
   const entries = log.slice(log.first, log.last.index);
   const committed = entries.filter(({ index }) => index <= commit).map(entryText).join(", ");
@@ -38,7 +38,7 @@ export function logText({ id, log, commit }: Node): string {
   return [`${head}:`, committed, "|", others].filter((part) => part !== "").join(" ");
 }
 
-/** What a leader knows of each member; nothing of any other node. */
+/** Formats a leader's progress for each member. */
 export function progressLines(node: Node): readonly string[] {
   if (node.role !== "leader") return [`${node.id} is not a leader`];
   return node.own.progress.map((progress, i) => `${node.configuration.members[i]} ${progressText(progress)}`);

@@ -18,11 +18,6 @@ export function entries(...notations: readonly string[]): readonly Entry[] {
   });
 }
 
-/** Entries without data from index 1 on, of these `terms`. */
-export function entriesOfTerms(...terms: readonly number[]): readonly Entry[] {
-  return entries(...terms.map((term, i) => `${i + 1}:${term}`));
-}
-
 /** The position `index` with `term`. */
 export function at(index: number, term: number): EntryId {
   return { index, term };

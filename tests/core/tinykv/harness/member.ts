@@ -1,5 +1,5 @@
 /**
- * One node together with its host, which makes what it writes durable at once.
+ * A single mutable node whose writes complete immediately.
  *
  * @module
  */
@@ -25,42 +25,41 @@ import {
 } from "../../../../core/mod.ts";
 import type { DurableState } from "../../../../effects/runtime/host/durable_state.ts";
 import { flush, type Host, type HostStep, isForPeer, runEffects } from "../../../../effects/runtime/host/host.ts";
-import { makeSnapshot, startHost } from "../../../../effects/runtime/host/start_host.ts";
+import { startHost } from "../../../../effects/runtime/host/start_host.ts";
+import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { right } from "../../../either.ts";
 import { voting } from "./messages.ts";
-import { type Random, seeded } from "./random.ts";
 
-/** What a member starts with. */
+/** A member's initial state. */
 export interface Setup {
   readonly members: readonly NodeId[];
-  /** Whatever differs from ten ticks to an election and one to a heartbeat. */
+  /** Overrides for `DEFAULT_OPTIONS`. */
   readonly options?: Partial<Options>;
-  /** What is durable besides the log; without it, nothing was ever written. */
+  /** The stored hard state. Default: none. */
   readonly hardState?: Partial<HardState>;
-  /** The entries on the disk, behind `snapshot`. */
+  /** The stored entries after `snapshot`. */
   readonly log?: readonly Entry[];
   /** The snapshot on the disk. */
   readonly snapshot?: Snapshot;
-  /** What its ticks carry; by default the sequence that its id seeds. */
-  readonly random?: Random;
+  /** The source of `Tick.random`. Default: seeded by the node ID. */
+  readonly random?: () => number;
 }
 
 /** More ticks than any election takes. */
-const MANY_TICKS = 1000;
+const MAX_TICKS = 1000;
 
-/** More than any node has to say to itself. */
-const MANY_INPUTS = 1000;
+/** Guards against an endless loop of self-addressed messages. */
+const MAX_INPUTS = 1000;
 
-/** A node, its disk, and the messages that nobody has fetched yet. */
+/** A node, its disk and its unread outgoing messages. */
 export class Member {
-  /** What the start wanted done. */
+  /** The outbox of `start`. */
   readonly started: Outbox;
-  readonly #random: Random;
+  readonly #random: () => number;
   #host: Host;
   #outbox: PeerMessage[] = [];
   #written: readonly Entry[] = [];
 
-  /** Starts node `id` from what `setup` has on the disk. */
   constructor(id: NodeId, setup: Setup) {
     const checked = right(options(setup.options));
     const { snapshot = null } = setup;
@@ -72,17 +71,16 @@ export class Member {
     const started = right(startHost({ id, options: checked }, { hardState, log, snapshot }, machine));
     const [host, outbox] = started;
     this.#host = host;
-    this.#random = setup.random ?? seeded(id);
+    this.#random = setup.random ?? seededRandom(id).next;
     this.started = outbox;
-    this.#go(runEffects(host, outbox));
+    this.#advance(runEffects(host, outbox));
   }
 
-  /** The node as it is now. */
   get node(): Node {
     return this.#host.node;
   }
 
-  /** Puts another node into the place of the one that came of the messages so far. Its log is durable. */
+  /** Replaces the node's state and marks its log as durable. */
   set node(node: Node) {
     this.#host = { ...this.#host, node, disk: { ...this.disk, log: node.log } };
   }
@@ -96,47 +94,48 @@ export class Member {
   }
 
   /**
-   * Gives the node `message` and then, one after the other, what it says to itself, doing all that it wants done. Answers
-   * with all of that. No test provokes an objection in passing, so that one is an error here.
+   * Steps the node with `message` and any resulting self-addressed messages, and returns all effects. Throws on
+   * `Refused` or `Fault`.
    */
   step(message: Message): Outbox {
-    const said: Effect[] = [];
+    const effects: Effect[] = [];
     const inputs: Message[] = [message];
     for (const input of inputs) {
-      if (inputs.length > MANY_INPUTS) throw new Error(`Node ${this.id} talks to itself: ${input.type}.`);
+      if (inputs.length > MAX_INPUTS) throw new Error(`Node ${this.id} talks to itself: ${input.type}.`);
       const [node, outbox] = step(this.node, input);
-      said.push(...outbox);
-      inputs.push(...this.#go(runEffects({ ...this.#host, node }, outbox)));
+      effects.push(...outbox);
+      inputs.push(...this.#advance(runEffects({ ...this.#host, node }, outbox)));
     }
     assertEquals(this.node.stable, this.node.log.last.index, `node ${this.id} knows that all of its log is durable`);
-    return said;
+    return effects;
   }
 
-  /** The node's only answer to `message`, which it must refuse without any change. */
-  objectionTo(message: Message): Refused | Fault {
+  /** Asserts that the node refuses `message` without changing, and returns the refusal. */
+  refusalOf(message: Message): Refused | Fault {
     const [after, outbox] = step(this.node, message);
-    assertStrictEquals(after, this.node, "an objection leaves the node as it was");
-    assertEquals(outbox.length, 1, "an objection is all that is said");
+    assertStrictEquals(after, this.node, "a refusal must leave the node unchanged");
+    assertEquals(outbox.length, 1, "a refusal must be the only effect");
     const [effect] = outbox;
-    if (effect.type !== "Refused" && effect.type !== "Fault") throw new Error(`${effect.type} is no objection.`);
+    if (effect.type !== "Refused" && effect.type !== "Fault") {
+      throw new Error(`Expected a refusal, got ${effect.type}.`);
+    }
     return effect;
   }
 
-  /** Gives the node `times` ticks. */
   tick(times = 1): void {
     for (let i = 0; i < times; i++) this.step({ type: "Tick", random: this.#random() });
   }
 
-  /** Ticks until `done`; answers how many ticks that took. */
+  /** Ticks until `done`, and returns the number of ticks. */
   tickUntil(done: () => boolean): number {
-    for (let ticks = 1; ticks <= MANY_TICKS; ticks++) {
+    for (let ticks = 1; ticks <= MAX_TICKS; ticks++) {
       this.tick();
       if (done()) return ticks;
     }
-    throw new Error(`Node ${this.id} has not come to it in ${MANY_TICKS} ticks.`);
+    throw new Error(`Node ${this.id} did not meet the condition in ${MAX_TICKS} ticks.`);
   }
 
-  /** Whether there are messages that nobody has fetched. */
+  /** Whether there are unread outgoing messages. */
   get hasOutbox(): boolean {
     return this.#outbox.length > 0;
   }
@@ -155,7 +154,7 @@ export class Member {
     return written;
   }
 
-  /** Takes note that all written entries are stored, and applies what is committed: answers with what that is. */
+  /** Applies and returns the committed entries, like TinyKV's `nextEnts`. */
   nextEntries(): readonly Entry[] {
     const committed = this.#host.pending.flatMap((work) => "entry" in work ? [work.entry] : []);
     this.takeWritten();
@@ -164,21 +163,12 @@ export class Member {
     return committed;
   }
 
-  /** Takes a snapshot of what is applied and forgets the log up to there. */
-  compact(): void {
-    const { applied: index, log, configuration: { voters } } = this.node;
-    const machine = { index, term: log.termAt(index), configuration: voting(voters) };
-    const [host, messages] = makeSnapshot({ ...this.#host, machine });
-    this.#host = host;
-    for (const message of messages) this.step(message);
-  }
-
-  /** The host goes on from here, and its disk finishes; answers with what is to be delivered to the node itself. */
-  #go([host, messages, notices]: HostStep): readonly Message[] {
+  /** Adopts a host step and flushes its writes. Returns the self-addressed messages. */
+  #advance([host, messages, notices]: HostStep): readonly Message[] {
     this.#host = host;
     for (const notice of notices) {
       if (notice.type !== "Refused" && notice.type !== "Fault") continue;
-      throw new Error(`Node ${this.id} objects: ${JSON.stringify(notice.reason)}.`);
+      throw new Error(`Node ${this.id} refused a message: ${JSON.stringify(notice.reason)}.`);
     }
     const own: Message[] = [];
     for (const message of messages) {
@@ -190,6 +180,6 @@ export class Member {
     if (O.isSome(snapshot)) this.#written = [];
     const first = entries.at(0)?.index ?? Infinity;
     this.#written = [...this.#written.filter(({ index }) => index < first), ...entries];
-    return [...own, ...this.#go(flush(host))];
+    return [...own, ...this.#advance(flush(host))];
   }
 }

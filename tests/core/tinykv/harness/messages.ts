@@ -1,5 +1,5 @@
 /**
- * Messages in which everything that a test does not name is absent.
+ * Message constructors with empty defaults.
  *
  * @module
  */
@@ -31,13 +31,15 @@ import {
 } from "../../../../core/mod.ts";
 import { bytes } from "../../../bytes.ts";
 
-/** The sender of a message that TinyKV's test leaves without one. */
+/** The sender ID for messages that have no sender in TinyKV's tests. */
 export const NOBODY: NodeId = 0;
 
-/** The ticket of every request: no test makes two that could be confused. */
+/** The ticket of every request. */
 export const TICKET = 7;
 
-/** An `Append`; without `content`, one that vouches for nothing but the leader. */
+export const BEAT = { type: "Beat" } as const;
+
+/** An `Append`, empty by default. */
 export function append(header: Header, content: Partial<Pick<Append, "prev" | "entries" | "commit">> = {}): Append {
   return { type: "Append", ...header, prev: ORIGIN, entries: NO_ENTRIES, commit: 0, ...content };
 }
@@ -84,18 +86,18 @@ export function snapshotAt(position: EntryId, ...voters: readonly NodeId[]): Sna
   return { index: position.index, term: position.term, configuration: voting(voters), data: NO_BYTES };
 }
 
-/** The configuration with these `voters` and nobody else. */
+/** A configuration with only these voters. */
 export function voting(voters: readonly NodeId[]): ConfigurationIds {
   return { ...NO_MEMBERS, voters };
 }
 
-/** The proposal of `what`: text, or anything that core can propose. */
+/** Proposes a string or a prepared proposal. */
 export function propose(what: string | Proposal): Propose {
   const entry = typeof what === "string" ? proposal(what === "" ? NO_BYTES : bytes(what)) : what;
   return { type: "Propose", ticket: TICKET, entries: [entry] };
 }
 
-/** The request of the host that `transferee` shall lead; what TinyKV's message says by its sender. */
+/** A leadership transfer request. TinyKV puts the transferee in the sender field. */
 export function transferTo(transferee: NodeId): TransferLeader {
   return { type: "TransferLeader", ticket: TICKET, transferee };
 }
@@ -110,12 +112,11 @@ export function removeNode(id: NodeId): ConfChange {
   return { transition: "auto", changes: [{ type: "removeNode", id }], context: NO_BYTES };
 }
 
-/** Whether `message` carries entries or the commit index. */
 export function isAppend(message: PeerMessage): message is Append {
   return message.type === "Append";
 }
 
-/** `messages` by their receiver: the order of messages to different nodes is not what TinyKV's tests are about. */
+/** Sorts messages by receiver, because TinyKV's tests ignore that order. */
 export function byReceiver<M extends PeerMessage>(messages: readonly M[]): readonly M[] {
   return [...messages].sort((a, b) => a.to - b.to);
 }

@@ -1,5 +1,5 @@
 /**
- * The effects of many steps in the shape of etcd's `Ready`: a host that works in batches sees a node like this.
+ * Collects the effects of several steps into a batch shaped like etcd's `Ready`.
  *
  * @module
  */
@@ -18,38 +18,34 @@ import type {
 } from "../../../../core/mod.ts";
 import type { Member } from "./member.ts";
 
-/** What need not survive a crash. */
+/** Volatile state. */
 export interface SoftState {
   readonly lead: Option<NodeId>;
   readonly role: RoleName;
 }
 
-/** What has come up since the last batch that was done. */
+/** The work accumulated since the last `advance`. */
 export interface Ready {
-  /** None if it is as it was. */
+  /** None if unchanged. */
   readonly softState: Option<SoftState>;
-  /** None if it is as it was. */
+  /** None if unchanged. */
   readonly hardState: Option<HardState>;
-  /** To be stored. */
   readonly entries: readonly Entry[];
-  /** To be stored. */
   readonly snapshot: Option<Snapshot>;
-  /** To be applied. */
   readonly committedEntries: readonly Entry[];
-  /** To be sent. */
   readonly messages: readonly PeerMessage[];
 }
 
 /** A member whose effects are fetched in batches. */
 export class RawNode {
-  /** The member. It stores what it writes at once; a batch shows it again. */
+  /** The member persists writes immediately; a batch only reports them. */
   readonly member: Member;
   #softState: SoftState;
   #hardState: HardState;
   #effects: Effect[];
   #seen = 0;
 
-  /** The first batch of `member`, which has just been started. */
+  /** `member` must be newly started. */
   constructor(member: Member) {
     const { lead, role, term, vote, commit } = member.node;
     this.member = member;
@@ -58,7 +54,6 @@ export class RawNode {
     this.#effects = [...member.started];
   }
 
-  /** Gives the node `message`. */
   step(message: Message): void {
     this.#effects.push(...this.member.step(message));
   }
@@ -81,7 +76,7 @@ export class RawNode {
       entries.length + committedEntries.length + messages.length > 0;
   }
 
-  /** The last batch that was fetched is done. */
+  /** Marks the last batch from `ready` as processed. */
   advance({ softState, hardState, entries, committedEntries }: Ready): void {
     if (O.isSome(softState)) this.#softState = softState.value;
     if (O.isSome(hardState)) this.#hardState = hardState.value;
@@ -125,8 +120,8 @@ function withEffect(ready: Ready, effect: Effect): Ready {
       return { ...ready, committedEntries: [...ready.committedEntries, ...effect.entries] };
     case "RoleChanged":
       return { ...ready, softState: O.some({ lead: effect.lead, role: effect.to }) };
-    case "RestoreSnapshot": // a batch shows the snapshot where it is to be stored
-    case "SnapshotWanted": // a batch of etcd has no room for these
+    case "RestoreSnapshot": // already reported with its Persist
+    case "SnapshotWanted": // these have no field in TinyKV's Ready
     case "ReadReady":
     case "ForwardedReadReady":
     case "Appended":
@@ -137,7 +132,7 @@ function withEffect(ready: Ready, effect: Effect): Ready {
   }
 }
 
-// Changes are relative to the last batch that was done: there and back again is none.
+// A value that changed and changed back since the last batch counts as unchanged.
 function news<T>(now: Option<T>, before: T): Option<T> {
   return O.isSome(now) && !equal(now.value, before) ? now : O.none;
 }

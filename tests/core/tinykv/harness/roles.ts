@@ -1,8 +1,6 @@
 /**
- * How a test gets a node into a role.
- *
- * `become…` goes there by messages. `as…` builds the value, for the tables that put a node into a role that it could not
- * have reached with that log, vote and term.
+ * Puts a node into a role. `become…` uses messages. `as…` constructs the state directly, for test tables with
+ * unreachable states.
  *
  * @module
  */
@@ -29,7 +27,7 @@ const MANY_ROUNDS = 100;
 /** Makes `member` a follower of `lead`, or of nobody if that is 0, in `term`. */
 export function becomeFollower(member: Member, term: number, lead: NodeId): void {
   const to = member.id;
-  // Any message brings the term; only one of a leader brings a leader.
+  // Any message updates the term, but only a leader's message sets the leader.
   if (lead === 0) member.step(heartbeatResponse({ from: to === 1 ? 2 : 1, to, term }));
   else member.step(heartbeat({ from: lead, to, term }));
   member.readOutbox();
@@ -58,7 +56,7 @@ export function becomeLeader(member: Member): void {
   assertRole(member, "leader", term);
 }
 
-/** Acknowledges the no-op of the new leader `member` in the name of everybody, and applies it. */
+/** Acknowledges a new leader's no-op from every peer, and applies it. */
 export function commitNoop(member: Member): void {
   const { configuration: { members }, term } = member.node;
   const messages = member.readOutbox();
@@ -74,10 +72,10 @@ export function commitNoop(member: Member): void {
   member.nextEntries();
 }
 
-/** Acknowledges every `Append` of the leader `member`, and those that come of it, until there are none. */
+/** Acknowledges the leader's `Append`s until it stops sending. */
 export function ackAll(member: Member): void {
   for (let round = 0; member.hasOutbox; round++) {
-    if (round === MANY_ROUNDS) throw new Error(`Leader ${member.id} does not come to rest.`);
+    if (round === MANY_ROUNDS) throw new Error(`Leader ${member.id} never stops sending.`);
     for (const message of member.readOutbox()) if (isAppend(message)) member.step(ack(message));
   }
 }
@@ -87,7 +85,7 @@ export function asFollower(node: Node, lead: NodeId): Follower {
   return { ...common(node), role: "follower", own: null, lead: lead === 0 ? O.none : O.some(lead) };
 }
 
-/** `node` as a candidate to whom nobody has answered. */
+/** `node` as a candidate without votes. */
 export function asCandidate(node: Node): Candidate {
   return { ...common(node), role: "candidate", lead: O.none, own: [] };
 }

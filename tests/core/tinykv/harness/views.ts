@@ -1,5 +1,5 @@
 /**
- * What the tests look at.
+ * Accessors and assertions for a member or a cluster's node.
  *
  * @module
  */
@@ -8,6 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type {
   Entry,
   Leader,
+  Node,
   NodeId,
   Outbox,
   PeerMessage,
@@ -15,14 +16,16 @@ import type {
   RejectReason,
   RoleName,
 } from "../../../../core/mod.ts";
+import type { TestCluster } from "../../../../effects/testing/cluster/mod.ts";
 import type { Member } from "./member.ts";
 
-/** All entries that `member` holds. */
-export function logOf({ node: { log } }: Member): readonly Entry[] {
+/** The entries in the node's log. */
+export function logOf(member: Member | Node): readonly Entry[] {
+  const { log } = nodeOf(member);
   return log.slice(log.first, log.last.index);
 }
 
-/** The messages of `outbox` to whomever, also to the node itself; what waits for the disk included. */
+/** All peer messages in `outbox`, including self-addressed ones and those in `Persist.then`. */
 export function messagesIn(outbox: Outbox): readonly PeerMessage[] {
   const messages: PeerMessage[] = [];
   for (const effect of outbox) {
@@ -38,14 +41,15 @@ export function rejectionsIn(outbox: Outbox): readonly RejectReason[] {
   return outbox.flatMap((effect) => effect.type === "Rejected" ? [effect.reason] : []);
 }
 
-/** `member` as the leader that it must be. */
-export function leading({ node }: Member): Leader {
+/** Narrows the node to a leader, or throws. */
+export function leading(member: Member | Node): Leader {
+  const node = nodeOf(member);
   if (node.role !== "leader") throw new Error(`Node ${node.id} is not leader but ${node.role}.`);
   return node;
 }
 
-/** What the leader `member` knows of the peer `id`. */
-export function progressOf(member: Member, id: NodeId): Progress {
+/** The leader's progress for peer `id`. */
+export function progressOf(member: Member | Node, id: NodeId): Progress {
   const leader = leading(member);
   const position = leader.configuration.members.indexOf(id);
   if (position < 0) throw new Error(`Node ${id} is not a member.`);
@@ -53,24 +57,39 @@ export function progressOf(member: Member, id: NodeId): Progress {
 }
 
 /** Asserts that `member` has this role in this term. */
-export function assertRole(member: Member, role: RoleName, term: number): void {
-  assertEquals([member.node.role, member.node.term], [role, term], `role and term of node ${member.id}`);
+export function assertRole(member: Member | Node, role: RoleName, term: number): void {
+  assertEquals([nodeOf(member).role, nodeOf(member).term], [role, term], `role and term of node ${member.id}`);
 }
 
-/** Asserts whom `member` follows: `lead` 0 is nobody. */
-export function assertLead(member: Member, lead: NodeId): void {
-  assertEquals(member.node.lead, lead === 0 ? O.none : O.some(lead), `the leader that node ${member.id} knows`);
+/** Asserts the known leader; 0 means none. */
+export function assertLead(member: Member | Node, lead: NodeId): void {
+  assertEquals(nodeOf(member).lead, lead === 0 ? O.none : O.some(lead), `the leader that node ${member.id} knows`);
 }
 
-/** What must be equal for TinyKV to call two logs the same. */
+/** The fields that TinyKV compares between logs. */
 export interface LogState {
   readonly commit: number;
   readonly applied: number;
   readonly entries: readonly Entry[];
 }
 
-/** The log of `member` with its two marks. */
-export function logState(member: Member): LogState {
-  const { commit, applied } = member.node;
+export function logState(member: Member | Node): LogState {
+  const { commit, applied } = nodeOf(member);
   return { commit, applied, entries: logOf(member) };
+}
+
+/** The reasons of all rejections in the run. */
+export function rejections(cluster: TestCluster): readonly RejectReason[] {
+  return cluster.events().flatMap((event) => event.type === "stepped" ? rejectionsIn(event.outbox) : []);
+}
+
+/** The types of all messages sent to node `id` in the run. */
+export function sentTo(cluster: TestCluster, id: NodeId): readonly string[] {
+  return cluster.events().flatMap((event) =>
+    event.type === "sent" && event.message.to === id ? [event.message.type] : []
+  );
+}
+
+function nodeOf(member: Member | Node): Node {
+  return "node" in member ? member.node : member;
 }
