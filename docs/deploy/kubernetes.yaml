@@ -1,0 +1,124 @@
+# Gives each pod a DNS name. Pods must resolve before they are ready, or they could not bootstrap.
+apiVersion: v1
+kind: Service
+metadata: { name: raftfold-peers }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: raftfold }
+  ports: [{ name: peer, port: 7001 }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: raftfold }
+spec:
+  selector: { app: raftfold }
+  ports: [{ name: redis, port: 6379 }, { name: http, port: 8080 }]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: raftfold }
+spec:
+  serviceName: raftfold-peers
+  replicas: 3
+  # No pod becomes ready until a quorum runs.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: raftfold }
+  template:
+    metadata:
+      labels: { app: raftfold }
+    spec:
+      # Kubernetes would otherwise inject RAFTFOLD_* variables of its own.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      securityContext: { runAsNonRoot: true, fsGroup: 1993 }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: { app: raftfold }
+      containers:
+        - name: raftfold
+          image: raftfold:0.2.0
+          args: [serve]
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: RAFTFOLD_DISCOVER
+              value: raftfold-0.raftfold-peers:7001,raftfold-1.raftfold-peers:7001,raftfold-2.raftfold-peers:7001
+            - { name: RAFTFOLD_EXPECT, value: "3" }
+            - { name: RAFTFOLD_LISTEN, value: "0.0.0.0:7001" }
+            - { name: RAFTFOLD_RESP, value: "0.0.0.0:6379" }
+            - { name: RAFTFOLD_HTTP, value: "0.0.0.0:8080" }
+            - { name: RAFTFOLD_ADVERTISE, value: "$(POD_NAME).raftfold-peers:7001" }
+            - { name: RAFTFOLD_DATA, value: /data }
+            - { name: RAFTFOLD_TOKEN_FILE, value: /secrets/token }
+            - { name: RAFTFOLD_TLS_CA, value: /secrets/ca.pem }
+            - { name: RAFTFOLD_TLS_CERT, value: /secrets/cert.pem }
+            - { name: RAFTFOLD_TLS_KEY, value: /secrets/key.pem }
+          ports:
+            - { name: peer, containerPort: 7001 }
+            - { name: redis, containerPort: 6379 }
+            - { name: http, containerPort: 8080 }
+          # The HTTP port opens once the node has found its peers and opened its data.
+          startupProbe: { tcpSocket: { port: 8080 }, periodSeconds: 2, failureThreshold: 900 }
+          # Not /health, which fails without a quorum: a restart would not help then.
+          livenessProbe: { tcpSocket: { port: 8080 }, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 2, timeoutSeconds: 3 }
+          resources:
+            requests: { cpu: 500m, memory: 1Gi }
+            limits: { memory: 1Gi }
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: secrets, mountPath: /secrets, readOnly: true }
+      volumes:
+        - { name: secrets, secret: { secretName: raftfold } }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: raftfold }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: raftfold }
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: raftfold-backups }
+spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 50Gi } } }
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: raftfold-backup }
+spec:
+  schedule: "17 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      template:
+        spec:
+          restartPolicy: Never
+          enableServiceLinks: false
+          automountServiceAccountToken: false
+          securityContext: { runAsNonRoot: true, fsGroup: 1993 }
+          containers:
+            - name: backup
+              image: raftfold:0.2.0
+              args: [backup, /backups/$(POD_NAME).backup, --http, "raftfold:8080", --token-file, /secrets/token]
+              env:
+                - name: POD_NAME
+                  valueFrom:
+                    fieldRef: { fieldPath: metadata.name }
+              volumeMounts:
+                - { name: backups, mountPath: /backups }
+                - { name: secrets, mountPath: /secrets, readOnly: true }
+          volumes:
+            - { name: backups, persistentVolumeClaim: { claimName: raftfold-backups } }
+            - { name: secrets, secret: { secretName: raftfold, items: [{ key: token, path: token }] } }
