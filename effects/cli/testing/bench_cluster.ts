@@ -7,7 +7,13 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { attempt, type Problem } from "../../runtime/problem.ts";
-import { type Load, load } from "../../testing/bench/cluster_load.ts";
+import { type Load, load, type Target } from "../../testing/bench/cluster_load.ts";
+import { withEtcd } from "../../testing/bench/etcd_target.ts";
+import { libraryTarget } from "../../testing/bench/library_target.ts";
+import { combineRounds, LOAD_NAMES, namedLoads } from "../../testing/bench/loads.ts";
+import { raftKvTarget } from "../../testing/bench/raftkv_target.ts";
+import { ownProgram } from "../../testing/processes/own_program.ts";
+import { BadInput } from "../../runtime/input/bad_input.ts";
 import { measureCatchUp } from "../../testing/bench/follower_load.ts";
 import { ProcessCluster } from "../../testing/processes/cluster.ts";
 import type { Output } from "../terminal/output.ts";
@@ -20,59 +26,127 @@ interface Row extends Load {
   readonly clients: number;
 }
 
-/** Starts a cluster, measures every operation at every number of clients, and stops it. */
+type System = "raftkv" | "etcd" | "library";
+
+const FIGURES = "     rate/s   p50 ms   p99 ms   CPU ms/1,000   failures   peak MiB";
+
+/** Runs the named loads if asked to, and otherwise every operation at every number of clients. */
 export function benchCluster(options: BenchClusterOptions, output: Output): TaskEither<Problem, ExitCode> {
-  return attempt(async () => {
-    const folder = await Deno.makeTempDir({ prefix: "raftfold-bench-" });
+  return attempt(() =>
+    options.loads !== undefined || options.etcd !== undefined || options.library
+      ? compare(options, output)
+      : withCluster("serve", options, (cluster) => measure(cluster, options, output))
+  );
+}
+
+async function measure(cluster: ProcessCluster, options: BenchClusterOptions, output: Output): Promise<ExitCode> {
+  const leader = await leaderOf(cluster);
+  if (options.catchUp !== undefined || options.snapshot !== undefined) {
+    return await reportCatchUp(cluster, leader, options, output);
+  }
+  const { json, operations, seconds, store } = options;
+  const rows: Row[] = [];
+  if (!json) output.out(`operation  clients ${FIGURES}`);
+  for (const operation of ["put", "get"] as const) {
+    if (!operations.includes(operation)) continue;
+    for (const clients of options.clients) {
+      const measured = await load(raftKvTarget(cluster, leader), {
+        clients,
+        writes: operation === "put" ? 1 : 0,
+        seconds,
+      });
+      rows.push({ operation, clients, ...measured });
+      if (!json) output.out(line(operation, clients, measured));
+    }
+  }
+  if (json) output.out(JSON.stringify({ nodes: cluster.ids.length, store, rows }));
+  return rows.some(({ failures }) => failures > 0) ? 1 : 0;
+}
+
+/** The systems take turns, each on a fresh cluster, so that noise on the machine affects them alike. */
+async function compare(options: BenchClusterOptions, output: Output): Promise<ExitCode> {
+  const { etcd, json, library, loads = LOAD_NAMES, nodes, rounds, seconds, store } = options;
+  const systems: System[] = ["raftkv"];
+  if (etcd !== undefined) {
+    try {
+      await new Deno.Command(etcd, { args: ["--version"] }).output();
+    } catch {
+      throw new BadInput(`--etcd must name an executable, got "${etcd}".`);
+    }
+    systems.push("etcd");
+  }
+  if (library) systems.push("library");
+  const rows: (Load & { readonly load: string; readonly system: System })[] = [];
+  if (!json) output.out(`load        system ${FIGURES}`);
+  for (const name of loads) {
+    const results = systems.map((): Load[] => []);
+    for (let round = 1; round <= rounds; round++) {
+      if (output.terminal) output.err(`${name}: round ${round} of ${rounds}`);
+      for (const [i, system] of systems.entries()) {
+        results[i].push(await withTarget(system, options, (target) => load(target, namedLoads(seconds)[name])));
+      }
+    }
+    for (const [i, measured] of results.map(combineRounds).entries()) {
+      rows.push({ load: name, system: systems[i], ...measured });
+      if (!json) output.out(line(name, systems[i], measured));
+    }
+  }
+  if (json) output.out(JSON.stringify({ nodes, store, rounds, rows }));
+  return rows.some(({ failures }) => failures > 0) ? 1 : 0;
+}
+
+function withTarget(
+  system: System,
+  options: BenchClusterOptions,
+  work: (target: Target) => Promise<Load>,
+): Promise<Load> {
+  switch (system) {
+    case "raftkv":
+      return withCluster("serve", options, async (cluster) => work(raftKvTarget(cluster, await leaderOf(cluster))));
+    case "library":
+      return withCluster("serve-library", options, (cluster) => work(libraryTarget(cluster)));
+    case "etcd":
+      return inTempDir((folder) => withEtcd({ binary: options.etcd ?? "etcd", folder, nodes: options.nodes }, work));
+  }
+}
+
+function withCluster<A>(
+  command: string,
+  options: BenchClusterOptions,
+  work: (cluster: ProcessCluster) => Promise<A>,
+): Promise<A> {
+  return inTempDir(async (folder) => {
     const cluster = new ProcessCluster({
       nodes: options.nodes,
       folder,
       electionMs: 1_000,
       heartbeatMs: 100,
+      program: [...ownProgram(), command],
       flags: ["--store", options.store, ...backlogFlags(options), ...tlsFlags(options)],
     });
     try {
-      return await measure(cluster, options, output);
+      const started = await cluster.startAll();
+      if (E.isLeft(started)) throw new Failure(started.left);
+      return await work(cluster);
     } finally {
       await cluster.close();
-      await Deno.remove(folder, { recursive: true });
     }
   });
 }
 
-async function measure(cluster: ProcessCluster, options: BenchClusterOptions, output: Output): Promise<ExitCode> {
-  const started = await cluster.startAll();
-  if (E.isLeft(started)) throw new Failure(started.left);
+async function inTempDir<A>(work: (folder: string) => Promise<A>): Promise<A> {
+  const folder = await Deno.makeTempDir({ prefix: "raftfold-bench-" });
+  try {
+    return await work(folder);
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+}
+
+async function leaderOf(cluster: ProcessCluster): Promise<number> {
   const leader = await cluster.leader({ timeoutMs: 30_000 });
   if (O.isNone(leader)) throw new Failure("Cannot measure: the nodes have not elected a leader within 30 s.");
-  if (options.catchUp !== undefined || options.snapshot !== undefined) {
-    return await reportCatchUp(cluster, leader.value, options, output);
-  }
-  const { clients, json, operations, seconds, store } = options;
-  const pids = cluster.ids.flatMap((id) => {
-    const process = cluster.process(id);
-    return O.isSome(process) ? [process.value.pid] : [];
-  });
-  const rows: Row[] = [];
-  if (!json) output.out("operation  clients      rate/s   p50 ms   p99 ms   CPU ms/1,000   failures");
-  for (const operation of ["put", "get"] as const) {
-    if (!operations.includes(operation)) continue;
-    for (const count of clients) {
-      const measured = await load({
-        leader: cluster.place(leader.value).resp,
-        clients: count,
-        operation,
-        seconds,
-        valueBytes: 64,
-        keys: 10_000,
-        pids,
-      });
-      rows.push({ operation, clients: count, ...measured });
-      if (!json) output.out(line(operation, count, measured));
-    }
-  }
-  if (json) output.out(JSON.stringify({ nodes: cluster.ids.length, store, rows }));
-  return rows.some(({ failures }) => failures > 0) ? 1 : 0;
+  return leader.value;
 }
 
 /** Keeps the whole log for `--catch-up`, and compacts aggressively to force a snapshot for `--snapshot`. */
@@ -126,15 +200,16 @@ async function snapshotsSent(log: string): Promise<readonly { readonly bytes: nu
   return lines.map((line) => JSON.parse(line)).filter(({ arrived }) => arrived);
 }
 
-function line(operation: string, clients: number, { rate, p50, p99, cpu, failures }: Load): string {
+function line(operation: string, variant: number | string, { rate, p50, p99, cpu, failures, memoryMiB }: Load): string {
   const columns = [
     operation.padEnd(9),
-    `${clients}`.padStart(8),
+    `${variant}`.padStart(8),
     Math.round(rate).toLocaleString("en").padStart(11),
     p50.toFixed(2).padStart(8),
     p99.toFixed(2).padStart(8),
     (cpu === null ? "?" : cpu.toFixed(1)).padStart(14),
     `${failures}`.padStart(10),
+    (memoryMiB?.toFixed(0) ?? "?").padStart(10),
   ];
   return columns.join(" ");
 }

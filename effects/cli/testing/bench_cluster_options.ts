@@ -4,7 +4,8 @@
  * @module
  */
 import { STORES } from "../../kv/serve/settings.ts";
-import { json, optional, type ValuesOf, withDefault } from "../parameter.ts";
+import { LOAD_NAMES } from "../../testing/bench/loads.ts";
+import { flag, json, optional, type ValuesOf, withDefault } from "../parameter.ts";
 import { decimalNumber, listOf, oneOf, positive, text, wholeNumber } from "../option_parsers.ts";
 import { nodes } from "./cluster_options.ts";
 
@@ -19,6 +20,15 @@ export const benchClusterOptions = {
   seconds: withDefault("<n>", "duration of each measurement", decimalNumber({ least: 0.001, most: 600 }), "5"),
   nodes: nodes(1),
   store: withDefault("<kind>", `storage engine: ${STORES.join(", ")}`, oneOf(STORES), "sqlite"),
+  loads: optional("<list>", `instead, run these named loads: ${LOAD_NAMES.join(", ")}`, listOf(oneOf(LOAD_NAMES))),
+  etcd: optional("<binary>", "run the named loads (default: all) on this etcd as well", text),
+  library: flag("run the named loads on a library user's state machine as well"),
+  rounds: withDefault(
+    "<n>",
+    "rounds per named load; the median is reported",
+    wholeNumber({ least: 1, most: 100 }),
+    "3",
+  ),
   catchUp: optional(
     "<entries>",
     "instead, measure how fast a follower catches up on this many log entries",

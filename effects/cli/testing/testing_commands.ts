@@ -57,6 +57,7 @@ export const benchClusterCommand = command({
   examples: [
     "deno task bench:cluster",
     "deno task bench:cluster --clients 64 --operations put",
+    "deno task bench:cluster --etcd /usr/bin/etcd --library",
     "deno task bench:cluster --catch-up 100000",
     "deno task bench:cluster --snapshot 200",
   ],

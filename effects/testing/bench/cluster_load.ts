@@ -1,146 +1,108 @@
 /**
- * A closed-loop load generator: each client has its own connection to the leader and one request in flight.
+ * A load generator for any key-value cluster. Each client has one request in flight.
  *
  * @module
  */
 import { systemClock } from "../../runtime/clock/clock.ts";
 import { wait } from "../../runtime/clock/wait.ts";
+import { seededRandom } from "../../runtime/random/random.ts";
+
+/** A running cluster under test. */
+export interface Target {
+  /** The client addresses of the nodes, the leader's first. */
+  readonly addresses: readonly string[];
+  readonly pids: readonly number[];
+  readonly connect: (address: string) => LoadClient | Promise<LoadClient>;
+}
+
+export interface LoadClient {
+  /** Writes `value`, or reads linearizably if it is null. Returns whether the request succeeded. */
+  request(key: string, value: string | null): Promise<boolean>;
+  close(): void;
+}
 
 export interface LoadOptions {
-  /** Where the leader listens for Redis clients. */
-  readonly leader: string;
-  /** The number of concurrent clients. */
   readonly clients: number;
-  readonly operation: "put" | "get";
+  /** The share of writes, from 0 to 1. */
+  readonly writes: number;
   /** The measured duration. A warm-up of a quarter of this time precedes it. */
   readonly seconds: number;
-  /** The length of a value in bytes. */
-  readonly valueBytes: number;
-  /** How many keys there are. */
-  readonly keys: number;
-  /** The server processes, whose CPU time is counted. */
-  readonly pids: readonly number[];
+  /** Default: 64. */
+  readonly valueBytes?: number;
+  /** Keys are drawn at random from this many. Default: 10,000. */
+  readonly keys?: number;
+  /** Whether clients are spread over all nodes. Default: all use the leader. */
+  readonly allNodes?: boolean;
+  /** Poisson arrivals per second. Default: each client sends again as soon as it has a reply. */
+  readonly arrivals?: number;
 }
 
 export interface Load {
+  /** Successful requests per second. */
   readonly rate: number;
   /** Percentiles of the latency in milliseconds. */
   readonly p50: number;
   readonly p99: number;
   /** CPU milliseconds of all servers per 1,000 requests. Null if the OS does not report CPU time. */
   readonly cpu: number | null;
+  /** The highest peak resident memory of any server. Null if the OS does not report it. */
+  readonly memoryMiB: number | null;
   /** The number of error replies. */
   readonly failures: number;
 }
 
-/** Runs the clients and returns throughput, latency and CPU time. */
-export async function load(options: LoadOptions): Promise<Load> {
-  const run = new Run(options);
-  const clients = await Promise.all(Array.from({ length: options.clients }, () => Client.connect(options)));
-  const running = clients.map((client, i) => client.run(run, i));
-  await wait(options.seconds * 250, systemClock);
-  const before = cpuSeconds(options.pids);
-  run.begin();
-  await wait(options.seconds * 1_000, systemClock);
-  const { rate, latencies, failures } = run.end();
-  const after = cpuSeconds(options.pids);
-  await Promise.all(running);
-  latencies.sort();
-  const at = (part: number): number =>
-    latencies[Math.min(latencies.length - 1, Math.floor(latencies.length * part))] ?? NaN;
+/** Runs the clients and returns throughput, latency, CPU time and memory. */
+export async function load({ addresses, connect, pids }: Target, options: LoadOptions): Promise<Load> {
+  const { allNodes = false, arrivals, keys = 10_000, seconds, valueBytes = 64, writes } = options;
+  const clients = await Promise.all(
+    Array.from({ length: options.clients }, (_, i) => connect(addresses[allNodes ? i % addresses.length : 0])),
+  );
+  const [random, value] = [seededRandom(1), "v".repeat(valueBytes)];
+  if (writes < 1) {
+    await Promise.all(clients.map(async (client, i) => {
+      for (let key = i; key < keys; key += clients.length) await client.request(`key${key}`, value);
+    }));
+  }
+
+  let nextArrival = performance.now();
+  const from = nextArrival + seconds * 250;
+  const to = from + seconds * 1_000;
+  const latencies: number[] = [];
+  let failures = 0;
+  async function run(client: LoadClient): Promise<void> {
+    for (let began = performance.now(); began < to; began = performance.now()) {
+      if (arrivals !== undefined) {
+        const due = nextArrival -= Math.log(1 - random.next()) * 1_000 / arrivals;
+        // Time spent waiting for a free client counts as latency; the imprecision of the timer does not.
+        began = due <= began ? due : await wait(due - began, systemClock).then(() => performance.now());
+      }
+      const ok = await client.request(`key${Math.floor(random.next() * keys)}`, random.next() < writes ? value : null);
+      const ended = performance.now();
+      if (!ok) failures++;
+      else if (ended >= from) latencies.push(ended - began);
+    }
+  }
+  const [before] = await Promise.all([
+    wait(seconds * 250, systemClock).then(() => cpuSeconds(pids)),
+    ...clients.map(run),
+  ])
+    .finally(() => clients.forEach((client) => client.close()));
+  const rate = latencies.length * 1_000 / (performance.now() - from);
+  const after = cpuSeconds(pids);
+  const sorted = Float64Array.from(latencies).sort();
+  const [p50, p99] = [0.5, 0.99].map((share) => sorted[Math.floor(sorted.length * share)] ?? NaN);
   const cpu = before === null || after === null ? null : (after - before) * 1e6 / latencies.length;
-  return { rate, p50: at(0.5), p99: at(0.99), cpu, failures };
+  return { rate, p50, p99, cpu, memoryMiB: peakMemoryMiB(pids), failures };
 }
 
-/** The measurements that all clients add to. */
-class Run {
-  measuring = false;
-  over = false;
-  failures = 0;
-  #began = 0;
-  #count = 0;
-  readonly #latencies: Float64Array;
-
-  constructor({ seconds }: LoadOptions) {
-    this.#latencies = new Float64Array(Math.ceil(seconds * 500_000));
+function peakMemoryMiB(pids: readonly number[]): number | null {
+  try {
+    return Math.max(
+      ...pids.map((pid) => Number(/VmHWM:\s*(\d+)/.exec(Deno.readTextFileSync(`/proc/${pid}/status`))?.[1])),
+    ) / 1024;
+  } catch {
+    return null;
   }
-
-  begin(): void {
-    this.#began = performance.now();
-    this.measuring = true;
-  }
-
-  answered(ms: number, failed: boolean): void {
-    if (!this.measuring) return;
-    if (failed) this.failures++;
-    if (this.#count < this.#latencies.length) this.#latencies[this.#count++] = ms;
-  }
-
-  end(): { readonly rate: number; readonly latencies: Float64Array; readonly failures: number } {
-    const seconds = (performance.now() - this.#began) / 1_000;
-    this.measuring = false;
-    this.over = true;
-    return { rate: this.#count / seconds, latencies: this.#latencies.slice(0, this.#count), failures: this.failures };
-  }
-}
-
-class Client {
-  readonly #connection: Deno.TcpConn;
-  readonly #options: LoadOptions;
-  readonly #buffer = new Uint8Array(64 * 1024);
-
-  private constructor(connection: Deno.TcpConn, options: LoadOptions) {
-    this.#connection = connection;
-    this.#options = options;
-  }
-
-  static async connect(options: LoadOptions): Promise<Client> {
-    const [hostname, port] = options.leader.split(":");
-    const connection = await Deno.connect({ hostname, port: Number(port) });
-    connection.setNoDelay(true);
-    return new Client(connection, options);
-  }
-
-  async run(run: Run, number: number): Promise<void> {
-    const { clients, keys } = this.#options;
-    for (let key = number; !run.over; key = (key + clients) % keys) {
-      const began = performance.now();
-      const failed = await this.#ask(this.#request(key));
-      run.answered(performance.now() - began, failed);
-    }
-    this.#connection.close();
-  }
-
-  #request(key: number): Uint8Array {
-    const { operation, valueBytes } = this.#options;
-    const name = `key${key}`;
-    const value = "v".repeat(valueBytes);
-    const words = operation === "put" ? ["SET", name, value] : ["GET", name];
-    return new TextEncoder().encode(
-      `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`,
-    );
-  }
-
-  /** Sends a request and returns whether the reply is an error. */
-  async #ask(request: Uint8Array): Promise<boolean> {
-    await this.#connection.write(request);
-    let length = 0;
-    for (;;) {
-      const read = await this.#connection.read(this.#buffer.subarray(length));
-      if (read === null) throw new Error("The server has closed the connection.");
-      length += read;
-      if (isCompleteReply(this.#buffer, length)) return this.#buffer[0] === 0x2d;
-    }
-  }
-}
-
-/** Whether the first `length` bytes hold a complete RESP reply: a single line or a bulk string. */
-function isCompleteReply(bytes: Uint8Array, length: number): boolean {
-  const end = bytes.indexOf(0x0a);
-  if (end < 0 || end >= length) return false;
-  if (bytes[0] !== 0x24 || bytes[1] === 0x2d) return true;
-  const size = Number(new TextDecoder().decode(bytes.subarray(1, end - 1)));
-  return length >= end + 1 + size + 2;
 }
 
 /** CPU seconds that the processes have used so far, with their threads (Linux only). */
