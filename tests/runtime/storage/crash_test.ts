@@ -27,15 +27,18 @@ Deno.test("whatever a crash leaves behind, everything that was promised is there
       throw new Error(`Seed ${seed} fails.`, { cause: error });
     }
   }
-  assertEquals([...seen.keys()].sort(), [
-    "Cut off N bytes of data/N/log-N.seg, from byte N on: they were written, but never synced.",
-    "Removed data/N/log-N.seg: it was begun, but never synced.",
-    "Removed data/N/log-N.seg: nothing in it is needed.",
-    "Removed the snapshot data/N/making-N.part: it was not finished.",
-    "Removed the snapshot data/N/received-N-N.snap: it was received, but never taken up.",
-    "crash",
-    "crash after a crash",
-  ]);
+  assertEquals(
+    [...seen.keys()].sort(),
+    [
+      "Truncated a torn write: N bytes of data/N/log-N.seg from byte N were never synced.",
+      "Removed data/N/log-N.seg: the segment was never synced.",
+      "Removed the obsolete segment data/N/log-N.seg.",
+      "Removed the snapshot data/N/making-N.part: it was not finished.",
+      "Removed the snapshot data/N/received-N-N.snap: it was received, but never installed.",
+      "crash",
+      "crash after a crash",
+    ].sort(),
+  );
   assert(
     Math.min(seen.get("crash") ?? 0, seen.get("crash after a crash") ?? 0) > times(2000, 100),
     "there were too few crashes",

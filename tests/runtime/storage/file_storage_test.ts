@@ -142,7 +142,7 @@ Deno.test("a snapshot whose data is not here replaces nothing", async () => {
   const storage = await open(memoryDisk());
   const write = (): void => storage.write([persistOf({ snapshot: snapshotOf(10, 4, 1) })]);
   const error = assertThrows(write, StorageFailure);
-  assertStringIncludes(error.message, "its data is not here");
+  assertStringIncludes(error.message, "its file is missing");
   await assertRejects(() => storage.sync(), StorageFailure);
   await storage.close();
 });
@@ -215,7 +215,7 @@ Deno.test("an owner is written once", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   await storage.identify(OWNER);
-  await assertRejects(() => storage.identify(OWNER), StorageFailure, "it has one already");
+  await assertRejects(() => storage.identify(OWNER), StorageFailure, "already has one");
   await storage.close();
   const again = await open(disk);
   assertEquals(again.found.identity, O.some(OWNER));

@@ -155,7 +155,7 @@ function appended(disk: MemoryDisk, name: string, write: (writer: Writer) => voi
   const bytes = contentOf(disk, name);
   const begun = readSegmentStart(bytes, 1);
   if (begun.type !== "Begun") throw new Error("There is no segment.");
-  const { end, chain } = readSegment(bytes, begun.begun, new Replay());
+  const { end, chain } = readSegment(bytes, begun.head, new Replay());
   assertGreater(end, SEGMENT_HEADER);
   const writer = new Writer();
   beginRecord(writer);

@@ -176,8 +176,8 @@ Deno.test("segments that come back although they were removed do no harm", async
   const again = await open(disk, SMALL);
   assertEquals([again.found.log.snapshot.index, again.found.log.last.index], [950, 1000]);
   assertEquals(again.found.notices, [
-    "Removed data/log-0000000001.seg: nothing in it is needed.",
-    "Removed data/log-0000000003.seg: nothing in it is needed.",
+    "Removed the obsolete segment data/log-0000000001.seg.",
+    "Removed the obsolete segment data/log-0000000003.seg.",
   ]);
   assertNotEquals(segmentsOn(disk)[0], old[0][0]);
   await again.close();

@@ -73,10 +73,10 @@ Deno.test("a snapshot that is not finished does not exist", async () => {
   assert(!isHere(storage, at(5)), "still there");
   first.abandon();
   first.abandon();
-  await assertRejects(() => first.finish(), TypeError, "finished or given up");
+  await assertRejects(() => first.finish(), TypeError, "finished or abandoned");
   assertEquals(disk.list(FOLDER).filter((name) => name.endsWith(".part")), ["making-1.part"]);
   await second.finish();
-  assertThrows(() => second.write(new Uint8Array(1)), TypeError, "finished or given up");
+  assertThrows(() => second.write(new Uint8Array(1)), TypeError, "finished or abandoned");
   second.abandon();
   assert(isHere(storage, at(5)), "not there");
   await storage.close();
@@ -175,11 +175,11 @@ Deno.test("a received file that is a snapshot of another position is refused", a
   const file = await foreignFile(snapshotOf(31, 2, 1), "a");
   const receiver = storage.receiveSnapshot(2, at(30, 2), file.length);
   receiver.write(file);
-  assertEquals(await receiver.finish(), E.left("The snapshot stands at another position."));
+  assertEquals(await receiver.finish(), E.left("The snapshot's index and term differ from the announced ones."));
   await storage.close();
 });
 
-Deno.test("a snapshot that was received but never taken up is removed at the next start", async () => {
+Deno.test("a snapshot that was received but never installed is removed at the next start", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   for (const id of [at(30, 2), at(15, 1)]) {
@@ -194,8 +194,8 @@ Deno.test("a snapshot that was received but never taken up is removed at the nex
   const again = await open(disk);
   assertEquals(again.found.snapshot, O.none);
   assertEquals(again.found.notices, [
-    "Removed the snapshot data/received-15-1.snap: it was received, but never taken up.",
-    "Removed the snapshot data/received-30-2.snap: it was received, but never taken up.",
+    "Removed the snapshot data/received-15-1.snap: it was received, but never installed.",
+    "Removed the snapshot data/received-30-2.snap: it was received, but never installed.",
   ]);
   assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg"]);
   await again.close();
