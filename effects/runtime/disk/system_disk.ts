@@ -4,10 +4,12 @@
  * @module
  */
 import fs from "node:fs";
+import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
 import { fileCause } from "../input/file_cause.ts";
 import { type Disk, DiskError, type DiskFile } from "./disk.ts";
-import { lockFile } from "./lock_file.ts";
+import { fsyncDirectory } from "../platform/fsync.ts";
+import { lockFile } from "../platform/lock_file.ts";
 import { withSpareFiles } from "./spare_files.ts";
 
 // The files hold client data, so only their owner may read them.
@@ -26,7 +28,7 @@ export function systemDisk(root: string): Disk {
     },
     rename: (from, to) => attempt(at(from), (from) => fs.renameSync(from, at(to))),
     remove: (path) => attempt(at(path), fs.unlinkSync),
-    syncFolder: (folder) => attempt(at(folder), syncFolder),
+    syncFolder: (folder) => attempt(at(folder), fsyncDirectory),
     lock: (path) => attempt(at(path), (path) => lockFile(path, OWNER_FILE)),
   };
 }
@@ -97,13 +99,14 @@ function makeFolder(folder: string): void {
   const missing: string[] = [];
   let lowest = folder;
   while (!isFolder(lowest)) {
+    if (dirname(lowest) === lowest) throw new Error("the drive or working directory does not exist");
     missing.push(lowest);
-    lowest = parentOf(lowest);
+    lowest = dirname(lowest);
   }
-  syncIfAllowed(parentOf(lowest));
+  syncIfAllowed(dirname(lowest));
   for (const folder of missing.reverse()) {
     makeOneFolder(folder);
-    syncFolder(parentOf(folder));
+    fsyncDirectory(dirname(folder));
   }
 }
 
@@ -126,16 +129,10 @@ function isFolder(path: string): boolean {
   throw new Error("it is not a directory");
 }
 
-function parentOf(path: string): string {
-  const end = path.replace(/[/\\]+$/, "");
-  const cut = Math.max(end.lastIndexOf("/"), end.lastIndexOf("\\"));
-  return cut < 0 ? "." : end.slice(0, cut + 1);
-}
-
 // If the parent is inaccessible, this process did not create the directory and need not sync it.
 function syncIfAllowed(folder: string): void {
   try {
-    syncFolder(folder);
+    fsyncDirectory(folder);
   } catch (error) {
     if (!isForbidden(error)) throw error;
   }
@@ -145,15 +142,6 @@ function syncIfAllowed(folder: string): void {
 function isForbidden(error: unknown): boolean {
   return codeOf(error) === "EACCES" || codeOf(error) === "EPERM" ||
     (error instanceof Error && error.name === "NotCapable");
-}
-
-function syncFolder(folder: string): void {
-  const handle = fs.openSync(folder, fs.constants.O_RDONLY);
-  try {
-    fs.fsyncSync(handle);
-  } finally {
-    fs.closeSync(handle);
-  }
 }
 
 function names(folder: string): readonly string[] {

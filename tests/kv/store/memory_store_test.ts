@@ -73,8 +73,8 @@ Deno.test("a durable memory store", async (t) => {
   await t.step("refuses to keep or to copy half a batch", async () => {
     const store = memoryStore({ durable: true });
     store.put("default", bytes("a"), bytes("1"));
-    await assertRejects(async () => await store.durability?.sync(), StoreFailure, "a batch was not ended");
-    assertThrows(() => store.snapshot(), StoreFailure, "a batch was not ended");
+    await assertRejects(async () => await store.durability?.sync(), StoreFailure, "in the middle of a batch");
+    assertThrows(() => store.snapshot(), StoreFailure, "in the middle of a batch");
   });
 });
 

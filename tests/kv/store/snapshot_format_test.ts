@@ -89,7 +89,7 @@ Deno.test("a snapshot is refused", async (t) => {
   });
 
   await t.step("if it goes on behind its end", () => {
-    assertRefused(Uint8Array.fromHex(GOLDEN + "00"), "goes on behind its end");
+    assertRefused(Uint8Array.fromHex(GOLDEN + "00"), "after the end marker");
     const decoder = new SnapshotDecoder(() => {});
     decoder.push(Uint8Array.fromHex(GOLDEN));
     decoder.push(bytes("x"));
@@ -97,7 +97,7 @@ Deno.test("a snapshot is refused", async (t) => {
   });
 
   await t.step("if it is something else, or of a later major version", () => {
-    assertRefused(bytes("something else"), "none of RaftKV");
+    assertRefused(bytes("something else"), "not a RaftKV snapshot");
     assertRefused(changed(4, 2), "version 2.1");
     assertEquals(decoded([changed(5, 9)]), TRIPLES); // A later minor version adds nothing that has to be understood.
   });
@@ -111,10 +111,10 @@ Deno.test("a snapshot is refused", async (t) => {
     for (const triples of wrong) assertRefused(joined(encoded(triples)), "not in order");
   });
 
-  await t.step("if it has a pair of an unknown family", () => assertRefused(changed(6, 5), "5 is no column family"));
+  await t.step("if it has a pair of an unknown family", () => assertRefused(changed(6, 5), "unknown column family 5"));
 
   await t.step("if it has another number of pairs than it says", () => {
-    assertRefused(changed(Uint8Array.fromHex(GOLDEN).length - 8, 2), "it has 3 pairs and should have 2");
+    assertRefused(changed(Uint8Array.fromHex(GOLDEN).length - 8, 2), "expected 2 pairs, got 3");
   });
 });
 

@@ -6,25 +6,16 @@
  *
  * @module
  */
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import process from "node:process";
+import { fsyncDirectory, fsyncFile } from "../../../runtime/platform/fsync.ts";
 
 const NAME = /^pairs-(\d+)\.db$/;
 const DATABASE_FILE = /^pairs-\d+\.db/;
 
 /** Durably creates `folder` with owner-only permissions, unless it exists. */
 export function makeFolder(folder: string): void {
-  if (mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined) syncFolder(`${folder}/..`);
+  if (mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined) fsyncDirectory(`${folder}/..`);
 }
 
 /**
@@ -71,13 +62,9 @@ export function removeOthers(folder: string, kept: number): void {
 
 /** Fsyncs a restored database and renames it into place. */
 export function completePart(folder: string, number: number): void {
-  sync(partPath(folder, number));
+  fsyncFile(partPath(folder, number));
   renameSync(partPath(folder, number), databasePath(folder, number));
-  syncFolder(folder);
-}
-
-export function syncFolder(folder: string): void {
-  sync(folder);
+  fsyncDirectory(folder);
 }
 
 function remove(path: string): void {
@@ -85,14 +72,5 @@ function remove(path: string): void {
     rmSync(path, { force: true });
   } catch {
     // Windows cannot delete an open file. The next call removes it.
-  }
-}
-
-function sync(path: string): void {
-  const file = openSync(path, "r");
-  try {
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
   }
 }

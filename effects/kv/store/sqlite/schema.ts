@@ -12,6 +12,7 @@ import { blob } from "./blob.ts";
 import { createFile } from "./database_files.ts";
 import { tableOf } from "./pair_reader.ts";
 import type { TableWriter } from "./table_writer.ts";
+import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
 
 /** The version of the tables: a larger major version is refused. */
 const MAJOR = 1;
@@ -38,6 +39,7 @@ export function connect(path: string, cacheKiB: number, setUp: (database: Databa
     database.exec(
       `PRAGMA busy_timeout = ${LOCK_TIMEOUT_MS}; PRAGMA page_size = ${PAGE}; PRAGMA cache_size = -${cacheKiB}`,
     );
+    database.exec(SQLITE_FULL_FSYNC);
     setUp(database);
     return database;
   } catch (error) {

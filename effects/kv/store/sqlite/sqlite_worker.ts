@@ -6,12 +6,13 @@
 import type { DatabaseSync } from "node:sqlite";
 import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
-import { databasePath, newestDatabase, removeOthers, syncFolder } from "./database_files.ts";
+import { databasePath, newestDatabase, removeOthers } from "./database_files.ts";
 import { lockFolder } from "./folder_lock.ts";
 import { PinnedSnapshot } from "./pinned_snapshot.ts";
 import { SnapshotLoader } from "./snapshot_loader.ts";
 import type { Opened, WorkerFailed, WorkerReply, WorkerRequest } from "./worker_messages.ts";
 import { WritingConnection } from "./writing_connection.ts";
+import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
 
 /** Serves requests, one after the other. */
 class DatabaseWorker {
@@ -83,7 +84,7 @@ class DatabaseWorker {
   #open(number: number): Opened {
     this.#number = number;
     this.#database = new WritingConnection(this.#path);
-    syncFolder(this.#folder); // SQLite does not sync the folder that a new database is in.
+    fsyncDirectory(this.#folder); // SQLite does not sync the folder that a new database is in.
     removeOthers(this.#folder, number);
     return { type: "Opened", path: this.#path, records: this.#database.records(), status: this.#database.status };
   }
@@ -110,8 +111,14 @@ class DatabaseWorker {
   }
 }
 
-/** Serves the requests that arrive at `port`. After a failure it does nothing more, so that the disk stays as it is. */
-function serveAt(port: MessagePort): void {
+/** This module's URL, or the URL of the bundle that contains it. */
+export const MODULE_URL: string = import.meta.url;
+
+/**
+ * Serves the requests that arrive at `port`, and returns a function that closes the database. After a failure it
+ * rejects all requests, so that the files stay unchanged.
+ */
+export function serveAt(port: MessagePort): () => void {
   const server = new DatabaseWorker();
   let failed: WorkerFailed | null = null;
   port.onmessage = ({ data }: MessageEvent<WorkerRequest>) => {
@@ -120,6 +127,7 @@ function serveAt(port: MessagePort): void {
     const isChunk = reply.type === "Chunk" && reply.chunk !== null;
     port.postMessage(reply, isChunk ? [reply.chunk.buffer] : []);
   };
+  return () => void attempt(server, { type: "Close" });
 }
 
 /** Gives the memory of `chunk` back at once. */
@@ -135,4 +143,4 @@ function attempt(server: DatabaseWorker, request: WorkerRequest): WorkerReply {
   }
 }
 
-serveAt(workerData);
+if (workerData?.raftkvPort !== undefined) serveAt(workerData.raftkvPort);

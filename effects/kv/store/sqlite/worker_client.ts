@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { type Transferable, Worker } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Restored } from "../../../runtime/node/state_machine.ts";
 import { StoreFailure } from "../store.ts";
 import type { DatabaseStatus, Opened, WorkerReply, WorkerRequest } from "./worker_messages.ts";
+import { startWorker } from "./start_worker.ts";
 
 interface Call {
   readonly resolve: (reply: WorkerReply) => void;
@@ -16,7 +16,7 @@ interface Call {
 
 /** A worker. When it has failed, every call rejects. */
 export class WorkerClient {
-  readonly #worker: Worker;
+  readonly #terminate: () => void;
   readonly #port: MessagePort;
   /** Those that wait for their reply; replies come in the order of the requests. */
   #calls: Call[] = [];
@@ -27,11 +27,7 @@ export class WorkerClient {
     this.#port = port1;
     // Not `on("message")`: there, Deno looks for ports in every byte that arrives.
     this.#port.onmessage = ({ data }: MessageEvent<WorkerReply>) => this.#take(data);
-    this.#worker = new Worker(new URL("./sqlite_worker.ts", import.meta.url), {
-      workerData: port2,
-      transferList: [port2 as Transferable & MessagePort], // Node's types do not know that its ports are those of the web.
-    });
-    this.#worker.on("error", (error: Error) => {
+    this.#terminate = startWorker(port2, (error) => {
       this.#fail(new StoreFailure(`The worker of the store has failed: ${error.message}`));
     });
   }
@@ -75,7 +71,7 @@ export class WorkerClient {
 
   /** Ends the worker at once. */
   terminate(): void {
-    this.#worker.terminate();
+    this.#terminate();
     this.#port.close();
     this.#fail(new StoreFailure("The store is closed."));
   }

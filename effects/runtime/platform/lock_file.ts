@@ -1,0 +1,89 @@
+/**
+ * Exclusive file locks that the kernel releases when the process exits, even if it is killed.
+ *
+ * Deno has an API for them. Node and Bun lock while opening on Windows, macOS and BSD. On Linux they pass the
+ * descriptor to the `flock` program, whose lock outlives it, or use a fallback if that program is missing.
+ *
+ * @module
+ */
+import childProcess from "node:child_process";
+import fs from "node:fs";
+import process from "node:process";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
+import { fallbackLock, usesFallbackLock } from "./fallback_lock.ts";
+
+/** The unlock function, or none if the lock is already held. */
+type Lock = Option<() => void>;
+
+/** Open flags that `node:fs` passes through but does not export. */
+const O_EXLOCK = 0x20;
+const UV_FS_O_EXLOCK = 0x1000_0000;
+
+const CREATE = fs.constants.O_RDWR | fs.constants.O_CREAT;
+const IS_DENO = "Deno" in globalThis;
+
+/** Locks the file at `path`, creating it with permissions `mode`. Only tests pass `isDeno`. */
+export function lockFile(path: string, mode: number, isDeno: boolean = IS_DENO): Lock {
+  const native = isDeno ? lockInDeno(path, mode) : lockInNode(path, mode);
+  if (native !== null && (O.isNone(native) || !usesFallbackLock(path))) return native;
+  // The fallback and the native lock do not exclude each other, so a directory that has used the fallback needs both.
+  const unlock = native === null ? closer(fs.openSync(path, CREATE, mode)) : native.value;
+  let fallback: Lock = O.none;
+  try {
+    fallback = fallbackLock(path, mode, native !== null);
+  } finally {
+    if (O.isNone(fallback)) unlock();
+  }
+  return O.map((release: () => void) => () => {
+    release();
+    unlock();
+  })(fallback);
+}
+
+function lockInDeno(path: string, mode: number): Lock {
+  const file = Deno.openSync(path, { read: true, write: true, create: true, mode });
+  let locked = false;
+  try {
+    locked = file.tryLockSync(true);
+  } finally {
+    if (!locked) file.close();
+  }
+  return locked ? O.some(() => file.close()) : O.none;
+}
+
+/** Returns null if no native lock is available. */
+function lockInNode(path: string, mode: number): Lock | null {
+  const isBsd = process.platform === "darwin" || process.platform.endsWith("bsd");
+  if (!isBsd && process.platform !== "win32") return lockWithFlock(path, mode);
+  const flags = CREATE | (isBsd ? fs.constants.O_NONBLOCK | O_EXLOCK : UV_FS_O_EXLOCK);
+  const lock = tryOpen(path, flags, mode);
+  if (O.isNone(lock)) return lock;
+  // A runtime may silently drop the flag, so check that a second attempt fails.
+  const second = tryOpen(path, flags, mode);
+  if (O.isNone(second)) return lock;
+  second.value();
+  lock.value();
+  return null;
+}
+
+function tryOpen(path: string, flags: number, mode: number): Lock {
+  try {
+    return O.some(closer(fs.openSync(path, flags, mode)));
+  } catch (error) {
+    if (error instanceof Error && "code" in error && (error.code === "EAGAIN" || error.code === "EBUSY")) return O.none;
+    throw error;
+  }
+}
+
+function lockWithFlock(path: string, mode: number): Lock | null {
+  const file = fs.openSync(path, CREATE, mode);
+  const { status } = childProcess.spawnSync("flock", ["-n", "0"], { stdio: [file, "ignore", "ignore"] });
+  if (status === 0) return O.some(closer(file));
+  fs.closeSync(file);
+  return status === 1 ? O.none : null;
+}
+
+function closer(file: number): () => void {
+  return () => fs.closeSync(file);
+}
