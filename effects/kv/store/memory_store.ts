@@ -171,12 +171,8 @@ function emptyState(): State {
   return { families: emptyFamilies(), records: new Map(), index: 0 };
 }
 
-function copyOf({ default: values, lock, write, attributes, due }: Families): Families {
-  return {
-    default: values.copy(),
-    lock: lock.copy(),
-    write: write.copy(),
-    attributes: attributes.copy(),
-    due: due.copy(),
-  };
+function copyOf(families: Families): Families {
+  const copy = { ...families };
+  for (const cf of STORED_FAMILIES) copy[cf] = families[cf].copy();
+  return copy;
 }

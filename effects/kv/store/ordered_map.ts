@@ -96,7 +96,7 @@ export class OrderedMap<V> {
     return copy;
   }
 
-  /** The entries from `start` on, in order. They are valid until this map changes; iterate over a copy to go on longer. */
+  /** Iterates in key order from `start`. A write invalidates the iterator, unless it iterates over a copy. */
   from(start: Bytes): Generator<MapEntry<V>, void> {
     return walk(this.#root, start);
   }

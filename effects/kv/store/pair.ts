@@ -15,12 +15,12 @@ export const COLUMN_FAMILIES: readonly ColumnFamily[] = ["default", "lock", "wri
 
 /**
  * A column family or an internal family. `attributes` holds metadata for the keys of `default`, and `due` indexes those
- * keys by expiry time.
+ * keys by expiry time. `elements` holds the contents of collections, and `system` the command engine's own state.
  */
-export type StoredFamily = ColumnFamily | "attributes" | "due";
+export type StoredFamily = ColumnFamily | "attributes" | "due" | "elements" | "system";
 
 /** All stored families. Stored formats identify a family by its index in this list. */
-export const STORED_FAMILIES: readonly StoredFamily[] = [...COLUMN_FAMILIES, "attributes", "due"];
+export const STORED_FAMILIES: readonly StoredFamily[] = [...COLUMN_FAMILIES, "attributes", "due", "elements", "system"];
 
 /** A key and its value. */
 export interface Pair {

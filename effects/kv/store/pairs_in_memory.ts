@@ -16,6 +16,7 @@ export type Families = { readonly [CF in StoredFamily]: OrderedMap<Bytes> };
 /** Stores pairs by reference, without copying them. */
 export class PairsInMemory implements PairStore {
   readonly keepsAttributes = true;
+  readonly keepsCollections = true;
   protected families: Families;
 
   constructor(families: Families = emptyFamilies()) {
@@ -60,5 +61,7 @@ export function emptyFamilies(): Families {
     write: new OrderedMap(),
     attributes: new OrderedMap(),
     due: new OrderedMap(),
+    elements: new OrderedMap(),
+    system: new OrderedMap(),
   };
 }

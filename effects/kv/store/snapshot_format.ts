@@ -10,6 +10,8 @@
  * Pairs are unique and sorted by family and key. Chunk boundaries can fall inside a pair. Version 1.1 added the
  * families `attributes` and `due`. System records are stored outside this stream.
  *
+ * `elements` and `system` stay empty until all members support them, so they need no new version.
+ *
  * @module
  */
 

@@ -1,16 +1,11 @@
 /**
- * RaftKV's pairs in a SQLite database.
+ * A RaftKV store on SQLite.
  *
- * Changes collect in memory, where they can be read at once, and a worker writes them into the database, many at a time and
- * in the order of their keys. So a crash, even of the process alone, loses the newest changes: the store is then as it was at
- * an earlier applied index, and the log, which is compacted only up to what is durable here, brings them back.
+ * Writes go to a memtable, and a worker flushes them to the database in key order. A crash therefore loses recent
+ * batches, and the node reapplies them from the Raft log, which is compacted only up to `durable()`.
  *
- * What is durable is in the database file itself: `durable()` moves with a checkpoint, which syncs it, and not when a
- * transaction is committed to SQLite's log beside it (`-wal`). A database that has lost what was written to its `-wal` since
- * then, or all of its `-wal`, is an older state, and not damaged. Only while a snapshot is being read, which holds checkpoints
- * up, does `sync()` rely on a synced `-wal`.
- *
- * Nothing that takes long happens on the main thread: it reads single values and pages of pairs, and copies blocks of changes.
+ * `durable()` advances with checkpoints and not with commits, so a database that loses its WAL is stale but consistent.
+ * Only while a snapshot blocks checkpoints does `sync()` rely on an fsynced WAL.
  *
  * @module
  */
@@ -19,113 +14,156 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { systemClock } from "../../runtime/clock/clock.ts";
-import type { Durability, Restored, SystemRecord } from "../../runtime/node/state_machine.ts";
+import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
+import {
+  type Durability,
+  type Restored,
+  StateCorruption,
+  type SystemRecord,
+} from "../../runtime/node/state_machine.ts";
+import { TimeSlice } from "../../runtime/clock/time_slice.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
 import { Memtables } from "./sqlite/memtables.ts";
 import { ReadingConnection } from "./sqlite/reading_connection.ts";
 import { SnapshotChunks } from "./sqlite/snapshot_chunks.ts";
+import { storeError } from "./sqlite/row_checksum.ts";
+import { Vacuum } from "./sqlite/vacuum.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
 import { WriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
 
-/** How a SQLite store behaves. */
+/** Options for {@linkcode sqliteStore}. */
 export interface SqliteStoreOptions {
-  /** The folder of its files. It is made if it does not exist, and must not contain anything else. */
+  /** The store's own directory. It is created if it does not exist. */
   readonly folder: string;
-  /** Bytes of changes that are collected in memory before they are written; 8 MiB if it is not given. */
+  /** The approximate memory for memtables and page caches, in bytes. Default: 96 MiB. */
+  readonly memoryBytes?: number;
+  /** The memtable size in bytes that triggers a flush. Default: a twelfth of `memoryBytes`. */
   readonly layerBytes?: number;
-  /** Bytes of SQLite's log at which a checkpoint moves it into the database; 64 MiB if it is not given. */
+  /** The WAL size in bytes that triggers a checkpoint. Default: 64 MiB. */
   readonly logBytes?: number;
-  /** Where randomness comes from; the machine's if it is not given. */
+  /**
+   * Whether to rename a database that is too corrupt to open to `corrupt.db` and start empty, so that the node rebuilds
+   * it from the log or from its peers. Default: false, which returns an error.
+   */
+  readonly quarantine?: boolean;
+  /** Seeds the memtable's hash function. Default: system randomness. */
   readonly random?: Random;
+  /** Schedules vacuuming. Default: the system clock. */
+  readonly clock?: Clock;
 }
 
-/** A store on a disk. */
+/** A persistent store backed by SQLite. */
 export interface SqliteStore extends KvStore {
-  /** What it tells. */
+  /** The recovered state and the durable index. */
   readonly durability: Durability;
-  /** Ends it at once, as a crash of the process does: changes that are not in the database are lost. */
+  /** Closes the store without flushing, as if the process had been killed. */
   crash(): void;
 }
 
-/** Opens the store in a folder; on the left why it cannot be opened. */
+/** Opens or creates a store, or returns the reason why it cannot be opened. */
 export async function sqliteStore(options: SqliteStoreOptions): Promise<Either<StoreFailure, SqliteStore>> {
+  const { folder, memoryBytes = 96 << 20, quarantine = false } = options;
+  // Up to nine shares hold memtables (active, frozen, last flushed and the worker's copies), and three hold caches.
+  const share = Math.floor(Math.min(memoryBytes / 12, 64 << 20));
   const worker = new WorkerClient();
   try {
-    return E.right(new Sqlite(options, worker, await worker.open(options.folder)));
+    const opened = await worker.call({ type: "Open", folder, cacheBytes: share, quarantine });
+    return E.right(new Sqlite(options, share, worker, opened));
   } catch (error) {
     worker.terminate();
-    if (error instanceof StoreFailure) return E.left(error);
-    throw error;
+    const { message } = storeError(error);
+    return E.left(
+      new StoreFailure(message.startsWith("Cannot open") ? message : `Cannot open the store in ${folder}: ${message}`),
+    );
   }
 }
-
-/** Milliseconds for which the main thread looks for the keys of one command. */
-const MOST_MS_OF_LOOKING = 4;
 
 class Sqlite implements SqliteStore {
   readonly durability: Durability;
   readonly keepsAttributes = true;
+  readonly keepsCollections = true;
   readonly #worker: WorkerClient;
   readonly #memtables: Memtables;
   readonly #queue: WriteQueue;
+  readonly #vacuum: Vacuum;
   readonly #logBytes: number;
+  readonly #cacheBytes: number;
   #reader: ReadingConnection;
   #status: DatabaseStatus;
   #isReleased = false;
   #snapshots = 0;
 
-  constructor(options: SqliteStoreOptions, worker: WorkerClient, { path, records, status }: Opened) {
+  constructor(options: SqliteStoreOptions, share: number, worker: WorkerClient, opened: Opened) {
+    const { path, records, status, wasCorrupt } = opened;
     this.#worker = worker;
     this.#memtables = new Memtables((options.random ?? systemRandom).next() * 0x1_0000_0000);
-    this.#queue = new WriteQueue(this.#memtables, options.layerBytes ?? 8 << 20, (memtable) => this.#write(memtable));
+    this.#queue = new WriteQueue(this.#memtables, options.layerBytes ?? share, (memtable) => this.#flush(memtable));
     this.#logBytes = options.logBytes ?? 64 << 20;
-    this.#reader = new ReadingConnection(path);
+    this.#cacheBytes = 2 * share;
+    this.#reader = new ReadingConnection(path, this.#cacheBytes);
     this.#status = status;
     this.durability = {
       index: status.applied,
       records,
+      wasCorrupt,
       durable: () => this.#status.durable,
       sync: () => this.#sync(),
     };
+    this.#vacuum = new Vacuum({
+      clock: options.clock ?? systemClock,
+      status: () => this.#status,
+      requestFlush: () => this.#queue.requestFlush(),
+      step: () => this.#queue.afterFrozen(() => this.#vacuumStep()),
+    });
+    this.#vacuum.startIfNeeded();
   }
 
   get(cf: StoredFamily, key: Bytes): Option<Bytes> {
-    if (this.#queue.failure !== null) throw this.#queue.failure;
-    const value = this.#memtables.get(STORED_FAMILIES.indexOf(cf), key);
-    return O.fromNullable(value === undefined ? this.#reader.get(cf, key) : value);
+    const family = this.#familyToRead(cf);
+    const value = this.#memtables.get(family, key);
+    if (value !== undefined || this.#status.counts[family] === 0) return O.fromNullable(value);
+    return O.fromNullable(this.#read(() => this.#reader.table(family).get(key)));
   }
 
   lengthOf(cf: StoredFamily, key: Bytes): Option<number> {
-    if (this.#queue.failure !== null) throw this.#queue.failure;
-    const length = this.#memtables.lengthOf(STORED_FAMILIES.indexOf(cf), key);
-    return O.fromNullable(length === undefined ? this.#reader.lengthOf(cf, key) : length);
+    const family = this.#familyToRead(cf);
+    const length = this.#memtables.lengthOf(family, key);
+    if (length !== undefined || this.#status.counts[family] === 0) return O.fromNullable(length);
+    return O.fromNullable(this.#read(() => this.#reader.table(family).lengthOf(key)));
   }
 
-  /**
-   * SQLite reads all of a large pair to compare its key with another one. So where the pairs are large, the worker does most of
-   * it. While it looks, changes of these keys may come, but none that is written is missed: those are in the memtables.
-   */
+  /** SQLite reads a whole row to compare its key, so lookups among large values are handed to the worker. */
   lengthsOf(cf: StoredFamily, keys: readonly Bytes[]): ValueLengths | Promise<ValueLengths> {
     const lengths: Option<number>[] = [];
-    const end = systemClock.now() + MOST_MS_OF_LOOKING;
+    const slice = new TimeSlice(systemClock);
     for (let i = 0; i < keys.length; i++) {
-      if (i % 16 === 1 && systemClock.now() > end) return this.#lookInWorker(cf, keys, lengths);
+      if (i % 16 === 1 && slice.isOver) return this.#lengthsInWorker(cf, keys, lengths);
       lengths.push(this.lengthOf(cf, keys[i]));
     }
     return lengths;
   }
 
-  scan(cf: StoredFamily, start: Bytes, limit: number): Pairs | Promise<Pairs> {
-    return this.#whenWritten(() => firstPairs(this.#reader.from(cf, start, limit + 1), limit));
+  scan(cf: StoredFamily, start: Bytes, limit: number): Pairs {
+    const family = this.#familyToRead(cf);
+    const stored = (from: Bytes) =>
+      this.#status.counts[family] === 0 ? [].values() : this.#reader.table(family).from(from, limit + 1);
+    return this.#read(() => firstPairs(this.#memtables.scan(family, start, stored), limit));
   }
 
   count(cf: StoredFamily): number | Promise<number> {
-    return this.#whenWritten(() => this.#status.counts[STORED_FAMILIES.indexOf(cf)]);
+    const family = this.#familyToRead(cf);
+    const { current, isInBatch } = this.#memtables;
+    const stored = (): number => this.#status.counts[family];
+    if (!isInBatch) return this.#queue.isEmpty ? stored() : this.#queue.soon(stored);
+    this.#queue.requestFlush(); // The cost grows with the memtable, so keep it small for the next call.
+    return this.#queue.afterFrozen(async () => {
+      await this.#stage(current);
+      return await this.#worker.call({ type: "Count", family, isCleared: current.cleared.includes(family) });
+    });
   }
 
   put(cf: StoredFamily, key: Bytes, value: Bytes): void {
@@ -133,10 +171,12 @@ class Sqlite implements SqliteStore {
   }
 
   remove(cf: StoredFamily, key: Bytes): void {
+    this.#vacuum.deleted();
     this.#memtables.set(STORED_FAMILIES.indexOf(cf), key, null);
   }
 
   clear(cf: StoredFamily): () => void {
+    this.#vacuum.deleted();
     return this.#memtables.clearFamily(STORED_FAMILIES.indexOf(cf));
   }
 
@@ -147,19 +187,28 @@ class Sqlite implements SqliteStore {
   }
 
   snapshot(): AsyncIterable<Bytes> {
-    this.#refuseHalfBatch();
+    this.#failIfInBatch();
     const snapshot = ++this.#snapshots;
-    const pinned = this.#queue.now(() => this.#worker.do({ type: "Pin", snapshot }));
+    const pinned = this.#queue.now(() => this.#worker.call({ type: "Pin", snapshot }));
     return new SnapshotChunks(this.#worker, snapshot, pinned);
   }
 
-  restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
-    this.#refuseHalfBatch();
-    return this.#queue.now(async () => {
-      await this.#load(chunks);
-      const { path, status } = await this.#worker.endLoad(at);
-      this.#reader.close(); // Until now the old state could be read.
-      this.#reader = new ReadingConnection(path);
+  async restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
+    if (at.isRepair || this.#queue.failure instanceof StateCorruption) {
+      await this.#queue.reset();
+      this.#reader.close();
+    }
+    this.#failIfInBatch();
+    await this.#queue.now(async () => {
+      try {
+        for await (const chunk of chunks) await this.#worker.call({ type: "Load", chunk });
+      } catch (error) {
+        await this.#worker.call({ type: "AbandonLoad" });
+        throw error;
+      }
+      const { path, status } = await this.#worker.call({ type: "EndLoad", at });
+      this.#reader.close();
+      this.#reader = new ReadingConnection(path, this.#cacheBytes);
       this.#memtables.clear();
       this.#status = status;
     });
@@ -167,74 +216,95 @@ class Sqlite implements SqliteStore {
 
   async close(): Promise<void> {
     if (this.#isReleased) return;
-    if (this.#queue.failure === null && !this.#memtables.isInBatch) await this.#sync();
-    const isSound = this.#queue.failure === null;
-    this.#queue.fail(new StoreFailure("The store is closed."));
-    this.#reader.close();
-    if (isSound) await this.#worker.close();
-    this.#release();
+    this.#vacuum.stop();
+    try {
+      if (this.#queue.failure === null && !this.#memtables.isInBatch) await this.#sync();
+      const hasFailed = this.#queue.failure instanceof StoreFailure;
+      this.#queue.fail(new StoreFailure("The store is closed."));
+      this.#reader.close();
+      if (!hasFailed) await this.#worker.call({ type: "Close" });
+    } finally {
+      this.crash();
+    }
   }
 
   crash(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
     this.#queue.fail(new StoreFailure("The store has crashed."));
-    this.#release();
+    this.#vacuum.stop();
+    this.#reader.close();
+    this.#worker.terminate();
   }
 
-  async #lookInWorker(cf: StoredFamily, keys: readonly Bytes[], first: ValueLengths): Promise<ValueLengths> {
+  /** Returns the family's number, or throws if the store has failed. */
+  #familyToRead(cf: StoredFamily): number {
+    if (this.#queue.failure !== null) throw this.#queue.failure;
+    return STORED_FAMILIES.indexOf(cf);
+  }
+
+  /** A read error fails the store, so that a caller that swallows it cannot commit its batch. */
+  #read<A>(read: () => A): A {
+    try {
+      return read();
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  readonly #fail = (error: unknown): never => {
+    this.#queue.fail(storeError(error));
+    throw this.#queue.failure;
+  };
+
+  async #lengthsInWorker(cf: StoredFamily, all: readonly Bytes[], first: ValueLengths): Promise<ValueLengths> {
     const family = STORED_FAMILIES.indexOf(cf);
-    const rest = keys.slice(first.length);
-    const changed = rest.map((key) => this.#memtables.lengthOf(family, key));
-    const stored = await this.#worker.lengths(family, rest.filter((_, i) => changed[i] === undefined));
+    const rest = all.slice(first.length);
+    const unflushed = rest.map((key) => this.#memtables.lengthOf(family, key));
+    const keys = rest.filter((_, i) => unflushed[i] === undefined);
+    const stored = await this.#worker.call({ type: "FindLengths", family, keys }).catch(this.#fail);
     let next = 0;
-    return [...first, ...changed.map((length) => O.fromNullable(length === undefined ? stored[next++] : length))];
+    return [...first, ...unflushed.map((length) => O.fromNullable(length === undefined ? stored[next++] : length))];
   }
 
   #sync(): Promise<number> {
-    this.#refuseHalfBatch();
+    this.#failIfInBatch();
     return this.#queue.soon(async () => {
       if (this.#status.durable < this.#status.applied) await this.#checkpoint(true);
       return this.#status.durable;
     });
   }
 
-  /** Reads from the database alone, when all changes are written. */
-  #whenWritten<A>(read: () => A): A | Promise<A> {
-    this.#refuseHalfBatch();
-    return this.#queue.isEmpty && this.#queue.failure === null ? read() : this.#queue.soon(read);
+  /** Half a batch must never be stored, because the node would reapply the whole batch after a restart. */
+  #failIfInBatch(): void {
+    if (!this.#memtables.isInBatch) return;
+    this.#queue.fail(new StoreFailure("Cannot sync, snapshot or restore the store in the middle of a batch."));
   }
 
-  /** Half a batch must not be stored: after a restart, the log would apply all of it again. */
-  #refuseHalfBatch(): void {
-    if (this.#memtables.isInBatch) this.#queue.fail(new StoreFailure("The store has failed: a batch was not ended."));
+  async #stage(memtable: Memtable): Promise<void> {
+    for (const block of memtable.copies()) await this.#worker.call({ type: "Stage", block }, [block.buffer]);
   }
 
-  async #load(chunks: AsyncIterable<Bytes>): Promise<void> {
-    try {
-      for await (const chunk of chunks) await this.#worker.do({ type: "Load", chunk });
-    } catch (error) {
-      await this.#worker.do({ type: "AbandonLoad" });
-      throw error;
-    }
-  }
-
-  async #write(memtable: Memtable): Promise<void> {
-    for (const block of memtable.copies()) await this.#worker.do({ type: "Changes", block }, [block.buffer]);
+  async #flush(memtable: Memtable): Promise<void> {
+    await this.#stage(memtable);
     const { cleared, index } = memtable;
-    this.#status = await this.#worker.do({ type: "Commit", cleared, index, records: memtable.changedRecords() });
+    this.#status = await this.#worker.call({ type: "Commit", cleared, index, records: memtable.changedRecords() });
     this.#memtables.markFlushed(memtable);
     this.#reader.refresh();
     if (this.#status.logBytes >= this.#logBytes) await this.#checkpoint(false);
+    this.#vacuum.startIfNeeded();
   }
 
   async #checkpoint(complete: boolean): Promise<void> {
-    this.#status = await this.#worker.do({ type: "Checkpoint", complete });
+    this.#status = await this.#worker.call({ type: "Checkpoint", complete });
     this.#reader.refresh();
   }
 
-  #release(): void {
-    if (this.#isReleased) return;
-    this.#isReleased = true;
-    this.#reader.close();
-    this.#worker.terminate();
+  async #vacuumStep(): Promise<boolean> {
+    if (!await this.#worker.call({ type: "Vacuum" })) return false;
+    this.#reader.refresh();
+    await this.#checkpoint(false);
+    if (this.#status.freeBytes === 0) await this.#worker.call({ type: "TruncateWal" });
+    return true;
   }
 }

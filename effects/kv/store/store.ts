@@ -51,6 +51,11 @@ export interface KvStore {
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
   /** Whether the store supports the `attributes` and `due` families, which key expiry requires. Default: false. */
   readonly keepsAttributes?: boolean;
+  /**
+   * Whether the store supports the `elements` and `system` families, scans synchronously, and allows `scan` and `count`
+   * inside a batch. Collections and scripts require this. Default: false.
+   */
+  readonly keepsCollections?: boolean;
   /** Used to yield to the event loop during long operations. Default: the system clock. */
   readonly clock?: Clock;
   /** Present if the store persists its state across restarts. */
@@ -62,7 +67,16 @@ export interface KvStore {
 /** The key-value operations of a store, without batches, snapshots or durability. */
 export type PairStore = Pick<
   KvStore,
-  "get" | "lengthOf" | "lengthsOf" | "scan" | "count" | "put" | "remove" | "clear" | "keepsAttributes"
+  | "get"
+  | "lengthOf"
+  | "lengthsOf"
+  | "scan"
+  | "count"
+  | "put"
+  | "remove"
+  | "clear"
+  | "keepsAttributes"
+  | "keepsCollections"
 >;
 
 /** The lengths of values; none where a key does not exist. */

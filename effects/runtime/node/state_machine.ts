@@ -5,6 +5,11 @@
  */
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { Problem } from "../problem.ts";
+import type { SystemRecord } from "../session/system_record.ts";
+import type { CommandMerging } from "./clients/merging.ts";
+
+export type { SystemRecord };
 
 /** Converts values to and from bytes. */
 export interface Codec<A> {
@@ -28,23 +33,21 @@ export interface Batch<Command, Reply> {
   /** The index of the last log entry that the batch covers. */
   readonly index: number;
   /**
-   * The log time of these commands in Unix milliseconds. It is the same on every node and never decreases. It is 0
-   * while a member runs a release without log time. A node always sets it; tests may omit it.
+   * The log time of these commands in Unix milliseconds, the same on every node. It follows a majority of the voters'
+   * clocks and decreases only on `RaftNode.resetTime`. It is 0 while a member runs a release without log time. A node
+   * always sets it; tests may omit it.
    */
   readonly time?: number;
+  /**
+   * Whether the batch's first entry carries a timestamp. Such an entry starts a batch on every node, whereas other batch
+   * boundaries vary, so cleanup that runs at the start of stamped batches keeps replicas identical.
+   */
+  readonly stamped?: boolean;
   /**
    * Returns the system records that this batch changes, given its replies. Call it at most once. A durable state
    * machine must store the records and `index` in the same transaction as the commands' effects.
    */
   records(replies: readonly Reply[]): readonly SystemRecord[];
-}
-
-/** A piece of the runtime's own replicated state, such as a session or the member list. */
-export interface SystemRecord {
-  /** The record's name, at most 64 characters. */
-  readonly key: string;
-  /** Opaque bytes, or null to delete the record. */
-  readonly value: Bytes | null;
 }
 
 /**
@@ -112,6 +115,23 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
    * startup.
    */
   readonly durability?: Durability;
+  /** Merges commands that are proposed together into one log entry. Default: one entry per command. */
+  readonly merging?: CommandMerging<Command, Reply>;
+  /**
+   * Returns a short hash of the state, which replicas compare at the same log index. A replica that differs from a
+   * majority is rebuilt from a peer. Equal states must have equal digests. Like `snapshot`, it must capture the state
+   * before its first `await`. Default: sampled replies are compared, and a difference is only reported.
+   */
+  digest?(): string | Promise<string>;
+}
+
+/**
+ * Thrown by a state machine that finds its stored state corrupt. The node stops serving that state, fetches a snapshot
+ * from a peer and passes it to `restore`.
+ */
+export class StateCorruption extends Problem {
+  /** The name of the error. */
+  override name = "StateCorruption";
 }
 
 /** The context of a query. */
@@ -126,6 +146,8 @@ export interface Restored {
   readonly index: number;
   /** All system records at that index. */
   readonly records: readonly SystemRecord[];
+  /** True if the snapshot replaces corrupt or diverged state, which may include a half-applied batch. */
+  readonly isRepair?: boolean;
 }
 
 /** The additional interface of a state machine that persists its own state. */
@@ -134,6 +156,8 @@ export interface Durability {
   readonly index: number;
   /** The system records recovered with that state. */
   readonly records: readonly SystemRecord[];
+  /** True if the state machine is empty because it found its files corrupt. The node then rebuilds it. */
+  readonly wasCorrupt?: boolean;
   /** Returns the highest applied index that would survive a power failure. */
   durable(): number;
   /** Makes all applied batches durable without blocking the event loop, and resolves with the durable index. */

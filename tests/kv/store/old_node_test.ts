@@ -10,30 +10,31 @@ import { ReadingConnection } from "../../../effects/kv/store/sqlite/reading_conn
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { bytes } from "../../bytes.ts";
 import { withFolder } from "./sqlite_support.ts";
+import { Tables } from "../../../effects/kv/store/sqlite/schema.ts";
 
 Deno.test("a database is created, read and closed with the SQLite of Node 22.5", () =>
   withFolder((folder) => {
     withOldSqlite(() => {
       const path = `${folder}/pairs-1.db`;
-      const writer = new WritingConnection(path);
+      const writer = new WritingConnection(path, 1 << 20);
       const database = new DatabaseSync(path);
-      const insert = database.prepare("INSERT INTO pairs_default VALUES (?, ?)");
-      const large = new Uint8Array(600_000); // two of them are more than a page
-      for (const key of ["a", "b", "c"]) insert.run(bytes(key), large);
+      const tables = new Tables(database);
+      const large = new Uint8Array(600_000);
+      database.exec("BEGIN");
+      for (const key of ["a", "b", "c"]) tables.families[0].set(bytes(key), large);
+      tables.commit(1, []);
       database.close();
-
-      const reader = new ReadingConnection(path);
-      assertEquals(reader.get("default", bytes("a"))?.length, large.length);
-      assertEquals(reader.get("default", bytes("d")), null);
-      assertEquals(reader.lengthOf("default", bytes("d")), null);
-      assertEquals(writer.lengths(0, [bytes("a"), bytes("d")]), [large.length, null]);
+      const reader = new ReadingConnection(path, 1 << 20);
+      assertEquals(reader.table(0).get(bytes("a"))?.length, large.length);
+      assertEquals(reader.table(0).get(bytes("d")), null);
+      assertEquals(["a", "d"].map((key) => writer.lengthOf(0, bytes(key))), [large.length, null]);
       for (const expected of [2, 3, 9]) {
-        const pairs = [...reader.from("default", new Uint8Array(0), expected)];
+        const pairs = [...reader.table(0).from(new Uint8Array(0), expected)];
         assertEquals(pairs.map(({ key }) => key), [bytes("a"), bytes("b"), bytes("c")]);
       }
       reader.close();
       reader.close();
-      assertThrows(() => reader.get("default", bytes("a")));
+      assertThrows(() => reader.table(0).get(bytes("a")));
       writer.close();
     });
     return Promise.resolve();

@@ -6,7 +6,7 @@
 import { DatabaseSync } from "node:sqlite";
 import { assertEquals } from "@std/assert";
 import { isInOrder, type Page, pagesOf } from "../../../effects/kv/store/sqlite/page_reader.ts";
-import { createTables } from "../../../effects/kv/store/sqlite/schema.ts";
+import { createTables, Tables } from "../../../effects/kv/store/sqlite/schema.ts";
 import { bytes } from "../../bytes.ts";
 
 function pageOf(...keys: readonly string[]): Page {
@@ -24,10 +24,13 @@ Deno.test("isInOrder() finds keys that are out of order, or come twice", () => {
 Deno.test("a page that is out of order is read again in the order of its keys", () => {
   const database = new DatabaseSync(":memory:");
   createTables(database);
-  const insert = database.prepare("INSERT INTO pairs_default VALUES (?, ?)");
-  for (let i = 2_000; i > 0; i--) insert.run(bytes(`key ${i}`), bytes(i % 7 === 0 ? "" : `\0${i}`));
+  const tables = new Tables(database);
+  database.exec("BEGIN");
+  for (let i = 2_000; i > 0; i--) tables.families[0].set(bytes(`key ${i}`), bytes(i % 7 === 0 ? "" : `\0${i}`));
+  tables.commit(1, []);
   const pages = [...pagesOf(database)];
   assertEquals(pages.filter((page) => !isInOrder(page)), []);
   assertEquals([...pagesOf(database, () => false)], pages);
+  assertEquals(pages.length, 2);
   database.close();
 });

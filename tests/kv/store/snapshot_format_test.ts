@@ -111,7 +111,10 @@ Deno.test("a snapshot is refused", async (t) => {
     for (const triples of wrong) assertRefused(joined(encoded(triples)), "not in order");
   });
 
-  await t.step("if it has a pair of an unknown family", () => assertRefused(changed(6, 5), "unknown column family 5"));
+  await t.step(
+    "if it has a pair of an unknown family",
+    () => assertRefused(changed(6, 99), "unknown column family 99"),
+  );
 
   await t.step("if it has another number of pairs than it says", () => {
     assertRefused(changed(Uint8Array.fromHex(GOLDEN).length - 8, 2), "expected 2 pairs, got 3");

@@ -100,7 +100,7 @@ test("a SQLite store does not store half a batch", () =>
     const store = await openSqlite(folder);
     await apply(kvStateMachine(store), 1, [set("a", "1")]);
     store.put("default", bytes("a"), bytes("2"));
-    await assertRejects(() => store.durability.sync(), StoreFailure, "a batch was not ended");
+    await assertRejects(() => store.durability.sync(), StoreFailure, "in the middle of a batch");
     await store.close();
     const again = await openSqlite(folder);
     store.put("default", bytes("b"), bytes("2"));

@@ -143,20 +143,20 @@ test("a SQLite store writes no half of a batch, although somebody waits for what
 test("a SQLite store refuses a database of a later major version, and names it", () =>
   withFolder(async (folder) => {
     await (await openSqlite(folder)).close();
-    change(`${folder}/pairs-1.db`, "UPDATE facts SET value = '1.9' WHERE name = 'version'");
+    change(`${folder}/pairs-1.db`, "UPDATE facts SET value = '2.9' WHERE name = 'version'");
     await (await openSqlite(folder)).close(); // A later minor version can be read.
-    change(`${folder}/pairs-1.db`, "UPDATE facts SET value = '2.0' WHERE name = 'version'");
-    assertRefused(await sqliteStore({ folder }), "version 2.0");
+    change(`${folder}/pairs-1.db`, "UPDATE facts SET value = '3.0' WHERE name = 'version'");
+    assertRefused(await sqliteStore({ folder }), "version 3.0");
     change(`${folder}/pairs-1.db`, "DELETE FROM facts");
-    assertRefused(await sqliteStore({ folder }), "does not say its version");
+    assertRefused(await sqliteStore({ folder }), "has no format version");
   }));
 
 test("a SQLite store that could not be opened has let go of its database", () =>
   withFolder(async (folder) => {
     await (await openSqlite(folder)).close();
     const path = `${folder}/pairs-1.db`;
-    change(path, "UPDATE facts SET value = '2.0' WHERE name = 'version'");
-    assertRefused(await sqliteStore({ folder }), "version 2.0");
+    change(path, "UPDATE facts SET value = '3.0' WHERE name = 'version'");
+    assertRefused(await sqliteStore({ folder }), "version 3.0");
     change(path, "PRAGMA journal_mode = DELETE"); // SQLite refuses it as long as somebody else has the database open.
   }));
 

@@ -253,7 +253,7 @@ Deno.test("what was cut off is gone", async () => {
   disk.flip(`${FOLDER}/log-0000000001.seg`, end + 2000);
   const again = await open(disk);
   assertEquals(again.found.notices, [
-    `Cut off ${2001} bytes of data/log-0000000001.seg, from byte ${end} on: they were written, but never synced.`,
+    `Truncated a torn write: ${2001} bytes of data/log-0000000001.seg from byte ${end} were never synced.`,
   ]);
   assertEquals(endOfData(disk), end);
   await again.close();

@@ -109,7 +109,7 @@ Deno.test("a kind of part that is not known is damage, or, in a newer file, a ve
   const end = appended(disk, name, (writer) => writer.u8(99));
   const damage = await refusal(disk);
   assertObjectMatch(damage, { type: "Damaged", offset: end });
-  assertStringIncludes(damage.message, "99 is no kind of part");
+  assertStringIncludes(damage.message, "unknown part type 99");
   put(disk, name, withVersion(contentOf(disk, name), 1, 1));
   const unknown = await refusal(disk);
   assertEquals([unknown.type, unknown.path], ["UnknownVersion", "data/log-0000000001.seg"]);
@@ -118,7 +118,7 @@ Deno.test("a kind of part that is not known is damage, or, in a newer file, a ve
 Deno.test("undamaged records that contradict each other are damage", async () => {
   const parts: readonly (readonly [string, (writer: Writer) => void])[] = [
     ["there is a gap in the log", (writer) => writeEntryPart(writer, entryOf(9, 1), ORIGIN)],
-    ["behind the last part", (writer) => [0, 1].forEach((byte) => writer.u8(byte))],
+    ["after the last part", (writer) => [0, 1].forEach((byte) => writer.u8(byte))],
     ["compacted beyond its end", (writer) => [4, 9, 1, 0, 0].forEach((byte) => writer.u8(byte))],
     ["compacted to another term", (writer) => [4, 1, 2, 0, 0].forEach((byte) => writer.u8(byte))],
     ["not stand where the segment says", (writer) => [7, 0, 0, 0, 0, 9, 9].forEach((byte) => writer.u8(byte))],

@@ -325,7 +325,7 @@ Deno.test("a snapshot of a position that the log does not have shows that the lo
     await storage.close();
     const error = await refusal(disk);
     assertEquals([error.type, error.path], ["Damaged", `data/snapshot-${id.index}-${id.term}.snap`]);
-    assertStringIncludes(error.message, "its end is lost behind index 20, term 1");
+    assertStringIncludes(error.message, "has lost its entries after index 20, term 1");
   }
 });
 

@@ -10,6 +10,7 @@ import { closeSync, existsSync, mkdirSync, openSync, readdirSync, renameSync, rm
 import process from "node:process";
 import { fsyncDirectory, fsyncFile } from "../../../runtime/platform/fsync.ts";
 
+const QUARANTINED = "corrupt.db";
 const NAME = /^pairs-(\d+)\.db$/;
 const DATABASE_FILE = /^pairs-\d+\.db/;
 
@@ -73,4 +74,16 @@ function remove(path: string): void {
   } catch {
     // Windows cannot delete an open file. The next call removes it.
   }
+}
+
+/** Renames a corrupt database to `corrupt.db` for inspection, replacing any earlier one. */
+export function quarantine(folder: string, number: number): void {
+  const path = databasePath(folder, number);
+  remove(`${folder}/${QUARANTINED}-wal`);
+  renameSync(path, `${folder}/${QUARANTINED}`);
+  if (existsSync(`${path}-wal`)) renameSync(`${path}-wal`, `${folder}/${QUARANTINED}-wal`);
+}
+
+export function hasQuarantined(folder: string): boolean {
+  return existsSync(`${folder}/${QUARANTINED}`);
 }

@@ -13,15 +13,8 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { Slab } from "../../../runtime/wire/slab.ts";
-
-/** The family byte of a record that a later record replaces. */
-export const SUPERSEDED = 255;
-
-/** The value length that marks a tombstone. */
-export const REMOVED = 0xffff_ffff;
-
-/** The size of a record's header in bytes. */
-export const RECORD_HEADER = 13;
+import { OrderedMap } from "../ordered_map.ts";
+import { RECORD_HEADER, REMOVED, sortedKeys, SUPERSEDED } from "./sorted_records.ts";
 
 /** The default block size in bytes. A larger record gets a block of its own. */
 export const BLOCK = 1 << 20;
@@ -42,6 +35,12 @@ interface Block {
   used: number;
 }
 
+/** The key order of one family. It is built by the first scan, so that writes pay for it only when it is used. */
+interface KeyOrder {
+  readonly initial: (start: Bytes) => Iterator<Bytes, void>;
+  readonly added: OrderedMap<true>;
+}
+
 /** A hash table from keys to the records in its blocks. */
 export class Memtable {
   /** The log index of the last batch in this memtable. */
@@ -51,6 +50,7 @@ export class Memtable {
   /** Families that were cleared. Older memtables and the database must not be consulted for them. */
   #cleared: readonly number[] = [];
   readonly #blocks: Block[] = [];
+  readonly #orders: (KeyOrder | undefined)[] = [];
   #table: Int32Array<ArrayBuffer>;
   #mask: number;
   #entries = 0;
@@ -107,7 +107,19 @@ export class Memtable {
     table[entry] = hash;
     table[entry + 1] = this.#blocks.length;
     table[entry + 2] = at;
-    if (known === 0 && ++this.#entries > this.#mask >> 1) this.#grow();
+    if (known !== 0) return;
+    if (++this.#entries > this.#mask >> 1) this.#grow();
+    const { bytes } = this.#blocks[this.#blocks.length - 1];
+    this.#orders[family]?.added.set(bytes.subarray(at + RECORD_HEADER, at + RECORD_HEADER + key.length), true);
+  }
+
+  /** Returns sorted runs that together hold the family's keys from `start`, including tombstones. */
+  keysFrom(family: number, start: Bytes): readonly Iterator<Bytes, void>[] {
+    const { initial, added } = this.#orders[family] ??= {
+      initial: sortedKeys(this.#blocks.map(({ bytes, used }) => bytes.subarray(0, used)), family),
+      added: new OrderedMap(),
+    };
+    return [initial(start), added.from(start).map(({ key }) => key)];
   }
 
   /** Families to clear in the database before the records are written. */

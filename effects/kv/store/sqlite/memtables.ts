@@ -7,6 +7,14 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { hashKey, Memtable } from "./memtable.ts";
+import { compareBytes } from "../../../runtime/bytes.ts";
+import type { Pair } from "../pair.ts";
+
+/** A key range that is known to hold no live key. A null `end` means the end of the family. */
+interface Gap {
+  readonly start: Bytes;
+  end: Bytes | null;
+}
 
 /** Reads the newest value of a key from all memtables. */
 export class Memtables {
@@ -16,6 +24,8 @@ export class Memtables {
   isInBatch = false;
   readonly #seed: number;
   #frozen: Memtable[] = [];
+  /** Per family, the last run of tombstones that a scan started with. Draining a queue would otherwise be quadratic. */
+  #gaps: (Gap | undefined)[] = [];
   #lastFlushed: Memtable | null = null;
 
   /** `seed` keys the hash function and must be unpredictable to clients. */
@@ -43,9 +53,53 @@ export class Memtables {
     return length === undefined && this.#lastFlushed !== null ? this.#lastFlushed.lengthOf(family, key, hash) : length;
   }
 
+  /** Iterates over the live pairs from `start`, merging the unflushed writes with the database's `stored` pairs. */
+  *scan(family: number, start: Bytes, stored: (start: Bytes) => Iterator<Pair, void>): Generator<Pair, void> {
+    const gap = this.#gaps[family];
+    const from = gap !== undefined && contains(gap, start) ? gap.end : start;
+    if (from === null) return;
+    let skipped = false;
+    let isFirst = true;
+    for (const { key, value } of this.#merge(family, from, stored)) {
+      if (value === null) {
+        skipped = true;
+        continue;
+      }
+      if (isFirst && skipped) this.#gaps[family] = { start: new Uint8Array(start), end: key };
+      isFirst = false;
+      yield { key, value };
+    }
+    if (isFirst && skipped) this.#gaps[family] = { start: new Uint8Array(start), end: null };
+  }
+
+  *#merge(
+    family: number,
+    start: Bytes,
+    stored: (start: Bytes) => Iterator<Pair, void>,
+  ): Generator<{ readonly key: Bytes; readonly value: Bytes | null }, void> {
+    const tables = [...this.#frozen, this.current];
+    const cleared = tables.findLastIndex((table) => table.cleared.includes(family));
+    const runs = tables.slice(Math.max(cleared, 0)).flatMap((table) => table.keysFrom(family, start));
+    const heads = runs.map((run) => run.next().value);
+    const rows = cleared < 0 ? stored(start) : null;
+    for (let row = rows?.next().value;;) {
+      let key: Bytes | null = null;
+      for (const head of heads) if (head && (key === null || compareBytes(head, key) < 0)) key = head;
+      for (; row && (key === null || compareBytes(row.key, key) < 0); row = rows?.next().value) yield row;
+      if (key === null) return;
+      yield { key: key.slice(), value: this.get(family, key) ?? null };
+      if (row && compareBytes(row.key, key) === 0) row = rows?.next().value;
+      for (const [i, head] of heads.entries()) {
+        if (head && compareBytes(head, key) === 0) heads[i] = runs[i].next().value;
+      }
+    }
+  }
+
   /** A null value writes a tombstone. */
   set(family: number, key: Bytes, value: Bytes | null): void {
     this.isInBatch = true;
+    const gap = this.#gaps[family];
+    if (gap !== undefined && value !== null && contains(gap, key)) gap.end = new Uint8Array(key);
     this.current.set(family, key, hashKey(this.#seed, family, key), value);
   }
 
@@ -54,7 +108,10 @@ export class Memtables {
     this.isInBatch = true;
     const before = this.current;
     this.current = before.without(family);
-    return () => this.current = before;
+    return () => {
+      this.current = before;
+      this.#gaps = [];
+    };
   }
 
   endBatch(index: number, records: readonly SystemRecord[]): void {
@@ -81,6 +138,12 @@ export class Memtables {
   clear(): void {
     this.current = new Memtable();
     this.#frozen = [];
+    this.#gaps = [];
+    this.isInBatch = false;
     this.#lastFlushed = null;
   }
+}
+
+function contains({ start, end }: Gap, key: Bytes): boolean {
+  return compareBytes(start, key) <= 0 && (end === null || compareBytes(key, end) < 0);
 }

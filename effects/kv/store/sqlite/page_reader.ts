@@ -1,71 +1,80 @@
 /**
- * All pairs of a database, page by page: for snapshots. SQLite itself joins the pairs of a page, since a call or a
- * piece of memory for each of them would cost more than to read it.
+ * Reads and verifies a whole database, for snapshots. SQLite concatenates each page of rows, because a call and an
+ * allocation per row would cost more than reading it.
  *
  * @module
  */
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { compareBytes } from "../../../runtime/bytes.ts";
-import { STORED_FAMILIES } from "../pair.ts";
-import { StoreFailure } from "../store.ts";
 import { blob } from "./blob.ts";
-import { successor, tableOf } from "./pair_reader.ts";
+import { successor } from "./pair_reader.ts";
+import { corruptTable, tableName, verifiedValue } from "./row_checksum.ts";
+import { readFacts } from "./schema.ts";
 
-/** Pairs that follow each other. */
+/** Consecutive pairs of one family. */
 export interface Page {
-  /** The number of their column family in `STORED_FAMILIES`. */
+  /** An index into `STORED_FAMILIES`. */
   readonly family: number;
-  /** Each key with its value behind it, without gaps. */
+  /** Keys and values, concatenated. */
   readonly bytes: Bytes;
-  /** The lengths of key and value of each pair, in turn. */
+  /** Alternating key and value lengths. */
   readonly lengths: readonly number[];
   readonly last: Bytes;
 }
 
-const MOST_PAIRS = 1024;
-
-/** A page is larger only where a single pair is. */
-const MOST_BYTES = 1 << 20;
+const MAX_PAIRS = 1024;
+/** Only a page with a single pair may be larger. */
+const MAX_BYTES = 1 << 20;
 
 /**
- * The pages of `database`, in the order of families and keys.
+ * Yields all pairs, ordered by family and key. Throws `StateCorruption` if a row is corrupt or missing.
  *
- * SQLite joins rows in the order in which it reads them, but its manual promises no order where none is asked for, and
- * asking costs as much again as reading. So each page is looked at, and read again in the order of its keys if it `isSorted` not.
+ * SQLite concatenates rows in scan order but does not guarantee it, and requesting an order doubles the cost. A page is
+ * therefore read again with an explicit order only if it fails `isSorted`.
  */
 export function* pagesOf(database: DatabaseSync, isSorted = isInOrder): Generator<Page, void> {
-  for (let family = 0; family < STORED_FAMILIES.length; family++) {
-    const statements = prepare(database, tableOf(STORED_FAMILIES[family]));
+  const { counts, hasChecksums } = readFacts(database);
+  for (const [family, expected] of counts.entries()) {
+    if (expected === 0) continue; // Older formats lack some tables.
+    const statements = prepare(database, tableName(family), hasChecksums);
     let start = blob(NO_BYTES);
-    for (let limit = MOST_PAIRS;; limit = Math.min(2 * limit, MOST_PAIRS)) {
-      limit = fitting(statements.size, start, limit);
+    let count = 0;
+    for (let limit = MAX_PAIRS; count <= expected; limit = Math.min(2 * limit, MAX_PAIRS)) {
+      while (limit > 1 && Number(statements.size.get(start, limit)?.bytes ?? 0) > MAX_BYTES) limit >>= 1;
       const row = statements.page.get(start, limit);
-      if (row === undefined || row["count"] === 0) break;
-      const read = pageOf(family, row);
-      const page = isSorted(read) ? read : pageOf(family, statements.sortedPage.get(start, limit) ?? {});
+      if (row === undefined || row.count === 0) break;
+      let page = parsePage(family, row);
+      if (!isSorted(page)) {
+        page = parsePage(family, statements.sortedPage.get(start, limit) ?? {});
+        if (!isInOrder(page)) throw corruptTable(family, "keys are out of order");
+      }
+      count += page.lengths.length / 2;
       yield page;
       if (page.lengths.length < 2 * limit) break;
       start = successor(page.last);
     }
+    if (count !== expected) throw corruptTable(family, `expected ${expected} rows but found ${count}`);
   }
 }
 
-/** The most pairs from `start` on, up to `limit`, that are no larger together than a page should be. */
-function fitting(size: StatementSync, start: Bytes, limit: number): number {
-  let fitting = limit;
-  while (fitting > 1 && Number(size.get(start, fitting)?.["bytes"] ?? 0) > MOST_BYTES) fitting >>= 1;
-  return fitting;
-}
-
-function pageOf(family: number, { bytes, lengths, last }: Record<string, SQLOutputValue>): Page {
-  if (bytes instanceof Uint8Array && last instanceof Uint8Array && typeof lengths === "string") {
-    return { family, bytes, lengths: lengths.split(",").map(Number), last };
+function parsePage(family: number, row: Record<string, SQLOutputValue>): Page {
+  const { bytes, last } = row;
+  if (!(bytes instanceof Uint8Array && last instanceof Uint8Array) || row.blobs !== row.count) {
+    throw corruptTable(family);
   }
-  throw new StoreFailure("Cannot read the database: a key or a value is no blob.");
+  const lengths = String(row.lengths).split(",").map(Number);
+  if (row.checksums !== undefined) {
+    const checksums = String(row.checksums).split(",");
+    for (let i = 0, at = 0; i < lengths.length; i += 2) {
+      const key = bytes.subarray(at, at += lengths[i]);
+      verifiedValue(family, key, bytes.subarray(at, at += lengths[i + 1]), Number(checksums[i / 2]));
+    }
+  }
+  return { family, bytes, lengths, last };
 }
 
-/** Whether the keys of a page come in the order of their bytes. */
+/** Whether a page's keys are strictly ascending. */
 export function isInOrder({ bytes, lengths }: Page): boolean {
   let before = bytes.subarray(0, 0);
   for (let i = 0, at = 0; i < lengths.length; i += 2) {
@@ -77,22 +86,20 @@ export function isInOrder({ bytes, lengths }: Page): boolean {
   return true;
 }
 
-interface Statements {
-  readonly size: StatementSync;
-  readonly page: StatementSync;
-  /** The same, whatever order SQLite reads in. */
-  readonly sortedPage: StatementSync;
-}
-
-function prepare(database: DatabaseSync, table: string): Statements {
+function prepare(
+  database: DatabaseSync,
+  table: string,
+  hasChecksums: boolean,
+): Record<"size" | "page" | "sortedPage", StatementSync> {
   const rest = `FROM ${table} WHERE key >= ? ORDER BY key LIMIT ?`;
-  // SQLite concatenates texts only. It takes the bytes of a blob for one as they are, zeros and all.
+  // SQLite concatenates only text, but converts a blob to text byte for byte, including zeros.
   const page = (order: string): StatementSync =>
     database.prepare(`
-      SELECT
-        count(*) AS count, max(key) AS last,
-        CAST(group_concat(pair, '' ${order}) AS BLOB) AS bytes, group_concat(pair_lengths, ',' ${order}) AS lengths
-      FROM (SELECT key, CAST(key || value AS TEXT) AS pair, length(key) || ',' || length(value) AS pair_lengths ${rest})
+      SELECT count(*) AS count, max(key) AS last, sum(typeof(key) = 'blob' AND typeof(value) = 'blob') AS blobs,
+        ${hasChecksums ? `group_concat(CAST(checksum AS INTEGER), ',' ${order}) AS checksums,` : ""}
+        CAST(group_concat(key || value, '' ${order}) AS BLOB) AS bytes,
+        group_concat(length(key) || ',' || length(value), ',' ${order}) AS lengths
+      FROM (SELECT * ${rest})
     `);
   return {
     size: database.prepare(`SELECT sum(bytes) AS bytes FROM (SELECT length(key) + length(value) AS bytes ${rest})`),

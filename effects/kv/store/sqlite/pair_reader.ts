@@ -1,108 +1,91 @@
 /**
- * Pairs of a database, read in the order of their keys.
+ * Verified point reads and scans on one table.
  *
  * @module
  */
-import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
+import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
-import { type Pair, STORED_FAMILIES, type StoredFamily } from "../pair.ts";
-import { StoreFailure } from "../store.ts";
+import { compareBytes, equalBytes } from "../../../runtime/bytes.ts";
+import type { Pair } from "../pair.ts";
 import { blob } from "./blob.ts";
+import { corruptTable, tableName, verifiedKey, verifiedValue } from "./row_checksum.ts";
 
-/** A page that is read at once holds at most so many bytes: half as expensive as row by row, but all of it is in memory. */
-const PAGE_BYTES = 1 << 20;
-const LARGEST_PAGE = 1024;
+/** A scan prefetches values up to this size and reads larger ones on demand, which bounds its memory. */
+const MAX_PREFETCH_BYTES = 2048;
+const MAX_PAGE_ROWS = 512;
 
-/** The name of the table of a family. */
-export function tableOf(cf: StoredFamily): string {
-  return `pairs_${cf}`;
-}
-
-/** Reads the pairs of a database. */
+/** Reads one table. Every method throws `StateCorruption` instead of returning corrupt data. */
 export class PairReader {
-  readonly #statements: { readonly [CF in StoredFamily]: Statements };
+  readonly #table: number;
+  readonly #value: StatementSync;
+  readonly #length: StatementSync;
+  readonly #neighbors: StatementSync;
+  readonly #page: StatementSync;
 
-  /** Reads `database`, which stays open for as long as this is used. */
-  constructor(database: DatabaseSync) {
-    const [of, lock, write, attributes, due] = STORED_FAMILIES.map((cf) => prepare(database, tableOf(cf)));
-    this.#statements = { default: of, lock, write, attributes, due };
+  constructor(database: DatabaseSync, table: number) {
+    const from = `FROM ${tableName(table)} WHERE`;
+    const header = "checksum, length(value) AS length";
+    this.#table = table;
+    this.#value = database.prepare(`SELECT checksum, value ${from} key = ?`);
+    this.#length = database.prepare(`SELECT ${header} ${from} key = ?`);
+    this.#neighbors = database.prepare(`
+      SELECT * FROM (SELECT key, ${header} ${from} key >= ? ORDER BY key LIMIT 1) UNION ALL
+      SELECT * FROM (SELECT key, ${header} ${from} key < ? ORDER BY key DESC LIMIT 1)
+    `);
+    this.#page = database.prepare(`
+      SELECT key, ${header}, iif(length(value) <= ${MAX_PREFETCH_BYTES}, value, NULL) AS value
+      ${from} key >= ? ORDER BY key LIMIT ?
+    `);
   }
 
-  /** The value of `key`; null if there is none. */
-  get(cf: StoredFamily, key: Bytes): Bytes | null {
-    const value = this.#statements[cf].value.get(blob(key))?.["value"] ?? null; // Node 22.5 gives a row of nulls for none.
-    return value === null ? null : bytesOf(value);
+  get(key: Bytes): Bytes | null {
+    // For a missing row, Node 22.5 returns a row of nulls.
+    const { value = null, checksum } = this.#value.get(blob(key)) ?? {};
+    return value === null ? this.#verifyAbsent(key) : verifiedValue(this.#table, key, value, checksum);
   }
 
-  /** The length of the value of `key`, which SQLite knows without reading it; null if there is none. */
-  lengthOf(cf: StoredFamily, key: Bytes): number | null {
-    const length = this.#statements[cf].length.get(blob(key))?.["length"] ?? null;
-    return length === null ? null : Number(length);
+  /** Returns the value's length without reading the value. */
+  lengthOf(key: Bytes): number | null {
+    const { length = null, checksum } = this.#length.get(blob(key)) ?? {};
+    if (length === null) return this.#verifyAbsent(key);
+    verifiedKey(this.#table, key, length, checksum);
+    return Number(length);
   }
 
-  /** The pairs from `start` on, of which about `expected` are needed. They are read page by page. */
-  *from(cf: StoredFamily, start: Bytes, expected: number = LARGEST_PAGE): Generator<Pair, void> {
-    const { size, page } = this.#statements[cf];
-    const limit = Math.min(expected, LARGEST_PAGE);
-    let next = blob(start);
-    for (;;) {
-      const bytes = Number(size.get(next, limit)?.["bytes"] ?? 0);
-      let count = 0;
-      for (const row of bytes <= PAGE_BYTES ? page.all(next, limit) : oneByOne(page, next, limit)) {
-        const pair = { key: bytesOf(row["key"]), value: bytesOf(row["value"]) };
-        yield pair;
-        next = pair.key;
-        count++;
+  /** Iterates in key order from `start`. `expected` is the number of rows to fetch with the first query. */
+  *from(start: Bytes, expected: number = MAX_PAGE_ROWS): Generator<Pair, void> {
+    const table = this.#table;
+    let last: Bytes | null = null;
+    for (let limit = Math.min(expected, MAX_PAGE_ROWS);; limit = Math.min(2 * limit, MAX_PAGE_ROWS)) {
+      const next: Bytes = last === null ? blob(start) : successor(last);
+      this.#verifiedNeighbors(next);
+      const rows = this.#page.all(next, limit);
+      for (const row of rows) {
+        const key = verifiedKey(table, row.key, row.length, row.checksum);
+        if (last !== null && compareBytes(last, key) >= 0) throw corruptTable(table, "keys are out of order");
+        yield { key, value: verifiedValue(table, key, row.value ?? this.#value.get(blob(key))?.value, row.checksum) };
+        last = key;
       }
-      if (count < limit) return;
-      next = successor(next);
+      if (rows.length < limit) return;
     }
   }
-}
 
-type Row = Record<string, SQLOutputValue>;
+  #verifyAbsent(key: Bytes): null {
+    if (this.#verifiedNeighbors(key).some((other) => equalBytes(other, key))) throw corruptTable(this.#table);
+    return null;
+  }
 
-interface Statements {
-  readonly value: StatementSync;
-  readonly length: StatementSync;
-  readonly size: StatementSync;
-  readonly page: StatementSync;
-}
-
-function prepare(database: DatabaseSync, table: string): Statements {
-  const rest = `FROM ${table} WHERE key >= ? ORDER BY key LIMIT ?`;
-  return {
-    value: database.prepare(`SELECT value FROM ${table} WHERE key = ?`),
-    length: database.prepare(`SELECT length(value) AS length FROM ${table} WHERE key = ?`),
-    size: database.prepare(`SELECT sum(bytes) AS bytes FROM (SELECT length(key) + length(value) AS bytes ${rest})`),
-    page: database.prepare(`SELECT key, value ${rest}`),
-  };
-}
-
-/** Rows of which only one is in memory. */
-function oneByOne(page: StatementSync, start: Bytes, limit: number): Iterable<Row> {
-  return page.iterate === undefined ? askedOneByOne(page, start, limit) : page.iterate(start, limit);
-}
-
-/** The same for Node before 22.13, which has no `iterate`. */
-function* askedOneByOne(page: StatementSync, start: Bytes, limit: number): Generator<Row, void> {
-  let next = start;
-  for (let count = 0; count < limit; count++) {
-    const [row] = page.all(next, 1);
-    if (row === undefined) return;
-    yield row;
-    next = successor(bytesOf(row["key"]));
+  /** A corrupt key can make a B-tree search miss a row. The search then ends right next to the corrupt key. */
+  #verifiedNeighbors(key: Bytes): readonly Bytes[] {
+    return this.#neighbors.all(blob(key), blob(key)).map((row) =>
+      verifiedKey(this.#table, row.key, row.length, row.checksum)
+    );
   }
 }
 
-/** The first key behind `key`. */
+/** The smallest key that is greater than `key`. */
 export function successor(key: Bytes): Bytes {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;
-}
-
-function bytesOf(value: SQLOutputValue): Bytes {
-  if (value instanceof Uint8Array) return value;
-  throw new StoreFailure("Cannot read the database: a key or a value is no blob.");
 }

@@ -1,66 +1,43 @@
 /**
- * The main thread's own connection to the database, which only reads.
+ * The main thread's read-only connection.
  *
  * @module
  */
 import type { DatabaseSync } from "node:sqlite";
-import type { Bytes } from "../../../../core/entry.ts";
-import type { Pair, StoredFamily } from "../pair.ts";
 import { PairReader } from "./pair_reader.ts";
 import { connect } from "./schema.ts";
 
-const CACHE_KIB = 16 << 10;
-
 /**
- * Reads in a transaction that stays open, since beginning one costs more than reading a value. So it sees the database as it was when
- * it was first read since the last `refresh`.
+ * Keeps a read transaction open, because starting one costs more than reading a value. Call `refresh` to see later
+ * commits.
  */
 export class ReadingConnection {
   readonly #database: DatabaseSync;
-  readonly #pairs: PairReader;
-  #reading = false;
+  readonly #readers: PairReader[] = [];
+  #inTransaction = false;
   #isClosed = false;
 
-  /** Opens the database at `path`. */
-  constructor(path: string) {
-    this.#database = connect(path, CACHE_KIB, (database) => database.exec("PRAGMA query_only = ON"));
-    this.#pairs = new PairReader(this.#database);
+  constructor(path: string, cacheBytes: number) {
+    this.#database = connect(path, cacheBytes >> 10, (database) => database.exec("PRAGMA query_only = ON"));
   }
 
-  /** The value of `key`; null if there is none. */
-  get(cf: StoredFamily, key: Bytes): Bytes | null {
-    if (!this.#reading) this.#begin();
-    return this.#pairs.get(cf, key);
+  /** Returns the reader for a family, starting a transaction if none is open. */
+  table(family: number): PairReader {
+    if (!this.#inTransaction) this.#database.exec("BEGIN");
+    this.#inTransaction = true;
+    return this.#readers[family] ??= new PairReader(this.#database, family);
   }
 
-  /** The length of the value of `key`; null if there is none. */
-  lengthOf(cf: StoredFamily, key: Bytes): number | null {
-    if (!this.#reading) this.#begin();
-    return this.#pairs.lengthOf(cf, key);
-  }
-
-  /** The pairs from `start` on, of which about `expected` are needed, for a walk without a pause. */
-  from(cf: StoredFamily, start: Bytes, expected: number): Iterable<Pair> {
-    if (!this.#reading) this.#begin();
-    return this.#pairs.from(cf, start, expected);
-  }
-
-  /** Sees what is committed now, and lets the log beside the database begin again. */
+  /** Ends the read transaction, which also allows SQLite to reset its WAL. */
   refresh(): void {
-    if (this.#reading) this.#database.exec("COMMIT");
-    this.#reading = false;
+    if (this.#inTransaction) this.#database.exec("ROLLBACK");
+    this.#inTransaction = false;
   }
 
-  /** Closes it, unless it is closed. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.refresh();
+    this.#inTransaction = false;
     this.#database.close();
-  }
-
-  #begin(): void {
-    this.#database.exec("BEGIN");
-    this.#reading = true;
   }
 }

@@ -1,103 +1,131 @@
 /**
- * The tables of a SQLite store: one for each family, one for the system records, and one for facts about all of
- * them: version of the format, applied index, numbers of keys.
+ * The schema of a SQLite store: one table per family, one for system records, and `facts`, which holds the format
+ * version, the applied index and the row counts. Version 2 added checksums and incremental vacuum.
  *
  * @module
  */
 import { DatabaseSync } from "node:sqlite";
-import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
+import { NO_BYTES } from "../../../../core/entry.ts";
+import { StateCorruption, type SystemRecord } from "../../../runtime/node/state_machine.ts";
+import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
+import { checksum } from "../../../runtime/wire/checksum.ts";
 import { STORED_FAMILIES } from "../pair.ts";
 import { StoreFailure } from "../store.ts";
-import { blob } from "./blob.ts";
 import { createFile } from "./database_files.ts";
-import { tableOf } from "./pair_reader.ts";
-import type { TableWriter } from "./table_writer.ts";
-import { SQLITE_FULL_FSYNC } from "../../../runtime/platform/fsync.ts";
+import { PairReader } from "./pair_reader.ts";
+import { corruptTable, RECORDS, tableName } from "./row_checksum.ts";
+import { TableWriter } from "./table_writer.ts";
 
-/** The version of the tables: a larger major version is refused. */
-const MAJOR = 1;
-const MINOR = 1;
+const MAJOR = 2;
+const VERSION = `${MAJOR}.0`;
 
-/** Milliseconds that a connection waits for another one, where SQLite locks at all. */
-const LOCK_TIMEOUT_MS = 5000;
+/** How long a connection waits for another connection's lock. */
+export const BUSY_TIMEOUT_MS = 5000;
 
-/**
- * The size of a page. A pair of more than a quarter of it takes pages of its own; a larger page would cost more where
- * single pairs of a large database change.
- */
+/** The page size in bytes. Rows above a quarter of it overflow, but larger pages would make random writes costlier. */
 export const PAGE = 8192;
 
-/**
- * Opens a connection to `path`, and closes it again if it cannot be used, or `setUp` throws. What SQLite puts beside a database
- * has the same permissions as that.
- */
+// REAL makes a corrupt checksum read as a wrong number, where a large INTEGER would throw. The column precedes the
+// value, so that reading it does not touch the value's overflow pages.
+const COLUMNS = "(key BLOB PRIMARY KEY, checksum REAL NOT NULL, value BLOB NOT NULL) WITHOUT ROWID";
+
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** The contents of the `facts` table. */
+export interface Facts {
+  /** False for format version 1. */
+  readonly hasChecksums: boolean;
+  readonly applied: number;
+  /** Rows per family, in the order of `STORED_FAMILIES`. */
+  readonly counts: readonly number[];
+  readonly recordCount: number;
+}
+
+/** Opens a connection, and closes it again if `setUp` throws. */
 export function connect(path: string, cacheKiB: number, setUp: (database: DatabaseSync) => void): DatabaseSync {
-  createFile(path);
+  createFile(path); // The WAL inherits this file's owner-only permissions.
   const database = new DatabaseSync(path);
   try {
-    // Node before 22.16 does not know the option `timeout`.
-    database.exec(
-      `PRAGMA busy_timeout = ${LOCK_TIMEOUT_MS}; PRAGMA page_size = ${PAGE}; PRAGMA cache_size = -${cacheKiB}`,
-    );
-    database.exec(SQLITE_FULL_FSYNC);
+    // Node before 22.16 has no `timeout` option.
+    database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA page_size = ${PAGE}`);
+    database.exec(`PRAGMA cache_size = -${cacheKiB}; ${SQLITE_FULL_FSYNC}`);
     setUp(database);
     return database;
   } catch (error) {
-    database.close(); // A worker that ends closes it much later.
+    database.close(); // Terminating the worker would close it only much later.
     throw error;
   }
 }
 
-const PAIRS = "(key BLOB PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID";
-
-/** Makes the tables in an empty database. */
+/** Initializes an empty database. It must not be in WAL mode yet, or `auto_vacuum` is ignored. */
 export function createTables(database: DatabaseSync): void {
-  database.exec(`
-    BEGIN IMMEDIATE;
-    ${STORED_FAMILIES.map((cf) => `CREATE TABLE ${tableOf(cf)} ${PAIRS};`).join("\n")}
-    CREATE TABLE records (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;
-    CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID;
-    INSERT INTO facts VALUES ('version', '${MAJOR}.${MINOR}'), ('applied', 0);
-    COMMIT;
-  `);
-}
-
-/** Brings a database of an earlier version to this one. Version 1.0 had no `attributes` and no `due`. */
-export function migrate(database: DatabaseSync, version: string): void {
-  if (version !== "1.0") return;
-  database.exec(`
-    BEGIN IMMEDIATE;
-    CREATE TABLE ${tableOf("attributes")} ${PAIRS};
-    CREATE TABLE ${tableOf("due")} ${PAIRS};
-    UPDATE facts SET value = '${MAJOR}.${MINOR}' WHERE name = 'version';
-    COMMIT;
-  `);
-}
-
-/** Writes the facts about all tables, in the open transaction. */
-export function writeFacts(database: DatabaseSync, applied: number, tables: readonly TableWriter[]): void {
-  const statement = database.prepare("INSERT OR REPLACE INTO facts VALUES (?, ?)");
-  statement.run("applied", applied);
-  STORED_FAMILIES.forEach((cf, i) => statement.run(`count ${cf}`, tables[i].count));
-}
-
-/** Writes system records, in the open transaction. */
-export function writeRecords(database: DatabaseSync, records: readonly SystemRecord[]): void {
-  if (records.length === 0) return;
-  const replace = database.prepare("INSERT OR REPLACE INTO records VALUES (?, ?)");
-  const remove = database.prepare("DELETE FROM records WHERE key = ?");
-  for (const { key, value } of records) {
-    if (value === null) remove.run(key);
-    else replace.run(key, blob(value));
+  database.exec("PRAGMA auto_vacuum = INCREMENTAL; BEGIN IMMEDIATE");
+  for (const table of [...STORED_FAMILIES.keys(), RECORDS]) {
+    database.exec(`CREATE TABLE ${tableName(table)} ${COLUMNS}`);
   }
+  database.exec("CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID");
+  database.exec(`INSERT INTO facts VALUES ('version', '${VERSION}')`);
+  writeFacts(database, 0, 0, STORED_FAMILIES.map(() => 0));
+  database.exec("COMMIT");
 }
 
-/** Refuses a database that a later version of this program has made. */
-export function checkVersion(path: string, version: string): void {
-  if (!/^\d+\.\d+$/.test(version)) throw new StoreFailure(`Cannot open ${path}: it does not say its version.`);
+/** Reads and verifies the `facts` table. Throws if the format is newer than this release. */
+export function readFacts(database: DatabaseSync): Facts {
+  const facts = new Map(database.prepare("SELECT * FROM facts").all().map(({ name, value }) => [name, value]));
+  const version = String(facts.get("version"));
+  if (!/^\d+\.\d+$/.test(version)) throw new StateCorruption("The database is corrupt: it has no format version.");
   if (Number.parseInt(version) > MAJOR) {
-    throw new StoreFailure(
-      `Cannot open ${path}: it has version ${version}, and this program knows versions up to ${MAJOR}.${MINOR}.`,
-    );
+    throw new StoreFailure(`The database has format version ${version}, but this release supports up to ${VERSION}.`);
+  }
+  const numbers = NUMERIC_FACTS.map((name) => Number(facts.get(name) ?? 0));
+  const hasChecksums = Number.parseInt(version) !== 1 || facts.has("checksum");
+  if (hasChecksums && facts.get("checksum") !== checksum(ENCODER.encode(numbers.join()))) {
+    throw new StateCorruption("The database is corrupt: its applied index or row counts fail their checksum.");
+  }
+  const [applied, recordCount, ...counts] = numbers;
+  return { hasChecksums, applied, recordCount, counts };
+}
+
+const NUMERIC_FACTS = ["applied", "count records", ...STORED_FAMILIES.map((cf) => `count ${cf}`)];
+
+function writeFacts(database: DatabaseSync, applied: number, recordCount: number, counts: readonly number[]): void {
+  const statement = database.prepare("INSERT OR REPLACE INTO facts VALUES (?, ?)");
+  const numbers = [applied, recordCount, ...counts];
+  NUMERIC_FACTS.forEach((name, i) => statement.run(name, numbers[i]));
+  statement.run("checksum", checksum(ENCODER.encode(numbers.join())));
+}
+
+/** Reads and verifies all system records. */
+export function readRecords(database: DatabaseSync): readonly SystemRecord[] {
+  const { hasChecksums, recordCount } = readFacts(database);
+  if (!hasChecksums) {
+    const rows = database.prepare("SELECT key, value FROM records ORDER BY key").all();
+    return rows.map(({ key, value }) => ({ key: String(key), value: value instanceof Uint8Array ? value : null }));
+  }
+  const rows = [...new PairReader(database, RECORDS).from(NO_BYTES)];
+  if (rows.length !== recordCount) throw corruptTable(RECORDS, `expected ${recordCount} rows but found ${rows.length}`);
+  return rows.map(({ key, value }) => ({ key: DECODER.decode(key), value }));
+}
+
+/** The writers for all tables of a database. */
+export class Tables {
+  readonly families: readonly TableWriter[];
+  readonly #records: TableWriter;
+  readonly #database: DatabaseSync;
+
+  constructor(database: DatabaseSync) {
+    const { counts, recordCount } = readFacts(database);
+    this.families = counts.map((count, family) => new TableWriter(database, family, count));
+    this.#records = new TableWriter(database, RECORDS, recordCount);
+    this.#database = database;
+  }
+
+  /** Writes buffered rows, the changed system records and the facts, and commits the open transaction. */
+  commit(applied: number, records: readonly SystemRecord[]): void {
+    for (const { key, value } of records) this.#records.set(ENCODER.encode(key), value);
+    for (const table of [...this.families, this.#records]) table.flush();
+    writeFacts(this.#database, applied, this.#records.count, this.families.map(({ count }) => count));
+    this.#database.exec("COMMIT");
   }
 }

@@ -17,7 +17,7 @@ export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
   constructor(worker: WorkerClient, snapshot: number, pinned: Promise<unknown>) {
     this.#worker = worker;
     this.#snapshot = snapshot;
-    this.#prefetched = pinned.then(() => worker.chunk(snapshot));
+    this.#prefetched = pinned.then(() => worker.call({ type: "NextChunk", snapshot }));
     this.#prefetched.catch(() => {}); // `next` reports the failure.
   }
 
@@ -29,7 +29,7 @@ export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
     if (this.#ended) return { done: true, value: undefined };
     const chunk = await this.#prefetched;
     if (chunk === null) return await this.return();
-    this.#prefetched = this.#worker.chunk(this.#snapshot);
+    this.#prefetched = this.#worker.call({ type: "NextChunk", snapshot: this.#snapshot });
     this.#prefetched.catch(() => {});
     return { done: false, value: chunk };
   }
@@ -40,7 +40,7 @@ export class SnapshotChunks implements AsyncIterableIterator<Bytes> {
     this.#ended = true;
     if (!wasEnded) {
       await this.#prefetched;
-      await this.#worker.do({ type: "Unpin", snapshot: this.#snapshot });
+      await this.#worker.call({ type: "Unpin", snapshot: this.#snapshot });
     }
     return { done: true, value: undefined };
   }

@@ -4,9 +4,17 @@
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
-import { concatBytes } from "../../../runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../../runtime/bytes.ts";
 import { STORED_FAMILIES } from "../pair.ts";
-import { RECORD_HEADER, REMOVED, SUPERSEDED } from "./memtable.ts";
+
+/** The family byte of a record that a later record replaces. */
+export const SUPERSEDED = 255;
+
+/** The value length that marks a tombstone. */
+export const REMOVED = 0xffff_ffff;
+
+/** The size of a record's header in bytes. */
+export const RECORD_HEADER = 13;
 
 /** Receives views of a record's key and value. `value` is null for a tombstone. */
 export type RecordCallback = (family: number, key: Bytes, value: Bytes | null) => void;
@@ -17,6 +25,21 @@ export function forEachSorted(blocks: readonly Bytes[], visit: RecordCallback): 
   for (let family = 0; family < STORED_FAMILIES.length; family++) {
     for (const at of records.sorted(family)) visit(family, records.key(at), records.value(at));
   }
+}
+
+/** Sorts the keys that `family` has in `blocks`. Returns a function that iterates over them from a start key. */
+export function sortedKeys(blocks: readonly Bytes[], family: number): (start: Bytes) => Iterator<Bytes, void> {
+  const records = new Records(concatBytes(blocks));
+  const sorted = records.sorted(family);
+  return function* (start) {
+    let low = 0;
+    for (let high = sorted.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if (compareBytes(records.key(sorted[middle]), start) < 0) low = middle + 1;
+      else high = middle;
+    }
+    while (low < sorted.length) yield records.key(sorted[low++]);
+  };
 }
 
 /** The limit for numeric sorting: of a double's 53 bits, 32 hold the key prefix and 21 the record number. */

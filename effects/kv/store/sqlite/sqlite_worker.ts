@@ -1,107 +1,160 @@
 /**
- * The worker thread of a SQLite store. Everything that takes long or waits for the disk happens here.
+ * The worker thread of a SQLite store. It runs everything that is slow or waits for the disk.
+ *
+ * An application that is bundled should also bundle this module to `sqlite_worker.js` in the same directory.
  *
  * @module
  */
 import type { DatabaseSync } from "node:sqlite";
 import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
-import { databasePath, newestDatabase, removeOthers } from "./database_files.ts";
+import { type Restored, StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
+import { databasePath, hasQuarantined, newestDatabase, quarantine, removeOthers } from "./database_files.ts";
 import { lockFolder } from "./folder_lock.ts";
 import { PinnedSnapshot } from "./pinned_snapshot.ts";
+import { storeError } from "./row_checksum.ts";
 import { SnapshotLoader } from "./snapshot_loader.ts";
-import type { Opened, WorkerFailed, WorkerReply, WorkerRequest } from "./worker_messages.ts";
+import type { Open, Opened, ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts";
 import { WritingConnection } from "./writing_connection.ts";
-import { fsyncDirectory } from "../../../runtime/platform/fsync.ts";
 
-/** Serves requests, one after the other. */
 class DatabaseWorker {
   #folder = "";
+  #cacheBytes = 0;
   #lock: DatabaseSync | null = null;
   #number = 1;
   #database: WritingConnection | null = null;
-  #blocks: Bytes[] = [];
+  #staged: Bytes[] = [];
   #loader: SnapshotLoader | null = null;
   readonly #snapshots = new Map<number, PinnedSnapshot>();
 
-  /** Does what is asked for. */
-  serve(request: WorkerRequest): WorkerReply {
+  serve(request: WorkerRequest): ResultOf<WorkerRequest["type"]> {
     switch (request.type) {
       case "Open":
-        return this.#openFolder(request.folder);
-      case "Changes":
-        this.#blocks.push(request.block);
-        return this.#done();
+        return this.#openFolder(request);
+      case "Stage":
+        return void this.#staged.push(request.block);
       case "Commit":
-        this.#opened().commit(this.#blocks.splice(0), request);
-        return this.#done();
+        this.#writer.commit(this.#staged.splice(0), request);
+        return this.#writer.status;
+      case "Count":
+        return this.#writer.countWith(this.#staged.splice(0), request.family, request.isCleared);
       case "Checkpoint":
-        this.#opened().sync(request.complete);
-        return this.#done();
+        this.#writer.sync(request.complete);
+        return this.#writer.status;
+      case "Vacuum":
+        // While a snapshot blocks checkpoints, vacuuming would only grow the WAL.
+        if (this.#snapshots.size === 0) this.#writer.vacuum();
+        return this.#snapshots.size === 0;
+      case "TruncateWal":
+        return this.#writer.truncateWal();
       case "FindLengths":
-        return { type: "FoundLengths", lengths: this.#opened().lengths(request.family, request.keys) };
+        return request.keys.map((key) => this.#writer.lengthOf(request.family, key));
       case "Pin":
-        this.#snapshots.set(request.snapshot, new PinnedSnapshot(this.#path));
-        return this.#done();
-      case "ReadOn":
-        return { type: "Chunk", chunk: this.#snapshots.get(request.snapshot)?.next() ?? null };
+        return void this.#snapshots.set(request.snapshot, new PinnedSnapshot(this.#path));
+      case "NextChunk":
+        return this.#nextChunk(request.snapshot);
       case "Unpin":
-        this.#snapshots.get(request.snapshot)?.close();
-        this.#snapshots.delete(request.snapshot);
-        return this.#done();
+        return this.#unpin(request.snapshot);
       case "Load":
-        this.#loader ??= new SnapshotLoader(this.#folder, this.#number + 1);
-        this.#loader.load(request.chunk);
-        free(request.chunk); // Otherwise a gigabyte of chunks could arrive before the garbage collector runs.
-        return this.#done();
+        return this.#activeLoader().load(request.chunk);
       case "EndLoad":
-        this.#loader ??= new SnapshotLoader(this.#folder, this.#number + 1);
-        this.#loader.complete(request.at);
-        this.#loader = null;
-        this.#opened().close();
-        return this.#open(this.#number + 1);
+        return this.#endLoad(request.at);
       case "AbandonLoad":
-        this.#loader?.abandon();
-        this.#loader = null;
-        return this.#done();
+        return this.#abandonLoad();
       case "Close":
-        this.#close();
-        return this.#done();
+        return this.#close();
     }
   }
 
-  #openFolder(folder: string): Opened {
-    this.#folder = folder;
-    this.#lock = lockFolder(folder);
+  #openFolder(request: Open): Opened {
+    this.#folder = request.folder;
+    this.#cacheBytes = request.cacheBytes;
+    this.#lock = lockFolder(request.folder);
     try {
-      return this.#open(newestDatabase(folder));
+      const opened = this.#open(newestDatabase(request.folder));
+      return this.#writer.hasChecksums ? opened : this.#convert(opened);
     } catch (error) {
-      this.#lock.close(); // A worker that ends does it much later.
-      throw error;
+      if (!request.quarantine || !(storeError(error) instanceof StateCorruption)) {
+        this.#close(); // Terminating the worker would release the lock only much later.
+        throw error;
+      }
+      this.#abandonLoad();
+      this.#closeDatabase();
+      quarantine(this.#folder, this.#number);
+      return this.#open(this.#number + 1);
     }
   }
 
   #open(number: number): Opened {
     this.#number = number;
-    this.#database = new WritingConnection(this.#path);
-    fsyncDirectory(this.#folder); // SQLite does not sync the folder that a new database is in.
+    this.#database = new WritingConnection(this.#path, this.#cacheBytes);
+    const [records, status] = [this.#database.records(), this.#database.status];
+    fsyncDirectory(this.#folder); // SQLite does not sync the directory of a new database.
     removeOthers(this.#folder, number);
-    return { type: "Opened", path: this.#path, records: this.#database.records(), status: this.#database.status };
+    return { path: this.#path, records, status, wasCorrupt: status.applied === 0 && hasQuarantined(this.#folder) };
+  }
+
+  /** Converts a version 1 database by copying it, because SQLite cannot enable incremental vacuum in place. */
+  #convert({ records, status }: Opened): Opened {
+    const source = new PinnedSnapshot(this.#path);
+    try {
+      for (let chunk = source.next(); chunk !== null; chunk = source.next()) this.#activeLoader().load(chunk);
+    } finally {
+      source.close();
+    }
+    return this.#endLoad({ index: status.applied, records });
+  }
+
+  #nextChunk(snapshot: number): Uint8Array<ArrayBuffer> | null {
+    try {
+      return this.#snapshots.get(snapshot)?.next() ?? null;
+    } catch (error) {
+      this.#unpin(snapshot);
+      throw error;
+    }
+  }
+
+  #unpin(snapshot: number): void {
+    this.#snapshots.get(snapshot)?.close();
+    this.#snapshots.delete(snapshot);
+  }
+
+  #activeLoader(): SnapshotLoader {
+    return this.#loader ??= new SnapshotLoader(this.#folder, this.#number + 1);
+  }
+
+  #endLoad(at: Restored): Opened {
+    this.#activeLoader().complete(at);
+    this.#loader = null;
+    this.#closeDatabase();
+    try {
+      if (at.isRepair) quarantine(this.#folder, this.#number);
+    } catch {
+      // Windows cannot rename a file that a snapshot is still reading. The repair itself is complete.
+    }
+    return this.#open(this.#number + 1);
+  }
+
+  #abandonLoad(): void {
+    this.#loader?.abandon();
+    this.#loader = null;
+  }
+
+  #closeDatabase(): void {
+    this.#database?.close();
+    this.#database = null;
   }
 
   #close(): void {
-    for (const snapshot of this.#snapshots.values()) snapshot.close();
-    this.#loader?.abandon();
-    this.#database?.close();
-    this.#database = null;
+    for (const snapshot of this.#snapshots.keys()) this.#unpin(snapshot);
+    this.#abandonLoad();
+    this.#closeDatabase();
     this.#lock?.close();
+    this.#lock = null;
   }
 
-  #done(): WorkerReply {
-    return { type: "Done", status: this.#database?.status ?? null };
-  }
-
-  #opened(): WritingConnection {
+  get #writer(): WritingConnection {
     if (this.#database === null) throw new Error("no database is open");
     return this.#database;
   }
@@ -120,26 +173,21 @@ export const MODULE_URL: string = import.meta.url;
  */
 export function serveAt(port: MessagePort): () => void {
   const server = new DatabaseWorker();
-  let failed: WorkerFailed | null = null;
+  let failed: WorkerReply | null = null;
   port.onmessage = ({ data }: MessageEvent<WorkerRequest>) => {
     const reply = failed ?? attempt(server, data);
     if (reply.type === "Failed") failed = reply;
-    const isChunk = reply.type === "Chunk" && reply.chunk !== null;
-    port.postMessage(reply, isChunk ? [reply.chunk.buffer] : []);
+    port.postMessage(reply, reply.type === "Done" && reply.result instanceof Uint8Array ? [reply.result.buffer] : []);
   };
   return () => void attempt(server, { type: "Close" });
 }
 
-/** Gives the memory of `chunk` back at once. */
-function free({ buffer }: Bytes): void {
-  if (buffer instanceof ArrayBuffer) buffer.transfer(0);
-}
-
 function attempt(server: DatabaseWorker, request: WorkerRequest): WorkerReply {
   try {
-    return server.serve(request);
-  } catch (error) {
-    return { type: "Failed", message: error instanceof Error ? error.message : String(error) };
+    return { type: "Done", result: server.serve(request) };
+  } catch (thrown) {
+    const error = storeError(thrown);
+    return { type: error instanceof StateCorruption ? "Corrupt" : "Failed", message: error.message };
   }
 }
 

@@ -1,60 +1,60 @@
 /**
- * Writes pairs into the table of a column family, many rows at a time: a call costs more than a row.
+ * Writes rows with multi-row statements, because a call into SQLite costs more than a row.
  *
  * @module
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import { blob } from "./blob.ts";
+import { rowChecksum, tableName } from "./row_checksum.ts";
 
-/** So many rows are written by one statement; what is left over, by smaller ones. */
+/** The row counts for which statements are prepared. */
 const ROWS = [256, 16, 1] as const;
-const [MOST] = ROWS;
+const COLUMNS = 3;
 
-/** Collects rows for a table and keeps the number of its keys. `flush` writes the rest. */
+type StatementKind = "insert" | "upsert" | "remove";
+
+/** Buffers writes to one table and tracks its row count. */
 export class TableWriter {
-  /** The number of keys. */
+  /** The number of rows as of the last `flush`. */
   count: number;
   readonly #database: DatabaseSync;
-  readonly #table: string;
+  readonly #table: number;
   readonly #statements = new Map<string, StatementSync>();
-  /** Keys and values in turn. */
-  #puts: Bytes[] = [];
+  /** Key, checksum and value of each buffered row. */
+  #puts: (Bytes | number)[] = [];
   #removals: Bytes[] = [];
 
-  /** Writes into `table`, which has `count` keys. */
-  constructor(database: DatabaseSync, table: string, count: number) {
+  constructor(database: DatabaseSync, table: number, count: number) {
     this.#database = database;
     this.#table = table;
     this.count = count;
   }
 
-  /** Sets the value of `key`. A key is given at most once before the next `flush`. */
-  put(key: Bytes, value: Bytes): void {
-    if (this.#puts.push(blob(key), blob(value)) >= 2 * MOST) this.#flushPuts();
+  /** Writes a row, or deletes it if `value` is null. Each key may be set only once between flushes. */
+  set(key: Bytes, value: Bytes | null): void {
+    if (value === null) {
+      if (this.#removals.push(blob(key)) >= ROWS[0]) this.#flushRemovals();
+    } else if (this.#puts.push(blob(key), rowChecksum(this.#table, key, value), blob(value)) >= COLUMNS * ROWS[0]) {
+      this.#flushPuts();
+    }
   }
 
-  /** Removes `key`. */
-  remove(key: Bytes): void {
-    if (this.#removals.push(blob(key)) >= MOST) this.#flushRemovals();
-  }
-
-  /** Removes every key. SQLite gives the pages of the table back without a look at the rows. */
+  /** Deletes all rows. SQLite frees the table's pages without decoding them. */
   clear(): void {
-    this.#database.exec(`DELETE FROM ${this.#table}`);
+    this.#database.exec(`DELETE FROM ${tableName(this.#table)}`);
     this.count = 0;
   }
 
-  /** Writes what is left. */
   flush(): void {
     this.#flushPuts();
     this.#flushRemovals();
   }
 
   #flushPuts(): void {
-    for (const [rows, at] of parts(this.#puts.length / 2)) {
-      const values = this.#puts.slice(2 * at, 2 * (at + rows));
-      // This way the number of new keys comes out of it, and where all of them are new, nothing is written twice.
+    for (const [rows, at] of statementRanges(this.#puts.length / COLUMNS)) {
+      const values = this.#puts.slice(COLUMNS * at, COLUMNS * (at + rows));
+      // Inserting first yields the number of new keys, and is the only pass if all keys are new.
       const added = Number(this.#statement("insert", rows).run(...values).changes);
       if (added < rows) this.#statement("upsert", rows).run(...values);
       this.count += added;
@@ -63,43 +63,38 @@ export class TableWriter {
   }
 
   #flushRemovals(): void {
-    for (const [rows, at] of parts(this.#removals.length)) {
-      const keys = this.#removals.slice(at, at + rows);
-      this.count -= Number(this.#statement("remove", rows).run(...keys).changes);
+    for (const [rows, at] of statementRanges(this.#removals.length)) {
+      this.count -= Number(this.#statement("remove", rows).run(...this.#removals.slice(at, at + rows)).changes);
     }
     this.#removals = [];
   }
 
-  #statement(kind: "insert" | "upsert" | "remove", rows: number): StatementSync {
+  #statement(kind: StatementKind, rows: number): StatementSync {
     const name = `${kind} ${rows}`;
     let statement = this.#statements.get(name);
     if (statement === undefined) this.#statements.set(name, statement = this.#database.prepare(this.#sql(kind, rows)));
     return statement;
   }
 
-  #sql(kind: "insert" | "upsert" | "remove", rows: number): string {
-    const table = this.#table;
+  #sql(kind: StatementKind, rows: number): string {
+    const table = tableName(this.#table);
+    const repeat = (item: string): string => Array(rows).fill(item).join(", ");
     switch (kind) {
       case "insert":
-        return `INSERT OR IGNORE INTO ${table} VALUES ${list("(?, ?)", rows)}`;
+        return `INSERT OR IGNORE INTO ${table} VALUES ${repeat("(?, ?, ?)")}`;
       case "upsert":
-        return `INSERT INTO ${table} VALUES ${
-          list("(?, ?)", rows)
-        } ON CONFLICT (key) DO UPDATE SET value = excluded.value`;
+        return `INSERT INTO ${table} VALUES ${repeat("(?, ?, ?)")}
+          ON CONFLICT (key) DO UPDATE SET checksum = excluded.checksum, value = excluded.value`;
       case "remove":
-        return `DELETE FROM ${table} WHERE key IN (${list("?", rows)})`;
+        return `DELETE FROM ${table} WHERE key IN (${repeat("?")})`;
     }
   }
 }
 
-/** Splits `count` rows into parts for which there are statements: how many, and from where on. */
-function* parts(count: number): Generator<readonly [number, number]> {
+/** Splits `count` rows into ranges that match the prepared statements. */
+function* statementRanges(count: number): Generator<readonly [rows: number, offset: number]> {
   let at = 0;
   for (const rows of ROWS) {
     for (; count - at >= rows; at += rows) yield [rows, at];
   }
-}
-
-function list(item: string, count: number): string {
-  return Array(count).fill(item).join(", ");
 }

@@ -6,23 +6,25 @@
 import { StoreFailure } from "../store.ts";
 import type { Memtable } from "./memtable.ts";
 import type { Memtables } from "./memtables.ts";
+import { StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { storeError } from "./row_checksum.ts";
 
 /** Work that runs after a particular memtable has been flushed. */
 interface Job {
   readonly run: () => Promise<void>;
-  readonly reject: (failure: StoreFailure) => void;
+  readonly reject: (failure: Error) => void;
 }
 
 /** A frozen memtable and the jobs to run once it is flushed. */
 interface Step {
-  readonly memtable: Memtable;
+  readonly memtable: Memtable | null;
   readonly jobs: readonly Job[];
 }
 
 /** Flushes a memtable when it is full or when a job needs its contents in the database. */
 export class WriteQueue {
   /** Set once the queue has failed. Nothing is flushed after that. */
-  failure: StoreFailure | null = null;
+  failure: Error | null = null;
   readonly #memtables: Memtables;
   readonly #layerBytes: number;
   readonly #write: (memtable: Memtable) => Promise<void>;
@@ -32,6 +34,7 @@ export class WriteQueue {
   /** Commits that are blocked by backpressure. */
   #waiting: Job[] = [];
   #isWriting = false;
+  #drained = Promise.resolve();
 
   /** `layerBytes` is the memtable size that triggers a call to `write`. */
   constructor(memtables: Memtables, layerBytes: number, write: (memtable: Memtable) => Promise<void>) {
@@ -60,6 +63,31 @@ export class WriteQueue {
     return result;
   }
 
+  /** Runs `work` once the frozen memtables are flushed. It leaves the active memtable alone, so a batch may be open. */
+  afterFrozen<A>(work: () => A | Promise<A>): Promise<A> {
+    if (this.failure !== null) return Promise.reject(this.failure);
+    const jobs: Job[] = [];
+    const result = enqueue(jobs, work);
+    this.#steps.push({ memtable: null, jobs });
+    if (!this.#isWriting) this.#drained = this.#drain();
+    return result;
+  }
+
+  /** Flushes the active memtable at the next batch boundary, even if it is not full. */
+  requestFlush(): void {
+    this.#deferred.push({ run: () => Promise.resolve(), reject: () => {} });
+    if (this.#steps.length === 0 && !this.#memtables.isInBatch) this.#freezeIfNeeded();
+  }
+
+  /** Discards all unflushed writes and clears a corruption error, so that the database can be replaced. */
+  async reset(): Promise<void> {
+    this.fail(new StateCorruption("The database is being repaired."));
+    await this.#drained;
+    if (!(this.failure instanceof StateCorruption)) return;
+    this.failure = null;
+    this.#memtables.clear();
+  }
+
   /** Call after each batch. Starts a flush if one is due, and returns a promise if the caller must wait for it. */
   afterBatch(): void | Promise<void> {
     if (this.#steps.length === 0) this.#freezeIfNeeded();
@@ -67,7 +95,7 @@ export class WriteQueue {
   }
 
   /** Rejects all pending jobs and stops flushing. */
-  fail(failure: StoreFailure): void {
+  fail(failure: Error): void {
     this.failure ??= failure;
     const jobs = [...this.#steps.splice(0).flatMap(({ jobs }) => jobs), ...this.#deferred.splice(0)];
     for (const { reject } of [...jobs, ...this.#waiting.splice(0)]) reject(this.failure);
@@ -85,26 +113,26 @@ export class WriteQueue {
     }
     this.#steps.push({ memtable: this.#memtables.freeze(), jobs });
     for (const { run } of this.#waiting.splice(0)) void run();
-    if (!this.#isWriting) void this.#drain();
+    if (!this.#isWriting) this.#drained = this.#drain();
   }
 
   async #drain(): Promise<void> {
     this.#isWriting = true;
     try {
       for (let step = this.#steps[0]; step !== undefined; step = this.#steps[0]) {
-        if (!step.memtable.isEmpty) await this.#write(step.memtable);
+        if (step.memtable?.isEmpty === false) await this.#write(step.memtable);
         for (const { run } of step.jobs) await run();
         this.#steps.shift();
         if (this.#steps.length === 0 && !this.#memtables.isInBatch) this.#freezeIfNeeded();
       }
     } catch (error) {
-      this.fail(error instanceof StoreFailure ? error : new StoreFailure(String(error)));
+      this.fail(storeError(error));
     }
     this.#isWriting = false;
   }
 }
 
-/** Adds `work` to `jobs` and returns its result. A `StoreFailure` also fails the whole queue. */
+/** Adds `work` to `jobs` and returns its result. A store failure or corruption also fails the whole queue. */
 function enqueue<A>(jobs: Job[], work: () => A | Promise<A>): Promise<A> {
   return new Promise((resolve, reject) => {
     jobs.push({
@@ -114,7 +142,7 @@ function enqueue<A>(jobs: Job[], work: () => A | Promise<A>): Promise<A> {
           resolve(await work());
         } catch (error) {
           reject(error);
-          if (error instanceof StoreFailure) throw error;
+          if (error instanceof StoreFailure || error instanceof StateCorruption) throw error;
         }
       },
     });

@@ -1,87 +1,107 @@
 /**
- * The one connection that writes the database of a SQLite store.
+ * The only connection that writes to a store's database.
  *
- * All of its tables change in one transaction. In WAL mode with `synchronous = NORMAL` a transaction is atomic at once, but
- * durable only after a checkpoint.
+ * Each flush is one transaction. In WAL mode with `synchronous = NORMAL`, a transaction is atomic at once but durable
+ * only after a checkpoint.
  *
  * @module
  */
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
-import { STORED_FAMILIES } from "../pair.ts";
-import { PairReader, tableOf } from "./pair_reader.ts";
-import { checkVersion, connect, createTables, migrate, PAGE, writeFacts, writeRecords } from "./schema.ts";
+import { PairReader } from "./pair_reader.ts";
+import { BUSY_TIMEOUT_MS, connect, createTables, PAGE, readFacts, readRecords, Tables } from "./schema.ts";
 import { forEachSorted } from "./sorted_records.ts";
-import { TableWriter } from "./table_writer.ts";
 import type { Commit, DatabaseStatus } from "./worker_messages.ts";
 
-/** When SQLite's log begins again, its file is cut to this size. */
-const KEPT_LOG = 64 << 20;
+/** The size to which the WAL file is truncated when SQLite resets it. */
+const MAX_IDLE_WAL_BYTES = 64 << 20;
 
-/** The one writing connection to a database. */
+/** Pages to release per vacuum step. Flushes run between the steps. */
+const VACUUM_PAGES = 2048;
+
 export class WritingConnection {
+  /** False for a version 1 database, which must be converted before it is written to. */
+  readonly hasChecksums: boolean;
   readonly #database: DatabaseSync;
-  readonly #tables: readonly TableWriter[];
-  /** Made when it is first asked for. */
-  #reader: PairReader | undefined;
+  readonly #tables: Tables;
+  readonly #readers: PairReader[] = [];
   #applied: number;
-  #durable: number;
+  #durable = 0;
 
-  /** Opens the database at `path`, and creates it if there is none. Throws if it is not a database of RaftKV. */
-  constructor(path: string) {
-    this.#database = connect(path, 8 << 10, (database) => prepareToWrite(database, path));
-    this.#applied = Number(this.#fact("applied") ?? 0);
-    this.#tables = STORED_FAMILIES.map((cf) =>
-      new TableWriter(this.#database, tableOf(cf), Number(this.#fact(`count ${cf}`) ?? 0))
-    );
-    this.#durable = 0;
-    this.#checkpoint("TRUNCATE"); // What a killed process has written may not be on the disk yet.
+  /** Opens or creates the database at `path`. Throws if it is not a RaftKV database. */
+  constructor(path: string, cacheBytes: number) {
+    this.#database = connect(path, cacheBytes >> 10, prepareToWrite);
+    ({ applied: this.#applied, hasChecksums: this.hasChecksums } = readFacts(this.#database));
+    this.#tables = new Tables(this.#database);
+    this.#checkpoint("TRUNCATE"); // A killed process may have left commits that are not synced yet.
   }
 
   get status(): DatabaseStatus {
-    const applied = this.#applied;
-    const durable = this.#durable;
-    return { applied, durable, counts: this.#tables.map(({ count }) => count), logBytes: this.#logBytes() };
+    const bytes = (pragma: string, column = pragma): number =>
+      Number(this.#database.prepare(`PRAGMA ${pragma}`).get()?.[column] ?? 0) * PAGE;
+    return {
+      applied: this.#applied,
+      durable: this.#durable,
+      counts: this.#tables.families.map(({ count }) => count),
+      logBytes: bytes("wal_checkpoint(NOOP)", "log"),
+      fileBytes: bytes("page_count"),
+      freeBytes: bytes("freelist_count"),
+    };
   }
 
-  /** All the system records. */
   records(): readonly SystemRecord[] {
-    const rows = this.#database.prepare("SELECT key, value FROM records ORDER BY key").all();
-    return rows.map(({ key, value }) => ({ key: String(key), value: value instanceof Uint8Array ? value : null }));
+    return readRecords(this.#database);
   }
 
-  /** The lengths of the values of `keys`; null where there is none. */
-  lengths(family: number, keys: readonly Bytes[]): readonly (number | null)[] {
-    this.#reader ??= new PairReader(this.#database);
-    const reader = this.#reader;
-    return keys.map((key) => reader.lengthOf(STORED_FAMILIES[family], key));
+  /** Returns the length of a value, or null if the key does not exist. */
+  lengthOf(family: number, key: Bytes): number | null {
+    return (this.#readers[family] ??= new PairReader(this.#database, family)).lengthOf(key);
   }
 
-  /** Stores blocks of changes, and what else has changed with them: all or nothing. */
-  commit(blocks: readonly Bytes[], { cleared, index, records }: Omit<Commit, "type">): void {
-    const database = this.#database;
-    const tables = this.#tables;
-    database.exec("BEGIN IMMEDIATE");
-    for (const family of cleared) tables[family].clear();
-    forEachSorted(blocks, (family, key, value) => {
-      if (value === null) tables[family].remove(key);
-      else tables[family].put(key, value);
+  /** Returns the number of keys that a family would have after committing `blocks`. */
+  countWith(blocks: readonly Bytes[], family: number, isCleared: boolean): number {
+    let count = isCleared ? 0 : this.#tables.families[family].count;
+    const isEmpty = count === 0;
+    this.#database.exec("BEGIN");
+    forEachSorted(blocks, (other, key, value) => {
+      if (other === family) count += Number(value !== null) - Number(!isEmpty && this.lengthOf(family, key) !== null);
     });
-    for (const table of tables) table.flush();
-    writeRecords(database, records);
-    writeFacts(database, index, tables);
-    database.exec("COMMIT");
+    this.#database.exec("COMMIT");
+    return count;
+  }
+
+  /** Atomically writes a memtable's blocks and metadata. */
+  commit(blocks: readonly Bytes[], { cleared, index, records }: Omit<Commit, "type">): void {
+    const { families } = this.#tables;
+    this.#database.exec("BEGIN IMMEDIATE");
+    for (const family of cleared) families[family].clear();
+    forEachSorted(blocks, (family, key, value) => families[family].set(key, value));
+    this.#tables.commit(index, records);
     this.#applied = index;
   }
 
-  /**
-   * Makes what is committed durable, without waiting for readers. Where one of them still needs what is in the log, so that
-   * not all of it can be taken into the database, `complete` syncs the log instead.
-   */
+  /** Checkpoints without waiting for readers. If a reader blocks the checkpoint, `complete` fsyncs the WAL instead. */
   sync(complete: boolean): void {
     this.#checkpoint("PASSIVE");
-    if (complete && this.#durable < this.#applied) this.#syncLog();
+    if (!complete || this.#durable >= this.#applied) return;
+    this.#database.exec("PRAGMA synchronous = FULL; BEGIN IMMEDIATE");
+    this.#tables.commit(this.#applied, []); // Rewrites the facts, because an empty transaction would not be synced.
+    this.#database.exec("PRAGMA synchronous = NORMAL");
+    this.#durable = this.#applied;
+  }
+
+  /** Releases some free pages. The file shrinks at the next checkpoint. */
+  vacuum(): void {
+    // Each step of the statement releases one page, and Deno's `exec` would take only the first step.
+    this.#database.prepare(`PRAGMA incremental_vacuum(${VACUUM_PAGES})`).all();
+  }
+
+  /** Empties the WAL file, unless a reader is using it. */
+  truncateWal(): void {
+    this.#database.exec("PRAGMA busy_timeout = 0");
+    this.#checkpoint("TRUNCATE");
+    this.#database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`);
   }
 
   close(): void {
@@ -90,37 +110,14 @@ export class WritingConnection {
 
   #checkpoint(mode: "PASSIVE" | "TRUNCATE"): void {
     const row = this.#database.prepare(`PRAGMA wal_checkpoint(${mode})`).get();
-    // SQLite syncs the database when it has taken in all of the log, and only then.
+    // SQLite fsyncs the database only after a checkpoint that covers the whole WAL.
     if (row !== undefined && row["busy"] === 0 && row["log"] === row["checkpointed"]) this.#durable = this.#applied;
   }
-
-  #syncLog(): void {
-    this.#database.exec("PRAGMA synchronous = FULL; BEGIN IMMEDIATE");
-    writeFacts(this.#database, this.#applied, this.#tables); // A transaction that changes nothing would not be synced.
-    this.#database.exec("COMMIT; PRAGMA synchronous = NORMAL");
-    this.#durable = this.#applied;
-  }
-
-  #logBytes(): number {
-    const row = this.#database.prepare("PRAGMA wal_checkpoint(NOOP)").get();
-    return row === undefined ? 0 : Number(row["log"]) * PAGE;
-  }
-
-  #fact(name: string): unknown {
-    return factOf(this.#database, name);
-  }
 }
 
-function prepareToWrite(database: DatabaseSync, path: string): void {
+function prepareToWrite(database: DatabaseSync): void {
+  if (database.prepare("SELECT count(*) AS tables FROM sqlite_schema").get()?.tables === 0) createTables(database);
+  readFacts(database); // Reject an unusable database before changing it.
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0;");
-  database.exec(`PRAGMA journal_size_limit = ${KEPT_LOG}`);
-  const schema = database.prepare("SELECT count(*) AS tables FROM sqlite_schema").get();
-  if (schema?.["tables"] === 0) createTables(database);
-  const version = String(factOf(database, "version"));
-  checkVersion(path, version);
-  migrate(database, version);
-}
-
-function factOf(database: DatabaseSync, name: string): unknown {
-  return database.prepare("SELECT value FROM facts WHERE name = ?").get(name)?.["value"];
+  database.exec(`PRAGMA journal_size_limit = ${MAX_IDLE_WAL_BYTES}`);
 }

@@ -263,6 +263,7 @@ export class Applier<Command, Reply, Query, Answer> {
     if (machine.durability !== undefined) {
       const stored = machine.apply({
         commands: [],
+        stamped: false,
         index: entry.index,
         time: system.time.now,
         records: () => system.changes(),

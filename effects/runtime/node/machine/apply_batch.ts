@@ -12,7 +12,7 @@ import type { KeptReply, Verdict } from "../../session/sessions.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import { StorageFailure } from "../../storage/storage.ts";
 import type { EntryOutcome } from "./entry_outcome.ts";
-import type { Batch, Codec, SystemRecord } from "../state_machine.ts";
+import { type Batch, type Codec, StateCorruption, type SystemRecord } from "../state_machine.ts";
 import type { SystemState } from "./system_state.ts";
 
 /** How to determine an entry's outcome once the batch has been applied. */
@@ -81,6 +81,10 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     return this.#time;
   }
 
+  get stamped(): boolean {
+    return isStamped(this.#entries[0].data);
+  }
+
   /** A timestamped entry must start a new batch, so that a command sees the same time however a node batches. */
   takes({ data }: Entry): boolean {
     return this.#entries.length === 0 || !isStamped(data);
@@ -120,7 +124,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
    * Adds the batch's log position to an error from `apply`. Storage errors are not caused by an entry and pass through.
    */
   failure(error: unknown): unknown {
-    if (error instanceof StorageFailure) return error;
+    if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
     const [first, last] = [this.#entries[0], this.#entries[this.#entries.length - 1]];
     const why = reasonOf(error).replace(/\.$/, "");
     if (first === last) return stuckAt(first, `Cannot apply the committed entry ${nameOf(first)}: ${why}`);

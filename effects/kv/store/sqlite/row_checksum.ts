@@ -1,0 +1,61 @@
+/**
+ * Row checksums. SQLite has none of its own and returns a corrupt value without an error.
+ *
+ * A checksum has 52 bits, so that it fits a double. The low 32 cover the key and the value. The high 20 cover the
+ * table, the key and the value's length, and can be verified without reading a large value.
+ *
+ * @module
+ */
+import type { Bytes } from "../../../../core/entry.ts";
+import { StateCorruption } from "../../../runtime/node/state_machine.ts";
+import { reasonOf } from "../../../runtime/problem.ts";
+import { checksum } from "../../../runtime/wire/checksum.ts";
+import { STORED_FAMILIES } from "../pair.ts";
+import { StoreFailure } from "../store.ts";
+
+/** The table number of the system records. Other tables are numbered by their index in `STORED_FAMILIES`. */
+export const RECORDS = 255;
+
+const LOW_BITS = 2 ** 32;
+
+export function tableName(table: number): string {
+  return table === RECORDS ? "records" : `pairs_${STORED_FAMILIES[table]}`;
+}
+
+export function rowChecksum(table: number, key: Bytes, value: Bytes): number {
+  const keyCrc = checksum(key);
+  return highBits(table, keyCrc, value.length) * LOW_BITS + ((Math.imul(keyCrc, 3) + checksum(value)) >>> 0);
+}
+
+/** Returns the value of a row after verifying it against the `stored` checksum. */
+export function verifiedValue(table: number, key: Bytes, value: unknown, stored: unknown): Bytes {
+  if (value instanceof Uint8Array && rowChecksum(table, key, value) === stored) return value;
+  throw corruptTable(table);
+}
+
+/** Returns the key of a row after verifying it and the value's length against the `stored` checksum. */
+export function verifiedKey(table: number, key: unknown, length: unknown, stored: unknown): Bytes {
+  const expected = Math.floor(Number(stored) / LOW_BITS);
+  if (key instanceof Uint8Array && typeof length === "number" && highBits(table, checksum(key), length) === expected) {
+    return key;
+  }
+  throw corruptTable(table);
+}
+
+/** The message omits the key, which may be confidential. */
+export function corruptTable(table: number, problem = "a row fails its checksum"): StateCorruption {
+  return new StateCorruption(`The database is corrupt: in table ${tableName(table)}, ${problem}.`);
+}
+
+/** Classifies an error from SQLite. It matches the message because not every runtime exposes the error code. */
+export function storeError(error: unknown): StateCorruption | StoreFailure {
+  if (error instanceof StateCorruption || error instanceof StoreFailure) return error;
+  const message = reasonOf(error);
+  return /malformed|not a database|unsupported file format|too large to be represented/.test(message)
+    ? new StateCorruption(`The database is corrupt: ${message}.`)
+    : new StoreFailure(message);
+}
+
+function highBits(table: number, keyCrc: number, length: number): number {
+  return Math.imul(keyCrc ^ length ^ (table << 24), 0x9e3779b1) >>> 12;
+}

@@ -1,0 +1,147 @@
+import { Buffer } from "node:buffer";
+import { DatabaseSync } from "node:sqlite";
+import { assert, assertEquals, assertGreater, assertLess, assertRejects, assertThrows } from "@std/assert";
+import * as O from "fp-ts/lib/Option.js";
+import { describe, it } from "@std/testing/bdd";
+import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
+import { isGranted } from "../../permissions.ts";
+import { bytes } from "../../bytes.ts";
+import { PairReader } from "../../../effects/kv/store/sqlite/pair_reader.ts";
+import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
+import { sqliteStore } from "../../../effects/kv/store/sqlite_store.ts";
+import type { KvStore } from "../../../effects/kv/store/store.ts";
+import { type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
+import { StateCorruption } from "../../../effects/runtime/node/state_machine.ts";
+import { left } from "../../either.ts";
+import { collect } from "./kv_support.ts";
+import { openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";
+
+const NUMBERS = Array.from({ length: 60 }, (_, i) => i + 10);
+const valueOf = (n: number) => bytes(`value${n}`.padEnd(400));
+
+async function fill(store: KvStore): Promise<KvStore> {
+  for (const n of NUMBERS) store.put("default", bytes(`key${n}`), valueOf(n));
+  await store.commit(1, [{ key: "record", value: bytes("session") }]);
+  return store;
+}
+
+function withDatabase(work: (folder: string, path: string) => Promise<void> | void): Promise<void> {
+  return withFolder(async (folder) => {
+    await (await fill(await openSqlite(folder))).close();
+    await work(folder, `${folder}/pairs-1.db`);
+  });
+}
+
+/** Flips a bit in the first byte of every occurrence of `text`, since free space may hold stale copies. */
+function flip(path: string, text: string, bit = 0): void {
+  const file = Buffer.from(Deno.readFileSync(path));
+  for (let at = file.indexOf(text); at >= 0; at = file.indexOf(text, at + 1)) file[at] ^= 1 << bit;
+  Deno.writeFileSync(path, file);
+}
+
+describe("a SQLite store", { ignore: !isGranted("read", "write") }, () => {
+  for (const target of ["value33", "key33"]) {
+    it(`detects a flipped bit in ${target}, and is usable again after a repair`, () =>
+      withDatabase(async (folder, path) => {
+        flip(path, target);
+        const store = await openSqlite(folder);
+        await assertRejects(() => collect(store.snapshot()), StateCorruption);
+        store.put("default", bytes("half a batch"), bytes(""));
+        assertThrows(() => store.get("default", bytes("key33")), StateCorruption);
+        assertThrows(() => store.commit(2, []), StateCorruption);
+        const peer = await fill(memoryStore());
+        await store.restore(peer.snapshot(), { index: 2, records: [], isRepair: true });
+        assertEquals(store.scan("default", bytes(""), 99), peer.scan("default", bytes(""), 99));
+        assert(Deno.statSync(`${folder}/corrupt.db`).isFile);
+        await store.close();
+      }));
+  }
+
+  it("never reports a key as missing because another key is corrupt", () =>
+    withDatabase((_, path) => {
+      const intact = Deno.readFileSync(path);
+      for (const victim of NUMBERS) {
+        Deno.writeFileSync(path, intact);
+        flip(path, `key${victim}`, victim % 2 * 2); // Bit 0 lowers the key and bit 2 raises it.
+        const database = new DatabaseSync(path);
+        const reader = new PairReader(database, 0);
+        assertThrows(() => [...reader.from(bytes(""), 3)], StateCorruption);
+        for (const n of NUMBERS) {
+          try {
+            assertEquals(reader.lengthOf(bytes(`key${n}`)), 400);
+          } catch (error) {
+            if (!(error instanceof StateCorruption)) throw error;
+          }
+        }
+        database.close();
+      }
+    }));
+
+  it("detects a lost row in a snapshot", () =>
+    withDatabase(async (folder, path) => {
+      const database = new DatabaseSync(path);
+      database.prepare("DELETE FROM pairs_default WHERE key = ?").run(bytes("key33"));
+      database.close();
+      const store = await openSqlite(folder);
+      await assertRejects(() => collect(store.snapshot()), StateCorruption, "expected 60 rows but found 59");
+      await store.close();
+    }));
+
+  for (const target of ["SQLite format", "session", "applied"]) {
+    it(`refuses or quarantines a database in which "${target}" is corrupt`, () =>
+      withDatabase(async (folder, path) => {
+        flip(path, target);
+        const corrupt = Deno.readFileSync(path);
+        assert(left(await sqliteStore({ folder })).message.includes("is corrupt"));
+        const store = await openSqlite(folder, { quarantine: true });
+        assertEquals([store.durability.index, store.durability.wasCorrupt], [0, true]);
+        assertEquals(Deno.readFileSync(`${folder}/corrupt.db`), corrupt);
+        await store.close();
+      }));
+  }
+
+  it("commits with settings under which checkpoints fsync", () =>
+    withDatabase((_, path) => {
+      const { exec } = DatabaseSync.prototype;
+      const settings: unknown[] = [];
+      DatabaseSync.prototype.exec = function (sql) {
+        for (const name of sql === "COMMIT" ? ["synchronous", "fullfsync", "checkpoint_fullfsync"] : []) {
+          settings.push(this.prepare(`PRAGMA ${name}`).get()?.[name]);
+        }
+        exec.call(this, sql);
+      };
+      const writer = new WritingConnection(path, 1 << 20);
+      const reader = new DatabaseSync(path);
+      try {
+        reader.exec("BEGIN; SELECT * FROM facts"); // Blocks checkpoints, so that `sync` must fsync the WAL.
+        writer.commit([], { cleared: [], index: 2, records: [] });
+        writer.sync(true);
+        writer.commit([], { cleared: [], index: 3, records: [] });
+      } finally {
+        DatabaseSync.prototype.exec = exec;
+        reader.close();
+        writer.close();
+      }
+      const [NORMAL, FULL] = [[1, 1, 1], [2, 1, 1]];
+      assertEquals(settings, [...NORMAL, ...FULL, ...NORMAL]);
+    }));
+
+  it("returns disk space after deletes while it serves reads", () => {
+    const clock: Clock = { ...systemClock, after: (_, work) => systemClock.after(1, work) };
+    return withSqlite({ clock }, async (store, folder) => {
+      const size = () =>
+        [...Deno.readDirSync(folder)].reduce((sum, { name }) => sum + Deno.statSync(`${folder}/${name}`).size, 0);
+      for (let i = 0; i < 400; i++) store.put("default", bytes(`big${i}`), new Uint8Array(50_000));
+      await fill(store);
+      await store.durability.sync();
+      assertGreater(size(), 20e6);
+      for (let i = 0; i < 400; i++) store.remove("default", bytes(`big${i}`));
+      await store.commit(2, []);
+      for (let i = 0; i < 2000 && size() >= 1e6; i++) {
+        assertEquals(store.get("default", bytes("key33")), O.some(valueOf(33)));
+        await new Promise((resolve) => setTimeout(resolve, 5));
+      }
+      assertLess(size(), 1e6);
+    });
+  });
+});
