@@ -1,5 +1,5 @@
 /**
- * Requests to the node, and what its errors are in HTTP.
+ * Calls the node on behalf of an HTTP request and maps its errors to HTTP errors.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import { type Call, type KvNode, withinSpan } from "./call.ts";
 
-/** Has a command replicated and executed, once for its idempotency key; `use` says what its reply means. */
+/** Proposes a command and passes its reply to `use`. */
 export function propose<A>(
   call: Call,
   command: KvCommand,
@@ -30,7 +30,9 @@ export function propose<A>(
   );
 }
 
-/** The same for a command that nodes of version 0.1 cannot read. */
+/**
+ * Like `propose`, for a command that the earliest release cannot decode. Fails with 501 until all members support it.
+ */
 export function proposeLater<A>(...[call, ...request]: Parameters<typeof propose<A>>): TaskEither<HttpProblem, A> {
   return async () =>
     await areUnderstood(call.service.node) ? await propose(call, ...request)() : E.left(NOT_UNDERSTOOD);
@@ -39,17 +41,19 @@ export function proposeLater<A>(...[call, ...request]: Parameters<typeof propose
 const NOT_UNDERSTOOD = problem(
   501,
   "NotUnderstood",
-  "Cannot serve the request: a member may be of version 0.1, which does not know it; update every node first.",
+  "A member may run a release that does not support this request. Upgrade all nodes first.",
 );
 
-/** What an earlier version has noted of a key does not say to which request it belongs, but the reply may. */
+/**
+ * Older releases stored idempotency keys without a digest of the command. A mismatched reply type still reveals reuse.
+ */
 function isReplyTo({ type }: KvCommand, reply: KvReply): boolean {
   return reply.type === (type === "Delete" ? "Count" : type === "Transaction" ? "Executed" : "Written");
 }
 
 const KEY_REUSED = nodeProblem({ type: "Rejected", reason: "KeyReused", leader: O.none }, "write");
 
-/** Has a query answered; `use` says what its answer means. */
+/** Runs a query and passes its answer to `use`. */
 export function read<A>(
   call: Call,
   query: KvQuery,
@@ -60,8 +64,8 @@ export function read<A>(
 }
 
 /**
- * Asks the node, as one of the limited number of requests that may wait for it, and makes something of its answer. That is
- * one step on purpose: each `TE.map` or `TE.flatMap` costs a tenth of a small request.
+ * Calls the node under admission control and passes the result to `use`. These are one step because each `TE.map` or
+ * `TE.flatMap` adds 10 % to a small request.
  */
 export function askNode<A, B>(
   call: Call,
@@ -75,7 +79,7 @@ export function askNode<A, B>(
   });
 }
 
-/** The state machine gave another kind of reply than the command has: a defect, which ends as 500. */
+/** Throws for a reply that does not match its command. That is a bug, and results in a 500. */
 export function unexpected(reply: KvReply | KvAnswer): never {
-  throw new Error(`Cannot use a reply of type ${reply.type} here.`);
+  throw new Error(`Unexpected reply type ${reply.type} from the state machine.`);
 }

@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { COLUMN_FAMILIES, type ColumnFamily } from "../store/pair.ts";
 
-/** The column family that a path names. */
+/** Parses a column family name. */
 export function familyOf(name: string): Either<HttpProblem, ColumnFamily> {
   const family = COLUMN_FAMILIES.find((family) => family === name);
   return family === undefined ? E.left(UNKNOWN_FAMILY) : E.right(family);
@@ -17,7 +17,7 @@ export function familyOf(name: string): Either<HttpProblem, ColumnFamily> {
 const UNKNOWN_FAMILY = problem(
   404,
   "UnknownFamily",
-  `Cannot find the column family: it is one of ${COLUMN_FAMILIES.join(", ")}.`,
+  `Unknown column family. It must be one of ${COLUMN_FAMILIES.join(", ")}.`,
   {
     families: COLUMN_FAMILIES,
   },

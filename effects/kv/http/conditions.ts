@@ -1,8 +1,7 @@
 /**
- * `If-Match` and `If-None-Match` (RFC 9110, section 13.1).
+ * `If-Match` and `If-None-Match` (RFC 9110 §13.1).
  *
- * Values have no entity tags here. So `*` asks whether there is a value, and a tag that a client names is that of none:
- * `If-Match` does not hold for it, and `If-None-Match` does.
+ * Values have no entity tags. `*` tests whether the key exists, and a specific tag never matches.
  *
  * @module
  */
@@ -13,7 +12,7 @@ import { notModifiedReply } from "../../runtime/http/reply.ts";
 import type { Set as SetCommand } from "../machine/command.ts";
 import type { Handler, HttpResult } from "./call.ts";
 
-/** When a request may be served: depending on whether there is a value, or never. */
+/** A request's precondition on the existence of its key. `never` cannot be satisfied. */
 export type Condition = SetCommand["condition"] | "never";
 
 export function conditionOf({ headers }: Request): Condition {
@@ -23,17 +22,16 @@ export function conditionOf({ headers }: Request): Condition {
   return isNew || match.trim() !== "*" ? "never" : "ifPresent";
 }
 
-/** By itself, or in a list: a header that was sent twice is one. */
+/** Matches `*` alone or in a list, since repeated headers are joined with commas. */
 const STAR = /(^|,)\s*\*\s*(,|$)/;
 
-/** The condition of the request does not hold. It had no effect. */
 export const CONDITION_FAILED = problem(
   412,
   "PreconditionFailed",
-  "Cannot serve the request: its If-Match or If-None-Match does not hold.",
+  "The If-Match or If-None-Match precondition failed.",
 );
 
-/** What is answered instead of something that is there, where the condition does not hold; undefined if it does. */
+/** Evaluates the precondition for a resource that exists. Returns the 304 or 412 response, or undefined if it holds. */
 export function refusalOfExisting(request: Request): Awaited<ReturnType<HttpResult>> | undefined {
   const condition = conditionOf(request);
   if (condition === "always" || condition === "ifPresent") return undefined;
@@ -41,7 +39,7 @@ export function refusalOfExisting(request: Request): Awaited<ReturnType<HttpResu
   return condition === "ifAbsent" && reads ? E.right(notModifiedReply()) : E.left(CONDITION_FAILED);
 }
 
-/** `handler` under the conditions of the request, for a path that always has something. */
+/** Adds precondition checks to the handler of a resource that always exists. */
 export function existing(handler: Handler): Handler {
   return (call) => {
     const refusal = refusalOfExisting(call.request);

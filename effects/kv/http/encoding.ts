@@ -1,5 +1,5 @@
 /**
- * Keys in URLs, and keys and values in JSON. Both are bytes.
+ * Converts binary keys and values to and from their form in URLs and JSON.
  *
  * @module
  */
@@ -11,8 +11,8 @@ import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 
 /**
- * How bytes are written: `base64` can express all of them; `utf8` is easier to read. In a URL, `utf8` means the bytes themselves,
- * percent-encoded where needed, whatever they are; base64 is understood in both alphabets, with padding or without.
+ * `base64` can represent any bytes; `utf8` is easier to read. In URLs, `utf8` means percent-encoded raw bytes, and
+ * base64 may use either alphabet, with or without padding.
  */
 export type Encoding = "base64" | "utf8";
 
@@ -22,23 +22,23 @@ const LATIN1 = new TextDecoder("latin1");
 
 const PERCENT = 0x25;
 
-/** The bytes that a part of a URL stands for. */
+/** Decodes a path segment or query value. */
 export function bytesOf(part: string, encoding: Encoding): Either<HttpProblem, Bytes> {
   const bytes = percentDecoded(part);
   return encoding === "utf8" ? bytes : pipe(bytes, E.flatMap(base64Decoded));
 }
 
-/** Bytes as a string in JSON; on the left if `encoding` cannot say them. */
+/** Encodes bytes for a JSON string. Fails if `encoding` is `utf8` and the bytes are not valid UTF-8. */
 export function stringOf(bytes: Bytes, encoding: Encoding): Either<HttpProblem, string> {
   if (encoding === "base64") return E.right(toBase64(bytes));
   try {
     return E.right(DECODER.decode(bytes));
   } catch {
-    return E.left(problem(422, "NotUtf8", "Cannot write a key or value that is no UTF-8: ask with encoding=base64."));
+    return E.left(problem(422, "NotUtf8", "A key or value is not valid UTF-8. Use /raw with encoding=base64."));
   }
 }
 
-/** `%2F` is one byte; what is no escape stands for itself. */
+/** Unlike `decodeURIComponent`, accepts bytes that are not valid UTF-8. */
 function percentDecoded(part: string): Either<HttpProblem, Bytes> {
   if (part === "") return E.right(NO_BYTES);
   const bytes = ENCODER.encode(part);
@@ -52,7 +52,7 @@ function percentDecoded(part: string): Either<HttpProblem, Bytes> {
     const high = hexDigit(bytes[i + 1]);
     const low = hexDigit(bytes[i + 2]);
     if (high < 0 || low < 0) {
-      return E.left(badRequest("Cannot read the URL: % is not followed by two hexadecimal digits."));
+      return E.left(badRequest("Invalid URL: % must be followed by two hexadecimal digits."));
     }
     bytes[length++] = high * 16 + low;
     i += 2;
@@ -68,11 +68,11 @@ function hexDigit(code: number | undefined): number {
 }
 
 function base64Decoded(bytes: Bytes): Either<HttpProblem, Bytes> {
-  // A `+` that a client left as it is in a query has become a space.
+  // Query parsing has turned any unescaped `+` into a space.
   const text = LATIN1.decode(bytes).replaceAll("-", "+").replaceAll("_", "/").replaceAll(" ", "+");
   try {
     return E.right(fromBase64(text));
   } catch {
-    return E.left(badRequest("Cannot read base64 in the URL."));
+    return E.left(badRequest("The URL contains invalid base64."));
   }
 }

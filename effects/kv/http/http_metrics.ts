@@ -15,11 +15,11 @@ interface Series {
   readonly statuses: Map<number, number>;
 }
 
-/** Counts requests by method and route: both have few values, whatever clients ask for. */
+/** Counts requests by method and route pattern, which keeps the label cardinality bounded. */
 export class HttpMetrics {
   readonly #series = new Map<string, Series>();
 
-  /** Counts a request that was answered after `seconds`. */
+  /** Records a completed request. */
   observe(method: string, route: string, status: number, seconds: number): void {
     const name = `${method} ${route}`;
     let series = this.#series.get(name);
@@ -41,7 +41,7 @@ export class HttpMetrics {
       {
         name: "raftfold_http_requests_total",
         type: "counter",
-        help: "Requests that were answered.",
+        help: "Completed HTTP requests.",
         samples: series.flatMap(({ labels, statuses }) =>
           [...statuses].map(([status, value]) => ({ labels: { ...labels, status: String(status) }, value }))
         ),
@@ -49,31 +49,31 @@ export class HttpMetrics {
       {
         name: "raftfold_http_request_duration_seconds",
         type: "histogram",
-        help: "From a request's headers to its answer.",
+        help: "Time from request headers to response headers.",
         distributions: series.map(({ labels, durations }) => ({ labels, histogram: durations })),
       },
       {
         name: "raftfold_http_requests_waiting",
         type: "gauge",
-        help: "Requests that wait for the node.",
+        help: "HTTP requests waiting for the node.",
         samples: [{ value: admission.requests }],
       },
       {
         name: "raftfold_http_buffered_bytes",
         type: "gauge",
-        help: "Room that is kept for the bodies of requests.",
+        help: "Memory reserved for request bodies.",
         samples: [{ value: admission.buffered }],
       },
       {
         name: "raftfold_http_unread_bytes",
         type: "gauge",
-        help: "Large replies that clients have not read yet.",
+        help: "Memory held by large responses that clients have not read.",
         samples: [{ value: replies.held }],
       },
       {
         name: "raftfold_http_watchers",
         type: "gauge",
-        help: "Clients that watch keys.",
+        help: "Open HTTP watches.",
         samples: [{ value: streams.size }],
       },
     ];

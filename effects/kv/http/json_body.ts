@@ -1,5 +1,5 @@
 /**
- * JSON that clients send.
+ * Parses and validates JSON request bodies.
  *
  * @module
  */
@@ -17,10 +17,7 @@ import type { Call, HttpResult } from "./call.ts";
 
 const DECODER = new TextDecoder("utf-8", { fatal: true });
 
-/**
- * Serves a request that changes something with the JSON in its body, which has `most` bytes; on the left what is wrong with it, or with
- * the options.
- */
+/** Handles a write with a JSON body of at most `max` bytes: validates the body and the options, then calls `use`. */
 export function withJson<A>(
   call: Call,
   codec: t.Type<A>,
@@ -39,41 +36,36 @@ export function withJson<A>(
   );
 }
 
-/** The options of a request that changes something and has no others. */
+/** Parses the options of a write whose only query parameter is `timeoutMs`. */
 export function optionsOf(call: Call): Either<HttpProblem, RequestOptions> {
   return pipe(parseQuery(call.query, ["timeoutMs"]), E.flatMap((parameters) => writeOptions(call, parameters)));
 }
 
-/** The value that `body` is, if `codec` knows it. */
 export function parseBody<A>(body: Bytes, codec: t.Type<A>): Either<HttpProblem, A> {
   let value: unknown;
   try {
     value = JSON.parse(DECODER.decode(body));
   } catch {
-    return E.left(badRequest("Cannot read the body: it is no JSON."));
+    return E.left(badRequest("The request body must be valid JSON in UTF-8."));
   }
   const decoded = codec.decode(value);
-  return E.isRight(decoded) ? decoded : E.left(badRequest(`Cannot use the body: ${complaint(decoded.left[0])}.`));
+  return E.isRight(decoded) ? decoded : E.left(badRequest(`Invalid request body: ${complaint(decoded.left[0])}.`));
 }
 
-/** What is wrong and where, without the value, which may be long. */
+/** Describes a validation error by its path. The value is omitted because it may be large. */
 function complaint({ context, message }: t.ValidationError): string {
-  // An intersection counts its halves as if they were members: a step that stays with the same value leads nowhere.
+  // io-ts adds a context entry for each half of an intersection. Skip entries that refer to the same value.
   const steps = context.filter(({ actual }, i) => i === 0 || actual !== context[i - 1].actual);
   const place = steps.slice(1).map(({ key }) => key).join(".").slice(0, 100);
   if (message !== undefined) return `${place === "" ? "" : `${place}: `}${message.slice(0, 200)}`;
-  return `${place || "it"} is no ${steps[steps.length - 1].type.name}`;
+  return `${place || "the body"} must be of type ${steps[steps.length - 1].type.name}`;
 }
 
-/**
- * Whether the request says that it carries JSON; on the left what is wrong. A web page of another origin cannot say so
- * without being asked first (a preflight, which this server answers to nobody but the origins that it was told), and so cannot change a cluster on this
- * machine behind the back of whoever reads it.
- */
+/** Requires the JSON content type. A cross-origin page cannot send it without a preflight, which prevents CSRF. */
 function requireJson(request: Request): Either<HttpProblem, void> {
   const type = request.headers.get("content-type");
   return type !== null && /^application\/json *(;|$)/i.test(type) ? SAID : E.left(UNSAID);
 }
 
 const SAID: Either<HttpProblem, void> = E.right(undefined);
-const UNSAID = problem(415, "UnsupportedMediaType", "Cannot use the body: say `Content-Type: application/json`.");
+const UNSAID = problem(415, "UnsupportedMediaType", "Content-Type must be application/json.");

@@ -1,5 +1,5 @@
 /**
- * Keys and values in JSON: text, or `{"base64": "…"}` where they are none.
+ * Keys and values in JSON: a string, or `{"base64": "…"}` for bytes that are not valid UTF-8.
  *
  * @module
  */
@@ -12,13 +12,12 @@ import { type Encoding, stringOf } from "./encoding.ts";
 
 const ENCODER = new TextEncoder();
 
-/** `bytes` as JSON has them. */
 export function jsonOf(bytes: Bytes, encoding: Encoding): string | { readonly base64: string } {
   const text = stringOf(bytes, encoding);
   return E.isRight(text) ? text.right : { base64: toBase64(bytes) };
 }
 
-/** Codec of what clients send in that form. */
+/** Decodes either form to bytes. */
 export const JsonBytes: t.Type<Bytes> = new t.Type(
   "JsonBytes",
   (value): value is Bytes => value instanceof Uint8Array,
@@ -27,7 +26,7 @@ export const JsonBytes: t.Type<Bytes> = new t.Type(
     const { base64, ...others } = Object(value);
     return isBase64(base64) && Object.keys(others).length === 0
       ? t.success(fromBase64(base64))
-      : t.failure(value, context, 'must be text or {"base64": "…"}');
+      : t.failure(value, context, 'must be a string or {"base64": "…"}');
   },
   t.identity,
 );

@@ -1,6 +1,5 @@
 /**
- * How long a value lives: `ttl` says for how many seconds, `expires` until when, in milliseconds since 1970. Without either, it lives
- * for ever.
+ * Key expiry in requests: `ttl` in seconds, or `expires` in Unix milliseconds. Without either, the key does not expire.
  *
  * @module
  */
@@ -11,17 +10,16 @@ import { both, type Parameters, positive } from "../../runtime/http/query_string
 import type { Lifetime } from "../machine/command.ts";
 import type { ColumnFamily } from "../store/pair.ts";
 
-/** The parameters that `lifetimeIn` reads. */
 export const LIFETIME_PARAMETERS = ["ttl", "expires"] as const;
 
-/** The header of an answer that says when its value falls due. */
+/** The response header with the key's expiry time. */
 export const EXPIRES_HEADER = "raftfold-expires";
 
-/** The longest `ttl`, and the latest `expires`: far away, but still numbers that are exact. */
+/** Upper bounds for `ttl` and `expires` that keep expiry times within safe integers. */
 export const MOST_SECONDS = 100_000_000_000;
 export const LAST_TIME = 999_999_999_999_999;
 
-/** What the parameters say of a value in the family `cf`. */
+/** Parses the expiry parameters for a key in column family `cf`. */
 export function lifetimeIn(parameters: Parameters, cf: ColumnFamily): Either<HttpProblem, Lifetime> {
   const given = both(positive(parameters, "ttl", MOST_SECONDS), positive(parameters, "expires", LAST_TIME));
   if (E.isLeft(given)) return given;
@@ -30,7 +28,7 @@ export function lifetimeIn(parameters: Parameters, cf: ColumnFamily): Either<Htt
   return cf === "default" ? lifetimeOf({ ttl, expires }) : E.left(OTHER_FAMILY);
 }
 
-/** The lifetime with one of both numbers, or neither. */
+/** Converts `ttl` or `expires` to the state machine's representation. At most one may be set. */
 export function lifetimeOf(
   { ttl, expires }: { readonly ttl?: number; readonly expires?: number },
 ): Either<HttpProblem, Lifetime> {
@@ -40,5 +38,5 @@ export function lifetimeOf(
 }
 
 const FOREVER: Either<HttpProblem, Lifetime> = E.right({ type: "Forever" });
-const TWO_TIMES = badRequest("Cannot use ttl and expires together: both say when the value falls due.");
-const OTHER_FAMILY = badRequest("Cannot use ttl or expires here: only values of the column family default fall due.");
+const TWO_TIMES = badRequest("Specify either ttl or expires, not both.");
+const OTHER_FAMILY = badRequest("ttl and expires are supported only in the default column family.");

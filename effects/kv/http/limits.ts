@@ -1,21 +1,21 @@
 /**
- * Limits of each request and of the server of RaftKV.
+ * Limits of RaftKV's HTTP API.
  *
  * @module
  */
 import { REQUEST_LIMITS, type RequestLimits } from "../../runtime/http/limits.ts";
 
-/** The limits of a server. Bodies other than that of a `PUT` may have 64 KiB. */
+/** Limits of RaftKV's HTTP server. Bodies for `/members` and `/transfer` are always limited to 64 KiB. */
 export interface HttpLimits extends RequestLimits {
-  /** The most pairs of one scan; 1,000 if it is not given. */
+  /** The maximum number of pairs per scan. Default: 1,000. */
   readonly maxScan: number;
-  /** The most conditions of a transaction, and the most operations; 1,000 if it is not given. */
+  /** The maximum number of conditions, and of operations, per transaction. Default: 1,000. */
   readonly maxOperations: number;
-  /** The longest value that watchers are told, in bytes; 64 KiB if it is not given. Of others they hear the length. */
+  /** The largest value included in a watch event, in bytes. Larger ones are reported by length. Default: 64 KiB. */
   readonly maxWatchedSize: number;
 }
 
-/** The limits where nothing else is said. */
+/** The default limits. */
 export const DEFAULT_LIMITS: HttpLimits = {
   ...REQUEST_LIMITS,
   maxScan: 1_000,
@@ -23,5 +23,5 @@ export const DEFAULT_LIMITS: HttpLimits = {
   maxWatchedSize: 65_536,
 };
 
-/** The largest body that is no value. */
+/** The maximum body size of administrative requests. */
 export const MAX_JSON_SIZE = 65_536;

@@ -1,11 +1,11 @@
 /**
- * Where a listing goes on, if the next key is too long for a URL: the beginning of that key, and a digest of all of it.
+ * The scan cursor for a key that is too long for a URL: a prefix of the key and a digest of the whole key.
  *
  * ```text
- * position   "~" · beginning of the key in base64 · "." · digest of the key in base64
+ * position   "~" · prefix of the key in base64 · "." · digest of the key in base64
  * ```
  *
- * With `encoding=utf8`, where a key could begin with `~` as well, a zero stands before it.
+ * With `encoding=utf8`, a key could also start with `~`, so the cursor is preceded by a NUL byte.
  *
  * @module
  */
@@ -15,24 +15,23 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { Encoding } from "./encoding.ts";
 
 export interface LongPosition {
-  /** How the key begins. */
   readonly beginning: Bytes;
   readonly digest: string;
 }
 
-/** The bytes of a key that a position tells. */
+/** The number of key bytes in a cursor. */
 const BEGINNING = 2_048;
 
 const ASCII = new TextDecoder("latin1");
 const FORM = /^~([\w-]+)\.([\w-]{43})$/;
 
-/** The position of `key`, which is longer than {@linkcode BEGINNING}. */
+/** Formats the cursor for a key that is longer than {@linkcode BEGINNING}. */
 export function formatPosition(key: Bytes, encoding: Encoding): string {
   const beginning = Buffer.from(key.subarray(0, BEGINNING)).toString("base64url");
   return `${markOf(encoding)}~${beginning}.${digestOfKey(key)}`;
 }
 
-/** The position that a decoded `start` is; undefined if it is an ordinary key. */
+/** Parses a decoded `start` parameter as a cursor. Returns undefined for an ordinary key. */
 export function parsePosition(start: Bytes, encoding: Encoding): LongPosition | undefined {
   const text = ASCII.decode(start);
   const mark = markOf(encoding);
@@ -41,7 +40,7 @@ export function parsePosition(start: Bytes, encoding: Encoding): LongPosition | 
   return { beginning: Buffer.from(match[1], "base64url"), digest: match[2] };
 }
 
-/** Whether `key` is the one of a position. */
+/** Whether the cursor refers to `key`. */
 export function isAt({ digest }: LongPosition, key: Bytes): boolean {
   return key.length > BEGINNING && digestOfKey(key) === digest;
 }

@@ -1,7 +1,6 @@
 /**
- * RaftKV over HTTP: values, lists of pairs, members, health and metrics. docs/raftkv.md describes every path.
- *
- * `routes.ts` names the function for each method of each path. `node_problem.ts` maps errors of the node to statuses.
+ * RaftKV's HTTP API: values, scans, transactions, watches, membership, health and metrics. `routes.ts` lists the
+ * handlers, and docs/reference/http.md describes them.
  *
  * @module
  */

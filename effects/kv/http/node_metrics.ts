@@ -1,5 +1,5 @@
 /**
- * What a node's status is in metrics. All that `/metrics` has is in the table of `metrics.ts`.
+ * Converts a node's status to metrics. docs/reference/metrics.md lists them.
  *
  * @module
  */
@@ -8,17 +8,16 @@ import type { RoleName } from "../../../core/outbox.ts";
 import type { MemberStatus, Status } from "../../runtime/node/raft_node.ts";
 import type { Metric, Sample } from "../../runtime/telemetry/metric.ts";
 
-/** The metrics of a node with `status`. */
 export function nodeMetrics(status: Status, running: boolean): readonly Metric[] {
   const { cluster, id, incarnation, role, members } = status;
   return [
-    gauge("raftfold_info", "Always 1; the labels say which node this is.", [
+    gauge("raftfold_info", "Always 1. The labels identify the node.", [
       { labels: { cluster, node: String(id), incarnation }, value: 1 },
     ]),
     gauge("raftfold_running", "1 until the node has stopped.", [{ value: running ? 1 : 0 }]),
     gauge(
       "raftfold_role",
-      "1 for the role that the node has, 0 for the others.",
+      "1 for the node's current role, 0 for the others.",
       ROLES.map((name) => ({
         labels: { role: name },
         value: name === role ? 1 : 0,
@@ -35,7 +34,7 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
     ),
     gauge(
       "raftfold_member_connected",
-      "1 if messages to the member have a connection.",
+      "1 if this node is connected to the member.",
       members.map((member) => ({
         labels: { member: String(member.id) },
         value: member.connected ? 1 : 0,
@@ -43,17 +42,17 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
     ),
     gauge(
       "raftfold_member_match_index",
-      "On the leader: the last entry that the member is known to hold.",
+      "The highest index replicated to the member (leader only).",
       members.flatMap(matchOf),
     ),
     gauge(
       "raftfold_member_clock_ahead_seconds",
-      "By how much the clock of the member is ahead of this node's; negative if it is behind.",
+      "The member's clock offset from this node; negative if behind.",
       members.flatMap(({ clockAheadMs, id }) =>
         clockAheadMs === undefined ? [] : [{ labels: { member: String(id) }, value: clockAheadMs / 1_000 }]
       ),
     ),
-    gauge("raftfold_requests_waiting", "Requests that wait for the node's answer.", [{ value: status.waiting }]),
+    gauge("raftfold_requests_waiting", "Proposals and reads in flight.", [{ value: status.waiting }]),
     ...Object.entries(status.counters).map(([name, value]) => counter(name, value)),
   ];
 }
@@ -66,16 +65,16 @@ function positions(status: Status): readonly Metric[] {
   return [
     one(
       "raftfold_leader_id",
-      "The leader as far as it is known; 0 if none is.",
+      "The leader's id, or 0 if unknown.",
       O.isSome(status.lead) ? status.lead.value : 0,
     ),
-    one("raftfold_term", "The latest term that the node has seen.", status.term),
-    one("raftfold_log_first_index", "The first entry of the log that is still there.", status.first),
-    one("raftfold_log_last_index", "The last entry of the log.", status.last),
-    one("raftfold_log_stable_index", "The last entry that is known to be durable.", status.stable),
-    one("raftfold_commit_index", "The last entry that is known to be committed.", status.commit),
-    one("raftfold_applied_index", "The last entry that is applied.", status.applied),
-    one("raftfold_snapshot_index", "The last entry in the newest snapshot; 0 without one.", status.snapshot),
+    one("raftfold_term", "The current term.", status.term),
+    one("raftfold_log_first_index", "The first index that has not been compacted.", status.first),
+    one("raftfold_log_last_index", "The last log index.", status.last),
+    one("raftfold_log_stable_index", "The last index synced to disk.", status.stable),
+    one("raftfold_commit_index", "The commit index.", status.commit),
+    one("raftfold_applied_index", "The applied index.", status.applied),
+    one("raftfold_snapshot_index", "The index of the latest snapshot, or 0.", status.snapshot),
   ];
 }
 
@@ -87,29 +86,29 @@ function gauge(name: string, help: string, samples: readonly Sample[]): Metric {
   return { name, type: "gauge", help, samples };
 }
 
-/** Counters that are known are described; a node may have others. */
+/** Help texts for `Status.counters`. Counters that are not listed get a generic one. */
 const COUNTERS: Readonly<Record<string, string>> = {
-  turns: "Turns in which the node took messages.",
-  messages: "Messages that the node took, its own included.",
-  refused: "Messages that no correct peer sends.",
-  groups: "Groups of writes to the log.",
-  syncs: "Writes to the log that were made durable.",
-  slowSyncs: "Of these, those that took long.",
-  appliedEntries: "Entries that were applied.",
-  applyBatches: "Batches in which they were applied.",
-  slowApplies: "Of these, those that took long.",
-  readRounds: "Rounds of messages that confirmed reads.",
-  leaseReads: "Reads that were answered under a lease.",
-  snapshotsMade: "Snapshots that this node has made.",
-  snapshotsSent: "Snapshots that have arrived at a peer.",
-  snapshotsFailed: "Snapshots that have not.",
-  peersRefused: "Connections of peers that came with another data folder.",
-  violations: "Messages that no node of this version sends.",
-  transportViolations: "Connections that were refused or closed because of what came on them.",
+  turns: "Event loop turns that processed messages.",
+  messages: "Messages processed by the reducer, including local ones.",
+  refused: "Messages that the reducer refused as invalid.",
+  groups: "Batches written to the log.",
+  syncs: "Log fsyncs.",
+  slowSyncs: "Slow log fsyncs.",
+  appliedEntries: "Entries applied.",
+  applyBatches: "Batches applied.",
+  slowApplies: "Batches that were slow to apply.",
+  readRounds: "Quorum rounds for linearizable reads.",
+  leaseReads: "Reads served under the leader lease.",
+  snapshotsMade: "Snapshots created.",
+  snapshotsSent: "Snapshots delivered to peers.",
+  snapshotsFailed: "Snapshot transfers that failed.",
+  peersRefused: "Peers refused because of their identity or data directory.",
+  violations: "Peer messages that violated the protocol.",
+  transportViolations: "Peer connections refused or closed for invalid input.",
 };
 
 function counter(name: string, value: number): Metric {
-  const help = Object.hasOwn(COUNTERS, name) ? COUNTERS[name] : `What the node counts as ${name}.`;
+  const help = Object.hasOwn(COUNTERS, name) ? COUNTERS[name] : `The node's ${name} counter.`;
   return { name: `raftfold_${snakeCase(name)}_total`, type: "counter", help, samples: [{ value }] };
 }
 

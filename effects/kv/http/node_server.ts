@@ -1,5 +1,5 @@
 /**
- * What `Deno.serve` does, for Node and Bun.
+ * An equivalent of `Deno.serve` for Node and Bun.
  *
  * @module
  */
@@ -10,14 +10,14 @@ import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { HostAndPort } from "../../runtime/transport/address.ts";
 
-/** A server that listens: a part of `Deno.HttpServer`. */
+/** The subset of `Deno.HttpServer` that RaftKV uses. */
 export interface Serving {
   readonly addr: HostAndPort;
-  /** Resolves when it listens, with the real port; rejects when it cannot. `Deno.serve` leaves it out: it listens at once. */
+  /** Resolves once the port is bound, or rejects. Absent for `Deno.serve`, which binds synchronously. */
   readonly listening?: Promise<void>;
-  /** Resolves when it has stopped; rejects when it cannot accept connections. */
+  /** Resolves when the server has stopped. Rejects if accepting connections fails. */
   readonly finished: Promise<void>;
-  /** Takes no more requests, and resolves when the others are answered. */
+  /** Stops accepting requests and resolves when those in flight are answered. */
   shutdown(): Promise<void>;
 }
 
@@ -25,26 +25,25 @@ export interface ServingOptions extends HostAndPort {
   /** Certificate and private key as PEM, for HTTPS. */
   readonly cert?: string;
   readonly key?: string;
-  /** Answers where the handler throws. */
+  /** Produces the response when the handler throws. */
   readonly onError: (error: unknown) => Response;
 }
 
-/** As much as Deno takes: long keys stand in the first line. */
+/** Matches Deno's limit. It includes the request line, which may hold a long key. */
 const HEADER_BYTES = 400_000;
 
-/** Serves requests as soon as it is `listening`. */
 export function serveInNode(
   { hostname, port, cert, key, onError }: ServingOptions,
   handler: (request: Request) => Promise<Response>,
 ): Serving & Required<Pick<Serving, "listening">> {
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
-    // Where the client has left, there is nobody to be told.
+    // Writing fails if the client has disconnected.
     answer(request, response, (request) => handler(request).catch(onError)).catch(() => response.destroy());
   };
   const options = { cert, key, maxHeaderSize: HEADER_BYTES };
   const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);
   const listening = once(server, "listening").then(() => {});
-  listening.catch(() => {}); // `finished` tells it, too
+  listening.catch(() => {}); // `finished` rejects with the same error
   const finished = once(server, "close").then(() => {});
   server.listen(port, hostname);
   return {
@@ -60,8 +59,8 @@ export function serveInNode(
           server.close(() => resolve());
           server.closeIdleConnections();
         };
-        if (server.listening) close(); // at once, since another one may take the port
-        else listening.then(close, resolve); // one that is closed earlier would listen all the same
+        if (server.listening) close(); // synchronously, so that a new listener can bind the port
+        else listening.then(close, resolve); // closing before the bind completes would not prevent it
       }),
   };
 }
@@ -81,7 +80,7 @@ async function answer(
     signal: left.signal,
     ...method === "GET" || method === "HEAD" ? {} : { body: Readable.toWeb(incoming), duplex: "half" },
   });
-  Object.defineProperty(request, "url", { value: target }); // as it came, with the dots that a key may have
+  Object.defineProperty(request, "url", { value: target }); // `Request` would normalize dots in keys
   const { status, headers: own, body } = await handler(request);
   outgoing.writeHead(status, Object.fromEntries(own));
   if (body === null) outgoing.end();

@@ -1,5 +1,5 @@
 /**
- * The operations and conditions of a transaction: as JSON, and as the state machine knows them.
+ * Translates the JSON conditions and operations of a transaction to state machine commands.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import { unexpected } from "./ask_node.ts";
 import { JsonBytes, jsonOf } from "./json_bytes.ts";
 import { LAST_TIME, lifetimeOf, MOST_SECONDS } from "./lifetime.ts";
 
-/** What a key has to be: it has this value, or exists, or does not. */
+/** A precondition: the key has this value, exists, or does not exist. */
 export interface Condition {
   readonly key: Bytes;
   readonly value?: Bytes;
@@ -32,13 +32,12 @@ interface Keyed {
   readonly key: Bytes;
 }
 
-/** When a key falls due. */
 interface Lasting {
   readonly ttl?: number;
   readonly expires?: number;
 }
 
-/** An operation: one of the members. */
+/** Exactly one field must be set. */
 export interface Operation {
   readonly get?: Keyed;
   readonly put?: Keyed & Lasting & { readonly value: Bytes };
@@ -59,10 +58,10 @@ export const Operation: t.Type<Operation> = exactly("Operation", {}, {
   expire: exactly("Expire", { key: JsonBytes }, LASTING),
 });
 
-/** What the state machine has to find; on the left why the condition at this place says nothing. */
+/** Translates the condition at index `place` of the `if` array. */
 export function expectationOf(place: number, { key, value, exists }: Condition): Either<HttpProblem, Expectation> {
   if ((value === undefined) === (exists === undefined)) {
-    return E.left(badRequest(`Cannot use the body: if.${place} must have either value or exists.`));
+    return E.left(badRequest(`Invalid request body: if.${place} must have either value or exists.`));
   }
   if (value !== undefined) return E.right({ key, value: O.some(value) });
   return E.right(exists ? { key, exists } : { key, value: O.none });
@@ -70,14 +69,14 @@ export function expectationOf(place: number, { key, value, exists }: Condition):
 
 type StepReply = Executed["replies"][number];
 
-/** An operation as a part of a transaction. */
+/** The transaction steps that implement one operation. */
 export interface Part {
   readonly steps: readonly TransactionStep[];
-  /** What the client is told of the replies to the steps. */
+  /** Builds the operation's JSON result from the replies to its steps. */
   readonly result: (replies: readonly StepReply[]) => unknown;
 }
 
-/** What the state machine has to do; on the left why the operation at this place is none. */
+/** Translates the operation at index `place` of the `do` array. */
 export function partOf(place: number, operation: Operation): Either<HttpProblem, Part> {
   const { get, put, delete: removed, increment, expire } = operation;
   const cf = "default";
@@ -122,7 +121,7 @@ export function partOf(place: number, operation: Operation): Either<HttpProblem,
 }
 
 function notOne(place: number): HttpProblem {
-  return badRequest(`Cannot use the body: do.${place} must have one of get, put, delete, increment, expire.`);
+  return badRequest(`Invalid request body: do.${place} must have one of get, put, delete, increment, expire.`);
 }
 
 function valueIn([found, due]: readonly StepReply[]): unknown {

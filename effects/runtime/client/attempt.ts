@@ -1,5 +1,5 @@
 /**
- * One request to one node, and what its outcome means: whether it may have had an effect, and whether to try again.
+ * Sends one request to one node and classifies the outcome: whether it may have taken effect, and whether to retry.
  *
  * @module
  */
@@ -15,54 +15,48 @@ import { reasonOf } from "../problem.ts";
 import type { WhyNotServed } from "./client_error.ts";
 import { LEADER_HEADER } from "./leader_address.ts";
 
-/** Sends a request: what every runtime has as `fetch`. */
+/** The subset of the global `fetch` that the client uses. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/** What is asked, of whatever node. */
+/** A request that can be sent to any node. */
 export interface Question {
-  /** The last part of the URL. */
+  /** The last path segment. */
   readonly path: string;
-  /** Parameters of the URL, besides the timeout. */
+  /** Query parameters other than `timeoutMs`. */
   readonly parameters: Readonly<Record<string, string>>;
   readonly headers: Headers;
   readonly body: Bytes;
 }
 
-/** Why an attempt has brought no reply. */
 export interface Failure {
   readonly reason: WhyNotServed;
-  /** What happened, and where. */
   readonly message: string;
-  /** Whether the attempt may have an effect. */
+  /** Whether the attempt may have taken effect. */
   readonly executed: "no" | "perhaps";
-  /** Whether another attempt may succeed: at another node, or at any one a little later. */
+  /** Whether to retry: on another node, or after a backoff. */
   readonly retry: "never" | "elsewhere" | "later";
 }
 
-/** What has come of an attempt. */
 export interface Attempt {
   readonly result: Either<Failure, Bytes>;
-  /** Where clients reach the leader, if that is another node. */
+  /** The leader's HTTP address, if the responding node is not the leader. */
   readonly leader: string | null;
 }
 
-/** How a node is asked. */
 export interface AttemptParts {
   readonly fetch: Fetch;
   readonly clock: Pick<Clock, "after">;
-  /** Gives the attempt up. */
   readonly signal: AbortSignal;
-  /** Milliseconds until it is given up. */
   readonly timeoutMs: number;
 }
 
-/** The largest answer that is read; nodes send none that is larger unless the state machine makes it. */
+/** Bounds the memory that one response can use. */
 const MOST_BYTES = 64 * 1024 * 1024;
 
-/** So much earlier than the client gives up, a node has to answer, in milliseconds. */
+/** The node's deadline is this much earlier than the client's, so that its response arrives in time. */
 const MARGIN_MS = 200;
 
-/** Asks the node at `url`. */
+/** Sends the request to the node at `url`. Never rejects. */
 export function attempt(url: string, question: Question, parts: AttemptParts): Promise<Attempt> {
   const { clock, fetch, signal, timeoutMs } = parts;
   const giveUp = new AbortController();
@@ -80,7 +74,7 @@ export function attempt(url: string, question: Question, parts: AttemptParts): P
     const cancel = clock.after(timeoutMs, () => abandon(`${url} did not answer within ${Math.round(timeoutMs)} ms.`));
     signal.addEventListener("abort", aborted);
     const { body, headers, parameters, path } = question;
-    // A node that answers in time says for certain what became of the request. It looks at the clock ten times a second.
+    // A node that times out first can report whether the request was executed. It checks deadlines once per tick.
     const nodesMs = Math.ceil(timeoutMs - Math.min(MARGIN_MS, timeoutMs / 2));
     const query = new URLSearchParams({ ...parameters, timeoutMs: String(nodesMs) });
     const init: RequestInit = {
@@ -88,14 +82,14 @@ export function attempt(url: string, question: Question, parts: AttemptParts): P
       body: new Uint8Array(body),
       headers,
       signal: giveUp.signal,
-      redirect: "manual", // a token is for this node alone
+      redirect: "manual", // following a redirect could leak the token
     };
     const send = async (): Promise<Attempt> => read(url, await fetch(`${url}/${path}?${query}`, init));
     send().then(settle, (error) => settle(failed(notSent(url, error))));
   });
 }
 
-/** What the node at `url` tells in answer to a `GET`, while it goes on. */
+/** Opens a streaming `GET` response. */
 export async function listenTo(
   url: string,
   { fetch, headers, path, signal }: {
@@ -118,35 +112,37 @@ function failed(failure: Failure): Attempt {
   return { result: E.left(failure), leader: null };
 }
 
-/** What a connection that failed means. Only some runtimes tell whether there ever was one; browsers do not. */
+/**
+ * Classifies a network error. Only a failure to connect proves that nothing was sent, and browsers do not report that.
+ */
 function notSent(url: string, error: unknown): Failure {
-  const cause = error instanceof Error ? error.cause ?? error : error; // the error itself says no more than "fetch failed"
+  const cause = error instanceof Error ? error.cause ?? error : error; // the outer message is just "fetch failed"
   const code = String(Object(cause).code ?? "");
   const why = reasonOf(cause) || code;
   return NOT_CONNECTED.test(`${code} ${why}`)
     ? { reason: "Unreachable", message: `Cannot connect to ${url}: ${why}`, executed: "no", retry: "elsewhere" }
     : {
       reason: "Unreachable",
-      message: `The connection to ${url} broke: ${why}`,
+      message: `Lost the connection to ${url}: ${why}`,
       executed: "perhaps",
       retry: "elsewhere",
     };
 }
 
-/** The words of Node, Deno and Bun, in this order. */
+/** Matches the connect errors of Node, Deno and Bun. */
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
 
 async function read(url: string, response: Response): Promise<Attempt> {
   const leader = response.headers.get(LEADER_HEADER);
   const body = await bodyOf(response);
   if (O.isNone(body)) {
-    const message = `The answer of ${url} has more than ${MOST_BYTES} bytes.`;
+    const message = `The response from ${url} exceeds the limit of ${MOST_BYTES} bytes.`;
     return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), leader };
   }
   return { result: response.ok ? E.right(body.value) : E.left(failureOf(url, response.status, body.value)), leader };
 }
 
-/** The body; none if it is too large. */
+/** Reads the body, or returns none if it exceeds the size limit. */
 async function bodyOf(response: Response): Promise<Option<Bytes>> {
   const announced = response.headers.get("content-length");
   if (announced !== null && Number(announced) <= MOST_BYTES) {
@@ -155,7 +151,7 @@ async function bodyOf(response: Response): Promise<Option<Bytes>> {
   return response.body === null ? O.some(NO_BYTES) : readAtMost(response.body.getReader(), MOST_BYTES);
 }
 
-/** What an answer means that is an error: of a node, or of what stands in front of it. */
+/** Classifies an error response from a node or from a proxy in front of it. */
 function failureOf(url: string, status: number, body: Bytes): Failure {
   const error = errorIn(body);
   const { executed, message, reason, type } = error;
@@ -163,7 +159,7 @@ function failureOf(url: string, status: number, body: Bytes): Failure {
   if (typeof message !== "string") {
     return {
       reason: "NotServed",
-      message: `${url} answered with the status ${status}, and not as a node does. Is it the URL of a node's handler?`,
+      message: `Unexpected response from ${url} (HTTP ${status}). Check that this URL serves \`clientHandler\`.`,
       executed: status >= 500 ? "perhaps" : "no",
       retry,
     };
@@ -171,23 +167,23 @@ function failureOf(url: string, status: number, body: Bytes): Failure {
   return {
     reason: typeof reason === "string" ? reason as WhyNotServed : REASONS.get(String(type)) ?? "NotServed",
     message: `${url}: ${message}${clueOf(error)}`,
-    // "No" is also said of a read that timed out; its outcome is open all the same.
+    // Nodes report a timed-out read as not executed, but callers must still see a timeout, not a rejection.
     executed: executed === "no" && type !== "Timeout" && type !== "Unknown" ? "no" : "perhaps",
     retry,
   };
 }
 
-/** Where the cause can be looked for, if the node says that. */
+/** Formats the node, time and log index of a server-side failure, if the response has them. */
 function clueOf({ at, index, node }: Readonly<Record<string, unknown>>): string {
   const time = Date.parse(String(at));
   if (typeof node !== "number" || Number.isNaN(time)) return "";
   return ` (${clueInWords({ node, index: typeof index === "number" ? index : undefined, at: time })})`;
 }
 
-/** Too slow a body, no member, overloaded, no leader, unknown; or a proxy without the node. */
+/** Body timeout, not a member, overloaded, proxy error, no leader, outcome unknown. */
 const RETRYABLE: ReadonlySet<number> = new Set([408, 421, 429, 502, 503, 504]);
 
-/** What the types of problems mean that are none of the node itself. */
+/** Rejection reasons for the errors that the HTTP layer raises before a request reaches the node. */
 const REASONS: ReadonlyMap<string, WhyNotServed> = new Map<string, WhyNotServed>([
   ["BadRequest", "InvalidRequest"],
   ["BodyTooLarge", "TooLarge"],

@@ -1,5 +1,5 @@
 /**
- * What a client and a node have to agree on.
+ * The serialization that clients and nodes share.
  *
  * @module
  */
@@ -10,21 +10,21 @@ import type { Codec } from "../node/state_machine.ts";
 import { reasonOf } from "../problem.ts";
 
 /**
- * How commands and replies travel between clients and nodes, and queries and answers where clients may read. The `codec` of a
- * state machine is one: keep it in a file that both sides import.
+ * Serializes the values that clients and nodes exchange. A state machine's `codec` fits this type: keep it in a module
+ * that both sides import.
  */
 export interface ClientCodec<Command, Reply, Query = never, Answer = never> {
-  /** What changes the state. */
+  /** The codec for commands. */
   readonly command: Codec<Command>;
-  /** What the state machine returns for a command. */
+  /** The codec for the replies that `apply` returns. */
   readonly reply: Codec<Reply>;
-  /** What is asked of the state. */
+  /** The codec for queries. Required for `read`. */
   readonly query?: Codec<Query>;
-  /** What the state machine answers to a query. */
+  /** The codec for query results. Required for `read`. */
   readonly answer?: Codec<Answer>;
 }
 
-/** The value in `bytes`; on the left what the codec has against them, also where it throws. */
+/** Decodes `bytes`, turning an exception from the codec into a `Left`. */
 export function decodeWith<A>(codec: Codec<A>, bytes: Bytes): Either<string, A> {
   try {
     return codec.decode(bytes);

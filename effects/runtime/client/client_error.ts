@@ -1,40 +1,40 @@
 /**
- * Why a client gets no reply. As with `propose` and `read` of a node, the type says what is certain.
+ * Client errors. As with a node's `propose` and `read`, the type says whether the request may have taken effect.
  *
  * @module
  */
 import type { Tagged } from "../../../core/message.ts";
 import type { WhyRejected } from "../node/raft_node.ts";
 
-/** Why a request certainly has no effect. */
+/** The reason a request was rejected. */
 export type WhyNotServed =
   | WhyRejected
-  /** No node could be connected to. */
+  /** The client could not connect to any node. */
   | "Unreachable"
-  /** The token is missing or wrong; or there is none, and this client is on another machine. */
+  /** The token is missing or wrong, or the client's address, Host or Origin is not allowed. */
   | "Unauthorized"
-  /** What answers there is no node, or none that serves such requests. */
+  /** The URL does not belong to a node, or the node does not support the request. */
   | "NotServed";
 
-/** The request certainly has no effect, and never will. */
+/** The request had no effect and never will. It is safe to retry. */
 export interface ClientRejected extends Tagged<"Rejected"> {
-  /** Why. */
+  /** The machine-readable reason. */
   readonly reason: WhyNotServed;
-  /** What happened, where, and what to do. */
+  /** A description for people, including the node's URL. */
   readonly message: string;
 }
 
-/** Perhaps the command has an effect, and this client will not learn it. */
+/** The command may have been applied, but the client cannot find out. */
 export interface ClientUnknown extends Tagged<"Unknown"> {
-  /** Why, in a sentence. */
+  /** Why the outcome is unknown. */
   readonly message: string;
 }
 
-/** Perhaps the command has an effect, or will have: the deadline passed, or the request was aborted, while it was under way. */
+/** The request timed out or was aborted in flight. The command may have been applied, or may still be. */
 export interface ClientTimeout extends Tagged<"Timeout"> {
-  /** What the client waited for last. */
+  /** The most informative failure before the deadline. */
   readonly message: string;
 }
 
-/** Why there is no reply. */
+/** The error of a failed client request. */
 export type ClientError = ClientRejected | ClientUnknown | ClientTimeout;

@@ -1,8 +1,7 @@
 /**
- * The client of a replicated state machine, for every runtime that has `fetch`.
+ * The client of a replicated state machine, for any runtime with `fetch`.
  *
- * A command has a key that stays the same however often it has to be sent, and to whatever node. The log remembers keys, so the
- * command is applied once.
+ * All retries of a command carry the same idempotency key. The cluster remembers keys, so it applies the command once.
  *
  * @module
  */
@@ -26,43 +25,46 @@ import { type ClientWatchEvent, watchNodes } from "./client_watch.ts";
 import { NodeUrls } from "./node_urls.ts";
 import { Nodes, type NodesParts } from "./nodes.ts";
 
-/** What a client needs to know. */
+/** Options of {@linkcode connect}. */
 export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
-  /** Where the handlers of the nodes answer, such as `http://127.0.0.1:8001`. One node is enough to begin with; all are safer. */
+  /**
+   * The URLs of the nodes' handlers, such as `http://127.0.0.1:8001`. One reachable node is enough if the nodes
+   * announce their addresses (the `clients` setting): the client discovers the other members.
+   */
   readonly nodes: readonly string[];
-  /** How commands and replies travel, and queries and answers: the same as on the nodes. */
+  /** Serializes commands, replies, queries and answers. The nodes must use the same codec. */
   readonly codec: ClientCodec<Command, Reply, Query, Answer>;
-  /** The bearer token that the nodes want, or what returns it now. */
+  /** The bearer token, or a function that returns the current one. Default: none. */
   readonly token?: string | (() => string);
   /**
-   * Milliseconds until a request is answered at the latest; 10,000 if it is not given. Nodes remember a command for ten times their
-   * `requestTimeoutMs`: it must not be sent again after that.
+   * The deadline of a request in milliseconds, including retries. Default: 10,000. A command that may have been applied
+   * is retried for at most 40 seconds, because nodes eventually forget its idempotency key.
    */
   readonly timeoutMs?: number;
-  /** Sends requests, in the place of the runtime's `fetch`: tests call the handlers of nodes with it. */
+  /** Replaces the global `fetch`, for example to call handlers directly in tests. */
   readonly fetch?: Fetch;
-  /** Time. */
+  /** The clock for timeouts and backoff. Default: the system clock. */
   readonly clock?: Pick<Clock, "now" | "after">;
-  /** Randomness, for keys and pauses. */
+  /** The random source for idempotency keys and jitter. Default: `systemRandom`. */
   readonly random?: Random;
 }
 
-/** A client. Its methods never throw and never reject: by the deadline there is an answer, or why there is none. */
+/** A cluster client. Requests never throw or reject: they resolve with a result or an error by their deadline. */
 export interface Client<Command, Reply, Query = never, Answer = never> {
-  /** Has the command replicated and applied, once, however often it has to be sent. */
+  /** Replicates and applies a command. Retries automatically, and applies the command at most once. */
   propose(command: Command, options?: RequestOptions): Promise<Either<ClientError, Reply>>;
-  /** Reads the state as of an instant between the call and the answer. */
+  /** Runs a query. Reads are linearizable by default. */
   read(query: Query, options?: ReadOptions): Promise<Either<ClientError, Answer>>;
   /**
-   * The commands that are applied after an index, as `watch` of a node tells them: each one once, in order, whatever happens to the
-   * nodes.
+   * Streams applied commands, each once and in log order, failing over between nodes. Without `after`, the call
+   * immediately asks the cluster for its position, and this client's later commands are always included.
    */
   watch(options?: WatchOptions): AsyncIterable<ClientWatchEvent<Command, Reply>>;
-  /** Gives up what is under way, and takes no more. */
+  /** Aborts all requests and watches in flight, and rejects new ones. */
   close(): void;
 }
 
-/** A client of the nodes at these URLs. Nothing is sent before it is asked. Throws if one is no URL. */
+/** Creates a client. It connects on the first request. Throws if `nodes` is empty or contains an invalid URL. */
 export function connect<Command, Reply, Query = never, Answer = never>(
   options: ClientOptions<Command, Reply, Query, Answer>,
 ): Client<Command, Reply, Query, Answer> {
@@ -85,8 +87,10 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     return this.#ask(options, () => {
       const { command: from, reply: to } = this.#options.codec;
       const { idempotencyKey = randomName(this.#parts.random, 16) } = options;
-      // What is no text would be the same key for many commands.
-      if (typeof idempotencyKey !== "string") throw new TypeError("`idempotencyKey` has to be a text.");
+      // Any object would become "[object Object]", so different commands would share a key.
+      if (typeof idempotencyKey !== "string") {
+        throw new TypeError(`idempotencyKey must be a string, got ${typeof idempotencyKey}.`);
+      }
       return {
         path: "propose",
         parameters: {},
@@ -117,7 +121,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     this.#nodes.close();
   }
 
-  /** Has a value answered, as bytes on both ways. Whatever `exchange` throws is the caller's mistake. */
+  /** Encodes a request, sends it and decodes the response. An exception from `exchange` becomes `InvalidRequest`. */
   async #ask<Asked, Told>(
     options: RequestOptions,
     exchange: () => Exchange<Asked, Told>,
@@ -127,7 +131,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       if (wrong !== null) throw new TypeError(wrong);
       const { signal, timeoutMs = this.#options.timeoutMs ?? 10_000 } = options;
       if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
-        throw new RangeError(`timeoutMs is ${timeoutMs}, and no number above 0.`);
+        throw new RangeError(`timeoutMs must be a positive number, got ${timeoutMs}.`);
       }
       const { asked, from, headers, parameters, path, to } = exchange();
       const all = this.#headers({ "content-type": from.mediaType ?? "application/octet-stream", ...headers });
@@ -149,7 +153,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       E.mapLeft((why): ClientError => ({
         type: "Unknown",
         message:
-          `Cannot read the answer to "${question.path}" (${why}). Do the client and the nodes have the same codec?`,
+          `Cannot decode the response to "${question.path}" (${why}). The client and the nodes must use the same codec.`,
       })),
     );
   }
@@ -162,7 +166,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 }
 
-/** How a value is sent, and what comes back. */
+/** A request with the codecs for its body and its response. */
 interface Exchange<Asked, Told> {
   readonly path: string;
   readonly parameters: Readonly<Record<string, string>>;

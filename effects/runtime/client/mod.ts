@@ -1,6 +1,6 @@
 /**
- * The client of a replicated state machine of one's own, for Deno, Node, Bun and browsers. The nodes serve it with
- * `clientHandler` of `@raftfold/raftfold`.
+ * A client for your own replicated state machine, for Deno, Node, Bun and browsers. Nodes serve it with `clientHandler`
+ * from `@raftfold/raftfold`.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -10,7 +10,7 @@
  *
  * const codec = { command: jsonCodec(t.number), reply: jsonCodec(t.number) }; // the same as on the nodes
  * const nodes = ["http://127.0.0.1:8001", "http://127.0.0.1:8002"];
- * const fetch = () => Promise.resolve(new Response("5")); // for this example, in which no node runs
+ * const fetch = () => Promise.resolve(new Response("5")); // stands in for a running cluster
  * const client = connect({ nodes, codec, fetch });
  * assertEquals(await client.propose(5), E.right(5));
  * client.close();

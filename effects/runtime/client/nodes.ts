@@ -1,5 +1,5 @@
 /**
- * Asks one node after the other until one answers, and says what is certain where none does.
+ * The client's retry loop: tries node after node, and tracks whether any attempt may have taken effect.
  *
  * @module
  */
@@ -13,45 +13,44 @@ import { attempt, type Failure, type Fetch, type Question } from "./attempt.ts";
 import type { ClientError } from "./client_error.ts";
 import { NodeUrls } from "./node_urls.ts";
 
-/** What it takes to ask. */
 export interface NodesParts {
   readonly fetch: Fetch;
   readonly clock: Pick<Clock, "now" | "after">;
-  /** For the pauses between tries. */
+  /** Jitters the backoff. */
   readonly random: Pick<Random, "next">;
 }
 
-/** No attempt takes longer, so that a node that hangs does not use up all of the time. */
+/** Caps each attempt, so that one hung node cannot use up the whole deadline. */
 const LONGEST_ATTEMPT_MS = 10_000;
 
-/** What is left of the time is not divided any more if it is less than this. */
+/** An attempt gets half of the remaining time, but at least this much. */
 const SHORTEST_ATTEMPT_MS = 1_000;
 
-/** With less time left, what a node has said for certain is not given up for another attempt, which would perhaps remain open. */
+/** With less time left, a retry would risk turning a definite rejection into a timeout. */
 const LEAST_RETRY_MS = 250;
 
 /**
- * A command that may have been executed is not sent again after so many milliseconds. Nodes remember it for ten request timeouts: 50 s,
- * if they have the usual ones.
+ * Retries of a command end this long after its first uncertain attempt. Nodes remember idempotency keys for at least 50
+ * seconds, so a retry is always recognized.
  */
 const MOST_RETRY_MS = 40_000;
 
-/** The first and the longest pause between two rounds through the nodes, in milliseconds. */
+/** The exponential backoff between rounds through the nodes. */
 const PAUSE_MS = { first: 25, longest: 1_000 };
 
-/** The nodes of a cluster. */
+/** Sends requests to a cluster, with failover. */
 export class Nodes {
   readonly #parts: NodesParts;
   readonly #urls: NodeUrls;
   readonly #closing = new AbortController();
 
-  /** Nobody is asked yet. Throws if one is no URL. */
+  /** Throws if a URL is invalid. */
   constructor(urls: readonly string[], parts: NodesParts) {
     this.#parts = parts;
     this.#urls = new NodeUrls(urls, parts);
   }
 
-  /** The body of the answer, at the latest after `timeoutMs`. */
+  /** Resolves with the response body or an error within `timeoutMs`. */
   async ask(question: Question, timeoutMs: number, signal?: AbortSignal): Promise<Either<ClientError, Bytes>> {
     const { clock } = this.#parts;
     const began = clock.now();
@@ -74,12 +73,11 @@ export class Nodes {
     return E.left(errorOf(past, "Timeout"));
   }
 
-  /** Aborts when nobody is asked any more. */
+  /** Aborts when the client is closed. */
   get closed(): AbortSignal {
     return this.#closing.signal;
   }
 
-  /** Gives up what is under way, and asks no more. */
   close(): void {
     this.#closing.abort();
   }
@@ -95,7 +93,7 @@ export class Nodes {
   }
 }
 
-/** Waits before the next round through the nodes: longer with every one, and not the same for all clients: they would come back together. */
+/** Waits with exponential backoff. The jitter keeps clients from retrying in lockstep. */
 export async function pause(
   { clock, random }: Pick<NodesParts, "clock" | "random">,
   round: number,
@@ -108,40 +106,40 @@ export async function pause(
 
 const NOT_ASKED: Failure = {
   reason: "Aborted",
-  message: "The request was aborted, or the client closed, before a node was asked.",
+  message: "The request was aborted, or the client was closed, before it was sent.",
   executed: "no",
   retry: "never",
 };
 
-/** What the attempts so far have come to. */
+/** A summary of the failed attempts of one request. */
 interface Past {
-  /** The failure that says most. */
+  /** The most informative failure. */
   readonly last: Failure;
-  /** When the first attempt began that may have an effect. */
+  /** The start time of the first attempt that may have taken effect. */
   readonly unsureSince: number;
 }
 
 function after({ last, unsureSince }: Past, failure: Failure, { path }: Question, began: number): Past {
   const { executed, reason } = failure;
-  // That one node cannot be reached says less than what another one has answered, and of several waits the first is the longest.
+  // A node's response is more informative than a connection error, and the first timeout more than later, shorter ones.
   const hasSaid = reason !== "Unreachable" && (reason !== "Aborted" || executed === "no");
   const isNews = last === NOT_ASKED || hasSaid || (executed === "perhaps" && last.executed === "no");
-  // An earlier attempt to read has no effect that anybody could care about.
+  // Reads have no side effects, so earlier attempts do not matter.
   const before = path === "read" ? Infinity : unsureSince;
   return { last: isNews ? failure : last, unsureSince: Math.min(before, executed === "perhaps" ? began : Infinity) };
 }
 
-/** Whether a node has said for certain why it does not do what is asked. */
+/** Whether a node rejected the request and no attempt can have taken effect. */
 function isAnswered({ last, unsureSince }: Past): boolean {
   return last !== NOT_ASKED && last.reason !== "Unreachable" && !isOpen({ last, unsureSince });
 }
 
-/** Whether an attempt may have an effect, or the last that is known of a read is that it took too long. */
+/** Whether a command may have taken effect, or a read timed out. */
 function isOpen({ last, unsureSince }: Past): boolean {
   return unsureSince < Infinity || last.executed === "perhaps";
 }
 
-/** What the client is told: `open` where nothing is certain. */
+/** Builds the final error. `open` is its type if the outcome is uncertain. */
 function errorOf(past: Past, open: "Unknown" | "Timeout"): ClientError {
   const { message, reason } = past.last;
   return isOpen(past) ? { type: open, message } : { type: "Rejected", reason, message };

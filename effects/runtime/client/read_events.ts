@@ -1,18 +1,18 @@
 /**
- * Reads server-sent events, as the nodes write them.
+ * Parses server-sent events in the form that nodes write.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 
-/** The events in `body`, until `signal` aborts. Comments are events without anything: they say that the connection stands. */
+/** Yields the events in `body` until `signal` aborts. A keep-alive comment yields an event without data. */
 export async function* readEvents(
   body: ReadableStream<Bytes>,
   signal: AbortSignal,
 ): AsyncGenerator<ServerEvent, void, void> {
   const reader = body.getReader();
-  const cancel = (): void => void reader.cancel().catch(() => {}); // it may have broken
+  const cancel = (): void => void reader.cancel().catch(() => {}); // the stream may already have failed
   signal.addEventListener("abort", cancel);
   const decoder = new TextDecoder();
   let text = "";

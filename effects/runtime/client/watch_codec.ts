@@ -1,5 +1,5 @@
 /**
- * What watchers hear, as server-sent events.
+ * Encodes watch events as server-sent events, and decodes them.
  *
  * ```text
  * id: 17
@@ -8,7 +8,7 @@
  * id: 18
  * data: {"type":"TimePassed","time":1767225660000}
  *
- * data: {"type":"Chunk","bytes":"…"}                   a part of the snapshot that is told next, in base64
+ * data: {"type":"Chunk","bytes":"…"}                   a base64 chunk of the snapshot that follows
  *
  * id: 100000
  * data: {"type":"Snapshot","time":1767225600000}
@@ -17,7 +17,7 @@
  * data: {"type":"Missed"}
  * ```
  *
- * Commands and replies are JSON where their codec makes it, and base64 otherwise.
+ * Commands and replies are embedded as JSON if their codec produces JSON, and as base64 otherwise.
  *
  * @module
  */
@@ -33,7 +33,6 @@ import type { ClientCodec } from "./client_codec.ts";
 
 type WatchedCodec<Command, Reply> = Pick<ClientCodec<Command, Reply>, "command" | "reply">;
 
-/** What watchers hear, for a client. */
 export async function* encodeWatchEvents<Command, Reply>(
   events: AsyncIterable<WatchEvent<Command, Reply>>,
   codec: WatchedCodec<Command, Reply>,
@@ -58,17 +57,17 @@ function appliedJson<Command, Reply>(
   return `{"type":"Applied","time":${time},"command":${jsonOf(codec.command, command)}${more}}`;
 }
 
-/** Reads the events of one stream. */
+/** Decodes the events of one connection. */
 export class WatchDecoder<Command, Reply> {
   readonly #codec: WatchedCodec<Command, Reply>;
-  /** The parts of a snapshot that is on its way. */
+  /** The chunks received so far of the next snapshot. */
   #chunks: Bytes[] = [];
 
   constructor(codec: WatchedCodec<Command, Reply>) {
     this.#codec = codec;
   }
 
-  /** What a watcher hears; null if there is more to come, and on the left why it cannot be read. */
+  /** Returns null for a keep-alive, a snapshot chunk or an unknown event type. */
   decode({ data = "null", id }: ServerEvent): Either<string, WatchEvent<Command, Reply> | null> {
     return E.tryCatch(() => this.#read(Number(id), Object(JSON.parse(data))), reasonOf);
   }

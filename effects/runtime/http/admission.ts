@@ -1,5 +1,5 @@
 /**
- * Admission control: how many requests may wait for the node at a time, and how much memory their bodies may take.
+ * Admission control: limits the number of requests in flight and the memory used by their bodies.
  *
  * @module
  */
@@ -20,23 +20,22 @@ export class Admission {
   #requests = 0;
   #buffered = 0;
 
-  /** Nothing is counted yet. */
   constructor(limits: RequestLimits, clock: Pick<Clock, "now" | "after">) {
     this.#limits = limits;
     this.#deadlines = new Deadlines(clock, limits.bodyTimeoutMs);
   }
 
-  /** Requests that wait for the node now. */
+  /** The number of requests waiting for the node. */
   get requests(): number {
     return this.#requests;
   }
 
-  /** Bytes of the bodies that are held now. */
+  /** The bytes reserved for request bodies. */
   get buffered(): number {
     return this.#buffered;
   }
 
-  /** Does `work` as one more request that waits for the node; on the left if too many wait already. */
+  /** Runs `work` as an in-flight request, or fails with 429 at the limit. */
   admit<A>(work: TaskEither<HttpProblem, A>): TaskEither<HttpProblem, A> {
     return async () => {
       if (this.#requests >= this.#limits.maxRequests) return E.left(TOO_MANY);
@@ -49,7 +48,7 @@ export class Admission {
     };
   }
 
-  /** Reads a body of at most `most` bytes, holds it while `use` runs, and lets go of it. */
+  /** Reads a body of at most `max` bytes. Its memory stays reserved until `use` completes. */
   withBody<A>(
     request: Request,
     most: number,
@@ -58,7 +57,7 @@ export class Admission {
     return async () => {
       const announced = announcedLength(request);
       if (announced > most) return E.left(tooLarge(most));
-      // A client that does not announce a length may send as much as one that does.
+      // Without Content-Length, reserve the maximum size.
       const held = announced >= 0 ? announced : request.body === null ? 0 : most;
       if (this.#buffered + held > this.#limits.maxBufferedSize) return E.left(TOO_MUCH);
       this.#buffered += held;
@@ -76,13 +75,13 @@ export class Admission {
   }
 
   #read(request: Request, announced: number, most: number): Promise<Either<HttpProblem, Bytes>> {
-    // Where the length is known, `body` is not even looked at: that would make it a stream, which is slow.
+    // If the length is known, avoid touching `request.body`: creating the stream is slow.
     if (announced === 0 || (announced < 0 && request.body === null)) return Promise.resolve(NOTHING);
     const stream = announced < 0 ? request.body?.getReader() : undefined;
     return new Promise((resolve) => {
       const cancel = this.#deadlines.start(() => {
         resolve(E.left(TOO_SLOW));
-        // The answer ends the request, and with it the reading.
+        // Without a stream, sending the 408 response ends the read.
         stream?.cancel().catch(() => {});
       });
       const settle = (body: Either<HttpProblem, Bytes>): void => {
@@ -97,25 +96,25 @@ export class Admission {
   }
 }
 
-/** What `Content-Length` says, or -1: a body may come in pieces then. The HTTP server has checked that it is a number. */
+/** Returns Content-Length, or -1 if it is absent. The HTTP server has already validated it. */
 function announcedLength({ headers }: Request): number {
   const header = headers.get("content-length");
   return header === null ? -1 : Number(header);
 }
 
 const NOTHING: Either<HttpProblem, Bytes> = E.right(NO_BYTES);
-const TOO_MANY = overloaded("Cannot take more requests: too many wait already.");
-const TOO_MUCH = overloaded("Cannot take more requests: the bodies of those that wait already take too much memory.");
-/** Node and Bun end the connection then; Deno keeps it until the client does. */
-const TOO_SLOW = problem(408, "BodyTimeout", "Cannot wait any longer for the body of the request.", {
+const TOO_MANY = overloaded("Too many requests are in flight. Retry later.");
+const TOO_MUCH = overloaded("The memory limit for request bodies is reached. Retry later.");
+/** Node and Bun honor `Connection: close`; Deno waits for the client to close. */
+const TOO_SLOW = problem(408, "BodyTimeout", "Timed out waiting for the request body.", {
   headers: { connection: "close" },
 });
-const BROKEN = badRequest("Cannot read the body: it broke off.");
+const BROKEN = badRequest("The connection closed before the request body was complete.");
 
 function overloaded(message: string): HttpProblem {
   return problem(429, "Overloaded", message, { headers: RETRY_AFTER });
 }
 
 function tooLarge(most: number): HttpProblem {
-  return problem(413, "BodyTooLarge", `Cannot take a body of more than ${most} bytes.`);
+  return problem(413, "BodyTooLarge", `The request body must be at most ${most} bytes.`);
 }

@@ -1,15 +1,15 @@
 /**
- * How a client says its token (RFC 6750).
+ * Formats bearer tokens (RFC 6750). Separate from `token.ts`, because browsers load this module.
  *
  * @module
  */
 
-/** The value of the header `Authorization` with this token. */
+/** Returns the `Authorization` header value for a token. */
 export function bearer(token: string): string {
   return `Bearer ${asHeader(token)}`;
 }
 
-/** The token as a header holds it: a character for each byte. */
+/** Encodes a token as UTF-8 with one character per byte, as header values require. */
 export function asHeader(token: string): string {
   return String.fromCharCode(...new TextEncoder().encode(token));
 }

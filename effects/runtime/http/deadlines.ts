@@ -1,5 +1,5 @@
 /**
- * Many deadlines, one timer. Setting and clearing a timer costs a server a third of what a small request costs in all.
+ * Shares one timer among many deadlines. A timer per request would be a third of the cost of a small request.
  *
  * @module
  */
@@ -10,29 +10,28 @@ interface Deadline {
   readonly expire: () => void;
 }
 
-/** Deadlines of the same length, so that the first one to start is the first one to expire. */
+/** All deadlines have the same duration, so they expire in insertion order. */
 export class Deadlines {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #ms: number;
   readonly #set = new Set<Deadline>();
   #cancel: Cancel | undefined;
 
-  /** No deadlines yet; each will be `ms` milliseconds away. */
   constructor(clock: Pick<Clock, "now" | "after">, ms: number) {
     this.#clock = clock;
     this.#ms = ms;
   }
 
-  /** Calls `expire` when the time is over, unless the returned function is called before. */
+  /** Calls `expire` after the duration, unless it is cancelled first. */
   start(expire: () => void): Cancel {
     const deadline = { at: this.#clock.now() + this.#ms, expire };
     this.#set.add(deadline);
-    // A timer that runs already ends before this deadline, and goes on to the next one then.
+    // A running timer fires before this deadline and then re-arms itself.
     if (this.#cancel === undefined) this.#arm(this.#ms);
     return () => void this.#set.delete(deadline);
   }
 
-  /** Stops the timer, and drops what is left. */
+  /** Stops the timer and drops pending deadlines. */
   close(): void {
     this.#cancel?.();
     this.#cancel = undefined;

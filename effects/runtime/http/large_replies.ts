@@ -1,5 +1,5 @@
 /**
- * Large replies: how much memory they may take until clients have read them.
+ * Limits the memory held by large responses that clients have not finished reading.
  *
  * @module
  */
@@ -11,49 +11,48 @@ import { type Awaitable, type HttpProblem, problem, RETRY_AFTER } from "./http_p
 import type { RequestLimits } from "./limits.ts";
 import { bytesReply, streamReply, textReply } from "./reply.ts";
 
-/** A reply of at most so many bytes is sent at once, and not counted. */
+/** Responses up to this size are sent in one piece and do not count towards the limit. */
 const SMALL = 65_536;
 
-/** So many bytes are handed to the server at a time: the node's other work goes on in between. */
+/** Large responses are streamed in chunks, so that other work can run in between. */
 const PIECE = 262_144;
 
-/** Where there is no room, a reply of which a client has taken nothing for so many milliseconds is given up. */
+/** At the memory limit, a response is aborted if its client has read nothing for this long. */
 const STALLED_MS = 30_000;
 
 const ENCODER = new TextEncoder();
 
-/** Hands out large replies piece by piece, as clients read them, and counts them until then. */
+/** Streams large responses with backpressure and accounts for their memory. */
 export class LargeReplies {
   readonly #most: number;
   readonly #clock: Pick<Clock, "now" | "soon">;
-  /** Those that clients have not read to their end; the one that has stood still for the longest comes first. */
+  /** Unfinished responses, least recently read first. */
   readonly #unread = new Set<LargeReply>();
   #held = 0;
   /** Resolves when the next reply may be encoded. */
   #turn: Promise<void> = Promise.resolve();
 
-  /** Nothing is counted yet. */
   constructor({ maxUnreadSize }: Pick<RequestLimits, "maxUnreadSize">, clock: Pick<Clock, "now" | "soon">) {
     this.#most = maxUnreadSize;
     this.#clock = clock;
   }
 
-  /** Bytes of the replies that are held now. */
+  /** The total size of unfinished responses in bytes. */
   get held(): number {
     return this.#held;
   }
 
-  /** Answers with `value` as JSON; on the left if others hold too much. */
+  /** Responds with `value` as JSON, or with 429 at the memory limit. */
   json(request: Request, value: unknown): Either<HttpProblem, Response> {
     const text = JSON.stringify(value);
-    // Servers take a short text faster than its bytes. A character has three of them at most.
+    // Servers send a short string faster than bytes. A UTF-16 code unit takes at most three bytes in UTF-8.
     if (3 * text.length <= SMALL) return E.right(textReply(text, "application/json"));
     return this.bytes(request, ENCODER.encode(text), "application/json");
   }
 
-  /** Answers with bytes as they are, which must not change any more; on the left if others hold too much. */
+  /** Responds with `bytes`, which must not be modified afterwards, or with 429 at the memory limit. */
   bytes(request: Request, bytes: Bytes, mediaType = "application/octet-stream"): Either<HttpProblem, Response> {
-    // Nobody reads what answers a HEAD.
+    // The body of a HEAD response is never read, so its memory would never be released.
     if (bytes.length <= SMALL || request.method === "HEAD") return E.right(bytesReply(bytes, mediaType));
     if (!this.#hasRoom(bytes.length)) return E.left(TOO_MUCH);
     const reply = new LargeReply(bytes, this.#clock.now(), {
@@ -72,8 +71,8 @@ export class LargeReplies {
   }
 
   /**
-   * Makes a reply of `size` bytes that have to be encoded first; on the left if others hold too much. Of large ones, each turn of
-   * the event loop makes one: together they would keep the node from its heartbeats.
+   * Calls `make` to encode a response of about `size` bytes, or fails with 429 at the memory limit. Only one large
+   * response is encoded per event loop turn, so that heartbeats are not delayed.
    */
   encoded(size: number, make: () => Either<HttpProblem, Response>): Awaitable<Either<HttpProblem, Response>> {
     if (size <= SMALL) return make();
@@ -99,21 +98,20 @@ export class LargeReplies {
 const TOO_MUCH = problem(
   429,
   "Overloaded",
-  "Cannot send a large reply now: those that clients have not read yet take too much memory.",
+  "The memory limit for unread responses is reached. Retry later.",
   { headers: RETRY_AFTER },
 );
 
 interface Listener {
-  /** The client has taken a piece. */
+  /** Called when the client has read a chunk. */
   moved(): void;
-  /** Nothing is held any more. */
+  /** Called when the response's memory is released. */
   ended(): void;
 }
 
-/** Bytes on their way to a client. */
 class LargeReply {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-  /** When the client has last taken something. */
+  /** When the client last read a chunk. */
   movedAt: number;
   readonly #listener: Listener;
   #rest: Bytes | null;
@@ -130,11 +128,11 @@ class LargeReply {
     }, { highWaterMark: 0 });
   }
 
-  /** Breaks off what is left: the client sees that the reply is shorter than it was said to be. */
+  /** Aborts the response. The client receives fewer bytes than Content-Length announced. */
   end(): void {
     if (this.#rest === null) return;
     this.#drop();
-    this.#controller?.error(new Error("The client has not read its reply."));
+    this.#controller?.error(new Error("Aborted a response that the client stopped reading."));
   }
 
   #pull(controller: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): void {

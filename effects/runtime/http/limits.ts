@@ -1,33 +1,33 @@
 /**
- * Limits of every server for HTTP clients.
+ * Limits of the HTTP front end.
  *
- * Some limits are those of Deno's server itself: about 400 kB or 100 fields of headers, beyond which it answers 400 without
- * a body, and 65,534 characters of a URL. It has no limit for connections, nor for how long one may be idle.
+ * Deno's server has its own: about 400 kB or 100 headers (then a 400 without a body), and 65,534 characters per URL. It
+ * does not limit the number of connections or their idle time.
  *
  * @module
  */
 
-/** The limits of requests. Sizes are in bytes. */
+/** HTTP request limits. Sizes are in bytes. */
 export interface RequestLimits {
-  /** The path and query of a URL; 60 KiB if it is not given. Beyond: 414. */
+  /** The maximum length of a URL's path and query (status 414 if exceeded). Default: 60 KiB. */
   readonly maxUrlLength: number;
-  /** The body of a request that carries data; 8 MiB if it is not given. Beyond: 413. */
+  /** The maximum size of a request body (status 413). Default: 8 MiB. */
   readonly maxBodySize: number;
-  /** All bodies that are held at a time; 64 MiB if it is not given. Beyond: 429. */
+  /** The maximum total size of the request bodies in memory (status 429). Default: 64 MiB. */
   readonly maxBufferedSize: number;
-  /** Replies of more than 64 KiB that clients have not read yet, together; 256 MiB if it is not given. Beyond: 429. */
+  /** The maximum total size of unread responses larger than 64 KiB (status 429). Default: 256 MiB. */
   readonly maxUnreadSize: number;
-  /** Requests that may wait for the node at a time; 4,096 if it is not given. Beyond: 429. */
+  /** The maximum number of requests waiting for the node (status 429). Default: 4,096. */
   readonly maxRequests: number;
-  /** Milliseconds until a body has to be there; 30,000 if it is not given. Beyond: 408. */
+  /** The time allowed for receiving a request body, in milliseconds (status 408). Default: 30,000. */
   readonly bodyTimeoutMs: number;
-  /** The longest `timeoutMs` that a client may ask for; 60,000 if it is not given. */
+  /** The largest `timeoutMs` that a client may request. Default: 60,000. */
   readonly maxTimeoutMs: number;
-  /** Clients that may watch at a time; 1,000 if it is not given. Beyond: 429. */
+  /** The maximum number of open watches (status 429). Default: 1,000. */
   readonly maxWatchers: number;
 }
 
-/** The limits where nothing else is said. */
+/** The default limits. */
 export const REQUEST_LIMITS: RequestLimits = {
   maxUrlLength: 61_440,
   maxBodySize: 8_388_608,

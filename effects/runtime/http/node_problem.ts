@@ -1,22 +1,8 @@
 /**
- * Errors of the node as HTTP errors.
+ * Maps a node's errors to HTTP errors.
  *
- * | error of the node                                                                                      | status | executed  |
- * | ------------------------------------------------------------------------------------------------------ | ------ | --------- |
- * | `TransfereeIsLearner`, `TransfereeUnknown`, `InvalidChange`, `InvalidRequest`                          | 400    | no        |
- * | `ConfChangePending`, `ConfChangeWhileJoint`, `ConfChangeNotJoint`, `AlreadyLeader`, `AlreadyTransferring`, `TransferReplaced`, `AlreadyAcknowledged` | 409 | no |
- * | `SessionExpired`                                                                                       | 409    | perhaps   |
- * | `KeyReused`                                                                                            | 422    | no        |
- * | `TooLarge`                                                                                             | 413    | no        |
- * | `ForwardingDisabled`, `NotAMember`                                                                     | 421    | no        |
- * | `Overloaded`, `UncommittedSizeExceeded`, `TooManyKeys`                                                 | 429    | no        |
- * | `NoLeader`, `SteppedDown`, `TransferInProgress`, `TransferTimedOut`, `Replaced`, `Aborted`             | 503    | no        |
- * | `QueryFailed`                                                                                          | 500    | no        |
- * | `Unknown`, `Timeout` of a write                                                                        | 504    | perhaps   |
- * | `Unknown`, `Timeout` of a read                                                                         | 504    | no        |
- *
- * 421, 429 and 503 may be tried again, at another node or after `Retry-After`; 504 only where a second execution does no
- * harm, or with the same `Idempotency-Key`.
+ * 421, 429 and 503 are safe to retry, on another node or after `Retry-After`. A write that got 504 is safe to retry
+ * only if it is idempotent or reuses its `Idempotency-Key`.
  *
  * @module
  */
@@ -30,10 +16,8 @@ import type {
 } from "../node/raft_node.ts";
 import { type HttpProblem, type LeaderHint, RETRY_AFTER } from "./http_problem.ts";
 
-/** Whether the request that failed was one that changes something. */
 export type RequestKind = "read" | "write";
 
-/** The problem that a client is told. */
 export function nodeProblem(error: ProposeError, kind: RequestKind): HttpProblem {
   switch (error.type) {
     case "Rejected":
@@ -41,7 +25,7 @@ export function nodeProblem(error: ProposeError, kind: RequestKind): HttpProblem
     case "Unknown":
       return undecided(kind, error, error.message);
     case "Timeout":
-      return undecided(kind, error, "Cannot answer in time: the deadline passed while the request was under way.");
+      return undecided(kind, error, "The request timed out.");
   }
 }
 
@@ -82,43 +66,42 @@ interface Rejection {
 }
 
 const REJECTED: Readonly<Record<WhyRejected, Rejection>> = {
-  TransfereeIsLearner: { status: 400, message: "Cannot hand over to a learner: promote it first." },
-  TransfereeUnknown: { status: 400, message: "Cannot hand over to a node that is no member." },
-  InvalidChange: { status: 400, message: "Cannot change the membership in this way." },
-  InvalidRequest: { status: 400, message: "Cannot use this request." },
-  QueryFailed: { status: 500, message: "Cannot read the state." },
-  ConfChangePending: { status: 409, message: "Cannot change the membership: another change is under way." },
-  ConfChangeWhileJoint: { status: 409, message: "Cannot change the membership: the configuration is joint." },
-  ConfChangeNotJoint: { status: 409, message: "Cannot leave a joint configuration: there is none." },
-  AlreadyLeader: { status: 409, message: "Cannot hand over: this node leads already." },
-  AlreadyTransferring: { status: 409, message: "Cannot hand over: it is under way already." },
-  TransferReplaced: { status: 409, message: "Cannot hand over: another node was asked for in the meantime." },
-  AlreadyAcknowledged: { status: 409, message: "Cannot repeat the reply: it was acknowledged before." },
+  TransfereeIsLearner: { status: 400, message: "Cannot transfer leadership to a learner. Promote it first." },
+  TransfereeUnknown: { status: 400, message: "Cannot transfer leadership to a node that is not a member." },
+  InvalidChange: { status: 400, message: "Invalid membership change." },
+  InvalidRequest: { status: 400, message: "Invalid request." },
+  QueryFailed: { status: 500, message: "The state machine's query failed." },
+  ConfChangePending: { status: 409, message: "Another membership change is in progress. Retry when it completes." },
+  ConfChangeWhileJoint: { status: 409, message: "Cannot change the membership during joint consensus. Retry later." },
+  ConfChangeNotJoint: { status: 409, message: "Cannot leave joint consensus: the configuration is not joint." },
+  AlreadyLeader: { status: 409, message: "The target node is already the leader." },
+  AlreadyTransferring: { status: 409, message: "A leadership transfer to this node is already in progress." },
+  TransferReplaced: { status: 409, message: "The leadership transfer was superseded by another leader change." },
+  AlreadyAcknowledged: { status: 409, message: "The reply was already acknowledged and is no longer stored." },
   SessionExpired: {
     status: 409,
     message:
-      "Cannot repeat the request safely: its session has expired, and an earlier attempt may have had an effect.",
+      "The session has expired, so the request cannot be retried safely. An earlier attempt may have been applied.",
     executed: "perhaps",
   },
-  TooLarge: { status: 413, message: "Cannot replicate a command of this size." },
-  ForwardingDisabled: { status: 421, message: "Cannot pass the request on: ask the leader." },
-  NotAMember: { status: 421, message: "Cannot serve the request: this node is no member of the cluster." },
+  TooLarge: { status: 413, message: "The command exceeds the maximum command size." },
+  ForwardingDisabled: { status: 421, message: "This node does not forward requests. Send the request to the leader." },
+  NotAMember: { status: 421, message: "This node is not a member of the cluster. Use another node." },
   KeyReused: {
     status: 422,
     message:
-      "Cannot use this Idempotency-Key again: it belongs to another request. Take a new key for each request, and the same one only to repeat it.",
+      "This Idempotency-Key was already used for a different request. Reuse a key only to retry the same request.",
   },
   TooManyKeys: {
     status: 429,
-    message:
-      "Cannot remember another Idempotency-Key: too many were used lately. Try again when the oldest have expired.",
+    message: "Too many idempotency keys are in use. Retry when the oldest have expired.",
   },
-  Overloaded: { status: 429, message: "Cannot take more requests: too many wait already." },
-  UncommittedSizeExceeded: { status: 429, message: "Cannot take more writes: too much waits to be committed." },
-  NoLeader: { status: 503, message: "Cannot serve the request: no leader is known." },
-  SteppedDown: { status: 503, message: "Cannot serve the request: the leader has just stepped down." },
-  TransferInProgress: { status: 503, message: "Cannot serve the request: the leadership is being handed over." },
-  TransferTimedOut: { status: 503, message: "Cannot hand over: the other node did not take over in time." },
-  Replaced: { status: 503, message: "Cannot serve the request: another leader has put its own entry in that place." },
-  Aborted: { status: 503, message: "Cannot serve the request: it was given up, or the node is closing." },
+  Overloaded: { status: 429, message: "Too many requests are in flight. Retry later." },
+  UncommittedSizeExceeded: { status: 429, message: "Too many writes are waiting to be committed. Retry later." },
+  NoLeader: { status: 503, message: "Cannot serve the request: no leader is known. Retry later." },
+  SteppedDown: { status: 503, message: "The leader stepped down. Retry the request." },
+  TransferInProgress: { status: 503, message: "A leadership transfer is in progress. Retry the request." },
+  TransferTimedOut: { status: 503, message: "The leadership transfer timed out." },
+  Replaced: { status: 503, message: "A new leader overwrote the log entry. Retry the request." },
+  Aborted: { status: 503, message: "The request was aborted, or the node is shutting down." },
 };

@@ -1,18 +1,18 @@
 /**
- * The query of a URL.
+ * Parses and validates query strings.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { badRequest, type HttpProblem } from "./http_problem.ts";
+import { badRequest, type HttpProblem, quote } from "./http_problem.ts";
 
-/** The parameters by name, percent-encoded as they came, but with spaces for `+`. */
+/** Query parameters by name. Values are still percent-encoded, except that `+` has become a space. */
 export type Parameters = ReadonlyMap<string, string>;
 
 const NONE: Parameters = new Map();
 
-/** Splits a query. A parameter that is not `known` is refused, so that a misspelt one is not ignored. */
+/** Parses a query string. Unknown parameters are rejected, so that typos are not silently ignored. */
 export function parseQuery(query: string, known: readonly string[]): Either<HttpProblem, Parameters> {
   if (query === "") return E.right(NONE);
   const parameters = new Map<string, string>();
@@ -20,15 +20,15 @@ export function parseQuery(query: string, known: readonly string[]): Either<Http
     if (part === "") continue;
     const [name, value] = splitOnce(part, "=");
     if (!known.includes(name)) {
-      return E.left(badRequest(`Cannot use a parameter that is none of: ${known.join(", ")}.`));
+      return E.left(badRequest(`Unknown query parameter ${quote(name)}. Supported: ${known.join(", ") || "none"}.`));
     }
-    if (parameters.has(name)) return E.left(badRequest(`Cannot use ${name} more than once.`));
+    if (parameters.has(name)) return E.left(badRequest(`The query parameter ${name} must not be repeated.`));
     parameters.set(name, value.replaceAll("+", " "));
   }
   return E.right(parameters);
 }
 
-/** A parameter that is one of `values`; the first of them if it is not given. */
+/** Reads a parameter that must be one of `values`. The first value is the default. */
 export function choice<const A extends string>(
   parameters: Parameters,
   name: string,
@@ -38,21 +38,21 @@ export function choice<const A extends string>(
   if (given === undefined) return E.right(values[0]);
   const found = values.find((value) => value === given);
   return found === undefined
-    ? E.left(badRequest(`Cannot use ${name}: it is one of ${values.join(", ")}.`))
+    ? E.left(badRequest(`${name} must be one of ${values.join(", ")}, got ${quote(given)}.`))
     : E.right(found);
 }
 
-/** A parameter that is a whole number from 1 to `most`; undefined if it is not given. */
+/** Reads an optional parameter that must be an integer from 1 to `max`. */
 export function positive(parameters: Parameters, name: string, most: number): Either<HttpProblem, number | undefined> {
   const given = parameters.get(name);
   if (given === undefined) return E.right(undefined);
   const value = /^\d{1,15}$/.test(given) ? Number(given) : 0;
   return value < 1 || value > most
-    ? E.left(badRequest(`Cannot use ${name}: it is a whole number from 1 to ${most}.`))
+    ? E.left(badRequest(`${name} must be an integer from 1 to ${most}, got ${quote(given)}.`))
     : E.right(value);
 }
 
-/** The right sides of both; on the left the first problem. (`apS` and `sequenceT` of fp-ts cost as much as the request.) */
+/** Pairs two results, or returns the first error. fp-ts's `apS` and `sequenceT` would double the cost of a request. */
 export function both<A, B>(
   first: Either<HttpProblem, A>,
   second: Either<HttpProblem, B>,
@@ -61,8 +61,8 @@ export function both<A, B>(
   return E.isLeft(second) ? second : E.right([first.right, second.right]);
 }
 
-/** The text before and after the first `separator`; the second is empty if there is none. */
-export function splitOnce(text: string, separator: string): readonly [before: string, behind: string] {
+/** Splits at the first `separator`. The second part is empty if there is none. */
+export function splitOnce(text: string, separator: string): readonly [before: string, after: string] {
   const at = text.indexOf(separator);
   return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + separator.length)];
 }

@@ -1,5 +1,5 @@
 /**
- * Reads bodies of requests and answers whose length is not known before.
+ * Reads an HTTP body of unknown length with a size limit.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../bytes.ts";
 
-/** All that `stream` has; none if that is more than `most` bytes: the rest is not read then. */
+/** Reads the whole stream. If it exceeds `max` bytes, cancels it and returns none. */
 export async function readAtMost(stream: ReadableStreamDefaultReader<Bytes>, most: number): Promise<Option<Bytes>> {
   const chunks: Bytes[] = [];
   let length = 0;

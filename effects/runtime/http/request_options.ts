@@ -11,7 +11,7 @@ import { badRequest, type HttpProblem } from "./http_problem.ts";
 import type { RequestLimits } from "./limits.ts";
 import { both, choice, type Parameters, positive } from "./query_string.ts";
 
-/** A request, and what it may ask for. */
+/** A request with the server's limit on `timeoutMs`. */
 export interface LimitedRequest {
   readonly request: Request;
   readonly service: { readonly limits: Pick<RequestLimits, "maxTimeoutMs"> };
@@ -43,4 +43,4 @@ function idempotencyKey({ headers }: Request): Either<HttpProblem, string | unde
 }
 
 const IDEMPOTENCY_KEY = /^[\x20-\x7e]{1,128}$/;
-const BAD_IDEMPOTENCY_KEY = badRequest("Cannot use Idempotency-Key: it has from 1 to 128 printable ASCII characters.");
+const BAD_IDEMPOTENCY_KEY = badRequest("Idempotency-Key must consist of 1 to 128 printable ASCII characters.");

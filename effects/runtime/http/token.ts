@@ -1,5 +1,5 @@
 /**
- * Who may ask: whoever knows the token (RFC 6750, bearer tokens).
+ * Verifies bearer tokens (RFC 6750).
  *
  * @module
  */
@@ -12,8 +12,8 @@ import { type HttpProblem, problem } from "./http_problem.ts";
 const ENCODER = new TextEncoder();
 
 /**
- * Whether both are the same, in a time that does not tell where they differ. An empty secret is the same as none: a token
- * file that is empty by mistake opens nothing.
+ * Compares two secrets in constant time. An empty secret never matches, so an accidentally empty token file grants no
+ * access.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -25,25 +25,25 @@ const ENCODER = new TextEncoder();
 export function isSameSecret(given: string, secret: string): boolean {
   const a = ENCODER.encode(given);
   const b = ENCODER.encode(secret);
-  // Only the length of the secret can show.
+  // Timing reveals only the secret's length.
   return a.length === b.length ? timingSafeEqual(a, b) && b.length > 0 : false;
 }
 
 /**
- * Whether the header `Authorization` has the token, which may contain blanks. Other characters than those of ASCII come as
- * their bytes in UTF-8, each a character of its own, or from clients that know Latin-1 alone, in that.
+ * Whether an `Authorization` header carries the token, which may contain spaces. Non-ASCII characters are accepted in
+ * UTF-8 or Latin-1, because clients differ.
  */
 export function isAuthorized(header: string | null, token: string): boolean {
   const match = header === null ? null : /^bearer +(.*?) *$/i.exec(header);
   return match !== null && (isSameSecret(match[1], token) || isSameSecret(match[1], asHeader(token)));
 }
 
-/** What a client without the token is told; none if it may ask. */
+/** Returns a 401 error if a token is required and the request lacks it. */
 export function authorize(request: Request, token: Option<string>): Option<HttpProblem> {
   if (O.isNone(token) || isAuthorized(request.headers.get("authorization"), token.value)) return O.none;
   return O.some(UNAUTHORIZED);
 }
 
-const UNAUTHORIZED = problem(401, "Unauthorized", "Cannot serve the request without the bearer token.", {
+const UNAUTHORIZED = problem(401, "Unauthorized", "Missing or wrong token. Send `Authorization: Bearer TOKEN`.", {
   headers: { "www-authenticate": 'Bearer realm="raftfold"' },
 });

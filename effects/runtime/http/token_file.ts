@@ -1,5 +1,5 @@
 /**
- * A secret in a file, read again when the file changes.
+ * Loads a token from a file and reloads it when the file changes.
  *
  * @module
  */
@@ -16,12 +16,12 @@ import { readText } from "../input/text_file.ts";
 import type { Logger } from "../logging/logger.ts";
 import type { Problem } from "../problem.ts";
 
-/** How often it is looked whether the file has changed, in milliseconds. */
+/** How often the file is checked for changes. */
 const LOOK_MS = 1_000;
 
 /**
- * Returns a function that returns the secret in the first line of the file at `path`. Where the file cannot be read any more,
- * the last secret stays; an empty one opens nothing. On the left is why it cannot be read in the first place.
+ * Returns a getter for the token in the first line of `path`, or a `Left` if the first read fails. If the file later
+ * becomes unreadable or empty, the previous token stays in effect.
  */
 export function tokenFile(path: string, clock: Clock, logger: Logger): Either<Problem, () => Option<string>> {
   return pipe(
@@ -32,16 +32,16 @@ export function tokenFile(path: string, clock: Clock, logger: Logger): Either<Pr
       return () => {
         if (clock.now() - looked < LOOK_MS) return O.some(last.secret);
         looked = clock.now();
-        // A file that has not changed is not read again: it may be a pipe.
+        // An unchanged file is not read again, because it may be a pipe.
         const now = pipe(
           timeOf(path),
           E.flatMap((time) => time === last.time ? E.right(last) : readToken(path)),
         );
         if (E.isLeft(now)) {
-          logger.log("warn", "The token file cannot be read; the last token stays", { error: now.left.message });
+          logger.log("warn", "Cannot reload the token file; keeping the previous token", { error: now.left.message });
         } else if (now.right !== last) {
           last = now.right;
-          logger.log("info", "The token was read again");
+          logger.log("info", "Reloaded the token file");
         }
         return O.some(last.secret);
       };
@@ -51,7 +51,7 @@ export function tokenFile(path: string, clock: Clock, logger: Logger): Either<Pr
 
 interface Token {
   readonly secret: string;
-  /** When the file was changed, in milliseconds since 1970. */
+  /** The file's modification time in Unix milliseconds. */
   readonly time: number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Input that cannot be used: an option, a file, a line of it.
+ * The error for invalid user input.
  *
  * @module
  */
@@ -7,13 +7,13 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { Problem } from "../problem.ts";
 
-/** Wrong use, or input that cannot be used. */
+/** An invalid option, argument or input file. */
 export class BadInput extends Problem {
-  /** The name of the error. */
+  /** Always `"BadInput"`. */
   override name = "BadInput";
 }
 
-/** What is on the left where input is refused. */
+/** Returns a `BadInput` error as a `Left`. */
 export function refused(why: string): Either<BadInput, never> {
   return E.left(new BadInput(why));
 }

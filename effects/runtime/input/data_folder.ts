@@ -1,5 +1,5 @@
 /**
- * Folders that an option names for data: made where they do not exist, for their owner alone.
+ * Creates data directories that only their owner can access.
  *
  * @module
  */
@@ -9,12 +9,12 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { BadInput } from "./bad_input.ts";
 import { fileCause } from "./file_cause.ts";
 
-/** Makes the folder at `path`, if there is none; on the left why `option` cannot name it. */
+/** Creates the directory if it does not exist. `option` names the flag in error messages. */
 export function makeDataFolder(path: string, option: string): Either<BadInput, void> {
-  // A variable of a shell that is not set: the current folder would be meant.
-  if (path === "") return E.left(new BadInput(`Cannot use ${option}: it is empty. Name a folder.`));
+  // Usually an unset shell variable. It must not silently mean the current directory.
+  if (path === "") return E.left(new BadInput(`${option} must be a directory path, got an empty string.`));
   return E.tryCatch(
     () => void mkdirSync(path, { recursive: true, mode: 0o700 }),
-    (error) => new BadInput(`Cannot use ${option}: ${path}: ${fileCause(error)}. Name another folder.`),
+    (error) => new BadInput(`Cannot use ${option}: ${path}: ${fileCause(error)}. Choose another directory.`),
   );
 }

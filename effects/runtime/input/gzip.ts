@@ -1,5 +1,5 @@
 /**
- * Compressed files, by what is in them: names say little.
+ * Detects gzip by content, since file extensions are unreliable.
  *
  * @module
  */

@@ -1,32 +1,32 @@
 /**
- * Codecs for JSON that others have written: recordings, and requests over HTTP.
+ * io-ts codecs for untrusted JSON, such as recordings and HTTP requests.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 
-/** Whether `value` is a whole number from 0 to 2^53 - 1. */
+/** Whether `value` is a non-negative safe integer. */
 export function isCount(value: unknown): value is number {
   return typeof value === "number" && value >= 0 && Number.isSafeInteger(value);
 }
 
-/** Whether `value` is a string of base64 with padding. */
+/** Whether `value` is a padded base64 string. */
 export function isBase64(value: unknown): value is string {
   return typeof value === "string" && value.length % 4 === 0 && BASE64.test(value);
 }
 
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
-/** Codec of {@linkcode isCount}. */
+/** A non-negative safe integer. */
 export const Count: t.Type<number> = new t.Type(
   "Count",
   isCount,
-  (value, context) => isCount(value) ? t.success(value) : t.failure(value, context, "must be a whole number"),
+  (value, context) => isCount(value) ? t.success(value) : t.failure(value, context, "must be a non-negative integer"),
   t.identity,
 );
 
-/** Codec of whole numbers from `least` to `most`. */
+/** An integer from `min` to `max`, inclusive. */
 export function wholeNumber(least: number, most: number): t.Type<number> {
   const is = (value: unknown): value is number =>
     typeof value === "number" && Number.isSafeInteger(value) && value >= least && value <= most;
@@ -34,12 +34,12 @@ export function wholeNumber(least: number, most: number): t.Type<number> {
     "WholeNumber",
     is,
     (value, context) =>
-      is(value) ? t.success(value) : t.failure(value, context, `must be a whole number from ${least} to ${most}`),
+      is(value) ? t.success(value) : t.failure(value, context, `must be an integer from ${least} to ${most}`),
     t.identity,
   );
 }
 
-/** Codec of {@linkcode isBase64}. */
+/** A padded base64 string. */
 export const Base64: t.Type<string> = new t.Type(
   "Base64",
   isBase64,
@@ -47,7 +47,7 @@ export const Base64: t.Type<string> = new t.Type(
   t.identity,
 );
 
-/** Codec of an object with all of `required`, any of `optional`, and nothing else. */
+/** An object with all `required` fields, any `optional` fields, and no others. */
 export function exactly<R extends t.Props, O extends t.Props = Record<never, never>>(
   name: string,
   required: R,
@@ -65,7 +65,7 @@ export function exactly<R extends t.Props, O extends t.Props = Record<never, nev
       const decoded = members.validate(value, context);
       const key = unknownMember(value);
       if (E.isLeft(decoded) || key === undefined) return decoded;
-      return t.failure(value, context, `"${key}" is not a known member`);
+      return t.failure(value, context, `"${key}" is not a known field`);
     },
     t.identity,
   );

@@ -1,11 +1,11 @@
 /**
- * How far a reader is, for whoever draws a progress bar. It needs no file system, so that browsers can read as well.
+ * Read progress, for progress bars. Separate from `reader.ts`, because browsers load this module.
  *
  * @module
  */
 
-/** What a reader counts while it reads. */
+/** A counter that a file reader updates as it reads. */
 export interface ReadCount {
-  /** Bytes so far, compressed as they may be. */
+  /** The bytes read so far, before decompression. */
   bytes: number;
 }

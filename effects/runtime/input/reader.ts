@@ -1,5 +1,5 @@
 /**
- * Reads a file line by line, whether it is compressed or not, without ever holding all of it.
+ * Streams the lines of a plain or gzipped text file.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { isGzip } from "./gzip.ts";
 import type { ReadCount } from "./read_count.ts";
 import { TextLines } from "./text_lines.ts";
 
-/** The lines of the file at `path`, in batches; a gzip file is known by its first two bytes. */
+/** Yields the lines of the file in batches. */
 export async function* readLines(path: string, count: ReadCount = { bytes: 0 }): AsyncGenerator<readonly string[]> {
   await checkFile(path);
   const compressed = isGzip(await headOf(path));
@@ -34,7 +34,7 @@ export async function* readLines(path: string, count: ReadCount = { bytes: 0 }):
     if (error instanceof BadInput) throw error;
     if (error instanceof TypeError) complain("this is not UTF-8 text. Copy the file again.");
     const why = reasonOf(error);
-    if (compressed) complain(`the compressed data is cut off or damaged from here on (${why}). Copy the file again.`);
+    if (compressed) complain(`the compressed data is truncated or corrupt (${why}). Copy the file again.`);
     complain(`cannot be read (${why}). Check the file and its permissions.`);
   }
   if (last.length > 0) yield last;
@@ -51,7 +51,7 @@ async function* chunks(path: string, compressed: boolean, count: ReadCount): Asy
 
 const CHUNK = 1 << 18;
 
-/** Checks that there is a file at `path` that can be read, and returns its size in bytes. */
+/** Checks that `path` is a non-empty file and returns its size in bytes. */
 export async function checkFile(path: string): Promise<number> {
   const info = await stat(path).catch((error) => {
     if (error.code === "ENOENT") throw new BadInput(`${path}: there is no such file. Check the path.`);
@@ -62,7 +62,7 @@ export async function checkFile(path: string): Promise<number> {
   return info.size;
 }
 
-/** The first two bytes, or fewer if there are no more. */
+/** Reads up to two bytes from the start of the file. */
 async function headOf(path: string): Promise<Uint8Array> {
   const file = await open(path).catch((error) => {
     throw new BadInput(`${path}: this file cannot be read (${error.message}). Check its permissions.`);

@@ -1,30 +1,29 @@
 /**
- * Takes a text apart into lines while its bytes come. What editors and shells do to a text does not matter: byte-order marks,
- * UTF-16 (`>` in PowerShell), `\r\n` at the ends of lines. It needs no file system, so that browsers can read as well.
+ * Splits a byte stream into lines. Accepts byte order marks, UTF-16 (written by `>` in PowerShell) and CRLF. Also runs
+ * in browsers.
  *
  * @module
  */
 
-/** How to take a text that may be damaged. */
+/** Options for input that may be corrupt. */
 export interface TextLinesOptions {
-  /** Whether bytes that are no text are an error; true if it is not given. */
+  /** Whether invalid byte sequences throw. Default: true. */
   readonly fatal?: boolean;
-  /** So many characters of a line are kept, and those that come with them; all if it is not given. */
+  /** The maximum number of characters of an unfinished line to buffer between chunks. Default: unlimited. */
   readonly longest?: number;
 }
 
-/** The lines of a text, as far as it has come. */
+/** An incremental line splitter. */
 export class TextLines {
   readonly #options: TextLinesOptions;
   #decoder: TextDecoder | null = null;
   #rest = "";
 
-  /** Nothing has come yet. */
   constructor(options: TextLinesOptions = {}) {
     this.#options = options;
   }
 
-  /** The lines that end in the next bytes. Throws a `TypeError` if they are no text. */
+  /** Returns the lines that this chunk completes. Throws a `TypeError` for an invalid encoding. */
   push(bytes: Uint8Array): string[] {
     const { fatal = true, longest = Infinity } = this.#options;
     this.#decoder ??= new TextDecoder(encodingOf(bytes), { fatal });
@@ -39,7 +38,7 @@ export class TextLines {
     return lines;
   }
 
-  /** The last line, if it has no end. */
+  /** Returns the final line if it has no line break. */
   end(): string[] {
     const last = (this.#rest + (this.#decoder?.decode() ?? "")).replace(/\r$/, "");
     return last === "" ? [] : [last];
@@ -49,12 +48,12 @@ export class TextLines {
 const RETURN = 0x0d;
 const BRACE = 0x7b;
 
-/** Whether there is nothing on a line. The first character tells it of lines with an object. */
+/** Whether a line is only whitespace, with a fast path for lines that start a JSON object. */
 export function isBlank(line: string): boolean {
   return line.charCodeAt(0) !== BRACE && line.trim() === "";
 }
 
-/** The encoding by the mark at the beginning, or where it is missing, by the zeros that ASCII has in UTF-16. */
+/** Detects the encoding from the byte order mark, or from the zero bytes of ASCII text in UTF-16. */
 export function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
   if ((first === 0xff && second === 0xfe) || (first > 0 && second === 0)) return "utf-16le";
   return (first === 0xfe && second === 0xff) || (first === 0 && second > 0) ? "utf-16be" : "utf-8";

@@ -1,5 +1,5 @@
 /**
- * What a program hears that has given no logger: errors, since nothing else says why a node does not work.
+ * The default logger. It prints errors, so that a node never fails silently.
  *
  * @module
  */

@@ -1,12 +1,12 @@
 /**
- * Fields that a whole part of a program puts on its events.
+ * Adds context fields to a logger.
  *
  * @module
  */
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
 /**
- * Adds `fields` to every event; where an event has a field of the same name, its own counts.
+ * Adds `fields` to every event. An event's own fields take precedence.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

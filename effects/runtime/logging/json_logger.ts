@@ -1,5 +1,5 @@
 /**
- * Logs for programs: one JSON object a line.
+ * A logger that writes JSON Lines.
  *
  * @module
  */
@@ -7,12 +7,11 @@ import { isLogged } from "./level.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 import { type WriteLine, type WriterOptions, writeSafely } from "./writer.ts";
 
-/** A value that JSON has. */
 type JsonValue = string | number | boolean | null;
 
 /**
- * Writes each event as one JSON object: `time`, `level`, `message`, then the fields under their own names. A field that is
- * called like one of these three is written as `fields.time` and so on, and a number that JSON lacks as a string.
+ * Writes each event as one JSON object: `time`, `level`, `message`, then its fields. A field with one of those three
+ * names gets the prefix `fields.`. Non-finite numbers are written as strings.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

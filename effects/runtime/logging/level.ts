@@ -1,19 +1,19 @@
 /**
- * Which events are worth writing.
+ * Filters log events by level.
  *
  * @module
  */
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
-/** All levels, the least important first. */
+/** All levels, in ascending severity. */
 export const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
 
-/** Whether an event of `level` is written where `least` is the least important level that is. */
+/** Whether `level` is at least as severe as `min`. */
 export function isLogged(level: LogLevel, least: LogLevel): boolean {
   return LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(least);
 }
 
-/** Passes on what is at least as important as `least`, and drops the rest. */
+/** Wraps a logger so that it drops events below the level `min`. */
 export function atLeast(logger: Logger, least: LogLevel): Logger {
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {

@@ -1,23 +1,23 @@
 /**
- * Structured logs: an event with a level, a sentence and fields. The library is silent unless it is given a logger.
+ * The structured logging interface. Without a logger, the library prints errors to standard error.
  *
  * @module
  */
 
-/** How much an event matters. */
+/** The severity of an event. */
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
-/** What an event carries besides its sentence. Secrets and payloads have no place here. */
+/** The structured data of an event. Never put secrets or user data here. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;
 
-/** Takes log events. It must not throw and must not block. */
+/** Receives log events. It must not throw or block. */
 export interface Logger {
   /**
-   * Takes one event; `message` is a sentence that is the same for every event of its kind. Only those about an incident, which
-   * have the field `finding`, name times and nodes.
+   * Logs one event. `message` is constant for each kind of event, with variable data in `fields`. The exception is
+   * incident reports (those with a `finding` field), whose message names nodes and times.
    */
   log(level: LogLevel, message: string, fields?: LogFields): void;
 }
 
-/** Says nothing, not even why a node has stopped. */
+/** Discards all events, including the reason why a node stopped. */
 export const silentLogger: Logger = { log: () => {} };

@@ -1,5 +1,5 @@
 /**
- * Structured logs. A program gives the library one of these loggers; without one, errors go to standard error.
+ * Structured loggers. Without one, the library prints errors to standard error.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -8,7 +8,7 @@
  * const lines: string[] = [];
  * const logger = withFields(jsonLogger((line) => lines.push(line), { wall: () => "12:00" }), { node: 1 });
  * logger.log("info", "The node is ready.", { term: 7 });
- * logger.log("debug", "Too small to be written.");
+ * logger.log("debug", "Below the minimum level.");
  * assertEquals(lines, ['{"time":"12:00","level":"info","message":"The node is ready.","node":1,"term":7}']);
  * ```
  *

@@ -1,22 +1,22 @@
 /**
- * Warnings that come again and again: a slow disk would otherwise fill it with lines about it.
+ * Rate-limits repeated log events, so that a persistent problem does not flood the log.
  *
  * @module
  */
 import type { Clock } from "../clock/clock.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 
-/** What counts as a repeat, and how often one is let through. */
+/** Options of {@linkcode limitRepeats}. */
 export interface RepeatOptions {
-  /** Time. */
+  /** The clock that measures the interval. */
   readonly clock: Pick<Clock, "now">;
-  /** Milliseconds that have to pass before the same event is written again; `Infinity` for once and never again. */
+  /** The minimum interval between equal events, in milliseconds. `Infinity` logs each event only once. */
   readonly everyMs: number;
-  /** What makes two events the same one; their level and sentence if it is not given. */
+  /** Events with the same key count as equal. Default: the level and the message. */
   readonly key?: (level: LogLevel, message: string, fields: LogFields | undefined) => string;
 }
 
-/** How many different events are remembered; beyond that the one that was written longest ago is forgotten. */
+/** The number of distinct events to track. The least recently logged one is evicted first. */
 const MOST_KEYS = 1_000;
 
 interface Seen {
@@ -25,8 +25,8 @@ interface Seen {
 }
 
 /**
- * Lets the first of equal events through, then none for `everyMs`, then the next one with the number of those that were
- * left out, as `repeats`.
+ * Logs equal events at most once per `everyMs`. The next logged event reports the number suppressed in its `repeats`
+ * field.
  */
 export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
   const { clock, everyMs, key = sameSentence } = options;
@@ -40,7 +40,7 @@ export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
         before.repeats++;
         return;
       }
-      seen.delete(name); // so that the order of the map is the order of the last lines
+      seen.delete(name); // reinsert, to keep the map in LRU order
       if (seen.size >= MOST_KEYS) forgetOldest(seen);
       seen.set(name, { at: now, repeats: 0 });
       logger.log(level, message, before?.repeats ? { ...fields, repeats: before.repeats } : fields);

@@ -1,5 +1,5 @@
 /**
- * Logs for people: one line an event.
+ * A logger that writes one human-readable line per event.
  *
  * @module
  */
@@ -7,15 +7,15 @@ import { isLogged } from "./level.ts";
 import type { LogFields, Logger, LogLevel } from "./logger.ts";
 import { type WriteLine, type WriterOptions, writeSafely } from "./writer.ts";
 
-/** How a logger for people is set up. */
+/** Options of {@linkcode textLogger}. */
 export interface TextOptions extends WriterOptions {
-  /** Whether levels are coloured, for terminals; not if it is not given. */
+  /** Whether to color the level with ANSI escapes. Default: false. */
   readonly colors?: boolean;
 }
 
 /**
- * Writes each event as one line: the time, the level, the sentence, and the fields as `name=value`. Control characters are
- * escaped, so that nothing that is logged can look like another line or steer a terminal.
+ * Writes each event as one line: time, level, message and `name=value` fields. Control characters are escaped, so
+ * logged data cannot forge lines or control the terminal.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -37,7 +37,7 @@ export function textLogger(write: WriteLine, options: TextOptions = {}): Logger 
   };
 }
 
-/** Escape sequences (ECMA-48, SGR) that begin a colour. */
+/** ANSI color codes. */
 const COLORS: Readonly<Record<LogLevel, string>> = {
   debug: "\x1b[90m",
   info: "\x1b[36m",
@@ -55,17 +55,17 @@ function textOf(fields: LogFields | undefined): string {
   return Object.entries(fields).map(([name, value]) => ` ${plain(name)}=${plain(value)}`).join("");
 }
 
-/** The value as it is, or in quotes where a reader could not tell where it ends. */
+/** Formats a value, quoting it if it contains spaces or special characters. */
 function plain(value: string | number | boolean | null): string {
   if (typeof value !== "string") return String(value);
   return /^[^\s"=]+$/.test(value) && value === escapeControls(value) ? value : escapeControls(JSON.stringify(value));
 }
 
-/** C0 and C1 controls, line separators, and the marks that turn the direction of what follows. */
+/** C0 and C1 control characters, line separators and bidirectional overrides. */
 // deno-lint-ignore no-control-regex
 const CONTROLS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029\u202a-\u202e\u2066-\u2069]/g;
 
-/** The text with nothing in it that steers a terminal. */
+/** Escapes control characters, so that the text is safe to print to a terminal. */
 export function escapeControls(text: string): string {
   return text.replace(CONTROLS, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

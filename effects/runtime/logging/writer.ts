@@ -1,26 +1,26 @@
 /**
- * Loggers end in a function that takes lines.
+ * The output side of the text and JSON loggers.
  *
  * @module
  */
 import type { LogLevel } from "./logger.ts";
 
-/** Takes one line, without its line break. */
+/** Writes one line. The line has no trailing newline. */
 export type WriteLine = (line: string) => void;
 
-/** How a logger that writes lines is set up. */
+/** Options of the text and JSON loggers. */
 export interface WriterOptions {
-  /** The least important level that is written; `info` if it is not given. */
+  /** The minimum level to write. Default: `info`. */
   readonly level?: LogLevel;
-  /** The time of day, as it is to be written; without it lines carry no time. */
+  /** Returns the formatted timestamp for a line. Default: no timestamps. */
   readonly wall?: () => string;
 }
 
-/** Hands `line` on. A stream that is closed or full must not stop the node that logs to it: the line is lost then. */
+/** Writes a line, or drops it on error: a closed or full output stream must not stop the node. */
 export function writeSafely(write: WriteLine, line: string): void {
   try {
     write(line);
   } catch {
-    // There is nowhere left to say so.
+    // A logging failure cannot be logged.
   }
 }

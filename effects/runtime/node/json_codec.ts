@@ -1,5 +1,5 @@
 /**
- * Commands and replies as JSON: the easy codec. An io-ts type says what they look like.
+ * A JSON codec for commands and replies, validated by an io-ts type.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { PathReporter } from "io-ts/lib/PathReporter.js";
 import type { Codec } from "./state_machine.ts";
 
 /**
- * The codec of the values that `type` describes.
+ * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -27,7 +27,7 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
     mediaType: "application/json",
     encode(value) {
       const text = JSON.stringify(type.encode(value));
-      if (isTooDeep(text)) throw new RangeError(`Cannot encode a value that is nested more than ${DEEPEST} deep.`);
+      if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${DEEPEST} levels deep.`);
       return encoder.encode(text);
     },
     decode(bytes) {
@@ -40,12 +40,11 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
 }
 
 /**
- * How deep a value may be nested. To read it takes a part of the stack for each level, and what one node has just read back may
- * be too deep for another, or for the same one after a start: how much there is left depends on who calls, and on the compiler.
+ * Decoding is recursive and the available stack differs between nodes and calls. Without a fixed limit, a command that
+ * one node accepted could overflow the stack on another.
  */
 const DEEPEST = 500;
 
-/** A short text cannot be; `undefined` has none. */
 function isTooDeep(text: string | undefined): boolean {
   if (text === undefined || text.length <= 2 * DEEPEST) return false;
   let depth = 0;

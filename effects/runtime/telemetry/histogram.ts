@@ -1,10 +1,10 @@
 /**
- * How long things take, counted in buckets.
+ * Latency histograms.
  *
  * @module
  */
 
-/** Upper bounds in seconds, from a memory access to a request that waited for an election. */
+/** The default bucket bounds in seconds, from a local read to a request that waited for an election. */
 export const SECONDS: readonly number[] = [
   0.0001,
   0.00025,
@@ -24,21 +24,21 @@ export const SECONDS: readonly number[] = [
   10,
 ];
 
-/** Counts observations by size. */
+/** Counts observations in fixed buckets. */
 export class Histogram {
-  /** The upper bounds of the buckets, ascending, each included. */
+  /** The inclusive upper bounds of the buckets, in ascending order. */
   readonly bounds: readonly number[];
   readonly #counts: number[];
   #sum = 0;
   #count = 0;
 
-  /** An empty one with buckets up to `bounds`. */
+  /** Creates an empty histogram. */
   constructor(bounds: readonly number[] = SECONDS) {
     this.bounds = bounds;
     this.#counts = new Array(bounds.length).fill(0);
   }
 
-  /** How many observations were within each bound and above the one before. What is above all is in `count` alone. */
+  /** The count per bucket, not cumulative. Values above the last bound appear only in `count`. */
   get counts(): readonly number[] {
     return this.#counts;
   }

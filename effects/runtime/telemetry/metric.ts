@@ -5,34 +5,34 @@
  */
 import type { Histogram } from "./histogram.ts";
 
-/** What tells the values of one metric from each other. */
+/** The label names and values that identify a time series. */
 export type Labels = Readonly<Record<string, string>>;
 
-/** A value of a metric. */
+/** One time series of a counter or gauge. */
 export interface Sample {
-  /** Which one of the metric's. */
+  /** The labels of the series. Default: none. */
   readonly labels?: Labels;
-  /** The value itself. */
+  /** The current value. */
   readonly value: number;
 }
 
-/** How often a metric had which values. */
+/** One time series of a histogram. */
 export interface Distribution {
-  /** Which one of the metric's. */
+  /** The labels of the series. Default: none. */
   readonly labels?: Labels;
-  /** The values, in buckets. */
+  /** The observations. */
   readonly histogram: Histogram;
 }
 
-/** What every metric has. */
+/** The name and help text of a metric. */
 export interface Described {
-  /** Its name: lower case, with the unit at the end, and `_total` behind it for a counter. */
+  /** In snake case, ending in the unit and, for counters, `_total`. */
   readonly name: string;
-  /** What it says, in a sentence. */
+  /** A one-sentence description. */
   readonly help: string;
 }
 
-/** A metric: a number that only grows, a number that comes and goes, or a distribution. */
+/** A counter, gauge or histogram. */
 export type Metric =
   | Described & { readonly type: "counter" | "gauge"; readonly samples: readonly Sample[] }
   | Described & { readonly type: "histogram"; readonly distributions: readonly Distribution[] };
@@ -41,7 +41,7 @@ export type Metric =
 export const METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 /**
- * Writes metrics as text; a metric without values is only described.
+ * Formats metrics for Prometheus. A metric without samples gets only its HELP and TYPE lines.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

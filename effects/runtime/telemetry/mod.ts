@@ -1,6 +1,5 @@
 /**
- * What can be seen of a running node: traces and metrics. Both are off until somebody asks for them; traces with
- * OpenTelemetry are in `open_telemetry.ts`, so that only those who want them load that package.
+ * Optional tracing and metrics. `open_telemetry.ts` is not re-exported, so that its dependency loads only when used.
  *
  * @module
  */

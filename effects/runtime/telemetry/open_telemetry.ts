@@ -1,15 +1,14 @@
 /**
- * Traces with OpenTelemetry. The program chooses where they go: by registering a provider with `@opentelemetry/api`, or
- * with nothing but `OTEL_DENO=true` in Deno's environment.
+ * Tracing with OpenTelemetry. Register a provider with `@opentelemetry/api`, or set `OTEL_DENO=true` in Deno.
  *
- * One write is one trace:
+ * Each write is one trace:
  *
  * ```
- * PUT /raw/{cf}/{key}    the server that the client asked
+ * PUT /raw/{cf}/{key}    the HTTP server
  * └ raft.propose         the node
- *   ├ raft.append        until the entry is in the log; raft.forward where it has to go to the leader for that
+ *   ├ raft.append        until the entry is in the log; named raft.forward on a follower
  *   ├ raft.commit        until a majority has it
- *   └ raft.apply         until the state machine has the effect
+ *   └ raft.apply         until the entry is applied
  * ```
  *
  * @module
@@ -31,14 +30,14 @@ import type { NodeTracer, ProposalTrace } from "./trace.ts";
 import { parseTraceparent, type Traceparent } from "./traceparent.ts";
 import type { Span, Tracer } from "./tracer.ts";
 
-/** How the tracer is set up. */
+/** Options of {@linkcode openTelemetryTracer}. */
 export interface OpenTelemetryOptions {
   readonly node: NodeId;
-  /** Where spans come from; what is registered with `@opentelemetry/api` if it is not given. */
+  /** Creates the spans. Default: the provider registered with `@opentelemetry/api`. */
   readonly provider?: TracerProvider;
 }
 
-/** A tracer for the servers and the node of one process: one of both has to be handed to each, to be one trace. */
+/** Creates a tracer. Pass the same one to the node and its servers, so that their spans form one trace. */
 export function openTelemetryTracer(options: OpenTelemetryOptions): Tracer & NodeTracer {
   const { node, provider = trace } = options;
   return new OpenTelemetryTracer(provider.getTracer("raftfold"), node);
@@ -48,8 +47,8 @@ class OpenTelemetryTracer implements Tracer, NodeTracer {
   readonly #tracer: OtelTracer;
   readonly #node: NodeId;
   /**
-   * The context in which `within` runs its work. OpenTelemetry's own active context needs a manager, which a program may
-   * not have registered; proposals begin before `propose` first waits, so that a variable is enough.
+   * The context of the current `within` call. OpenTelemetry's active context needs a context manager, which may not be
+   * registered. A field is enough, because `propose` starts its span synchronously.
    */
   #current: Context | undefined;
 
@@ -92,8 +91,8 @@ class OpenTelemetryTracer implements Tracer, NodeTracer {
 }
 
 /**
- * Where a request belongs. Where the runtime itself traces requests, its span is active, and is a part of the client's trace;
- * but Deno overlooks the header if it is not in lower case, and then the client's word counts.
+ * Chooses the parent context of a request. Prefers the runtime's own request span, unless it is outside the client's
+ * trace: Deno ignores a `traceparent` header whose name is not lower case.
  */
 function parentOf(active: Context, traceparent: Traceparent | undefined): Context {
   const around = trace.getSpan(active)?.spanContext();
@@ -140,7 +139,7 @@ class OpenTelemetryProposal implements ProposalTrace {
 
   forwarded(to: NodeId): void {
     if (this.#done) return;
-    // It began before anybody knew who leads.
+    // The span started before the leader was known.
     this.#phase.updateName("raft.forward");
     this.#phase.setAttribute("raft.to", to);
   }

@@ -1,11 +1,11 @@
 /**
- * The trace of a write, as the node that the client asked sees it: from the proposal to the log, the commit and the state
- * machine. A node without a tracer pays one comparison with undefined for each of these calls, and allocates nothing:
+ * Tracing hooks for a proposal on the node that received it. Without a tracer, each hook costs one check and no
+ * allocation:
  *
  * ```
- * const trace = tracer?.proposal();       // in `propose`, before it first waits
- * trace?.forwarded(leader);               // where another node leads, when the proposal leaves for it
- * trace?.appended(index, term);           // it is known where in the log the entry landed
+ * const trace = tracer?.proposal();       // in `propose`, synchronously
+ * trace?.forwarded(leader);               // on a follower
+ * trace?.appended(index, term);           // the log position is known
  * trace?.committed();                     // the entry is in an `Apply`
  * trace?.applied();                       // the state machine has returned the reply
  * trace?.failed("NoLeader");              // or the proposal is rejected, timed out, or unknown
@@ -15,22 +15,22 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 
-/** A proposal that is being traced. Calls may be left out, and whatever is called after `applied` or `failed` does nothing. */
+/** The trace of one proposal. Stages may be skipped, and calls after `applied` or `failed` are ignored. */
 export interface ProposalTrace {
-  /** It goes to the leader `to`. */
+  /** The proposal was forwarded to the leader `to`. */
   forwarded(to: NodeId): void;
-  /** It is in the leader's log. */
+  /** The leader appended the entry to its log. */
   appended(index: number, term: number): void;
-  /** It is committed. */
+  /** The entry was committed. */
   committed(): void;
-  /** It is applied: all is done. */
+  /** The entry was applied. Ends the trace. */
   applied(): void;
-  /** It is not, or nobody knows: `reason` is the name of a reason, or of the kind of error. */
+  /** The proposal failed or its outcome is unknown. `reason` is the rejection reason or error type. Ends the trace. */
   failed(reason: string): void;
 }
 
-/** What traces the proposals of a node. */
+/** Traces a node's proposals. */
 export interface NodeTracer {
-  /** Begins to trace a proposal, as a part of the span within which it is called; undefined if nobody records it. */
+  /** Starts a trace as a child of the active span. Returns undefined if it is not sampled. */
   proposal(): ProposalTrace | undefined;
 }

@@ -1,31 +1,31 @@
 /**
- * How a trace passes from one process to the next: the W3C's header `traceparent`.
+ * Parses the W3C `traceparent` header, which propagates traces between processes.
  *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 
-/** A place in a trace: `00-<trace>-<span>-<flags>`. */
+/** A `traceparent` header value: `00-<trace>-<span>-<flags>`. */
 export type Traceparent = string;
 
-/** What such a header says. */
+/** The fields of a `traceparent` header. */
 export interface TraceContext {
-  /** The trace: 32 hexadecimal digits. */
+  /** The trace id: 32 hexadecimal digits. */
   readonly traceId: string;
-  /** The span in it that is the parent: 16 hexadecimal digits. */
+  /** The parent span id: 16 hexadecimal digits. */
   readonly spanId: string;
-  /** Bit 0: the sender records its part of the trace. */
+  /** The trace flags. Bit 0 means sampled. */
   readonly flags: number;
 }
 
-/** Longer headers are not looked at; a later version may add to these 55 characters. */
+/** Version 00 has 55 characters, but later versions may append fields. */
 const LONGEST = 256;
 
 const FORMAT = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
 
 /**
- * Reads the header; none if it is no valid one, and then a new trace begins, as the standard demands.
+ * Parses the header. Returns none if it is invalid, in which case the standard requires a new trace.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

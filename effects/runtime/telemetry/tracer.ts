@@ -1,28 +1,28 @@
 /**
- * Traces of requests, as the servers see them.
+ * The tracing interface of the client-facing servers.
  *
  * @module
  */
 import type { Traceparent } from "./traceparent.ts";
 
-/** A part of a trace that has begun and will end: what one process does about one request. */
+/** The span of one request. */
 export interface Span {
-  /** Notes something about it. Neither keys nor values of clients belong here. */
+  /** Sets an attribute. Never pass users' keys or values. */
   set(name: string, value: string | number | boolean): void;
-  /** Marks it as failed, with a sentence. */
+  /** Marks the span as failed. */
   fail(message: string): void;
-  /** Ends it. */
+  /** Ends the span. */
   end(): void;
 }
 
-/** What traces requests. */
+/** Traces client requests. */
 export interface Tracer {
   /**
-   * Begins the span of a request that came with the header `traceparent`, if it had one; undefined if nobody records it.
-   * The name has few values: a route, not a path.
+   * Starts a request's span, continuing the trace in `traceparent` if given. Returns undefined if it is not sampled.
+   * `name` must have low cardinality: a route, not a path.
    */
   request(name: string, traceparent?: Traceparent): Span | undefined;
-  /** Runs `work`; what it begins before it first waits, belongs to the span. */
+  /** Runs `work` with `span` active. Spans that it starts synchronously become children. */
   within<A>(span: Span, work: () => A): A;
 }
 

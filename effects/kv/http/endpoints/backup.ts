@@ -1,8 +1,8 @@
 /**
- * `/backup`: everything that was acknowledged before the request, as a snapshot file, which is made while the node serves clients.
+ * `/backup`: an online snapshot that includes every write acknowledged before the request.
  *
- * The length stands in `Content-Length`, and the file has checksums: a transfer that broke off cannot be taken for a
- * backup. `?timeoutMs=` is the deadline for the snapshot, not for the transfer.
+ * `Content-Length` and the file's checksums expose a truncated download. `timeoutMs` limits the creation of the
+ * snapshot, not the transfer.
  *
  * @module
  */
@@ -16,16 +16,14 @@ import type { SnapshotFile } from "../../../runtime/storage/storage.ts";
 import { askNode } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 
-/** Bytes that are read at a time. */
 const PIECE = 262_144;
 
-/** Makes a backup, and sends it. */
 export function getBackup(call: Call): HttpResult {
   return pipe(
     parseQuery(call.query, ["timeoutMs"]),
     E.flatMap((parameters) => readOptions(call, parameters)),
     E.match(TE.left, ({ timeoutMs }) =>
-      call.request.method === "HEAD" // nobody would read the file, and only the file has a length
+      call.request.method === "HEAD" // skip the snapshot, so HEAD has no Content-Length
         ? TE.right(streamReply(new ReadableStream({ start: (controller) => controller.close() }), {}))
         : askNode(call, "read", (node) => node.backup({ timeoutMs }), (file) => E.right(fileReply(file)))),
   );
@@ -39,7 +37,7 @@ function fileReply(file: SnapshotFile): Response {
   });
 }
 
-/** The bytes of a file, read as fast as the client takes them. The file is closed at its end, or when the client gives up. */
+/** Streams a file with backpressure. Closes it at the end or when the client disconnects. */
 function streamOf(file: SnapshotFile): ReadableStream<Uint8Array<ArrayBuffer>> {
   let at = 0;
   return new ReadableStream({
@@ -47,7 +45,7 @@ function streamOf(file: SnapshotFile): ReadableStream<Uint8Array<ArrayBuffer>> {
       try {
         const piece = new Uint8Array(Math.min(PIECE, file.size - at));
         const length = piece.length === 0 ? 0 : file.read(piece, at);
-        if (length === 0 && at < file.size) throw new Error("Cannot read all of the backup: its file is too short.");
+        if (length === 0 && at < file.size) throw new Error("Cannot send the backup: the snapshot file is truncated.");
         at += length;
         if (length > 0) controller.enqueue(length < piece.length ? piece.subarray(0, length) : piece);
         if (at === file.size) {

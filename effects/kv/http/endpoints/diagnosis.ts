@@ -1,6 +1,6 @@
 /**
- * `/diagnosis`: what this node has noticed in the last hours, without asking the others. `findings` has it in words; the rest is for
- * `raftfold doctor`, which joins what all nodes have noticed.
+ * `/diagnosis`: this node's recent observations and the findings that follow from them alone. `raftfold doctor`
+ * combines the observations of all nodes.
  *
  * @module
  */
@@ -13,7 +13,6 @@ import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
 import type { Call, HttpResult } from "../call.ts";
 
-/** The report of this node, and what follows from it alone. */
 export function getDiagnosis({ query, service }: Call): HttpResult {
   return pipe(
     TE.fromEither(parseQuery(query, [])),

@@ -1,7 +1,5 @@
 /**
- * `/kv/{key}`: one value of the family `default`, as a string in JSON. `PUT {"value": "…"}` answers 204, `GET`
- * `{"value": "…"}` or 404, `DELETE` `{"deleted": true}` or false. Where the value falls due, `GET` says so in `expires`. Options are
- * as for `/raw`.
+ * `/kv/{key}`: a value in the default column family, as a JSON string.
  *
  * @module
  */
@@ -26,7 +24,7 @@ interface ValueBody {
 
 const ValueBody: t.Type<ValueBody> = exactly("Value", { value: t.string });
 const ENCODER = new TextEncoder();
-const NO_TEXT = badRequest("Cannot store the value: it has half a character, a surrogate without the other one.");
+const NO_TEXT = badRequest("value must be well-formed Unicode, but it contains a lone surrogate.");
 
 export function getKv(call: Call): HttpResult {
   return pipe(

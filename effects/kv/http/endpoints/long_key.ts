@@ -1,12 +1,8 @@
 /**
- * `POST /raw/{cf}?action=`: what `GET` and `DELETE` do, for keys that are too long for a URL. The body is the key, byte for byte.
+ * `POST /raw/{cf}?action=get|delete|list`: takes the key from the body, for keys that are too long for a URL.
  *
- * - `action=get` (if it is not given) answers with the value, or 404.
- * - `action=delete` answers `{"deleted": true}`, or false if the key did not exist.
- * - `action=list` answers with the pairs from the key on.
- *
- * The content type has to be `application/octet-stream`: a web page of another origin cannot say so without being asked
- * first, and so cannot remove keys behind the back of whoever reads it.
+ * The content type must be `application/octet-stream`. A cross-origin page cannot send it without a preflight, which
+ * prevents CSRF.
  *
  * @module
  */
@@ -68,11 +64,13 @@ const ACTIONS = {
 
 function without(parameters: Parameters, names: readonly string[]): ReturnType<typeof parseQuery> {
   const given = names.find((name) => parameters.has(name));
-  return given === undefined ? E.right(parameters) : E.left(badRequest(`Cannot use ${given} with this action.`));
+  return given === undefined
+    ? E.right(parameters)
+    : E.left(badRequest(`This action does not support the ${given} parameter.`));
 }
 
 const NO_BYTES = problem(
   415,
   "UnsupportedMediaType",
-  "Cannot use the body: say `Content-Type: application/octet-stream`.",
+  "Content-Type must be application/octet-stream.",
 );

@@ -1,12 +1,6 @@
 /**
- * Changes of the members and of the leader.
- *
- * - `POST /members {"add": {"4": "host:port"}, "learners": {…}, "promote": [4], "remove": [2]}`, each part as needed, says
- *   what is to be true afterwards, and answers with the new configuration when all of it is done.
- * - `DELETE /members/{id}` removes one node.
- * - `POST /transfer {"to": 2}`, or `{}` for the most up-to-date member, answers `{"leader": 2}` when it leads.
- *
- * All take `?timeoutMs=`; if it is over, the change may go on. Both `POST`s need `Content-Type: application/json`.
+ * Membership changes and leadership transfer: `POST /members`, `DELETE /members/{id}` and `POST /transfer`. Each
+ * responds when the change is complete. After a timeout, the change may still complete.
  *
  * @module
  */
@@ -15,7 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import { badRequest } from "../../../runtime/http/http_problem.ts";
+import { badRequest, type HttpProblem, quote } from "../../../runtime/http/http_problem.ts";
 import { both } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
 import { exactly } from "../../../runtime/input/json.ts";
@@ -27,7 +21,7 @@ import type { Call, HttpResult } from "../call.ts";
 import { optionsOf, withJson } from "../json_body.ts";
 import { MAX_JSON_SIZE } from "../limits.ts";
 
-/** Nodes and their addresses, as JSON has them. */
+/** Peer addresses by node id. */
 type AddressesBody = Readonly<Record<string, Address>>;
 
 interface ChangesBody {
@@ -50,12 +44,11 @@ export function postMembers(call: Call): HttpResult {
 
 export function deleteMember(call: Call): HttpResult {
   return pipe(
-    both(optionsOf(call), pipe(parseId(call.parts[0]), E.fromNullable(BAD_ID))),
+    both(optionsOf(call), pipe(parseId(call.parts[0]), E.fromNullable(invalidId(call.parts[0])))),
     E.match(TE.left, ([options, id]) => changeMembers(call, { remove: [id] }, options)),
   );
 }
 
-/** Hands the leadership over. */
 export function postTransfer(call: Call): HttpResult {
   return withJson(call, TransferBody, MAX_JSON_SIZE, ({ to }, options) =>
     askNode(
@@ -123,5 +116,6 @@ const ChangesBody: t.Type<ChangesBody> = exactly("MemberChanges", {}, {
 
 const TransferBody: t.Type<TransferBody> = exactly("Transfer", {}, { to: Id });
 
-const BAD_ID = badRequest("Cannot use the id in the URL: it is a whole number above 0.");
-const NO_CHANGE = badRequest("Cannot change the membership: the body names no node.");
+const invalidId = (id: string): HttpProblem =>
+  badRequest(`The member id must be a positive integer, got ${quote(id)}.`);
+const NO_CHANGE = badRequest("The request body must name a node in add, learners, promote or remove.");

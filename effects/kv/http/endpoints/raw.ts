@@ -1,19 +1,8 @@
 /**
- * `/raw/{cf}/{key}`: one value, byte for byte.
+ * `/raw/{cf}/{key}`: reads, writes and deletes a binary value.
  *
- * - `GET` answers 200 with the value, or 404. `?consistency=stale` reads what this node has applied, at once.
- * - `PUT` stores the body and answers 204. With `If-None-Match: *` it does so only if the key does not exist, and answers 201.
- * - `DELETE` answers `{"deleted": true}`, or false if the key did not exist.
- *
- * With `If-None-Match: *` a request is served only if the key does not exist, with `If-Match: *` only if it does; 412
- * otherwise, and 304 for a `GET`.
- *
- * The key is everything behind the slash, percent-decoded; it may be empty. With `?encoding=base64` it is base64, the only
- * way to name the keys `.` and `..`, which clients remove from a URL. With `Idempotency-Key` (1 to 128 printable ASCII characters) a
- * `PUT` or `DELETE` can be repeated without being executed twice. `?timeoutMs=` sets the deadline.
- *
- * In the family `default`, a `PUT` with `?ttl=` or `?expires=` stores a value that falls due. The header `Raftfold-Expires` of what
- * is read says when, in milliseconds since 1970.
+ * The key is the percent-decoded rest of the path and may be empty. The keys `.` and `..` need `encoding=base64`,
+ * because clients normalize them away.
  *
  * @module
  */

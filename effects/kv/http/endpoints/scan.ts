@@ -1,11 +1,6 @@
 /**
- * `/raw/{cf}?start=&limit=`: pairs in the order of their keys' bytes.
- *
- * Answers `{"pairs": [{"key", "value"}, …], "next"}`, at most `limit` of them (100 if it is not given), from the key `start`
- * on (the first one if it is not given). `next` is what to give as `start` to go on, or null: a key, or the position of one
- * that is too long for a URL. A pair that falls due has that in `expires`. `encoding` says how keys and values are written, `start` too: `base64` (if it is not given), or
- * `utf8`, which 422 refuses where something is no UTF-8.
- * `consistency` and `timeoutMs` are as for a single value.
+ * `GET /raw/{cf}?start=&limit=`: lists pairs in byte order of their keys. Passing the response's `next` as `start`
+ * fetches the next page.
  *
  * @module
  */
@@ -41,10 +36,10 @@ export function getScan(call: Call): HttpResult {
   );
 }
 
-/** The parameters of a listing, without where it begins. */
+/** The scan parameters other than `start`. */
 export const LIST_PARAMETERS = ["limit", "encoding", "consistency", "timeoutMs"] as const;
 
-/** What a listing shows, and how. */
+/** The validated parameters of a scan. */
 export interface Listing {
   readonly cf: ColumnFamily;
   readonly limit: number;
@@ -63,7 +58,7 @@ export function listingOf(call: Call, parameters: Parameters): Either<HttpProble
   );
 }
 
-/** Answers with the pairs from `start` on. */
+/** Responds with one page of pairs, beginning at `start`. */
 export function listFrom(call: Call, { cf, limit, encoding, options }: Listing, start: Bytes): HttpResult {
   return scan(call, { type: "Scan", cf, start, limit, withDeadlines: true }, options, (found) => {
     const size = found.pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
@@ -87,8 +82,8 @@ function startOf(parameters: Parameters): Either<HttpProblem, Bytes | LongPositi
 }
 
 /**
- * The key at a position. If it was removed meanwhile, the listing goes on with the first key that begins like it: some pairs
- * come twice then, but none is left out.
+ * Finds the key that a cursor refers to. If it was deleted, the scan resumes at the cursor's prefix, which may repeat
+ * pairs but never skips one.
  */
 function findPosition(call: Call, listing: Listing, position: LongPosition): TaskEither<HttpProblem, Bytes> {
   const { cf, options } = listing;
@@ -137,7 +132,7 @@ function pairsReply(call: Call, found: ScannedPairs, encoding: Encoding): Either
   }
   if (O.isNone(found.next)) return replies.json(request, { pairs, next: null });
   const { value: key } = found.next;
-  // A byte takes three characters in a URL at most; a quarter is left for the other parameters.
+  // Percent-encoding takes up to three characters per byte. The last quarter is reserved for other parameters.
   if (4 * key.length > maxUrlLength) return replies.json(request, { pairs, next: formatPosition(key, encoding) });
   return pipe(stringOf(key, encoding), E.flatMap((next) => replies.json(request, { pairs, next })));
 }

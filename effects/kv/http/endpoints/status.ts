@@ -1,10 +1,5 @@
 /**
- * `/status`, `/health`, `/leader` and `GET /members`: what this node knows, without asking the others.
- *
- * - `/status` answers with everything in `RaftNode.status()`; what may be missing is null.
- * - `/health` answers 200 while the node runs and knows a leader, otherwise 503 with the reason. No token is needed.
- * - `/leader` answers 200 on the leader and 503 elsewhere, with the leader's id as far as it is known. No token is needed.
- * - `GET /members` answers with the members of the applied configuration and their addresses.
+ * This node's own state: `/status`, `GET /members`, and the probes `/health` and `/leader`.
  *
  * @module
  */
@@ -17,7 +12,7 @@ import { jsonReply } from "../../../runtime/http/reply.ts";
 import type { MemberStatus, StopReason } from "../../../runtime/node/raft_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 
-/** Everything that the node knows about itself. */
+/** Responds with `RaftNode.status()`, with null for absent options. */
 export function getStatus({ query, service }: Call): HttpResult {
   return pipe(
     TE.fromEither(parseQuery(query, [])),
@@ -34,7 +29,7 @@ export function getStatus({ query, service }: Call): HttpResult {
   );
 }
 
-/** Whether the node can serve requests. */
+/** Responds with 200 while the node is running and knows a leader. */
 export function getHealth({ service }: Call): HttpResult {
   const stopped = service.stopped();
   if (stopped !== undefined) return TE.left(stoppedProblem(stopped));
@@ -44,14 +39,14 @@ export function getHealth({ service }: Call): HttpResult {
     : TE.left(problem(503, "Unhealthy", "Cannot serve requests: no leader is known."));
 }
 
-/** Whether this node leads. */
+/** Responds with 200 only on the leader. */
 export function getLeader({ service }: Call): HttpResult {
   const stopped = service.stopped();
   if (stopped !== undefined) return TE.left(stoppedProblem(stopped));
   const { id, role, term, lead } = service.node.status();
   if (role === "leader") return TE.right(jsonReply({ id, term }));
   const leader = O.isSome(lead) ? { id: lead.value } : null;
-  return TE.left(problem(503, "NotLeader", "Cannot lead: this node does not.", { leader }));
+  return TE.left(problem(503, "NotLeader", "This node is not the leader.", { leader }));
 }
 
 export function getMembers({ query, service }: Call): HttpResult {
@@ -68,7 +63,7 @@ function memberJson({ address, id, match, part, ...more }: MemberStatus): unknow
   return { id, address: O.toNullable(address), part, match: O.toNullable(match), ...more };
 }
 
-/** Details are only in the log of the node and in `/status`, because this needs no token. */
+/** Omits the details, because probes are served without the token. */
 function stoppedProblem(reason: StopReason): HttpProblem {
   return problem(503, "Unhealthy", `Cannot serve requests: the node has stopped (${reason.type}).`);
 }

@@ -1,5 +1,5 @@
 /**
- * One value: reading, storing and removing it, under the conditions of the request.
+ * Conditional reads, writes and deletes of one value, shared by `/raw` and `/kv`.
  *
  * @module
  */
@@ -18,13 +18,12 @@ import type { Call, HttpResult } from "../call.ts";
 import { CONDITION_FAILED, conditionOf, refusalOfExisting } from "../conditions.ts";
 import { EXPIRES_HEADER } from "../lifetime.ts";
 
-/** Where a value is kept. */
 export interface ValueKey {
   readonly cf: ColumnFamily;
   readonly key: Bytes;
 }
 
-/** Reads the value, and answers with what `reply` makes of it and of the time at which it falls due, or with 404. */
+/** Reads a value and passes it to `reply` with its expiry time, or responds with 404. */
 export function readValue(
   call: Call,
   { cf, key }: ValueKey,
@@ -50,8 +49,8 @@ async function withExpiry(
 }
 
 /**
- * Stores `value`, and answers with 204, with 201 if the request demands that the key is new, or with 412 if its condition does
- * not hold. Whether another request creates the key is not looked at: that would cost reading the old value.
+ * Stores a value and responds with 204, or with 412 if the precondition fails. Only `If-None-Match: *` yields 201:
+ * detecting creation for other writes would cost a read.
  */
 export function storeValue(
   call: Call,
@@ -70,7 +69,7 @@ export function storeValue(
     : proposeLater(call, { type: "SetLiving", cf: "default", ...set, lifetime }, options, use);
 }
 
-/** Removes the value, and answers whether there was one, or with 412 if the condition of the request does not hold. */
+/** Deletes a key and reports whether it existed, or responds with 412 if the precondition fails. */
 export function removeValue(call: Call, { cf, key }: ValueKey, options: RequestOptions): HttpResult {
   const condition = conditionOf(call.request);
   if (condition === "never") return TE.left(CONDITION_FAILED);
@@ -82,7 +81,7 @@ export function removeValue(call: Call, { cf, key }: ValueKey, options: RequestO
   });
 }
 
-/** Where there must be no value, there is nothing to remove: it is enough to look. */
+/** A delete with `If-None-Match: *` can never remove anything, so a read is enough. */
 function removeNothing(call: Call, { cf, key }: ValueKey, { timeoutMs }: RequestOptions): HttpResult {
   return read(call, { type: "Get", cf, keys: [key] }, { timeoutMs }, (answer) => {
     if (answer.type !== "Values") return unexpected(answer);
@@ -90,4 +89,4 @@ function removeNothing(call: Call, { cf, key }: ValueKey, { timeoutMs }: Request
   });
 }
 
-const KEY_NOT_FOUND = problem(404, "KeyNotFound", "Cannot find the key.");
+const KEY_NOT_FOUND = problem(404, "KeyNotFound", "Key not found.");

@@ -1,5 +1,5 @@
 /**
- * `POST /transaction`: several operations on keys of the family `default`, all of them or none, with nothing in between.
+ * `POST /transaction`: atomic, isolated operations on keys in the default column family.
  *
  * ```json
  * {
@@ -8,8 +8,8 @@
  * }
  * ```
  *
- * Answers `{"results": [{"value": "2"}, {}]}`, with one for each operation; 412 if a condition does not hold, and 409 if an operation
- * does not fit the value that is there. Then `member` in the error says which.
+ * Responds with one result per operation. A failed condition is 412 and an invalid operation 409; the error's `member`
+ * field identifies it.
  *
  * @module
  */
@@ -43,7 +43,7 @@ export function postTransaction(call: Call): HttpResult {
   return withJson(call, TransactionBody, limits.maxBodySize, ({ if: conditions = [], do: operations }, options) => {
     const most = limits.maxOperations;
     if (Math.max(conditions.length, operations.length) > most) {
-      return TE.left(badRequest(`Cannot use the body: if and do may have ${most} members each.`));
+      return TE.left(badRequest(`Invalid request body: if and do must have at most ${most} items each.`));
     }
     if (options.idempotencyKey !== undefined && operations.some(({ get }) => get !== undefined)) {
       return TE.left(READ_TWICE);
@@ -55,8 +55,10 @@ export function postTransaction(call: Call): HttpResult {
   });
 }
 
-/** What was written is remembered for the key, but values may be large. */
-const READ_TWICE = badRequest("Cannot use an Idempotency-Key with get: read by another request.");
+/** Replies are cached with their idempotency key, and values could make them too large. */
+const READ_TWICE = badRequest(
+  "A transaction with an Idempotency-Key must not contain get. Read in a separate request.",
+);
 
 function execute(
   call: Call,
@@ -89,7 +91,7 @@ function resultsReply(
 function refusalIn({ replies, unexpected: place }: Executed, parts: readonly Part[]): HttpProblem {
   if (place !== undefined) {
     const member = `if.${place}`;
-    return problem(412, "PreconditionFailed", `Cannot execute the transaction: ${member} does not hold.`, { member });
+    return problem(412, "PreconditionFailed", `Transaction aborted: condition ${member} does not hold.`, { member });
   }
   const failed = replies.at(-1);
   const places = parts.flatMap(({ steps }, place) => steps.map(() => place));
@@ -98,7 +100,7 @@ function refusalIn({ replies, unexpected: place }: Executed, parts: readonly Par
   return problem(
     409,
     "OperationFailed",
-    `Cannot execute the transaction: ${member} does not fit the value that is there (${reason}).`,
+    `Transaction aborted: operation ${member} is invalid for the stored value (${reason}).`,
     { member },
   );
 }

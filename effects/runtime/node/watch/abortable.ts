@@ -1,12 +1,12 @@
 /**
- * Generators that end at once when they are told to.
+ * Async generators that can be cancelled while they wait.
  *
  * @module
  */
 
 /**
- * What `generate` yields, until one of `signals` aborts or the reader returns. By itself, a generator that waits would return only
- * when it has got what it waits for.
+ * Wraps a generator so that it ends when one of `signals` aborts or the consumer calls `return`. A plain generator
+ * would not process `return` until its pending `await` settles.
  */
 export function abortable<A>(
   generate: (signal: AbortSignal) => AsyncGenerator<A, void, void>,

@@ -1,9 +1,8 @@
 /**
- * Which of the applied entries that are still in the log have changed the state, and when.
+ * Reconstructs watch events from the log.
  *
- * The log itself holds the commands. It does not say which of them were refused or applied before, what their replies were, and
- * what the time was before its first stamp. That is remembered here, for as long as the entry is in the log. A node that was
- * started knows it from where its state machine began.
+ * The log holds the commands, but not which of them were rejected or duplicates, their replies, or the log time before
+ * its first timestamp. This history keeps those facts in memory, from the index at which the state machine started.
  *
  * @module
  */
@@ -17,10 +16,10 @@ import type { StateMachine } from "../state_machine.ts";
 import { Remarks } from "./remarks.ts";
 import type { AppliedCommand, TimePassed } from "./watch_event.ts";
 
-/** So many changes are kept as they were read: others who watch want the same ones. */
+/** The number of decoded changes to cache, since concurrent watchers read the same entries. */
 const RECENT = 1024;
 
-/** What an entry has changed. */
+/** The watch event for one log entry. */
 export type Change<Command, Reply> = AppliedCommand<Command, Reply> | TimePassed;
 
 type WatchedMachine<Command, Reply> = Pick<StateMachine<Command, Reply>, "codec" | "due" | "toWatchers">;
@@ -30,21 +29,21 @@ interface Moment {
   readonly time: number;
 }
 
-/** The changes that can still be told. */
+/** The applied changes that watchers can still read. */
 export class ChangeHistory<Command, Reply> {
   readonly #engine: Pick<Engine, "node">;
   readonly #machine: WatchedMachine<Command, Reply>;
-  /** Behind this index everything is known. */
+  /** The history is complete after this index. */
   #begin: number;
   #last: number;
-  /** From which entry on the log had which time. */
+  /** The indexes at which the log time changed, in ascending order. */
   #times: Moment[];
-  /** What is to be told besides the command; null of an entry that has changed nothing. */
+  /** Replies for watchers, by index. Null marks an entry that changed nothing. */
   #remarks: Remarks<Reply | null> | null = null;
   readonly #recent: (Change<Command, Reply> | undefined)[] = [];
   #waiting: (() => void)[] = [];
 
-  /** The state machine begins behind the entry at `index`, when the log had this time. */
+  /** `index` and `time` are the state machine's position at startup. */
   constructor(
     engine: Pick<Engine, "node">,
     machine: WatchedMachine<Command, Reply>,
@@ -54,24 +53,24 @@ export class ChangeHistory<Command, Reply> {
     this.#machine = machine;
     this.#begin = this.#last = index;
     this.#times = [{ index, time }];
-    // Where nothing was changed last, as by the first entry of a leader, nobody has missed anything by a restart.
+    // Extend the history back over no-op entries, so that a restart does not report a gap for them.
     const { log } = engine.node;
     while (this.#begin > log.snapshot.index && log.knows(this.#begin) && this.#changesNothing(log.at(this.#begin))) {
       this.#begin--;
     }
   }
 
-  /** Everything that was applied after this index can be told. */
+  /** Changes after this index are available. */
   get first(): number {
     return Math.max(this.#begin, this.#engine.node.log.snapshot.index);
   }
 
-  /** What is applied. It is less than `first` while a snapshot is being restored. */
+  /** The applied index. It is less than `first` while a snapshot is being restored. */
   get last(): number {
     return this.#last;
   }
 
-  /** A batch was applied. */
+  /** Call after each batch is applied. */
   applied(batch: ApplyBatch<Command, Reply>): void {
     if (batch.time !== this.#times[this.#times.length - 1].time) {
       this.#timePassed({ index: batch.first, time: batch.time });
@@ -85,32 +84,32 @@ export class ChangeHistory<Command, Reply> {
     });
   }
 
-  /** Everything up to `index` is applied. */
+  /** Advances the applied index and wakes the watchers. */
   appliedUpTo(index: number): void {
     this.#last = index;
     if (this.#waiting.length > 0) this.wake();
   }
 
-  /** A snapshot has taken the place of everything up to its index. */
+  /** Resets the history after a snapshot is restored. */
   restored({ index, time }: Moment): void {
     this.#begin = index;
     this.#times = [{ index, time }];
     this.#remarks = null;
   }
 
-  /** Resolves when more is applied, or with the next `wake`. */
+  /** Resolves when the applied index advances or `wake` is called. */
   more(): Promise<void> {
     return new Promise((resolve) => void this.#waiting.push(resolve));
   }
 
-  /** Has everybody who waits look again. */
+  /** Wakes all waiting watchers. */
   wake(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const resolve of waiting) resolve();
   }
 
-  /** What the entry at `index` has changed, which must be after `first` and applied; null if that is nothing. */
+  /** Returns the change at `index`, which must be in `(first, last]`, or null if the entry changed nothing. */
   at(index: number): Change<Command, Reply> | null {
     const recent = this.#recent[index % RECENT];
     if (recent?.index === index) return recent;
@@ -128,12 +127,12 @@ export class ChangeHistory<Command, Reply> {
     const bytes = remark === null ? null : commandIn(entry.data);
     if (bytes === null) return due !== undefined && isStamped(entry.data) ? { type: "TimePassed", index, time } : null;
     const command = codec.command.decode(bytes);
-    if (E.isLeft(command)) return null; // it was applied: that cannot be
+    if (E.isLeft(command)) return null; // unreachable: the command was decoded when it was applied
     const reply = remark === undefined || remark === null ? {} : { reply: remark };
     return { type: "Applied", index, time, command: command.right, ...reply };
   }
 
-  /** Whether the state machine certainly has nothing of an entry. */
+  /** Whether the entry cannot have affected the state machine. */
   #changesNothing(entry: Entry): boolean {
     if (isConfChange(entry)) return true;
     return commandIn(entry.data) === null && (this.#machine.due === undefined || !isStamped(entry.data));
@@ -146,7 +145,7 @@ export class ChangeHistory<Command, Reply> {
 
   #timePassed(moment: Moment): void {
     this.#times.push(moment);
-    // Those before the log are let go of when they are half of all, since that moves the others.
+    // Splicing is linear, so wait until half of the items refer to compacted entries.
     const half = this.#times.length >> 1;
     if (this.#times[half].index <= this.first) this.#times.splice(0, half);
   }
@@ -162,7 +161,7 @@ export class ChangeHistory<Command, Reply> {
   }
 }
 
-/** The command in the data of an entry that was applied; null if it has none. */
+/** Extracts the command from an entry's data, or returns null if there is none. */
 function commandIn(data: Bytes): Bytes | null {
   if (isStamped(data)) {
     const stamped = readStamp(data);

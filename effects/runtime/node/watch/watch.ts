@@ -1,6 +1,6 @@
 /**
- * Tells a watcher what is applied, from an index on. Nothing waits for one who reads slowly: the next command is looked up in
- * the log when it is asked for, and where the log has been cut meanwhile, a snapshot takes the place of what is gone.
+ * Streams applied commands to a watcher. A slow watcher blocks nothing and buffers nothing: each event is read from the
+ * log on demand. If the log was compacted in the meantime, the watcher gets a snapshot or a gap event.
  *
  * @module
  */
@@ -17,27 +17,27 @@ import { abortable } from "./abortable.ts";
 import type { ChangeHistory } from "./change_history.ts";
 import type { WatchEvent, WatchOptions } from "./watch_event.ts";
 
-/** What watching needs of a node. */
 export interface WatchParts<Command, Reply, Query, Answer> {
   readonly history: ChangeHistory<Command, Reply>;
   readonly snapshots: Pick<MachineSnapshots<Command, Reply, Query, Answer>, "fileWith">;
-  /** Knows whether this node is behind the others. */
+  /** Provides the read barrier that distinguishes a lagging node from an unknown index. */
   readonly reads: Pick<Reads, "ready">;
-  /** Lets other work go on. */
   readonly clock: Clock;
   /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
 }
 
-/** Milliseconds after which other work goes on. */
+/** A watcher yields to the event loop after running for this long. */
 const MOST_MS_AT_ONCE = 4;
 
-/** What is applied after `after`, in order, until the node stops, the signal aborts or the watcher returns. */
+/** Streams the changes after `after` until the node stops, the signal aborts or the consumer returns. */
 export function watch<Command, Reply, Query, Answer>(
   parts: WatchParts<Command, Reply, Query, Answer>,
   { after = parts.history.last, snapshot = true, signal }: WatchOptions,
 ): AsyncIterable<WatchEvent<Command, Reply>> {
-  if (!Number.isSafeInteger(after) || after < 0) throw new RangeError(`Cannot watch after ${after}: it is no index.`);
+  if (!Number.isSafeInteger(after) || after < 0) {
+    throw new RangeError(`after must be a non-negative integer, got ${after}.`);
+  }
   return abortable((signal) => {
     signal.addEventListener("abort", () => parts.history.wake(), { once: true });
     return new Watcher(parts, snapshot, signal).eventsAfter(after);
@@ -79,14 +79,14 @@ class Watcher<Command, Reply, Query, Answer> {
     }
   }
 
-  /** Whether no node has an entry at `index`, as after a restored backup; else this node is behind, and will get it. */
+  /** Whether `index` is beyond the cluster's log, as after a restore. Otherwise this node is merely lagging. */
   async #isUnknown(index: number): Promise<boolean> {
     const { history, reads } = this.#parts;
     const ready = await reads.ready({ signal: this.#signal });
     return E.isRight(ready) && index > history.last;
   }
 
-  /** What is told in the place of commands that are gone. */
+  /** Yields a snapshot or a `Missed` event in place of compacted entries. */
   async *#instead(): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
     const { history, snapshots } = this.#parts;
     const file = this.#wantsSnapshot ? await snapshots.fileWith(history.first) : O.none;
@@ -95,7 +95,7 @@ class Watcher<Command, Reply, Query, Answer> {
   }
 }
 
-/** The file is closed when the next event is asked for. */
+/** Closes the file when the consumer requests the next event. */
 async function* eventOf(file: SnapshotFile): AsyncGenerator<WatchEvent<never, never>, void, void> {
   try {
     const chunks = file.chunks()[Symbol.asyncIterator]();

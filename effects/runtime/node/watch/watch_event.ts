@@ -1,59 +1,59 @@
 /**
- * What whoever watches a state machine hears.
+ * The events and options of `watch`.
  *
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Tagged } from "../../../../core/message.ts";
 
-/** A command was applied. Every node tells the same of it, once, and in the order of the log. */
+/** A command was applied. Every node reports the same events, once each and in log order. */
 export interface AppliedCommand<Command, Reply> extends Tagged<"Applied"> {
-  /** Its place in the log: whoever is cut off goes on after it, on any node. */
+  /** The log index. Pass it as `after` to resume on any node. */
   readonly index: number;
-  /** The time of the log at it, as `apply` got it. */
+  /** The log time that `apply` received, in Unix milliseconds. */
   readonly time: number;
-  /** The command. It must not be changed: others get the same one. */
+  /** The command. Do not modify it: watchers share the object. */
   readonly command: Command;
-  /** What the state machine adds to the command (`StateMachine.toWatchers`); missing where it adds nothing. */
+  /** The value that `StateMachine.toWatchers` returned, if any. */
   readonly reply?: Reply;
 }
 
 /**
- * Time has passed, and no command with it: `apply` was called without any, so that what fell due has happened. Only a state machine
- * with a method `due` tells it.
+ * The log time advanced without a command, so that timers and expiry could run. Reported only for state machines with a
+ * `due` method.
  */
 export interface TimePassed extends Tagged<"TimePassed"> {
-  /** The place in the log. */
+  /** The log index. */
   readonly index: number;
-  /** The time of the log from then on. */
+  /** The new log time in Unix milliseconds. */
   readonly time: number;
 }
 
-/** Commands are not in the log any more: this is the state after them. What follows goes on from here. */
+/** The requested commands are no longer available. Replace your state with this snapshot; later events follow it. */
 export interface WatchedSnapshot extends Tagged<"Snapshot"> {
-  /** The state is that after the entry at this index. */
+  /** The last log index that the snapshot includes. */
   readonly index: number;
-  /** The time of the log there. */
+  /** The log time at that index, in Unix milliseconds. */
   readonly time: number;
-  /** The state, as `restore` of the state machine takes it. To be read before the next event is asked for. */
+  /** The state, in the format of `StateMachine.restore`. Read it before requesting the next event. */
   readonly chunks: AsyncIterable<Bytes>;
 }
 
-/** Commands are not in the log any more, and there is no snapshot, or none is wanted: what follows goes on from here. */
+/** A gap: the requested commands are no longer available, and no snapshot is available or wanted. */
 export interface MissedCommands extends Tagged<"Missed"> {
-  /** Commands up to this index may be missing. A read that begins now sees what they have done. */
+  /** Commands up to this index may have been skipped. A read that starts now includes their effects. */
   readonly index: number;
 }
 
-/** What a watcher hears. */
+/** An event from `watch`. */
 export type WatchEvent<Command, Reply> = AppliedCommand<Command, Reply> | TimePassed | WatchedSnapshot | MissedCommands;
 
-/** From where on to watch. */
+/** Options of `watch`. */
 export interface WatchOptions {
-  /** The index of the last event that is known already: 0 for everything. If it is not given: from now on. */
+  /** The index of the last event already seen, or 0 for all events. Default: start at the time of the call. */
   readonly after?: number;
-  /** Whether to get a snapshot where commands are missing; true if it is not given. */
+  /** Whether to fill a gap with a `Snapshot` event instead of reporting `Missed`. Default: true. */
   readonly snapshot?: boolean;
-  /** Ends it. */
+  /** Ends the watch when it aborts. */
   readonly signal?: AbortSignal;
 }

@@ -1,19 +1,17 @@
 /**
- * Judges certificates: which node one stands for.
- *
- * Whether an authority of the cluster has signed it is judged in `chain.ts`.
+ * Matches certificates to node ids. `chain.ts` verifies their signatures.
  *
  * @module
  */
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { dnsNames } from "./dns_names.ts";
 
-/** The DNS name that the certificate of the node `id` must have among its subject alternative names. */
+/** The DNS subject alternative name that the certificate of node `id` must contain. */
 export function certificateName(id: NodeId): string {
   return `node-${id}.raftfold`;
 }
 
-/** Whether a certificate, in DER form, names the node `id` as it is: not by a wildcard, and not in its subject. */
+/** Whether a DER certificate has the exact name of node `id`. Wildcards and the subject's common name do not count. */
 export function certifies(certificate: Bytes, id: NodeId): boolean {
   return dnsNames(certificate).includes(certificateName(id));
 }

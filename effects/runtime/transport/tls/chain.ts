@@ -1,8 +1,8 @@
 /**
- * Whether a certificate leads to an authority of the cluster (RFC 5280 §6.1).
+ * Verifies that a peer's certificate chains to one of the cluster's CAs (RFC 5280 §6.1).
  *
- * TLS checks that too, but Deno 2.9 compares only names where it cannot parse a certificate (X.509 v1, for example): whoever
- * knows the name of the authority could make one. So every connection is checked here again.
+ * The TLS library does so too, but Deno 2.9 compares only issuer names for certificates that it cannot parse, such as
+ * X.509 v1. Anyone who knows the CA's name could forge one, so every connection is verified again here.
  *
  * @module
  */
@@ -14,30 +14,32 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { reasonOf } from "../../problem.ts";
 import { elements } from "./der.ts";
 
-/** More certificates than these are not looked at: each signature costs milliseconds. */
+/** Bounds the work that a peer can cause: each signature check takes milliseconds. */
 const LONGEST_CHAIN = 8;
 
-/** Whether the other end of `socket` has proved now that an authority vouches for it; on the left is why not. */
+/** Verifies the certificate that the peer presented on this connection. */
 export function checkPeer(socket: TLSSocket, authorities: readonly X509Certificate[]): Either<string, void> {
-  // Who resumes a session shows no certificate: an authority that was taken out would still let it in.
+  // A resumed session presents no certificate, so it would keep working after its CA was removed.
   if (socket.isSessionReused()) {
-    return E.left("the other end resumed an earlier session instead of showing a certificate");
+    return E.left("the peer resumed a TLS session instead of presenting a certificate");
   }
   try {
     const chain = certificatesOf(socket.getPeerCertificate(true));
-    if (chain.length === 0) return E.left("the other end showed no certificate");
+    if (chain.length === 0) return E.left("the peer presented no certificate");
     const [{ validFrom, validTo }] = chain;
     const now = new Date();
-    if (!isValid(chain[0], now)) return E.left(`the other end's certificate is valid from ${validFrom} to ${validTo}`);
-    // What TLS has found counts too: it also looks at what a certificate may be used for.
+    if (!isValid(chain[0], now)) return E.left(`the peer's certificate is only valid from ${validFrom} to ${validTo}`);
+    // The TLS library's verdict is required too, because it checks key usage.
     if (socket.authorized && leadsTo(authorities, chain, now)) return E.right(undefined);
-    return E.left("no authority of this cluster has signed the other end's certificate, or not for this use");
+    return E.left(
+      "the peer's certificate is not signed by a trusted CA, or lacks the serverAuth and clientAuth usages",
+    );
   } catch (error) {
-    return E.left(`the other end's certificate cannot be read (${reasonOf(error)})`);
+    return E.left(`cannot verify the peer's certificate (${reasonOf(error)})`);
   }
 }
 
-/** Whether the first certificate of `chain` is signed by one of `authorities`, directly or by way of the others in it. */
+/** Whether one of `authorities` signed the first certificate of `chain`, directly or through the other certificates. */
 export function leadsTo(
   authorities: readonly X509Certificate[],
   chain: readonly X509Certificate[],
@@ -77,7 +79,7 @@ function isSignedWithP521(certificate: Bytes, key: KeyObject): boolean {
   return hash !== undefined && verify(hash, signed, key, signature.content.subarray(1));
 }
 
-/** The certificates that a peer has shown, its own first. The last one may name itself as its issuer. */
+/** The peer's certificate chain, leaf first. A root refers to itself as its issuer. */
 function certificatesOf(shown: DetailedPeerCertificate): readonly X509Certificate[] {
   const certificates: X509Certificate[] = [];
   let next: DetailedPeerCertificate | undefined = shown;

@@ -1,5 +1,5 @@
 /**
- * The certificates of a node: read from files, checked before they are used, and read again when the files change.
+ * Loads and validates a node's TLS files, and reloads them when they change.
  *
  * @module
  */
@@ -12,17 +12,17 @@ import { readPem } from "../../input/text_file.ts";
 import type { Logger } from "../../logging/logger.ts";
 import { certificateName, certifies } from "./certificate.ts";
 
-/** Where certificates are: paths of files in PEM form. */
+/** Paths of the PEM files for mutual TLS between nodes. */
 export interface TlsFiles {
-  /** The authorities, one or more, by one of which the certificates of all nodes must be signed; not those of the system. */
+  /** One or more CA certificates that peers' certificates must chain to. The system's CAs are not trusted. */
   readonly ca: string;
-  /** The node's certificate, with intermediate ones behind it if there are any. It must name the node: {@linkcode certificateName}. */
+  /** The node's certificate, followed by any intermediates. It must contain the node's {@linkcode certificateName}. */
   readonly cert: string;
-  /** The private key of the certificate. */
+  /** The certificate's private key, without a passphrase. May be the same file as `cert`. */
   readonly key: string;
 }
 
-/** The contents of the files. */
+/** The PEM contents of the TLS files. */
 export interface Credentials {
   readonly ca: string;
   readonly cert: string;
@@ -31,7 +31,7 @@ export interface Credentials {
   readonly authorities: readonly X509Certificate[];
 }
 
-/** Reads the files. On the left is what is wrong with them, in a sentence for the operator. */
+/** Reads and validates the files. A `Left` is a message for the operator. */
 export function readCredentials(files: TlsFiles, id: NodeId): Either<string, Credentials> {
   return pipe(
     E.Do,
@@ -50,30 +50,29 @@ export function readCredentials(files: TlsFiles, id: NodeId): Either<string, Cre
   );
 }
 
-/** Whether the node `id` can show `certificate` to its peers. */
+/** Checks that node `id` can authenticate with `certificate`. */
 function check(certificate: X509Certificate, key: KeyObject, files: TlsFiles, id: NodeId): Either<string, void> {
   const cannot = `Cannot use the certificate in ${files.cert}`;
-  if (!certificate.checkPrivateKey(key)) return E.left(`${cannot}: the key in ${files.key} is another one's.`);
+  if (!certificate.checkPrivateKey(key)) return E.left(`${cannot}: it does not match the private key in ${files.key}.`);
   if (certifies(certificate.raw, id)) return E.right(undefined);
   return E.left(`${cannot}: it needs the subject alternative name DNS:${certificateName(id)}.`);
 }
 
 export interface CredentialLogs {
-  /** Those that come again with every look at the files. */
+  /** Rate-limited, for messages that would repeat on every reload. */
   readonly log: Logger;
-  /** Those that do not. */
+  /** For all other messages. */
   readonly logger: Logger;
 }
 
-/** Credentials that follow their files. */
+/** Holds the current credentials and reloads them from their files. */
 export class CredentialSource {
-  /** What is used for new connections. */
+  /** The credentials for new connections. */
   current: Credentials;
   readonly #files: TlsFiles;
   readonly #id: NodeId;
   readonly #logs: CredentialLogs;
 
-  /** Starts with `current`, which was read from `files` for the node `id`. */
   constructor(current: Credentials, { files, id, ...logs }: { files: TlsFiles; id: NodeId } & CredentialLogs) {
     this.current = current;
     this.#files = files;
@@ -81,14 +80,16 @@ export class CredentialSource {
     this.#logs = logs;
   }
 
-  /** Reads the files again; true if there is something new. What cannot be used is left alone: the rest may be on its way. */
+  /**
+   * Reloads the files and returns whether they changed. Invalid files are ignored, since a rotation may be half done.
+   */
   refresh(): boolean {
     const read = pipe(
       readCredentials(this.#files, this.#id),
       E.flatMap((found) => found.cert === this.current.cert ? E.right(found) : notExpired(found, this.#files)),
     );
     if (E.isLeft(read)) {
-      this.#logs.log.log("warn", "The certificates on the disk cannot be used; those from before still are.", {
+      this.#logs.log.log("warn", "Cannot reload the TLS certificates; keeping the previous ones.", {
         reason: read.left,
       });
       return false;
@@ -97,20 +98,20 @@ export class CredentialSource {
     const { current } = this;
     if (ca === current.ca && cert === current.cert && key === current.key) return false;
     this.current = read.right;
-    this.#logs.logger.log("info", "New certificates are in use.");
+    this.#logs.logger.log("info", "Reloaded the TLS certificates.");
     return true;
   }
 }
 
-/** Nobody would accept a certificate that has expired; at the start it is taken all the same, since the clock may be wrong. */
+/** Refuses to rotate to an expired certificate. Startup skips this check, because the clock may not be set yet. */
 function notExpired(found: Credentials, { cert }: TlsFiles): Either<string, Credentials> {
   const { validTo } = new X509Certificate(found.cert);
   return new Date() <= new Date(validTo)
     ? E.right(found)
-    : E.left(`Cannot use the certificate in ${cert}: it was valid until ${validTo}.`);
+    : E.left(`Cannot use the certificate in ${cert}: it expired on ${validTo}.`);
 }
 
-/** The certificates in a text in PEM form, at least one. */
+/** Parses all certificates in a PEM string. Throws if there is none. */
 function certificatesIn(pem: string): readonly X509Certificate[] {
   const blocks = pem.match(/-----BEGIN [^-]*CERTIFICATE-----[^-]*-----END [^-]*CERTIFICATE-----/g) ?? [pem];
   return blocks.map((block) => new X509Certificate(block));

@@ -1,19 +1,19 @@
 /**
- * Reads DER, the form in which certificates are signed (X.690 §10).
+ * A minimal parser for DER, the binary encoding of certificates (X.690 §10).
  *
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
 
-/** An element: a value with its tag. */
+/** A tag-length-value element. */
 export interface Element {
   readonly tag: number;
   readonly content: Bytes;
-  /** Where it ends among the bytes that it was found in. */
+  /** The offset just past the element in the parsed bytes. */
   readonly end: number;
 }
 
-/** The elements that lie one behind the other; none at all if one of them is longer than what is there. */
+/** Parses consecutive elements. Returns an empty list if any is malformed or truncated. */
 export function elements(bytes: Bytes): readonly Element[] {
   const found: Element[] = [];
   for (let at = 0; at < bytes.length;) {

@@ -1,8 +1,8 @@
 /**
- * The DNS names in a certificate (RFC 5280, subjectAltName), read from its DER form.
+ * Extracts the DNS subject alternative names from a DER certificate (RFC 5280).
  *
- * Deno 2.9 offers no other way that can be trusted: its `checkHost` also accepts the common name of the subject, and its
- * `subjectAltName` joins the names with a comma that may be part of one.
+ * Deno 2.9 has no safe API for this: `checkHost` also accepts the common name, and `subjectAltName` joins names with
+ * commas, which a name may contain.
  *
  * @module
  */
@@ -16,10 +16,10 @@ const OBJECT_IDENTIFIER = 0x06;
 const OCTET_STRING = 0x04;
 const DNS_NAME = 0x82;
 
-/** The content of 2.5.29.17. */
+/** The DER encoding of OID 2.5.29.17. */
 const SUBJECT_ALT_NAME = [0x55, 0x1d, 0x11];
 
-/** The DNS names among the subject alternative names of `certificate`; none if it cannot be read. */
+/** Returns the certificate's DNS names, or an empty list if it is malformed. */
 export function dnsNames(certificate: Bytes): readonly string[] {
   const [whole] = elements(certificate);
   if (whole?.tag !== SEQUENCE) return [];

@@ -1,5 +1,5 @@
 /**
- * Accepts connections with TLS.
+ * Accepts mutual TLS connections.
  *
  * @module
  */
@@ -14,20 +14,19 @@ import type { Listener, Socket } from "../tcp/socket.ts";
 import { checkPeer } from "./chain.ts";
 import { isLost, TlsSocket } from "./tls_socket.ts";
 
-/** What bounds handshakes, and who hears of those that fail. */
 export interface TlsListenerOptions {
   readonly clock: Clock;
   readonly log: Logger;
-  /** The time for a handshake. */
+  /** The handshake timeout. */
   readonly handshakeMs: number;
-  /** The number of handshakes that may be under way. */
+  /** The maximum number of concurrent handshakes. */
   readonly handshakes: number;
-  /** A connection was refused. */
+  /** Called for each refused connection. */
   readonly refused: () => void;
 }
 
 interface Trust {
-  /** To one of these every certificate must lead. */
+  /** Returns the currently trusted CAs. */
   readonly authorities: () => readonly X509Certificate[];
 }
 
@@ -36,13 +35,12 @@ interface Stranger {
   readonly cancel: Cancel;
 }
 
-/** A server that listens. */
 export class TlsListener implements Listener {
   readonly #options: TlsListenerOptions & Trust;
-  // The connections without a complete handshake by the address of their other end, the oldest first.
+  // Connections that are still in the handshake, by remote address, oldest first.
   readonly #strangers = new Map<string, Stranger>();
 
-  /** Takes over `server`, which listens at `address`, and shows and demands certificates. */
+  /** Takes ownership of `server`, which must be listening on `address` and request client certificates. */
   constructor(readonly server: Server, readonly address: Address, options: TlsListenerOptions & Trust) {
     this.#options = options;
 
@@ -59,14 +57,14 @@ export class TlsListener implements Listener {
       this.#forget(nameOf(socket));
       const checked = checkPeer(socket, this.#options.authorities());
       if (E.isLeft(checked)) {
-        socket.on("error", () => {}); // what it still says does not matter
+        socket.on("error", () => {}); // ignore errors from the refused socket
         return this.#refused(checked.left, socket);
       }
       accept(new TlsSocket(socket));
     });
   }
 
-  /** Stops listening. Resolves when every connection is closed, also those that were handed over. */
+  /** Stops listening. Resolves when all connections are closed, including accepted ones. */
   close(): Promise<void> {
     for (const { socket } of this.#strangers.values()) socket.destroy();
     return new Promise((resolve) => this.server.close(() => resolve()));

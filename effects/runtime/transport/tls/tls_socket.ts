@@ -1,5 +1,5 @@
 /**
- * A socket with TLS.
+ * An established mutual TLS connection.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { StreamSocket } from "../tcp/stream_socket.ts";
 import { certifies } from "./certificate.ts";
 
-/** A connection whose handshake is complete, and on which the other end has shown a certificate. */
+/** A connection whose peer has presented a verified certificate. */
 export class TlsSocket extends StreamSocket {
   readonly #socket: TLSSocket;
 
@@ -17,14 +17,17 @@ export class TlsSocket extends StreamSocket {
     this.#socket = socket;
   }
 
-  /** Whether the certificate names the node. */
+  /** Whether the peer's certificate names node `id`. */
   override certifies(id: NodeId): boolean {
     const { raw } = this.#socket.getPeerCertificate();
     return raw !== undefined && certifies(raw, id);
   }
 }
 
-/** Whether the other end was gone before the handshake was complete: it may have been stopped, and nobody has refused anybody. */
+/**
+ * Whether the peer disconnected during the handshake. It may just have stopped, so this is not an authentication
+ * failure.
+ */
 export function isLost(error: Error): boolean {
   return "code" in error && (error.code === "ECONNRESET" || error.code === "EPIPE");
 }

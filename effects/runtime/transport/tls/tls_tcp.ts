@@ -1,8 +1,8 @@
 /**
- * Sockets with TLS on both sides: each end shows a certificate of the same authority, which names its node.
+ * TCP with mutual TLS: each side presents a certificate that names its node and chains to a cluster CA.
  *
- * Connections are accepted and made with `node:tls`: Deno's own listener cannot ask for certificates, and its own client
- * cannot be told the name that it has to find in one.
+ * Uses `node:tls`, because `Deno.listenTls` cannot require client certificates and `Deno.connectTls` cannot set the
+ * expected server name.
  *
  * @module
  */
@@ -21,15 +21,14 @@ import { type CredentialLogs, CredentialSource, readCredentials, type TlsFiles }
 import { TlsListener, type TlsListenerOptions } from "./tls_listener.ts";
 import { isLost, TlsSocket } from "./tls_socket.ts";
 
-/** What TLS needs besides its files. */
 export interface TlsOptions extends TlsListenerOptions, CredentialLogs {
-  /** The node, which its certificate must name. */
+  /** This node's id, which its certificate must name. */
   readonly id: NodeId;
-  /** The files are looked at again after so many milliseconds, and whenever a connection is made. */
+  /** How often the files are reloaded. They are also reloaded before each dial. */
   readonly refreshMs: number;
 }
 
-/** Sockets with the certificates in `files`. On the left is what is wrong with those. */
+/** Creates a network that uses the certificates in `files`, or explains why they are invalid. */
 export function tlsTcp(files: TlsFiles, options: TlsOptions): Either<string, Network> {
   const credentials = readCredentials(files, options.id);
   if (E.isLeft(credentials)) return credentials;
@@ -48,7 +47,7 @@ class TlsNetwork implements Network {
     this.#cancel = this.#refreshLater();
   }
 
-  /** What every connection is made with. Whoever leaves out the oldest version also speaks TLS 1.2. */
+  /** `minVersion` must be passed every time, because `setSecureContext` resets it to TLS 1.2. */
   get #secureContext(): SecureContextOptions {
     const { ca, cert, key } = this.#source.current;
     return { ca, cert, key, minVersion: "TLSv1.3" };
@@ -70,13 +69,13 @@ class TlsNetwork implements Network {
     );
     const checked = checkPeer(socket, this.#source.current.authorities);
     if (E.isRight(checked)) return new TlsSocket(socket);
-    socket.on("error", () => {}); // what it still says does not matter
+    socket.on("error", () => {}); // ignore errors from the refused socket
     socket.destroy();
     throw new HandshakeFailure(`TLS: ${checked.left}`);
   }
 
   async listen(at: HostAndPort): Promise<Either<string, Listener>> {
-    // Whoever cannot prove who they are is refused by the listener: TLS itself would not say why.
+    // `TlsListener` rejects unauthorized peers itself, so that it can log the reason.
     const server = createServer({ ...this.#secureContext, requestCert: true, rejectUnauthorized: false });
     const address = await listening(server, at);
     if (E.isLeft(address)) return address;
