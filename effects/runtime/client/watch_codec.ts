@@ -53,8 +53,9 @@ function appliedJson<Command, Reply>(
   { command, reply, time }: AppliedCommand<Command, Reply>,
   codec: WatchedCodec<Command, Reply>,
 ): string {
-  const more = reply === undefined ? "" : `,"reply":${jsonOf(codec.reply, reply)}`;
-  return `{"type":"Applied","time":${time},"command":${jsonOf(codec.command, command)}${more}}`;
+  const fields = field("command", codec.command, command) +
+    (reply === undefined ? "" : field("reply", codec.reply, reply));
+  return `{"type":"Applied","time":${time}${fields}}`;
 }
 
 /** Decodes the events of one connection. */
@@ -100,9 +101,11 @@ export class WatchDecoder<Command, Reply> {
 
 const JSON_TYPE = "application/json";
 
-function jsonOf<A>(codec: Codec<A>, value: A): string {
+/** Formats one JSON field with a leading comma. Omits `undefined`, which has no JSON form. */
+function field<A>(name: string, codec: Codec<A>, value: A): string {
   const bytes = codec.encode(value);
-  return codec.mediaType === JSON_TYPE ? new TextDecoder().decode(bytes) : JSON.stringify(toBase64(bytes));
+  const json = codec.mediaType === JSON_TYPE ? new TextDecoder().decode(bytes) : JSON.stringify(toBase64(bytes));
+  return json === "" ? "" : `,"${name}":${json}`;
 }
 
 function valueOf<A>(codec: Codec<A>, json: unknown): A {

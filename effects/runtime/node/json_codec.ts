@@ -31,7 +31,7 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
       return encoder.encode(text);
     },
     decode(bytes) {
-      const parsed = E.tryCatch(() => JSON.parse(decoder.decode(bytes)), String);
+      const parsed = E.tryCatch(() => bytes.length === 0 ? undefined : JSON.parse(decoder.decode(bytes)), String);
       if (E.isLeft(parsed)) return parsed;
       const decoded = type.decode(parsed.right);
       return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
