@@ -33,7 +33,7 @@ const LEAST_RETRY_MS = 250;
  * Retries of a command end this long after its first uncertain attempt. Nodes remember idempotency keys for at least 50
  * seconds, so a retry is always recognized.
  */
-const MOST_RETRY_MS = 40_000;
+export const RETRY_WINDOW_MS = 40_000;
 
 /** The exponential backoff between rounds through the nodes. */
 const PAUSE_MS = { first: 25, longest: 1_000 };
@@ -65,7 +65,7 @@ export class Nodes {
       past = after(past, result.left, question, now);
       const { retry } = result.left;
       if (retry === "never") return E.left(errorOf(past, "Unknown"));
-      if (clock.now() - past.unsureSince > MOST_RETRY_MS) break;
+      if (clock.now() - past.unsureSince > RETRY_WINDOW_MS) break;
       if (retry === "later" || (tries + 1) % this.#urls.size === 0) {
         await pause(this.#parts, Math.floor(tries / this.#urls.size), stop, began + timeoutMs - clock.now());
       }

@@ -1,0 +1,9 @@
+/**
+ * Two thin layers over `startNode`: run a job on the leader, and replicate a reducer.
+ *
+ * @module
+ */
+export type { ClusterMember, MemberOptions } from "./member.ts";
+export { replicate, type ReplicatedStore } from "./replicate.ts";
+export { type LeaderJob, runOnLeader } from "./run_on_leader.ts";
+export { StoreError, type StoreRequestOptions } from "./store_request.ts";

@@ -1,0 +1,79 @@
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { StartFailure } from "../../../effects/mod.ts";
+import { wait } from "../../../effects/runtime/clock/wait.ts";
+import { type LeaderJob, replicate, runOnLeader } from "../../../effects/runtime/quickstart/mod.ts";
+import { simulatedWorld } from "./world.ts";
+
+async function started(job: LeaderJob = () => {}, world = simulatedWorld(3)) {
+  const runs: { id: number; signal: AbortSignal; fence: number; overlaps: boolean }[] = [];
+  const members = await world.run(Promise.all(world.ids.map((id) =>
+    runOnLeader(world.options(id), (signal, fence) => {
+      runs.push({ id, signal, fence, overlaps: runs.some((run) => !run.signal.aborted) });
+      return job(signal, fence);
+    })
+  )));
+  await world.clock.advance(10_000);
+  return { ...world, members, runs };
+}
+
+describe("runOnLeader", () => {
+  it("starts the job once, and moves it with a higher fence when the leader is partitioned", async () => {
+    const { clock, isolate, runs } = await started();
+    assertEquals(runs.map(({ signal }) => signal.aborted), [false]);
+    isolate(runs[0].id);
+    await clock.advance(10_000);
+    assertEquals(runs.map(({ signal, overlaps }) => [signal.aborted, overlaps]), [[true, false], [false, false]]);
+    assert(runs[1].fence > runs[0].fence, "the fence must increase");
+  });
+
+  for (const size of [1, 3]) {
+    it(`restarts a job that throws in a cluster of ${size}`, async () => {
+      let calls = 0;
+      const { errors, runs } = await started(
+        () => calls++ === 0 && Promise.reject(new Error("failed")),
+        simulatedWorld(size),
+      );
+      assertEquals(runs.map(({ signal }) => signal.aborted), [true, false]);
+      assertEquals(runs[0].id === runs[1].id, size === 1);
+      assertEquals(errors, ["The leader job failed and will be restarted."]);
+    });
+  }
+
+  it("lets the job finish its cleanup before another process starts it", async () => {
+    const world = simulatedWorld(3);
+    const steps: string[] = [];
+    const { clock, members, run, runs } = await started(async (signal) => {
+      steps.push("start");
+      await wait(1e6, world.clock, signal);
+      await wait(3_000, world.clock);
+      steps.push("end");
+    }, world);
+    await run(members[runs[0].id - 1][Symbol.asyncDispose]());
+    await clock.advance(3_000);
+    assertEquals(steps, ["start", "end", "start"]);
+  });
+
+  it("closes even if the job ignores its signal", async () => {
+    const { members: [member], run, runs } = await started(() => new Promise(() => {}), simulatedWorld(1));
+    await run(Promise.all([member.close(), member.stopped]));
+    assertEquals(runs[0].signal.aborted, true);
+  });
+
+  it("stops on another application's data", async () => {
+    const { options, run } = simulatedWorld(1);
+    await run(
+      replicate(options(1), (a: number, b: number) => a + b, 0).then((store) => store.dispatch(1).then(store.close)),
+    );
+    await run(
+      assertRejects(async () => (await runOnLeader(options(1), () => {})).stopped, Error, "another application"),
+    );
+  });
+
+  it("explains invalid options", async () => {
+    const cluster = ["127.0.0.1:1", "127.0.0.1:2"];
+    await assertRejects(() => runOnLeader({ id: 0, cluster }, () => {}), StartFailure, "id must be one of 1, 2");
+    await assertRejects(() => runOnLeader({ id: 1, cluster: [] }, () => {}), StartFailure, "cluster must be a list");
+    await assertRejects(() => runOnLeader({ id: 3, cluster, join: true }, () => {}), StartFailure, "must set address");
+  });
+});
