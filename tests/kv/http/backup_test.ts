@@ -5,7 +5,7 @@ import { FakeFile, rejected } from "./fake_node.ts";
 
 const BYTES = Uint8Array.from({ length: 1_000_003 }, (_, i) => i * 7);
 
-serverTest("/backup sends the file of a snapshot byte for byte, and closes it", async ({ ask, node }) => {
+serverTest("/backup streams the snapshot file unchanged and closes it", async ({ ask, node }) => {
   for (const bytes of [BYTES, BYTES.slice(0, 262_144), BYTES.slice(0, 1), new Uint8Array(0)]) {
     node.file = new FakeFile(bytes);
     const response = await ask("GET", "/backup?timeoutMs=50");
@@ -18,7 +18,7 @@ serverTest("/backup sends the file of a snapshot byte for byte, and closes it", 
   assertEquals(node.asked[0], { type: "backup", options: { timeoutMs: 50 } });
 });
 
-serverTest("a transfer that breaks off on this side cannot be taken for a backup", async ({ ask, node }) => {
+serverTest("a truncated snapshot file fails the download", async ({ ask, node }) => {
   node.file = new FakeFile(BYTES);
   node.file.readable = 500_000;
   const response = await ask("GET", "/backup");
@@ -27,7 +27,7 @@ serverTest("a transfer that breaks off on this side cannot be taken for a backup
 });
 
 serverTest("the file is closed when the client goes away", async ({ server, node }) => {
-  node.file = new FakeFile(new Uint8Array(64 << 20)); // more than the buffers between the two hold
+  node.file = new FakeFile(new Uint8Array(64 << 20)); // larger than the socket buffers
   const connection = await connect(server);
   await connection.write(new TextEncoder().encode("GET /backup HTTP/1.1\r\nHost: localhost\r\n\r\n"));
   assertGreater(await connection.read(new Uint8Array(1_000)) ?? 0, 0);
@@ -36,7 +36,7 @@ serverTest("the file is closed when the client goes away", async ({ server, node
   assertEquals(node.file.closed, 1);
 });
 
-serverTest("HEAD of /backup answers like GET, and makes none", async ({ ask, node }) => {
+serverTest("HEAD /backup does not create a snapshot", async ({ ask, node }) => {
   const { status, headers } = await ask("HEAD", "/backup");
   assertEquals(
     [status, headers.get("content-type"), headers.get("content-length")],
@@ -45,7 +45,7 @@ serverTest("HEAD of /backup answers like GET, and makes none", async ({ ask, nod
   assertEquals(node.asked, []);
 });
 
-serverTest("why there is no backup is told like any other error of a read", async ({ ask, node }) => {
+serverTest("a failed backup is reported like a failed read", async ({ ask, node }) => {
   node.outcome = O.some(rejected("NoLeader"));
   assertEquals((await assertProblem(await ask("GET", "/backup"), 503, "Rejected")).reason, "NoLeader");
   node.outcome = O.some({ type: "Timeout" });

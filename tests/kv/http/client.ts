@@ -1,5 +1,5 @@
 /**
- * Servers for tests, and clients that ask them.
+ * Starts HTTP servers for tests and sends requests to them.
  *
  * @module
  */
@@ -18,13 +18,10 @@ import { FakeNode } from "./fake_node.ts";
 
 /** A server under test. */
 export interface Subject {
-  /** The node behind it. */
   readonly node: FakeNode;
-  /** The server. */
   readonly server: HttpServer;
-  /** Its URL, without a slash at the end. */
+  /** The base URL, without a trailing slash. */
   readonly url: string;
-  /** Asks it. */
   ask(method: string, path: string, init?: RequestInit): Promise<Response>;
 }
 
@@ -71,13 +68,12 @@ export async function assertProblem(
   return body.error;
 }
 
-/** A connection to the server. */
 export async function connect(server: HttpServer): Promise<Deno.TcpConn> {
   const [hostname, port] = server.address.split(":");
   return await Deno.connect({ hostname, port: Number(port) });
 }
 
-/** Writes `request` as it is to the server, and returns its answer. */
+/** Sends a raw HTTP request and returns the raw response. */
 export async function exchange(server: HttpServer, request: string): Promise<string> {
   const connection = await connect(server);
   await connection.write(new TextEncoder().encode(request));
@@ -86,7 +82,7 @@ export async function exchange(server: HttpServer, request: string): Promise<str
   return answer;
 }
 
-/** Reads one answer. The server may keep the connection open where it has not read all of the request. */
+/** Reads one response by its Content-Length, because the server may keep the connection open. */
 export async function readAnswer(connection: Deno.TcpConn): Promise<string> {
   const bytes = new Uint8Array(4_096);
   let text = "";

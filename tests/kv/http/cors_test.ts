@@ -1,4 +1,4 @@
-/** Web pages of other origins: what their browsers need to let them ask. */
+/** CORS and the Host and Origin checks. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { assertProblem, exchange, serverTest, type Subject } from "./client.ts";
@@ -14,7 +14,7 @@ function allowed({ headers }: Response): string | null {
   return headers.get("access-control-allow-origin");
 }
 
-serverTest("no page of another origin may ask if nothing is said", async (subject) => {
+serverTest("cross-origin requests are refused by default", async (subject) => {
   const refused = await preflight(subject, SHOP);
   assertEquals(allowed(refused), null);
   await assertProblem(refused, 403, "Forbidden");
@@ -22,7 +22,7 @@ serverTest("no page of another origin may ask if nothing is said", async (subjec
   assertEquals(subject.node.asked, []);
 });
 
-serverTest("pages of an origin that was named may ask, with the token, and read every answer", async (subject) => {
+serverTest("an allowed origin can send authenticated requests and read every response", async (subject) => {
   const { ask } = subject;
   const { status, headers } = await preflight(subject, SHOP);
   assertEquals([status, headers.get("access-control-allow-origin")], [204, SHOP]);
@@ -41,7 +41,7 @@ serverTest("pages of an origin that was named may ask, with the token, and read 
   await events.body?.cancel();
 }, { origins: ["https://other.example", SHOP], token: () => O.some("secret") });
 
-serverTest("pages of other origins than those may not", async (subject) => {
+serverTest("origins that are not listed get no CORS headers", async (subject) => {
   for (const origin of ["https://evil.example", "http://shop.example", "null"]) {
     const refused = await preflight(subject, origin);
     assertEquals([allowed(refused), refused.headers.get("vary")], [null, "origin"]);
@@ -49,7 +49,7 @@ serverTest("pages of other origins than those may not", async (subject) => {
   }
 }, { origins: [SHOP] });
 
-serverTest("all pages may ask where * is said", async (subject) => {
+serverTest("* allows every origin", async (subject) => {
   assertEquals(allowed(await preflight(subject, SHOP)), SHOP);
 }, { origins: ["*"] });
 

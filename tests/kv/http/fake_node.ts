@@ -1,5 +1,5 @@
 /**
- * A state machine in memory: what the HTTP server needs of a node, with outcomes that a test chooses.
+ * A fake node for HTTP tests: an in-memory state machine with injectable failures.
  *
  * @module
  */
@@ -58,7 +58,7 @@ export const STATUS: Status = {
   counters: { syncs: 21, slowSyncs: 1, appliedEntries: 9, somethingElse: 5 },
 };
 
-/** What was asked of the node. */
+/** A recorded call to the node. */
 export type Asked =
   | { readonly type: "propose"; readonly command: KvCommand; readonly options: RequestOptions }
   | { readonly type: "read"; readonly query: KvQuery; readonly options: ReadOptions }
@@ -66,27 +66,26 @@ export type Asked =
   | { readonly type: "backup"; readonly options: RequestOptions }
   | { readonly type: "transfer"; readonly to: NodeId | undefined; readonly options: RequestOptions };
 
-/** A node by itself. */
 export class FakeNode implements KvNode {
   readonly id = 1;
   readonly journal = new Journal({ clock: new SimulatedClock(), tell: () => {} });
   readonly asked: Asked[] = [];
   readonly stopped: Promise<StopReason>;
   readonly stop: (reason: StopReason) => void;
-  /** What the next requests end with, instead of being executed. */
+  /** If set, requests fail with this error. */
   outcome: Option<ProposeError> = O.none;
-  /** What the next requests wait for, before they are executed. */
+  /** If set, requests wait for this promise before they run. */
   gate: Promise<void> | undefined;
-  /** What the next reads and proposals answer, instead of what is true. */
+  /** If set, reads and proposals call it to throw an exception. */
   defect: (() => never) | undefined;
   /** Called at the beginning of every proposal. */
   proposing: () => void = () => {};
-  /** What idempotency keys were used for. Of those that an earlier version has used, the command is not known. */
+  /** Commands and replies by idempotency key. An empty command models a key stored by an older release. */
   readonly done = new Map<string, { readonly command: string; readonly reply: KvReply }>();
   current: Status = STATUS;
-  /** What a backup is. */
+  /** The file that `backup` returns. */
   file: FakeFile = new FakeFile(new Uint8Array(0));
-  /** What watchers hear. */
+  /** The events that `watch` yields. */
   readonly told: WatchEvent<KvCommand, KvReply>[] = [];
   /** The time of the log. */
   time = 0;
@@ -163,9 +162,9 @@ export class FakeNode implements KvNode {
 export class FakeFile implements SnapshotFile {
   readonly snapshot: Snapshot;
   readonly size: number;
-  /** How often it was closed. */
+  /** The number of `close` calls. */
   closed = 0;
-  /** The bytes that are left where the file is damaged. */
+  /** The number of readable bytes. Lower it to simulate truncation. */
   readable: number;
   readonly #bytes: Bytes;
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { assertProblem, serverTest } from "./client.ts";
 
-serverTest("PUT, GET and DELETE of /kv speak strings in JSON", async ({ ask }) => {
+serverTest("/kv stores, reads and deletes JSON strings", async ({ ask }) => {
   const put = await ask("PUT", "/kv/a%2Fb", { body: JSON.stringify({ value: "grün" }) });
   assertEquals(put.status, 204);
   assertEquals(await (await ask("GET", "/kv/a%2Fb")).json(), { value: "grün" });
@@ -10,7 +10,7 @@ serverTest("PUT, GET and DELETE of /kv speak strings in JSON", async ({ ask }) =
   await assertProblem(await ask("GET", "/kv/a%2Fb"), 404, "KeyNotFound");
 });
 
-serverTest("a value that is no string, and a body that is no JSON, are refused", async ({ ask, node }) => {
+serverTest("/kv rejects invalid JSON and non-string values", async ({ ask, node }) => {
   for (
     const body of [
       "",
@@ -28,12 +28,12 @@ serverTest("a value that is no string, and a body that is no JSON, are refused",
   assertEquals(node.asked, []);
 });
 
-serverTest("a complaint about a body names the place, and not the value", async ({ ask }) => {
+serverTest("a validation error names the field but not its value", async ({ ask }) => {
   const error = await assertProblem(await ask("PUT", "/kv/a", { body: '{"value":12345}' }), 400, "BadRequest");
-  assertEquals(error.message, "Cannot use the body: value is no string.");
+  assertEquals(error.message, "Invalid request body: value must be of type string.");
 });
 
-serverTest("a stored value that is no UTF-8 is refused, not replaced", async ({ ask }) => {
+serverTest("reading a value that is not UTF-8 from /kv fails", async ({ ask }) => {
   await ask("PUT", "/raw/default/a", { body: new Uint8Array([0xff]) });
   await assertProblem(await ask("GET", "/kv/a"), 422, "NotUtf8");
 });
@@ -68,7 +68,7 @@ serverTest("the conditions and idempotency keys of /raw hold for /kv", async ({ 
   assertEquals(await (await ask("GET", "/kv/a")).json(), { value: "4" });
 });
 
-serverTest("a value that is no text is refused, not changed", async ({ ask }) => {
+serverTest("a value with a lone surrogate is rejected", async ({ ask }) => {
   await assertProblem(await ask("PUT", "/kv/a", { body: '{"value":"\\ud800"}' }), 400, "BadRequest");
   assertEquals((await ask("PUT", "/kv/a", { body: '{"value":"\\ud83d\\ude00"}' })).status, 204);
 });

@@ -1,18 +1,18 @@
-/** Values that fall due: `ttl` and `expires` of a `PUT`, and what reads say of them. */
+/** Key expiry with `ttl` and `expires`. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { STATUS } from "./fake_node.ts";
 import { assertProblem, serverTest, type Subject } from "./client.ts";
 
 const JSON_BODY = JSON.stringify({ value: "1" });
 
-/** What a read says of the time at which its value falls due. */
+/** The expiry time that a read reports. */
 async function expiresOf({ ask }: Subject, path: string): Promise<string | null> {
   const response = await ask("GET", path);
   assertEquals(response.status, 200, await response.text());
   return response.headers.get("raftfold-expires");
 }
 
-serverTest("a value with a ttl is there until then, and reads say when that is", async (subject) => {
+serverTest("a key expires after its ttl, and reads report the expiry time", async (subject) => {
   const { ask, node } = subject;
   node.time = 1_000;
   assertEquals((await ask("PUT", "/kv/a?ttl=10", { body: JSON_BODY })).status, 204);
@@ -26,7 +26,7 @@ serverTest("a value with a ttl is there until then, and reads say when that is",
   for (const path of ["/kv/a", "/raw/default/b"]) await assertProblem(await ask("GET", path), 404, "KeyNotFound");
 });
 
-serverTest("a value lives until `expires`, and for ever if it is stored without a time", async (subject) => {
+serverTest("expires sets an absolute expiry, and a plain PUT clears it", async (subject) => {
   const { ask, node } = subject;
   node.time = 1_000;
   for (const [path, body] of [["/kv/a", JSON_BODY], ["/raw/default/a", "1"]]) {
@@ -40,7 +40,7 @@ serverTest("a value lives until `expires`, and for ever if it is stored without 
   await assertProblem(await ask("GET", "/kv/a"), 404, "KeyNotFound");
 });
 
-serverTest("lists say when their values fall due", async ({ ask, node }) => {
+serverTest("scans report expiry times", async ({ ask, node }) => {
   node.time = 1_000;
   for (const [path, body] of [["a?ttl=10", "1"], ["b", "2"], ["c?expires=1001", "3"]]) {
     await ask("PUT", `/raw/default/${path}`, { body });
@@ -52,7 +52,7 @@ serverTest("lists say when their values fall due", async ({ ask, node }) => {
   assertEquals(await list(), [a, b]);
 });
 
-serverTest("a value with a ttl can be stored on a condition, and once", async ({ ask, node }) => {
+serverTest("ttl combines with preconditions and idempotency keys", async ({ ask, node }) => {
   const put = (query: string, headers: HeadersInit) => ask("PUT", `/raw/default/a?${query}`, { body: "1", headers });
   const created = async (headers: HeadersInit): Promise<void> => {
     const response = await put("ttl=1", { "if-none-match": "*", ...headers });
@@ -66,7 +66,7 @@ serverTest("a value with a ttl can be stored on a condition, and once", async ({
   await assertProblem(await put("ttl=2", { "if-none-match": "*", "idempotency-key": "k" }), 422, "Rejected");
 });
 
-serverTest("a time that is none is refused, and so is one in another column family", async ({ ask, node }) => {
+serverTest("an invalid expiry, or one outside the default column family, is rejected", async ({ ask, node }) => {
   for (const query of ["ttl=0", "ttl=-1", "ttl=1.5", "ttl=x", "ttl=100000000001", "expires=0", "ttl=1&expires=2"]) {
     await assertProblem(await ask("PUT", `/kv/a?${query}`, { body: JSON_BODY }), 400, "BadRequest");
     await assertProblem(await ask("PUT", `/raw/default/a?${query}`, { body: "1" }), 400, "BadRequest");
@@ -76,9 +76,9 @@ serverTest("a time that is none is refused, and so is one in another column fami
   assertEquals(node.asked, []);
 });
 
-serverTest("values live for ever as long as a member may be of version 0.1", async ({ ask, node }) => {
+serverTest("ttl is refused until every member supports it", async ({ ask, node }) => {
   node.current = { ...STATUS, time: undefined };
   const { message } = await assertProblem(await ask("PUT", "/kv/a?ttl=1", { body: JSON_BODY }), 501, "NotUnderstood");
-  assertStringIncludes(message, "update every node");
+  assertStringIncludes(message, "Upgrade all nodes");
   assertEquals((await ask("PUT", "/kv/a", { body: JSON_BODY })).status, 204);
 });

@@ -3,7 +3,7 @@ import { METRICS_CONTENT_TYPE } from "../../../effects/runtime/telemetry/mod.ts"
 import { assertProblem, connect, exchange, readAnswer, serverTest } from "./client.ts";
 import { ManualClock } from "../../runtime/http/manual_clock.ts";
 
-/** A body in chunks, without a length. */
+/** A chunked body without Content-Length. */
 function chunks(...sizes: readonly number[]): ReadableStream<Uint8Array<ArrayBuffer>> {
   return ReadableStream.from(sizes.map((size) => new Uint8Array(size)));
 }
@@ -13,7 +13,7 @@ async function buffered(ask: (method: string, path: string) => Promise<Response>
   return /^raftfold_http_buffered_bytes (\d+)$/m.exec(text)?.[1];
 }
 
-/** Waits until as many bytes are buffered as `isReached` wants; fails after ten seconds, and says how many there were. */
+/** Waits up to ten seconds until the number of buffered bytes satisfies `isReached`. */
 async function waitForBuffered(
   ask: (method: string, path: string) => Promise<Response>,
   isReached: (bytes: string | undefined) => boolean,
@@ -25,29 +25,29 @@ async function waitForBuffered(
   }
 }
 
-serverTest("a body that announces too many bytes is refused before it is read", async ({ ask, server, node }) => {
+serverTest("an excessive Content-Length is rejected before the body is read", async ({ ask, server, node }) => {
   assertEquals((await ask("PUT", "/raw/default/a", { body: new Uint8Array(10) })).status, 204);
   const error = await assertProblem(
     await ask("PUT", "/raw/default/a", { body: new Uint8Array(11) }),
     413,
     "BodyTooLarge",
   );
-  assertEquals(error.message, "Cannot take a body of more than 10 bytes.");
-  // Nothing of the body is ever sent here.
+  assertEquals(error.message, "The request body must be at most 10 bytes.");
+  // This request never sends its body.
   const head =
     "PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 99999999999\r\nConnection: close\r\n\r\n";
   assertStringIncludes(await exchange(server, head), "HTTP/1.1 413 ");
   assertEquals(node.asked.length, 1);
 }, { limits: { maxBodySize: 10 } });
 
-serverTest("a body in chunks is put together, and refused as soon as it is too large", async ({ ask, node }) => {
+serverTest("a chunked body is reassembled, and rejected once it exceeds the limit", async ({ ask, node }) => {
   assertEquals((await ask("PUT", "/raw/default/a", { body: chunks(3, 0, 7) })).status, 204);
   assertEquals((await (await ask("GET", "/raw/default/a")).bytes()).length, 10);
   await assertProblem(await ask("PUT", "/raw/default/a", { body: chunks(6, 5, 1) }), 413, "BodyTooLarge");
   assertEquals(node.asked.length, 2);
 }, { limits: { maxBodySize: 10 } });
 
-serverTest("a body of a known length and one in chunks arrive byte for byte", async ({ ask }) => {
+serverTest("fixed-length and chunked bodies arrive unchanged", async ({ ask }) => {
   const bytes = Uint8Array.from({ length: 200_000 }, (_, i) => i * 7);
   for (const body of [bytes, ReadableStream.from([bytes.slice(0, 70_000), bytes.slice(70_000)])]) {
     assertEquals((await ask("PUT", "/raw/default/a", { body })).status, 204);
@@ -55,7 +55,7 @@ serverTest("a body of a known length and one in chunks arrive byte for byte", as
   }
 });
 
-serverTest("all bodies together have a limit, which they leave again", async ({ ask, node }) => {
+serverTest("the total size of buffered bodies is limited, and released afterwards", async ({ ask, node }) => {
   const { promise, resolve } = Promise.withResolvers<void>();
   const arrived = new Promise<void>((resolve) => node.proposing = resolve);
   node.gate = promise;
@@ -71,7 +71,7 @@ serverTest("all bodies together have a limit, which they leave again", async ({ 
   assertEquals(await buffered(ask), "0");
 }, { limits: { maxBodySize: 60, maxBufferedSize: 100 } });
 
-serverTest("a body in chunks counts as the largest that it may become", async ({ ask, node }) => {
+serverTest("a chunked body reserves the maximum body size", async ({ ask, node }) => {
   const { promise, resolve } = Promise.withResolvers<void>();
   const arrived = new Promise<void>((resolve) => node.proposing = resolve);
   node.gate = promise;
@@ -83,7 +83,7 @@ serverTest("a body in chunks counts as the largest that it may become", async ({
 }, { limits: { maxBodySize: 60, maxBufferedSize: 100 } });
 
 serverTest(
-  "requests beyond the limit are refused; what the node knows itself is still answered",
+  "excess requests are rejected while status endpoints still respond",
   async ({ ask, node }) => {
     const { promise, resolve } = Promise.withResolvers<void>();
     node.gate = promise;
@@ -118,7 +118,7 @@ serverTest("a URL that is too long is refused", async ({ ask }) => {
   await assertProblem(await ask("GET", `${path}?${"x".repeat(40)}`), 414, "UrlTooLong");
 }, { limits: { maxUrlLength: 50 } });
 
-serverTest("headers that are too large or too many are refused by the server below", async ({ server }) => {
+serverTest("the runtime's server rejects oversized or too many headers", async ({ server }) => {
   const head = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n";
   assertStringIncludes(
     await exchange(server, `${head}X: ${"x".repeat(1_000_000)}\r\n\r\n`).catch(() => " 400 "),
@@ -129,7 +129,7 @@ serverTest("headers that are too large or too many are refused by the server bel
 
 const clock = new ManualClock();
 
-serverTest("a body that does not come in time is a 408, in one piece and in chunks", async ({ server, ask, node }) => {
+serverTest("a slow body times out with 408, whether chunked or not", async ({ server, ask, node }) => {
   for (const framing of ["Content-Length: 5\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n"]) {
     const connection = await connect(server);
     await connection.write(new TextEncoder().encode(`PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\n${framing}`));
@@ -146,7 +146,7 @@ serverTest("a body that does not come in time is a 408, in one piece and in chun
   assertEquals(node.asked, []);
 }, { limits: { bodyTimeoutMs: 2_000 }, clock });
 
-serverTest("a body that breaks off leaves nothing behind", async ({ server, ask, node }) => {
+serverTest("an aborted upload releases its memory", async ({ server, ask, node }) => {
   for (const framing of ["Content-Length: 5\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n"]) {
     const connection = await connect(server);
     await connection.write(new TextEncoder().encode(`PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\n${framing}`));
@@ -157,7 +157,7 @@ serverTest("a body that breaks off leaves nothing behind", async ({ server, ask,
   assertEquals(node.asked, []);
 });
 
-serverTest("chunks that are none end the connection", async ({ server, node }) => {
+serverTest("malformed chunked encoding closes the connection", async ({ server, node }) => {
   const head =
     "PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\nabc\r\n";
   assertEquals(await exchange(server, head), "");

@@ -9,7 +9,7 @@ function post({ ask }: Subject, path: string, body: unknown): Promise<Response> 
   return ask("POST", path, { body: JSON.stringify(body), headers: JSON_TYPE });
 }
 
-serverTest("POST /members says what is to be true, and answers with the new configuration", async (subject) => {
+serverTest("POST /members applies the changes and returns the new configuration", async (subject) => {
   const response = await post(subject, "/members?timeoutMs=900", {
     add: { "4": "10.0.0.4:7001" },
     learners: { "5": "[::1]:7001", "6": "node-6.example.org:1" },
@@ -28,7 +28,7 @@ serverTest("POST /members says what is to be true, and answers with the new conf
   assertEquals(asked.options.timeoutMs, 900);
 });
 
-serverTest("POST /members takes any part alone", async (subject) => {
+serverTest("every field of POST /members is optional", async (subject) => {
   const parts = [{ add: { "4": "a:1" } }, { learners: { "4": "a:1" } }, { promote: [3] }, { remove: [2] }];
   for (const body of parts) {
     const response = await post(subject, "/members", body);
@@ -36,7 +36,7 @@ serverTest("POST /members takes any part alone", async (subject) => {
   }
 });
 
-serverTest("POST /members refuses a body that is none", async (subject) => {
+serverTest("POST /members rejects invalid bodies", async (subject) => {
   const wrong: unknown[] = [
     [],
     null,
@@ -68,13 +68,13 @@ serverTest("POST /members refuses a body that is none", async (subject) => {
   assertEquals(node.asked, []);
 });
 
-serverTest("a complaint about a change names the member of the body that is wrong", async (subject) => {
+serverTest("a validation error names the invalid field", async (subject) => {
   const message = async (body: unknown): Promise<string> =>
     (await assertProblem(await post(subject, "/members", body), 400, "BadRequest")).message;
-  assertEquals(await message({ promote: [3, "x"] }), "Cannot use the body: promote.1 is no NodeId.");
-  assertEquals(await message([]), "Cannot use the body: it is no MemberChanges.");
-  assertEquals(await message({ add: { a: 1 } }), "Cannot use the body: add is no {id: host:port}.");
-  assertEquals(await message({ remoev: [1] }), 'Cannot use the body: "remoev" is not a known member.');
+  assertEquals(await message({ promote: [3, "x"] }), "Invalid request body: promote.1 must be of type NodeId.");
+  assertEquals(await message([]), "Invalid request body: the body must be of type MemberChanges.");
+  assertEquals(await message({ add: { a: 1 } }), "Invalid request body: add must be of type {id: host:port}.");
+  assertEquals(await message({ remoev: [1] }), 'Invalid request body: "remoev" is not a known field.');
 });
 
 serverTest(
@@ -99,7 +99,7 @@ serverTest(
   },
 );
 
-serverTest("the answers of the server allow no page of another origin anything", async ({ ask }) => {
+serverTest("a cross-origin preflight for /members is refused", async ({ ask }) => {
   const headers = { origin: "https://example.org", "access-control-request-method": "POST" };
   const response = await ask("OPTIONS", "/members", { headers });
   assertEquals([...response.headers.keys()].filter((name) => name.startsWith("access-control")), []);
@@ -116,7 +116,7 @@ serverTest("DELETE /members/{id} removes one node", async ({ ask, node }) => {
   await assertProblem(await ask("DELETE", "/members/2?x=1"), 400, "BadRequest");
 });
 
-serverTest("POST /transfer hands over to a node, or to the one that is furthest", async (subject) => {
+serverTest("POST /transfer targets the given node or the most up-to-date one", async (subject) => {
   assertEquals(await (await post(subject, "/transfer", { to: 3 })).json(), { leader: 3 });
   assertEquals(await (await post(subject, "/transfer", {})).json(), { leader: 2 });
   assertEquals(subject.node.asked.map((asked) => asked.type === "transfer" && asked.to), [3, undefined]);
@@ -125,7 +125,7 @@ serverTest("POST /transfer hands over to a node, or to the one that is furthest"
   }
 });
 
-serverTest("what the node says against a change is told with the leader", async (subject) => {
+serverTest("a rejected membership change reports the reason and the leader", async (subject) => {
   subject.node.outcome = O.some(rejected("ConfChangePending"));
   const error = await assertProblem(await post(subject, "/members", { remove: [2] }), 409, "Rejected");
   assertEquals([error.reason, error.executed, error.leader], [
@@ -138,11 +138,11 @@ serverTest("what the node says against a change is told with the leader", async 
   await assertProblem(await subject.ask("DELETE", "/members/2"), 504, "Timeout");
 });
 
-serverTest("a body of a change has a limit of its own", async (subject) => {
+serverTest("/members has a smaller body limit", async (subject) => {
   const error = await assertProblem(
     await post(subject, "/members", { remove: [2], x: "x".repeat(65_536) }),
     413,
     "BodyTooLarge",
   );
-  assertEquals(error.message, "Cannot take a body of more than 65536 bytes.");
+  assertEquals(error.message, "The request body must be at most 65536 bytes.");
 });

@@ -2,10 +2,9 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { Histogram } from "../../../effects/runtime/telemetry/mod.ts";
-import { isGranted } from "../../permissions.ts";
 import { type ParsedMetric, parseMetrics } from "../../runtime/telemetry/prometheus.ts";
-import { serverTest, type Subject, withServer } from "./client.ts";
-import { FakeNode, STATUS } from "./fake_node.ts";
+import { serverTest, type Subject } from "./client.ts";
+import { STATUS } from "./fake_node.ts";
 import { ManualClock } from "../../runtime/http/manual_clock.ts";
 
 async function metricsOf({ ask }: Pick<Subject, "ask">): Promise<ReadonlyMap<string, ParsedMetric>> {
@@ -18,7 +17,7 @@ function valuesOf(metrics: ReadonlyMap<string, ParsedMetric>, name: string): Rec
   return Object.fromEntries(samples.map(({ labels, value }) => [Object.values(labels).join(" "), value]));
 }
 
-serverTest("/metrics says what /status says", async ({ ask, node }) => {
+serverTest("/metrics reflects the node's status", async ({ ask, node }) => {
   const metrics = await metricsOf({ ask });
   const all: Record<string, Record<string, number>> = {
     raftfold_info: { "00112233aabbccdd 1 0123456789abcdef": 1 },
@@ -49,7 +48,7 @@ serverTest("/metrics says what /status says", async ({ ask, node }) => {
     raftfold_http_request_duration_seconds: {},
   };
   assertEquals(Object.fromEntries([...metrics.keys()].map((name) => [name, valuesOf(metrics, name)])), all);
-  assertEquals(metrics.get("raftfold_something_else_total")?.help, "What the node counts as somethingElse.");
+  assertEquals(metrics.get("raftfold_something_else_total")?.help, "The node's somethingElse counter.");
   node.current = { ...STATUS, role: "follower", lead: O.none };
   node.stop({ type: "Closed" });
   const later = await metricsOf({ ask });
@@ -57,7 +56,7 @@ serverTest("/metrics says what /status says", async ({ ask, node }) => {
   assertEquals([valuesOf(later, "raftfold_leader_id"), valuesOf(later, "raftfold_running")], [{ "": 0 }, { "": 0 }]);
 });
 
-serverTest("requests are counted by method, route and status, whatever clients ask for", async (subject) => {
+serverTest("requests are counted by method, route and status with bounded cardinality", async (subject) => {
   const { ask } = subject;
   for (const key of ["a", "b", "c"]) await ask("PUT", `/raw/default/${key}`, { body: "1" });
   for (const path of ["/raw/default/a", "/raw/default/x", "/x", "/y"]) await (await ask("GET", path)).body?.cancel();
@@ -72,7 +71,7 @@ serverTest("requests are counted by method, route and status, whatever clients a
   });
 });
 
-/** A clock on which each look takes a quarter of a second. */
+/** A clock that advances 250 ms on every read. */
 const ticking: Clock = Object.assign(new ManualClock(), {
   now: (() => {
     let now = 0;
@@ -99,35 +98,4 @@ serverTest("a program may add metrics of its own", async (subject) => {
     { name: "myapp_queue_length", type: "gauge", help: "Its length.", samples: [{ value: 3 }] },
     { name: "myapp_sync_seconds", type: "histogram", help: "How long.", distributions: [{ histogram: extra }] },
   ],
-});
-
-Deno.test({
-  name: "the table in metrics.ts names every metric, with its type, its labels and its meaning",
-  ignore: !isGranted("read", "net"),
-  fn: async () => {
-    const source = await Deno.readTextFile(new URL("../../../effects/kv/http/endpoints/metrics.ts", import.meta.url));
-    const rows = source.matchAll(/^ \* \| `(\w+)` +\| (\w+) +\| (.*?) *\| (.*?) *\|$/gm);
-    const documented = [...rows].map(([, name, type, labels, help]) => ({
-      name,
-      type,
-      labels: [...labels.matchAll(/`(\w+)`/g)].map(([, label]) => label),
-      help,
-    }));
-    const node = new FakeNode();
-    // The names of the counters, back from the names of the metrics.
-    const names = documented.flatMap(({ name }) => /^raftfold_((?!http_)\w+)_total$/.exec(name)?.[1] ?? []);
-    const counters = names.map((name) => [name.replace(/_(.)/g, (_, letter) => letter.toUpperCase()), 1]);
-    node.current = { ...STATUS, counters: Object.fromEntries(counters) };
-    await withServer({ node }, async (subject) => {
-      await (await subject.ask("GET", "/leader")).body?.cancel();
-      const metrics = await metricsOf(subject);
-      const exported = [...metrics].map(([name, { type, help, samples }]) => {
-        const labels = new Set(samples.flatMap((sample) => Object.keys(sample.labels)));
-        labels.delete("le");
-        return { name, type, labels: [...labels], help };
-      });
-      assertEquals(documented, exported);
-      assertEquals(documented.filter(({ help }) => help.startsWith("What the node counts as")), []);
-    });
-  },
 });

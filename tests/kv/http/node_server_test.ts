@@ -1,9 +1,9 @@
-/** The server for Node and Bun: Deno has what it stands on, too. */
+/** Tests the server for Node and Bun through Deno's `node:http`. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { serveInNode } from "../../../effects/kv/http/node_server.ts";
 import { testsThatNeed } from "../../permissions.ts";
 
-testsThatNeed("net")("serveInNode() hands over requests as they come, and answers where a handler throws", async () => {
+testsThatNeed("net")("serveInNode() passes requests through unchanged and handles exceptions", async () => {
   const server = serveInNode({
     hostname: "127.0.0.1",
     port: 0,
@@ -25,7 +25,7 @@ testsThatNeed("net")("serveInNode() hands over requests as they come, and answer
     const answer = await new Response(connection.readable).text();
     return answer.replace(/^HTTP.1.1 (\d+)[^]*?\r\n\r\n/, "$1 ");
   };
-  const rest = "HTTP/1.0\r\nhost: here\r\nx-own: 7\r\n"; // without chunks
+  const rest = "HTTP/1.0\r\nhost: here\r\nx-own: 7\r\n"; // HTTP/1.0 avoids a chunked response
   assertEquals(await ask(`GET /a/../b?c ${rest}\r\n`), "201 GET /a/../b?c 7 ");
   assertEquals(await ask(`PUT /a ${rest}content-length: 4\r\n\r\nbody`), "201 PUT /a 7 body");
   assertEquals(await ask(`DELETE /a ${rest}\r\n`), "500 Error: no");

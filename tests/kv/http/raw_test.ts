@@ -13,7 +13,7 @@ serverTest("PUT stores the body byte for byte, and GET returns it as it is", asy
   assertEquals(await get.bytes(), ALL_BYTES);
 });
 
-serverTest("an answer is not kept by caches, and not taken for a page", async ({ ask }) => {
+serverTest("responses disable caching and content sniffing", async ({ ask }) => {
   for (const path of ["/raw/default/a", "/raw/default", "/status", "/metrics", "/nowhere"]) {
     const { headers, body } = await ask("GET", path);
     await body?.cancel();
@@ -26,13 +26,13 @@ serverTest("a key that does not exist is a 404 in JSON", async ({ ask }) => {
   assertEquals(error.executed, "no");
 });
 
-serverTest("a part of a value does not take the place of the whole", async ({ ask, node }) => {
+serverTest("a PUT with Content-Range is rejected", async ({ ask, node }) => {
   const parts = await ask("PUT", "/raw/default/a", { body: "x", headers: { "content-range": "bytes 0-0/5" } });
   await assertProblem(parts, 400, "BadRequest");
   assertEquals(node.asked, []);
 });
 
-serverTest("an empty value is a value", async ({ ask }) => {
+serverTest("an empty value can be stored", async ({ ask }) => {
   assertEquals((await ask("PUT", "/raw/default/empty")).status, 204);
   const get = await ask("GET", "/raw/default/empty");
   assertEquals([get.status, await get.text()], [200, ""]);
@@ -45,7 +45,7 @@ serverTest("DELETE says whether the key existed", async ({ ask }) => {
   await assertProblem(await ask("GET", "/raw/default/a"), 404, "KeyNotFound");
 });
 
-serverTest("column families are key spaces of their own; an unknown one is a 404 that lists them", async ({ ask }) => {
+serverTest("column families are separate key spaces, and an unknown one is a 404", async ({ ask }) => {
   await ask("PUT", "/raw/lock/a", { body: "locked" });
   await assertProblem(await ask("GET", "/raw/write/a"), 404, "KeyNotFound");
   assertEquals(await (await ask("GET", "/raw/lock/a")).text(), "locked");
@@ -60,7 +60,7 @@ serverTest("column families are key spaces of their own; an unknown one is a 404
   }
 });
 
-serverTest("a key is the percent-decoded bytes behind the slash, whatever they are", async ({ server, node }) => {
+serverTest("the key is the percent-decoded rest of the path", async ({ server, node }) => {
   const keys: readonly [path: string, key: number[]][] = [
     ["%00%ff%2F", [0, 255, 0x2f]],
     ["a/b//c", [97, 47, 98, 47, 47, 99]],
@@ -103,7 +103,7 @@ serverTest("reads are linearizable unless they are asked to be stale", async ({ 
   await assertProblem(await ask("GET", "/raw/default/a?consistency=none"), 400, "BadRequest");
 });
 
-serverTest("a deadline reaches the node, within its limits", async ({ ask, node }) => {
+serverTest("timeoutMs is validated and passed to the node", async ({ ask, node }) => {
   await (await ask("GET", "/raw/default/a?timeoutMs=250")).body?.cancel();
   await ask("PUT", "/raw/default/a?timeoutMs=60000");
   await ask("DELETE", "/raw/default/a").then((response) => response.body?.cancel());
@@ -145,7 +145,7 @@ serverTest("If-None-Match and If-Match make a DELETE depend on whether the key e
   assertEquals(await (await remove("if-match")).json(), { deleted: true });
 });
 
-serverTest("If-None-Match and If-Match hold for what is read, too", async ({ ask }) => {
+serverTest("If-None-Match and If-Match apply to reads", async ({ ask }) => {
   await ask("PUT", "/raw/default/a", { body: "1" });
   for (const path of ["/raw/default/a", "/raw/default", "/status", "/members", "/metrics", "/backup"]) {
     const none = await ask("GET", path, { headers: { "if-none-match": "*" } });
@@ -157,7 +157,7 @@ serverTest("If-None-Match and If-Match hold for what is read, too", async ({ ask
   await assertProblem(await ask("GET", "/raw/default/b", { headers: { "if-none-match": "*" } }), 404, "KeyNotFound");
 });
 
-serverTest("a condition that no value meets keeps a write from being executed", async ({ ask, node }) => {
+serverTest("an unsatisfiable precondition prevents the write", async ({ ask, node }) => {
   await ask("PUT", "/raw/default/a", { body: "1" });
   node.asked.length = 0;
   const impossible: readonly HeadersInit[] = [{ "if-match": '"abc"' }, { "if-match": "*", "if-none-match": "*" }];
@@ -172,7 +172,7 @@ serverTest("a condition that no value meets keeps a write from being executed", 
 });
 
 serverTest(
-  "the conditions of a listing hold for POST, too, and a condition that is sent twice holds",
+  "preconditions apply to POST scans and when their header is repeated",
   async ({ ask }) => {
     await ask("PUT", "/raw/default/a", { body: "1" });
     const list = (condition: HeadersInit) =>
@@ -200,7 +200,7 @@ serverTest("an Idempotency-Key makes a retry harmless", async ({ ask }) => {
   assertEquals(await (await ask("DELETE", "/raw/default/a", second)).json(), { deleted: true });
 });
 
-serverTest("an Idempotency-Key belongs to its request: another one is refused, and not executed", async ({ ask }) => {
+serverTest("reusing an Idempotency-Key for a different request is rejected", async ({ ask }) => {
   const headers = { "idempotency-key": "k" };
   assertEquals((await ask("PUT", "/raw/default/a", { body: "1", headers })).status, 204);
   const others: readonly [method: string, path: string, init: RequestInit][] = [
@@ -219,7 +219,7 @@ serverTest("an Idempotency-Key belongs to its request: another one is refused, a
 });
 
 serverTest(
-  "a write that an earlier version has executed under its key alone is not executed again",
+  "an idempotency key stored by an older release still prevents a duplicate write",
   async (subject) => {
     const { ask, node } = subject;
     node.done.set("old", { command: "", reply: { type: "Written", written: true, old: O.none } });

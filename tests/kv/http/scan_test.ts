@@ -11,7 +11,7 @@ async function scan({ ask }: Subject, query: string): Promise<unknown> {
   return await response.json();
 }
 
-serverTest("a scan lists pairs in the order of their keys, and says where to go on", async (subject) => {
+serverTest("a scan returns pairs in key order with a cursor for the next page", async (subject) => {
   await fill(subject, ["b", "a", "c"]);
   assertEquals(await scan(subject, "?encoding=utf8&limit=2"), {
     pairs: [{ key: "a", value: "value of a" }, { key: "b", value: "value of b" }],
@@ -24,7 +24,7 @@ serverTest("a scan lists pairs in the order of their keys, and says where to go 
   assertEquals(await scan(subject, "?encoding=utf8&start=d"), { pairs: [], next: null });
 });
 
-serverTest("a scan speaks base64 unless it is asked otherwise, and takes `start` in the same way", async (subject) => {
+serverTest("scans use base64 by default, including for `start`", async (subject) => {
   const { ask } = subject;
   await ask("PUT", "/raw/default/%FB%FF", { body: new Uint8Array([0, 1, 2]) });
   await ask("PUT", "/raw/default/%FB%FE", { body: "a" });
@@ -35,7 +35,7 @@ serverTest("a scan speaks base64 unless it is asked otherwise, and takes `start`
   }
 });
 
-serverTest("what is no UTF-8 is refused where UTF-8 is asked for", async ({ ask }) => {
+serverTest("a utf8 scan fails on keys and values that are not UTF-8", async ({ ask }) => {
   await ask("PUT", "/raw/default/%FF", { body: "1" });
   await assertProblem(await ask("GET", "/raw/default?encoding=utf8"), 422, "NotUtf8");
   await ask("DELETE", "/raw/default/%FF").then(({ body }) => body?.cancel());
@@ -43,7 +43,7 @@ serverTest("what is no UTF-8 is refused where UTF-8 is asked for", async ({ ask 
   await assertProblem(await ask("GET", "/raw/default?encoding=utf8"), 422, "NotUtf8");
   await ask("PUT", "/raw/default/a", { body: "1" });
   await ask("PUT", "/raw/default/%FF", { body: "1" });
-  await assertProblem(await ask("GET", "/raw/default?encoding=utf8&limit=1"), 422, "NotUtf8"); // `next`
+  await assertProblem(await ask("GET", "/raw/default?encoding=utf8&limit=1"), 422, "NotUtf8"); // the invalid key is the cursor
 });
 
 serverTest("UTF-8 keeps a byte order mark, and a plus in a query is a space", async (subject) => {
@@ -70,7 +70,7 @@ serverTest("the default of `limit` is never above the limit of the server", asyn
   assertEquals(asked.type === "read" && asked.query.type === "Scan" && asked.query.limit, 10);
 }, { limits: { maxScan: 10 } });
 
-serverTest("a scan has the options of a read, and refuses what it does not know", async ({ ask, node }) => {
+serverTest("a scan accepts read options and rejects unknown parameters", async ({ ask, node }) => {
   await (await ask("GET", "/raw/lock?consistency=stale&timeoutMs=9")).body?.cancel();
   const [asked] = node.asked;
   assertEquals([asked.type, asked.options], ["read", { consistency: "stale", timeoutMs: 9 }]);
@@ -80,7 +80,7 @@ serverTest("a scan has the options of a read, and refuses what it does not know"
   }
 });
 
-/** Three keys that are too long for a URL and begin alike, between two short ones. */
+/** Three keys with a common prefix that are too long for a URL, between two short keys. */
 const LONG_KEYS = ["x1", "x2", "x3"].map((end) => "k".repeat(100_000) + end);
 
 async function storeAll({ node }: Subject, keys: readonly string[]): Promise<void> {
@@ -92,7 +92,7 @@ async function storeAll({ node }: Subject, keys: readonly string[]): Promise<voi
 }
 
 for (const encoding of ["utf8", "base64"]) {
-  serverTest(`a listing in ${encoding} can be followed past keys of any length`, async (subject) => {
+  serverTest(`a ${encoding} scan can page past keys of any length`, async (subject) => {
     const keys = ["a", ...LONG_KEYS, "z"];
     await storeAll(subject, keys);
     const found: string[] = [];
@@ -108,7 +108,7 @@ for (const encoding of ["utf8", "base64"]) {
   });
 }
 
-serverTest("a listing goes on although the long key was removed at which it stood", async (subject) => {
+serverTest("a scan resumes even if the long key at its cursor was deleted", async (subject) => {
   await storeAll(subject, LONG_KEYS);
   const { next } = JSON.parse(JSON.stringify(await scan(subject, "?limit=1")));
   await subject.node.propose({ type: "Delete", cf: "default", keys: [new TextEncoder().encode(LONG_KEYS[1])] });
@@ -133,7 +133,7 @@ serverTest("POST reads, lists and removes keys that are too long for a URL", asy
   }
 });
 
-serverTest("a web page cannot POST a key without being asked first", async ({ ask, node }) => {
+serverTest("POST /raw requires a content type that forces a CORS preflight", async ({ ask, node }) => {
   for (const type of ["text/plain", "application/x-www-form-urlencoded", "multipart/form-data"]) {
     const init = { body: "a", headers: { "content-type": type } };
     await assertProblem(await ask("POST", "/raw/default?action=delete", init), 415, "UnsupportedMediaType");

@@ -16,7 +16,7 @@ import { ManualClock } from "../../runtime/http/manual_clock.ts";
 
 const test = testsThatNeed("net");
 
-/** Keeps what is logged. */
+/** A logger that records its events. */
 class Kept implements Logger {
   readonly events: [level: string, message: string, fields: LogFields | undefined][] = [];
 
@@ -34,7 +34,7 @@ serverTest("a path that does not exist is a 404 in JSON", async ({ ask }) => {
   }
 });
 
-serverTest("a method that a path does not have is a 405 with those that it has", async ({ ask, node }) => {
+serverTest("an unsupported method is a 405 with an Allow header", async ({ ask, node }) => {
   const wrong: readonly [method: string, path: string, allow: string][] = [
     ["POST", "/raw/default/a", "DELETE, GET, HEAD, PUT"],
     ["PUT", "/raw/default", "GET, HEAD, POST"],
@@ -78,7 +78,7 @@ serverTest("a request in absolute form is understood", async ({ server }) => {
   assertStringIncludes(answer, '{"id":1,"term":7}');
 });
 
-test("a defect is a 500 without details, and the log has them", async () => {
+test("an unexpected exception is a 500, with details only in the log", async () => {
   const logger = new Kept();
   await withServer({ logger }, async ({ ask, node }) => {
     node.defect = () => {
@@ -103,7 +103,7 @@ test("a defect is a 500 without details, and the log has them", async () => {
   assertStringIncludes(String(errors[1][2]?.error), "the inner workings");
 });
 
-test("what a program hands in may throw; it is a defect all the same", async () => {
+test("an exception from a user-supplied hook is a 500", async () => {
   const logger = new Kept();
   const tracer: Tracer = {
     request: () => {
@@ -119,7 +119,7 @@ test("what a program hands in may throw; it is a defect all the same", async () 
   ]);
 });
 
-serverTest("a reply of another kind than the command has is a defect", async ({ ask, node }) => {
+serverTest("a mismatched reply type is a 500", async ({ ask, node }) => {
   node.propose = () => Promise.resolve(E.right({ type: "Failed", reason: "TooLong" }));
   node.read = () => Promise.resolve(E.right({ type: "Size", count: 1 }));
   for (
@@ -132,7 +132,7 @@ serverTest("a reply of another kind than the command has is a defect", async ({ 
   }
 });
 
-test("what is logged has neither token, nor key, nor value", async () => {
+test("logs contain no tokens, keys or values", async () => {
   const logger = new Kept();
   await withServer({ logger, token: () => O.some("the-token") }, async ({ ask }) => {
     for (const authorization of ["Bearer the-token", "Bearer a-wrong-one"]) {
@@ -163,14 +163,14 @@ test("an address in use is an error that names it", async () => {
   });
 });
 
-Deno.test("an address that is none is an error", () => {
+Deno.test("an invalid listen address is an error", () => {
   for (const listen of ["", "localhost", "localhost:x", "localhost:65536"]) {
     const started = left(httpServer({ listen, node: new FakeNode(), clock: systemClock }));
     assert(started.message.startsWith(`Cannot listen on ${listen}: "`), started.message);
   }
 });
 
-test("HTTPS is spoken where there is a certificate", async () => {
+test("the server uses HTTPS when it has a certificate", async () => {
   const authority = makeAuthority("test authority");
   const { cert, key } = makeCertificate(authority, ["localhost"]);
   await withServer({ tls: { certificate: cert, key } }, async ({ server }) => {
@@ -185,13 +185,13 @@ test("HTTPS is spoken where there is a certificate", async () => {
   });
 });
 
-test("a certificate that is none is an error", () => {
+test("an invalid certificate is an error", () => {
   const tls = { certificate: "none", key: "none" };
   const started = httpServer({ listen: "127.0.0.1:0", node: new FakeNode(), clock: systemClock, tls });
   left(started);
 });
 
-test("the address of a server says its real port, also in IPv6", async () => {
+test("the server reports its bound port on IPv6", async () => {
   const started = httpServer({ listen: "[::1]:0", node: new FakeNode(), clock: systemClock });
   if (E.isLeft(started)) return; // no IPv6 here
   assert(/^\[::1\]:[1-9]\d*$/.test(started.right.address), started.right.address);
@@ -200,8 +200,8 @@ test("the address of a server says its real port, also in IPv6", async () => {
   await started.right.close();
 });
 
-test("closeIdle() closes connections without a request, and the server goes on at its address", async () => {
-  const [listen] = freeAddresses(1); // nobody else gets this port meanwhile
+test("closeIdle() closes idle connections and keeps listening on the same port", async () => {
+  const [listen] = freeAddresses(1); // reserved, so that no other test takes the port
   await withServer({ listen }, async ({ server }) => {
     const [hostname, port] = server.address.split(":");
     const idle = await Promise.all([1, 2, 3].map(() => Deno.connect({ hostname, port: Number(port) })));
@@ -214,13 +214,13 @@ test("closeIdle() closes connections without a request, and the server goes on a
     }
     const again = async (): Promise<number> => {
       const response = await fetch(`http://${server.address}/leader`).catch(() => undefined);
-      return response === undefined ? await again() : (await response.json()).id; // it begins to listen again in a moment
+      return response === undefined ? await again() : (await response.json()).id; // the listener is restarting
     };
     assertEquals(await again(), 1);
   });
 });
 
-test("close() waits for the requests under way, and takes no more", async () => {
+test("close() drains requests in flight and refuses new ones", async () => {
   const node = new FakeNode();
   const started = right(httpServer({ listen: "127.0.0.1:0", node, clock: systemClock }));
   const { promise, resolve } = Promise.withResolvers<void>();
@@ -249,7 +249,7 @@ test("close() does not wait for connections that are idle", async () => {
   });
 });
 
-test("close() does not wait for ever; what is left is answered later", async () => {
+test("close() returns after the grace period, and remaining requests complete later", async () => {
   const clock = new ManualClock();
   const node = new FakeNode();
   const started = right(httpServer({ listen: "127.0.0.1:0", node, clock }));

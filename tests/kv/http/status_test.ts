@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { assertProblem, serverTest } from "./client.ts";
 import { STATUS } from "./fake_node.ts";
 
-serverTest("/status says everything that the node says, with null for what is missing", async ({ ask, node }) => {
+serverTest("/status returns the node's status, with null for absent values", async ({ ask, node }) => {
   assertEquals(await (await ask("GET", "/status")).json(), {
     ...STATUS,
     vote: 1,
@@ -33,7 +33,7 @@ serverTest("/health is 200 while the node runs and knows a leader", async ({ ask
 });
 
 serverTest(
-  "/health and /leader are 503 when the node has stopped, with the kind of reason alone",
+  "/health and /leader are 503 on a stopped node and reveal only the type of failure",
   async ({ ask, node }) => {
     node.stop({ type: "StorageFailed", message: "Cannot write /secret/place." });
     for (const path of ["/health", "/leader"]) {
@@ -65,17 +65,17 @@ serverTest("/members lists the members and the configuration", async ({ ask }) =
   assertEquals([members.length, configuration], [3, STATUS.configuration]);
 });
 
-serverTest("/status and /members refuse parameters; /health and /leader ignore what a prober adds", async ({ ask }) => {
+serverTest("/status and /members reject query parameters, while probes ignore them", async ({ ask }) => {
   for (const path of ["/status", "/members"]) await assertProblem(await ask("GET", `${path}?x=1`), 400, "BadRequest");
   for (const path of ["/health", "/leader"]) assertEquals((await (await ask("GET", `${path}?x=1`)).json()).term, 7);
 });
 
-serverTest("what the node knows is told without asking anybody", async ({ ask, node }) => {
+serverTest("status endpoints send no requests to the cluster", async ({ ask, node }) => {
   for (const path of ["/status", "/health", "/leader", "/members", "/metrics"]) await (await ask("GET", path)).text();
   assertEquals(node.asked, []);
 });
 
-serverTest("/diagnosis says what the node has noticed, in words and as it is", async ({ ask, node }) => {
+serverTest("/diagnosis returns findings and raw observations", async ({ ask, node }) => {
   node.journal.add({ type: "StoodStill", leader: true }, 4_000);
   const { findings, id, observations } = await (await ask("GET", "/diagnosis")).json();
   assertEquals([id, findings.length, observations.length], [1, 1, 1]);

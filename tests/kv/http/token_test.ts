@@ -28,7 +28,7 @@ const paths: readonly [method: string, path: string][] = [
 
 let token: Option<string> = O.none;
 
-serverTest("every path but /health and /leader needs the token", async ({ ask, node }) => {
+serverTest("every route except the probes requires the token", async ({ ask, node }) => {
   token = O.some("secret");
   const wrong: readonly HeadersInit[] = [{}, { authorization: "Bearer wrong!" }, { authorization: "Bearer " }];
   for (const headers of wrong) {
@@ -45,7 +45,7 @@ serverTest("every path but /health and /leader needs the token", async ({ ask, n
   assertEquals([response.status, (await response.json()).id], [200, 1]);
 }, { token: () => token });
 
-serverTest("a new token counts from the next request on", async ({ ask }) => {
+serverTest("a rotated token applies from the next request", async ({ ask }) => {
   const statusWith = async (given: string): Promise<number> => {
     const response = await ask("GET", "/status", { headers: { authorization: `Bearer ${given}` } });
     await response.body?.cancel();

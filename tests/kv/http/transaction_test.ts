@@ -67,7 +67,7 @@ serverTest("nothing is executed if an operation fails, and the answer says which
   assertEquals(await results(subject, { do: [{ get: { key: "a" } }] }), [{ value: null }]);
 });
 
-serverTest("a transaction that is none is refused, with the place that is wrong", async (subject) => {
+serverTest("an invalid transaction is rejected with the path of the invalid field", async (subject) => {
   const wrong: readonly [place: string, body: unknown][] = [
     ["do", {}],
     ["do", { do: {} }],
@@ -85,7 +85,7 @@ serverTest("a transaction that is none is refused, with the place that is wrong"
     ["if.0", { if: [{ key: "a" }], do: [] }],
     ["if.0", { if: [{ key: "a", value: "", exists: true }], do: [] }],
     ["if.0.key", { if: [{ value: "" }], do: [] }],
-    ["3 members", { do: Array(4).fill({ get: { key: "a" } }) }],
+    ["3 items", { do: Array(4).fill({ get: { key: "a" } }) }],
   ];
   for (const [place, body] of wrong) {
     assertStringIncludes((await assertProblem(await post(subject, body), 400, "BadRequest")).message, place);
@@ -104,7 +104,7 @@ serverTest("a transaction can be repeated with its Idempotency-Key, unless it re
   await assertProblem(await post(subject, { do: [{ get: { key: "n" } }] }, headers), 400, "BadRequest");
 });
 
-serverTest("values that are read have a limit together", async (subject) => {
+serverTest("the total size of the values that a transaction reads is limited", async (subject) => {
   await subject.ask("PUT", "/raw/default/a", { body: new Uint8Array(8 << 20) });
   const error = await assertProblem(
     await post(subject, { do: Array(9).fill({ get: { key: "a" } }) }),
@@ -114,7 +114,7 @@ serverTest("values that are read have a limit together", async (subject) => {
   assertEquals(error.member, "do.8");
 });
 
-serverTest("there are no transactions as long as a member may be of version 0.1", async (subject) => {
+serverTest("transactions are refused until every member supports them", async (subject) => {
   subject.node.current = { ...STATUS, time: undefined };
   await assertProblem(await post(subject, { do: [] }), 501, "NotUnderstood");
 });

@@ -1,4 +1,4 @@
-/** `GET /watch`: what happens to keys, as server-sent events. */
+/** `GET /watch`: key changes as server-sent events. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Bytes } from "../../../core/entry.ts";
 import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts";
@@ -20,7 +20,7 @@ function tell({ node }: Subject, index: number, command: KvCommand, reply?: KvRe
   node.told.push({ type: "Applied", index, time: TIME, command, ...reply === undefined ? {} : { reply } });
 }
 
-/** What a watcher hears until `last` has come. */
+/** Reads a watch stream until it contains `last`. */
 async function listen({ ask }: Subject, path: string, last: string, headers: HeadersInit = {}): Promise<string> {
   const response = await ask("GET", path, { headers });
   assertEquals([response.status, response.headers.get("content-type")], [200, "text/event-stream"]);
@@ -32,7 +32,7 @@ async function listen({ ask }: Subject, path: string, last: string, headers: Hea
   return text;
 }
 
-serverTest("a watcher hears what happens to keys with its prefix, after the event that it names", async (subject) => {
+serverTest("a watch reports changes under its prefix after the given event id", async (subject) => {
   tell(subject, 10, put("a1", "before"));
   tell(subject, 11, put("a2", "x\ny"));
   tell(subject, 12, put("b", "other"));
@@ -67,12 +67,12 @@ data: {"type":"set","time":${TIME},"key":"a4","length":70000}
 
 `;
   assertEquals(await listen(subject, "/watch?prefix=a&after=10", "70000"), all);
-  // A browser repeats its URL, and says in the header how far it has come.
+  // EventSource reconnects with its original URL and sends its position in the header.
   const rest = await listen(subject, "/watch?prefix=a&after=3", "70000", { "last-event-id": "13.1" });
   assertEquals(rest, `id: 13.1${all.slice(all.indexOf("\n\nid: 14"))}`);
 });
 
-serverTest("keys and values that are no text are base64", async (subject) => {
+serverTest("binary keys and values are sent as base64", async (subject) => {
   tell(subject, 10, {
     ...put("", "") as KvCommand & { type: "Set" },
     key: Uint8Array.of(255),
@@ -83,12 +83,12 @@ serverTest("keys and values that are no text are base64", async (subject) => {
   assertStringIncludes(text, '"key":"/w==","value":"AA=="');
 });
 
-serverTest("what is no longer in the log is told as missed", async (subject) => {
+serverTest("compacted changes are reported as missed", async (subject) => {
   subject.node.told.push({ type: "Missed", index: 20 });
   assertEquals(await listen(subject, "/watch?after=1", "missed"), 'id: 1\n\nid: 20\ndata: {"type":"missed"}\n\n');
 });
 
-serverTest("what cannot be watched is refused, and so are too many watchers until one leaves", async (subject) => {
+serverTest("invalid watches and watches beyond the limit are rejected", async (subject) => {
   const { ask } = subject;
   for (const query of ["after=-1", "after=1.0", "after=x", "prefix=%2", "encoding=hex", "start=a"]) {
     await assertProblem(await ask("GET", `/watch?${query}`), 400, "BadRequest");
@@ -98,7 +98,7 @@ serverTest("what cannot be watched is refused, and so are too many watchers unti
   const first = await ask("GET", "/watch");
   await assertProblem(await ask("GET", "/watch"), 429, "Overloaded");
   await first.body?.cancel();
-  let status = 429; // the server hears a moment later that the client has left
+  let status = 429; // the server notices the disconnect asynchronously
   while (status === 429) {
     const next = await ask("GET", "/watch");
     status = next.status;
@@ -108,7 +108,7 @@ serverTest("what cannot be watched is refused, and so are too many watchers unti
 }, { limits: { maxWatchers: 1 } });
 
 testsThatNeed("net")(
-  "a watcher that loses its node goes on with another one, and misses and repeats nothing",
+  "a watch resumes on another node without gaps or duplicates",
   async () => {
     const nodes = (await startThree()).map((node) => ({
       node,

@@ -1,4 +1,4 @@
-/** What a node answers to clients that use HTTP without a library. */
+/** `clientHandler`, as plain HTTP clients see it. */
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
@@ -11,7 +11,6 @@ import type { Codec } from "../../../effects/runtime/node/state_machine.ts";
 import { left } from "../../either.ts";
 import { Cluster } from "../node/cluster.ts";
 
-/** How the tests' counters talk with clients. */
 const codec = {
   command: jsonCodec(t.number),
   reply: jsonCodec(t.number),
@@ -68,7 +67,7 @@ Deno.test("commands and queries are JSON, and so are replies and answers", () =>
     assertEquals([answer.status, answer.text], [200, "5"]);
   }));
 
-Deno.test("bytes that are no JSON travel as they are; without a codec for queries nobody reads", async () => {
+Deno.test("binary codecs work, and reads require a query codec", async () => {
   const bytes: Codec<number> = { encode: (value) => Uint8Array.of(value), decode: ([value]) => E.right(value) };
   await withHandler({ codec: { command: bytes, reply: bytes } }, async (ask) => {
     const { headers, status, text } = await ask("POST", "/propose", { body: Uint8Array.of(5) });
@@ -80,7 +79,7 @@ Deno.test("bytes that are no JSON travel as they are; without a codec for querie
   assertStringIncludes(left(await blind.read(null)).message, "has no `query`");
 });
 
-Deno.test("a command with the same key is applied once, and another one refused", () =>
+Deno.test("an idempotency key deduplicates its command and rejects a different one", () =>
   withHandler({}, async (ask) => {
     const headers = { "idempotency-key": "order 17" };
     for (let i = 0; i < 2; i++) assertEquals((await ask("POST", "/propose", { body: "5", headers })).text, "5");
@@ -88,7 +87,7 @@ Deno.test("a command with the same key is applied once, and another one refused"
     assertEquals([status, error.reason, error.executed], [422, "KeyReused", "no"]);
   }));
 
-Deno.test("a reply that is too large for now is refused; the command was perhaps applied, and can be repeated", () => {
+Deno.test("a reply beyond the memory limit is a retryable 429 with an unknown outcome", () => {
   const reply: Codec<number> = { encode: () => new Uint8Array(100_000), decode: () => E.right(0) };
   const options = { codec: { ...codec, reply, answer: reply }, limits: { maxUnreadSize: 99_999 } };
   return withHandler(options, async (ask) => {
@@ -99,7 +98,7 @@ Deno.test("a reply that is too large for now is refused; the command was perhaps
   });
 });
 
-Deno.test("what cannot be used is refused with a sentence, and has no effect", () =>
+Deno.test("invalid requests are rejected with a message and have no effect", () =>
   withHandler({ limits: { maxBodySize: 10 } }, async (ask, cluster) => {
     const cases: readonly [method: string, path: string, body: string | undefined, status: number, says: string][] = [
       ["POST", "/propose", '"five"', 400, "Invalid value"],
@@ -151,11 +150,11 @@ Deno.test("with a token, or `insecure`, clients from everywhere are served", asy
       assertEquals(told.status, status, authorization);
     }
     assertEquals((await ask("POST", "/nowhere")).status, 401);
-    assertEquals(warnings, ["Denied an HTTP request: missing or wrong token."]); // once in a while
+    assertEquals(warnings, ["Denied an HTTP request: missing or wrong token."]); // the warning is rate-limited
   });
 });
 
-Deno.test("a token that is not there is no token that everybody knows", () => {
+Deno.test("a missing or empty token is a startup error", () => {
   const node = {
     id: 1,
     propose: never,
@@ -173,7 +172,7 @@ function never(): never {
   throw new Error("Nobody asks.");
 }
 
-Deno.test("web pages of other origins need permission", () =>
+Deno.test("cross-origin requests require an allowed origin", () =>
   withHandler({ origins: ["https://shop.example"] }, async (ask) => {
     const from = async (method: string, origin: string) => {
       const { headers, status } = await ask(method, "/propose", {
@@ -190,7 +189,7 @@ Deno.test("web pages of other origins need permission", () =>
     assertEquals(await from("POST", "null"), [403, null]);
   }));
 
-Deno.test("a follower says where clients reach the leader", async () => {
+Deno.test("a follower reports the leader's HTTP address", async () => {
   const cluster = await Cluster.started(3, { clients: (address) => ({ http: `${address}:80` }) });
   const [leader, follower] = [await cluster.leader(), await cluster.follower()];
   await cluster.clock.advance(2_000);

@@ -1,11 +1,11 @@
-/** A client and the nodes that serve it, on simulated time: what gets lost, and what is certain. */
+/** Client retries and outcomes, on simulated time. */
 import { assertEquals, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { connect } from "../../../effects/runtime/client/connect.ts";
 import { left, right } from "../../either.ts";
 import { codec, ServedCluster } from "./served.ts";
 
-Deno.test("a client proposes and reads, and goes to the leader itself once a follower has named it", async () => {
+Deno.test("a client proposes, reads and follows the leader hint", async () => {
   const served = await ServedCluster.started(3);
   const { clock } = served.cluster;
   const leader = await served.cluster.leader();
@@ -51,7 +51,7 @@ Deno.test("a command whose answer is lost is sent again, and applied once", asyn
   await served.cluster.close();
 });
 
-Deno.test("a refusal says nothing of an earlier attempt whose answer was lost", async () => {
+Deno.test("a rejection after a lost response leaves the outcome unknown", async () => {
   const served = await ServedCluster.started(1);
   let tries = 0;
   served.between = async (request, node) => {
@@ -66,7 +66,7 @@ Deno.test("a refusal says nothing of an earlier attempt whose answer was lost", 
   await served.cluster.close();
 });
 
-Deno.test("a node that hangs does not use up the time", async () => {
+Deno.test("a hung node does not use up the whole deadline", async () => {
   const served = await ServedCluster.started(3);
   const hanging = `node-${(await served.cluster.leader()).id}`;
   served.between = (request, node) => new URL(request.url).hostname === hanging ? new Promise(() => {}) : node(request);
@@ -75,7 +75,7 @@ Deno.test("a node that hangs does not use up the time", async () => {
   await served.cluster.close();
 });
 
-Deno.test("by the deadline it is said what is certain", async () => {
+Deno.test("the error at the deadline says whether the command may have been applied", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const client = served.client({ timeoutMs: 3_000 });
@@ -101,7 +101,7 @@ Deno.test("by the deadline it is said what is certain", async () => {
   await cluster.close();
 });
 
-Deno.test("what is certain is not given up for one more try at the end", async () => {
+Deno.test("a last-moment retry does not turn a rejection into a timeout", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const { id } = await cluster.leader();
@@ -115,7 +115,7 @@ Deno.test("what is certain is not given up for one more try at the end", async (
   await cluster.close();
 });
 
-Deno.test("a read that no node could answer in time has the outcome Timeout, as on a node", async () => {
+Deno.test("a read that misses its deadline fails with Timeout", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const { id } = await cluster.leader();
@@ -127,7 +127,7 @@ Deno.test("a read that no node could answer in time has the outcome Timeout, as 
   await cluster.close();
 });
 
-Deno.test("where no node answers, the message names the longest wait", async () => {
+Deno.test("if no node responds, the error reports the longest wait", async () => {
   const served = await ServedCluster.started(3);
   served.between = () => new Promise(() => {});
   const { message } = left(await served.cluster.waitFor(served.client({ timeoutMs: 3_000 }).propose(1)));
@@ -151,20 +151,20 @@ Deno.test("a request ends when its caller gives up, or the client is closed", as
   await served.cluster.close();
 });
 
-Deno.test("without the token there is no answer, and no second try", async () => {
+Deno.test("a missing token is rejected without a retry", async () => {
   const served = await ServedCluster.started(1, { token: "grün" });
   const { cluster } = served;
   for (const token of [undefined, "wrong"]) {
     const error = left(await cluster.waitFor(served.client({ token }).propose(1)));
     assertEquals([error.type, error.type === "Rejected" && error.reason], ["Rejected", "Unauthorized"]);
-    assertStringIncludes(error.message, "http://node-1: Cannot serve the request without the bearer token.");
+    assertStringIncludes(error.message, "http://node-1: Missing or wrong token.");
   }
   assertEquals(served.asked.length, 2);
   assertEquals(await cluster.waitFor(served.client({ token: () => "grün" }).propose(1)), E.right(1));
   await cluster.close();
 });
 
-Deno.test("what is no command, or too large, is rejected; a reply that cannot be read leaves it open", async () => {
+Deno.test("invalid or oversized commands are rejected, and an undecodable reply is Unknown", async () => {
   const served = await ServedCluster.started(1, { limits: { maxBodySize: 10 } });
   const { cluster } = served;
   const reasonOf = async (answer: ReturnType<ReturnType<typeof served.client>["propose"]>) => {
@@ -188,7 +188,7 @@ Deno.test("what is no command, or too large, is rejected; a reply that cannot be
   await cluster.close();
 });
 
-Deno.test("options that are none are rejected, and reach no node", async () => {
+Deno.test("invalid options are rejected before anything is sent", async () => {
   const served = await ServedCluster.started(1);
   const untyped = (options: unknown): { readonly signal?: AbortSignal } => options as { readonly signal?: AbortSignal };
   const wrong = [null, { signal: 1 }, { timeoutMs: "5" }, { idempotencyKey: null }, { idempotencyKey: 17 }];
@@ -204,7 +204,7 @@ Deno.test("options that are none are rejected, and reach no node", async () => {
   await served.cluster.close();
 });
 
-Deno.test("what is no URL of a node is refused at once", () => {
+Deno.test("connect() throws for invalid URLs", () => {
   const text = "http://127.0.0.1:8001" as unknown as readonly string[];
   for (const nodes of [text, [], ["127.0.0.1:8001"], ["localhost:8001"], ["http://"], ["http://a/?b"]]) {
     assertThrows(() => connect({ nodes, codec }), Error, "Cannot connect");

@@ -1,4 +1,4 @@
-/** A client that watches, on simulated time: what is told, whatever happens to nodes and connections. */
+/** Client watches under node and connection failures, on simulated time. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClientWatchEvent } from "../../../effects/runtime/client/client_watch.ts";
 import type { WatchOptions } from "../../../effects/runtime/node/watch/watch_event.ts";
@@ -22,7 +22,7 @@ async function heard(
   return events;
 }
 
-/** Begins with the first node. */
+/** Makes the client pick the first node. */
 const FIRST = { ...seededRandom(1), next: () => 0 };
 
 const oneTo = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1);
@@ -30,7 +30,7 @@ const commands = (events: readonly Heard[]): readonly number[] =>
   events.flatMap((event) => event.type === "Applied" ? [event.command] : []);
 const adds = (by: number) => (event: Heard): boolean => event.type === "Applied" && event.command === by;
 
-Deno.test("a client hears every command once and in order while its nodes die and connections break", async () => {
+Deno.test("a watch delivers each command once and in order despite crashes and broken connections", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   let opened = 0;
@@ -39,7 +39,7 @@ Deno.test("a client hears every command once and in order while its nodes die an
     if (!request.url.includes("/watch") || opened++ % 2 === 0) return response;
     const bytes = response.body?.pipeThrough(
       new TransformStream<Uint8Array, Uint8Array>({
-        transform(chunk, stream) { // it breaks in the middle of an event
+        transform(chunk, stream) { // break the connection in the middle of an event
           const cut = new TextDecoder().decode(chunk).indexOf('"command"');
           stream.enqueue(cut < 0 ? chunk : chunk.subarray(0, cut));
           if (cut >= 0) stream.error(new TypeError("connection reset"));
@@ -64,7 +64,7 @@ Deno.test("a client hears every command once and in order while its nodes die an
   await cluster.close();
 });
 
-Deno.test("a client begins with a snapshot where commands are gone, or is told that it has missed some", async () => {
+Deno.test("a watch on a compacted log starts with Snapshot or Missed", async () => {
   const served = await ServedCluster.started(1);
   const { cluster } = served;
   const client = served.client();
@@ -84,7 +84,7 @@ Deno.test("a client begins with a snapshot where commands are gone, or is told t
   await cluster.close();
 });
 
-Deno.test("a node that says nothing any more is left, and so is one that has lost the others", async () => {
+Deno.test("a watch fails over from a silent or partitioned node", async () => {
   const served = await ServedCluster.started(3);
   const { cluster } = served;
   const { id } = await cluster.follower();
@@ -113,7 +113,7 @@ Deno.test("a node that says nothing any more is left, and so is one that has los
   await cluster.close();
 });
 
-Deno.test("where no node will ever tell anything, the client says why, and ends", async () => {
+Deno.test("a watch ends with Rejected on a permanent error", async () => {
   const served = await ServedCluster.started(1, { token: "secret" });
   const [refused, ...more] = await served.cluster.waitFor(heard(served.client({ token: "other" }), {}, () => false));
   assertEquals([refused.type, refused.type === "Rejected" && refused.reason, more], ["Rejected", "Unauthorized", []]);

@@ -1,4 +1,4 @@
-/** Clients of counters whose nodes crash and lose each other, while requests and answers get lost, hang and come twice. */
+/** Clients stay linearizable under crashes, partitions, and lost, delayed or duplicated requests. */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Random } from "../../../effects/runtime/random/random.ts";
@@ -7,17 +7,17 @@ import { right } from "../../either.ts";
 import { times } from "../../long.ts";
 import { ServedCluster } from "./served.ts";
 
-/** What a client asked for: to add a number, or 0 to read. */
+/** A client operation: the number to add, or 0 for a read. */
 interface Asked {
   readonly added: number;
   readonly called: number;
   readonly returned: number;
-  /** The sum that it was told; null if a command certainly has no effect, undefined if that is not known. */
+  /** The returned sum. Null if the command was rejected, undefined if its outcome is unknown. */
   readonly told: number | null | undefined;
 }
 
 for (let seed = 1; seed <= times(50, 2); seed++) {
-  Deno.test(`whatever happens, clients see one order in which each command is applied once (seed ${seed})`, async () => {
+  Deno.test(`client histories are linearizable and apply each command once (seed ${seed})`, async () => {
     const random = seededRandom(seed);
     const served = await ServedCluster.started(3, {}, seed);
     const { cluster } = served;
@@ -37,7 +37,7 @@ for (let seed = 1; seed <= times(50, 2); seed++) {
   });
 }
 
-/** A way on which much goes wrong. */
+/** An unreliable network between clients and nodes. */
 function unreliable(random: Random, clock: ServedCluster["cluster"]["clock"]): ServedCluster["between"] {
   const late = () => new Promise<void>((resolve) => clock.after(random.next() * 20, resolve));
   return async (request, node) => {
@@ -53,7 +53,7 @@ function unreliable(random: Random, clock: ServedCluster["cluster"]["clock"]): S
   };
 }
 
-/** Something happens to a node, for a while. */
+/** Injects a temporary fault into a node. */
 async function disturb(served: ServedCluster, random: Random): Promise<void> {
   const { cluster } = served;
   const id = 1 + Math.floor(random.next() * 3);
@@ -66,7 +66,7 @@ async function disturb(served: ServedCluster, random: Random): Promise<void> {
   await cluster.clock.advance(random.next() * 3_000);
 }
 
-/** A client that asks for one thing after the other. The numbers that it adds are its own. */
+/** A sequential client. The numbers that it adds are unique to it. */
 async function work(served: ServedCluster, id: number, random: Random, history: Asked[]): Promise<void> {
   const { clock } = served.cluster;
   const client = served.client({ random });
@@ -81,7 +81,7 @@ async function work(served: ServedCluster, id: number, random: Random, history: 
   }
 }
 
-/** `applied` is an order that explains all answers, and in which nothing comes before what had returned when it was called. */
+/** Asserts that `applied` explains every result and respects real-time order. */
 function assertOneOrder(applied: readonly number[], history: readonly Asked[]): void {
   assertEquals(new Set(applied).size, applied.length, `a command was applied twice: ${applied}`);
   const sums = [0];

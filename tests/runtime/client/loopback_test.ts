@@ -1,4 +1,4 @@
-/** The same over real connections. */
+/** The client over real loopback connections. */
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { attempt } from "../../../effects/runtime/client/attempt.ts";
@@ -12,7 +12,7 @@ import { threeCounters } from "../../examples/counter.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { codec } from "./served.ts";
 
-/** A node, and where clients reach it. */
+/** A node with its HTTP server. */
 interface Served {
   readonly node: RaftNode<number, number, null, number>;
   readonly url: string;
@@ -29,12 +29,12 @@ function clusterTest(name: string, fn: (served: readonly Served[]) => Promise<vo
     });
     await fn(served);
     await Promise.all(served.flatMap(({ node, stopServer }) => [node.close(), stopServer()]));
-    // Closed nodes may have sent messages; a timer that is set now is the last to ring.
+    // Wait for the delivery timers of the closed nodes' last messages.
     await new Promise<void>((resolve) => systemClock.after(20, resolve));
   });
 }
 
-clusterTest("a client reaches nodes over HTTP, and goes on when a server is gone", async (served) => {
+clusterTest("a client fails over when an HTTP server stops", async (served) => {
   const client = connect({ nodes: served.map(({ url }) => `${url}/`), codec, token: "secret" });
   assertEquals([await client.propose(2), await client.read(null)], [E.right(2), E.right(2)]);
   await served[0].stopServer();
@@ -43,12 +43,12 @@ clusterTest("a client reaches nodes over HTTP, and goes on when a server is gone
   client.close();
 });
 
-clusterTest("a client that watches goes on with another node when its own one stops", async (served) => {
+clusterTest("a watch fails over when its node stops", async (served) => {
   const client = connect({
     nodes: served.map(({ url }) => url),
     codec,
     token: "secret",
-    random: { ...systemRandom, next: () => 0 }, // begins with the first
+    random: { ...systemRandom, next: () => 0 }, // pick the first node
   });
   const heard: unknown[] = [];
   right(await client.propose(1));
@@ -62,7 +62,7 @@ clusterTest("a client that watches goes on with another node when its own one st
   client.close();
 });
 
-testsThatNeed("net")("where nobody listens, a request has certainly no effect", async () => {
+testsThatNeed("net")("a refused connection is a definite rejection", async () => {
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const url = `http://127.0.0.1:${listener.addr.port}`;
   listener.close();

@@ -11,7 +11,6 @@ import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { Cluster, type Wishes } from "../node/cluster.ts";
 
-/** How the counters talk with clients. */
 export const codec = {
   command: jsonCodec(t.number),
   reply: jsonCodec(t.number),
@@ -25,9 +24,9 @@ export type CounterClient = Client<number, number, null, number>;
 /** A cluster and its clients. Clients reach node 1 at `http://node-1:80`. */
 export class ServedCluster {
   readonly cluster: Cluster;
-  /** The nodes that were asked, in order, and for what. */
+  /** The host and path of each request, in order. */
   readonly asked: string[] = [];
-  /** What happens between clients and a node; a test may replace it. */
+  /** Forwards a request to a node. Tests replace it to inject faults. */
   between: (request: Request, node: ClientHandler) => Promise<Response> = (request, node) => node(request);
   readonly #handlers = new Map<number, ClientHandler>();
   readonly #options: Partial<ClientHandlerOptions<number, number, null, number>>;
@@ -37,7 +36,7 @@ export class ServedCluster {
     this.#options = options;
   }
 
-  /** Starts the nodes, and waits until they know each other's clients. */
+  /** Starts the nodes and waits until they have exchanged their HTTP addresses. */
   static async started(
     size: number,
     options: Partial<ClientHandlerOptions<number, number, null, number>> = {},

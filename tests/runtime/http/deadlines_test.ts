@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { Deadlines } from "../../../effects/runtime/http/deadlines.ts";
 import { ManualClock } from "./manual_clock.ts";
 
-Deno.test("deadlines that are over are called in order, with one timer for all of them", () => {
+Deno.test("deadlines expire in order and share one timer", () => {
   const clock = new ManualClock();
   const deadlines = new Deadlines(clock, 100);
   const over: [name: string, at: number][] = [];
@@ -23,7 +23,7 @@ Deno.test("deadlines that are over are called in order, with one timer for all o
   assertEquals(over[3], ["d", 230]);
 });
 
-Deno.test("a deadline that is called off is not called, and does not delay the next one", () => {
+Deno.test("a cancelled deadline does not fire or delay the next one", () => {
   const clock = new ManualClock();
   const deadlines = new Deadlines(clock, 100);
   const over: string[] = [];
@@ -38,7 +38,7 @@ Deno.test("a deadline that is called off is not called, and does not delay the n
   assertEquals([over, clock.timers], [["b"], 0]);
 });
 
-Deno.test("a deadline may start another one when it is over", () => {
+Deno.test("an expiry callback may start another deadline", () => {
   const clock = new ManualClock();
   const deadlines = new Deadlines(clock, 10);
   const over: number[] = [];

@@ -17,7 +17,7 @@ Deno.test("a large reply arrives byte for byte, and is counted until it is read"
   assertEquals(replies.held, 0);
 });
 
-Deno.test("large replies that nobody reads have a limit; small ones are still sent", async () => {
+Deno.test("unread large responses are limited, while small ones are still sent", async () => {
   const replies = new LargeReplies({ maxUnreadSize: 1_000_000 }, new ManualClock());
   const unread = right(replies.bytes(GET, LARGE));
   const refused = left(replies.bytes(GET, LARGE));
@@ -30,7 +30,7 @@ Deno.test("large replies that nobody reads have a limit; small ones are still se
   assert(E.isRight(replies.bytes(GET, LARGE)), "there is room again");
 });
 
-Deno.test("a reply that stands still is broken off where its room is needed, and one that moves is not", async () => {
+Deno.test("at the memory limit, stalled responses are aborted and active ones are kept", async () => {
   const clock = new ManualClock();
   const replies = new LargeReplies({ maxUnreadSize: 1_200_000 }, clock);
   const [moving, still] = [right(replies.bytes(GET, LARGE)), right(replies.bytes(GET, LARGE))];
@@ -40,7 +40,7 @@ Deno.test("a reply that stands still is broken off where its room is needed, and
   assertEquals(left(replies.bytes(GET, LARGE)).status, 429);
   clock.advance(1);
   assert(E.isRight(replies.bytes(GET, LARGE)), "the one that stood still has made room");
-  await assertRejects(() => still.bytes(), Error, "has not read");
+  await assertRejects(() => still.bytes(), Error, "stopped reading");
   assertEquals((await reader?.read())?.done, false);
 });
 

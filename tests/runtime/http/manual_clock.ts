@@ -1,16 +1,16 @@
 /**
- * A clock that a test moves.
+ * A synchronous fake clock.
  *
  * @module
  */
 import type { Cancel, Clock } from "../../../effects/runtime/clock/clock.ts";
 
-/** Time stands still until `advance`. */
+/** Time advances only through `advance`. */
 export class ManualClock implements Clock {
   #now = 0;
   readonly #timers = new Set<{ readonly at: number; readonly callback: () => void }>();
 
-  /** How many timers run. */
+  /** The number of pending timers. */
   get timers(): number {
     return this.#timers.size;
   }
@@ -29,7 +29,7 @@ export class ManualClock implements Clock {
     queueMicrotask(callback);
   }
 
-  /** Lets `ms` milliseconds pass, and calls what is due, the earliest first. */
+  /** Advances the time by `ms` and fires the due timers in order. */
   advance(ms: number): void {
     const end = this.#now + ms;
     for (;;) {

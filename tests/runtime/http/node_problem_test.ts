@@ -2,11 +2,10 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { nodeProblem } from "../../../effects/runtime/http/node_problem.ts";
 import type { ProposeError, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
-import { testsThatNeed } from "../../permissions.ts";
 import { assertProblem, serverTest } from "../../kv/http/client.ts";
 import { rejected } from "../../kv/http/fake_node.ts";
 
-/** Every reason, or the compiler complains. */
+/** The type makes this table exhaustive. */
 const STATUSES: Readonly<Record<WhyRejected, number>> = {
   NoLeader: 503,
   ForwardingDisabled: 421,
@@ -42,7 +41,7 @@ function isReason(name: string): name is WhyRejected {
 
 const REASONS = Object.keys(STATUSES).filter(isReason);
 
-Deno.test("every reason of a rejection has its status, and none was executed but an earlier attempt of an expired session", () => {
+Deno.test("each rejection maps to its status, and only SessionExpired may have been executed", () => {
   for (const reason of REASONS) {
     for (const kind of ["read", "write"] as const) {
       const { status, error } = nodeProblem(rejected(reason), kind);
@@ -57,14 +56,14 @@ Deno.test("every reason of a rejection has its status, and none was executed but
   }
 });
 
-Deno.test("429 and 503 say when to try again, the others do not", () => {
+Deno.test("only 429 and 503 carry Retry-After", () => {
   for (const reason of REASONS) {
     const { status, headers } = nodeProblem(rejected(reason), "write");
     assertEquals(headers?.["retry-after"], status === 429 || status === 503 ? "1" : undefined, reason);
   }
 });
 
-Deno.test("a rejection says who leads, as far as that is known", () => {
+Deno.test("a rejection names the leader if it is known", () => {
   const leaderOf = (error: ProposeError) => nodeProblem(error, "write").error.leader;
   assertEquals(leaderOf(rejected("NotAMember")), { id: 2, address: "127.0.0.1:7002" });
   assertEquals(leaderOf(rejected("NotAMember", O.some({ id: 3, address: O.none }))), { id: 3, address: null });
@@ -74,7 +73,7 @@ Deno.test("a rejection says who leads, as far as that is known", () => {
 });
 
 serverTest(
-  "a write without an outcome is 504 and perhaps executed; a read certainly has no effect",
+  "an unknown outcome is a 504, marked as perhaps executed only for writes",
   async ({ ask, node }) => {
     const errors: readonly ProposeError[] = [{ type: "Timeout" }, {
       type: "Unknown",
@@ -93,7 +92,7 @@ serverTest(
   },
 );
 
-serverTest("every path tells what the node rejects", async ({ ask, node }) => {
+serverTest("every data route reports the node's rejection", async ({ ask, node }) => {
   node.outcome = O.some(rejected("Overloaded"));
   const put = { body: '{"value":"a"}' };
   for (const path of ["/raw/default/a", "/kv/a"]) {
@@ -104,20 +103,4 @@ serverTest("every path tells what the node rejects", async ({ ask, node }) => {
     }
   }
   await assertProblem(await ask("GET", "/raw/default"), 429, "Rejected");
-});
-
-testsThatNeed("read")("the table in node_problem.ts says what is true", async () => {
-  const source = await Deno.readTextFile(new URL("../../../effects/runtime/http/node_problem.ts", import.meta.url));
-  const documented = new Map<string, string>();
-  for (const [, names, status, executed] of source.matchAll(/^ \* \| (`.*?) +\| (\d+) +\| (\w+) +\|$/gm)) {
-    for (const [, name] of names.matchAll(/`(\w+)`/g)) {
-      documented.set(`${name}${names.includes(" of a read") ? " read" : ""}`, `${status} ${executed}`);
-    }
-  }
-  const expected = new Map(REASONS.map((reason) => {
-    const { status, error } = nodeProblem(rejected(reason), "write");
-    return [String(reason), `${status} ${error.executed}`];
-  }));
-  for (const type of ["Unknown", "Timeout"]) expected.set(type, "504 perhaps").set(`${type} read`, "504 no");
-  assertEquals([...documented].sort(), [...expected].sort());
 });

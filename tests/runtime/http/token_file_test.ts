@@ -10,7 +10,7 @@ import { inFolder } from "../../testing/processes/fake.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** A file, whose changes show in its time, also where they are made at once. */
+/** A file whose modification time advances with every write. */
 class TokenFile {
   readonly clock = new SimulatedClock();
   readonly events: string[] = [];
@@ -34,7 +34,7 @@ function withFile(work: (file: TokenFile) => Promise<void> | void): () => Promis
 }
 
 test(
-  "the token is the first line, without blanks around it",
+  "the token is the trimmed first line",
   withFile((file) => {
     for (const text of ["secret", "secret\n", "  secret \r\nand more\n"]) {
       file.write(text);
@@ -44,7 +44,7 @@ test(
 );
 
 test(
-  "a token that PowerShell or an editor has saved is the same",
+  "token files may use a BOM, UTF-16 or CRLF",
   withFile(({ clock, logger, path }) => {
     const utf16 = new Uint8Array([
       0xff,
@@ -70,7 +70,7 @@ test(
 );
 
 test(
-  "a new token counts after a second at the latest",
+  "a changed token takes effect within a second",
   withFile(async (file) => {
     file.write("old");
     const token = file.open();
@@ -80,12 +80,12 @@ test(
     assertEquals(token(), O.some("new"));
     await file.clock.advance(1_000);
     assertEquals(token(), O.some("new"));
-    assertEquals(file.events, ["info: The token was read again"]);
+    assertEquals(file.events, ["info: Reloaded the token file"]);
   }),
 );
 
 test(
-  "where there is no token any more, the last one stays, and somebody is warned",
+  "an unreadable token file keeps the previous token and logs a warning",
   withFile(async (file) => {
     file.write("old");
     const token = file.open();
@@ -98,7 +98,7 @@ test(
     file.write("new");
     await file.clock.advance(1_000);
     assertEquals(token(), O.some("new"));
-    const warning = "warn: The token file cannot be read; the last token stays";
-    assertEquals(file.events, [warning, warning, "info: The token was read again"]);
+    const warning = "warn: Cannot reload the token file; keeping the previous token";
+    assertEquals(file.events, [warning, warning, "info: Reloaded the token file"]);
   }),
 );

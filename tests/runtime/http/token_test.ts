@@ -2,14 +2,14 @@ import { assertEquals } from "@std/assert";
 import { bearer } from "../../../effects/runtime/http/bearer.ts";
 import { isAuthorized, isSameSecret } from "../../../effects/runtime/http/token.ts";
 
-Deno.test("isSameSecret() is true for the same secret alone", () => {
+Deno.test("isSameSecret() accepts only an identical secret", () => {
   for (const [given, secret] of [["a", "b"], ["", "a"], ["a", ""], ["ab", "a"], ["a", "ab"], ["é", "e"], ["", ""]]) {
     assertEquals(isSameSecret(given, secret), false, `${given} ${secret}`);
   }
   assertEquals(isSameSecret("grün", "grün"), true);
 });
 
-Deno.test("isAuthorized() wants the bearer scheme, in any case, and the whole token", () => {
+Deno.test("isAuthorized() requires the case-insensitive bearer scheme and the whole token", () => {
   for (const header of ["Bearer secret", "bearer secret", "BEARER   secret "]) {
     assertEquals(isAuthorized(header, "secret"), true, header);
   }
@@ -31,7 +31,7 @@ Deno.test("isAuthorized() wants the bearer scheme, in any case, and the whole to
   assertEquals(isAuthorized("Bearer ", ""), false);
 });
 
-Deno.test("isAuthorized() takes tokens with blanks, and with characters that only UTF-8 has", () => {
+Deno.test("isAuthorized() accepts tokens with spaces and non-ASCII characters", () => {
   for (const token of ["two words", "two  blanks", "grün", "пароль"]) {
     assertEquals(isAuthorized(bearer(token), token), true, token);
     assertEquals(isAuthorized(bearer(token), token.slice(1)), false, token);

@@ -15,7 +15,7 @@ function utf16(text: string, isLittle: boolean): Bytes {
   return new Uint8Array(view.buffer);
 }
 
-Deno.test("decodeText() reads UTF-8 and UTF-16, with a byte-order mark or without, and every end of a line", () => {
+Deno.test("decodeText() accepts UTF-8 and UTF-16, optional byte order marks and any line ending", () => {
   const [text, marked] = ["grün\nund €\n", "\ufeffgrün\r\nund €\r\n"];
   for (const bytes of [utf8(text), utf8("grün\rund €\r"), utf8(marked), utf16(marked, true), utf16(marked, false)]) {
     assertEquals(decodeText(bytes), E.right(text));
@@ -24,13 +24,13 @@ Deno.test("decodeText() reads UTF-8 and UTF-16, with a byte-order mark or withou
   assertEquals(decodeText(new Uint8Array()), E.right(""));
 });
 
-Deno.test("decodeText() says why something is no text", () => {
-  assertEquals(decodeText(new Uint8Array([0x61, 0xff, 0x62])), E.left("it is no UTF-8 text. Save it as UTF-8"));
-  assertEquals(decodeText(utf8("ab\0")), E.left("it is no text. Save it as UTF-8"));
+Deno.test("decodeText() explains why it rejects binary data", () => {
+  assertEquals(decodeText(new Uint8Array([0x61, 0xff, 0x62])), E.left("it is not valid UTF-8 text. Save it as UTF-8"));
+  assertEquals(decodeText(utf8("ab\0")), E.left("it is not a text file. Save it as UTF-8"));
 });
 
 testsThatNeed("read", "write")(
-  "readPem() reads a key however it was saved, and names what hinders it",
+  "readPem() accepts any text encoding and explains invalid files",
   () =>
     inFolder(async (folder) => {
       const path = `${folder}/key.pem`;
@@ -55,14 +55,17 @@ testsThatNeed("read", "write")(
         [utf8("something else"), 'it has no line like "-----BEGIN CERTIFICATE-----".'],
         [
           new Uint8Array(privateKey.export({ type: "pkcs8", format: "der" })),
-          "it is in DER form. `openssl` converts it with -inform der.",
+          "it must be PEM, not DER. Convert it with `openssl x509 -inform der` or `openssl pkey -inform der`.",
         ],
-        [utf8(String(encrypted)), "the key has a passphrase. `openssl pkey` writes it without one."],
+        [utf8(String(encrypted)), "the key has a passphrase. Remove it with `openssl pkey`."],
       ];
       for (const [bytes, why] of wrong) {
         await Deno.writeFile(path, bytes);
         assertEquals(readPem(path), E.left(`Cannot read ${path}: ${why}`));
       }
-      assertEquals(readText(`${folder}/none`), E.left(`Cannot read ${folder}/none: there is no such file or folder.`));
+      assertEquals(
+        readText(`${folder}/none`),
+        E.left(`Cannot read ${folder}/none: there is no such file or directory.`),
+      );
     }),
 );

@@ -20,12 +20,12 @@ function logAll(logger: Logger): void {
   for (const level of LOG_LEVELS) logger.log(level, `This is ${level}.`);
 }
 
-Deno.test("a level lets through itself and what is more important", () => {
+Deno.test("a level includes itself and more severe levels", () => {
   const all = LOG_LEVELS.map((least) => LOG_LEVELS.filter((level) => isLogged(level, least)));
   assertEquals(all, [["debug", "info", "warn", "error"], ["info", "warn", "error"], ["warn", "error"], ["error"]]);
 });
 
-Deno.test("loggers leave out what is below their level, which is info if nothing is said", () => {
+Deno.test("loggers drop events below their level, which defaults to info", () => {
   const counts = [jsonLogger, textLogger].map((logger) => [
     lines((write) => logger(write), logAll).length,
     lines((write) => logger(write, { level: "debug" }), logAll).length,
@@ -35,7 +35,7 @@ Deno.test("loggers leave out what is below their level, which is info if nothing
   assertEquals(counts, [[3, 4, 1, 2], [3, 4, 1, 2]]);
 });
 
-Deno.test("a JSON line has the time, the level, the sentence, and the fields", () => {
+Deno.test("a JSON line has the time, level, message and fields", () => {
   const written = lines(
     (write) => jsonLogger(write, { wall: () => "2026-01-01T00:00:00Z" }),
     (logger) => logger.log("warn", "Slow.", { ms: 1.5, ok: false, peer: null, path: 'a"b\n' }),
@@ -45,7 +45,7 @@ Deno.test("a JSON line has the time, the level, the sentence, and the fields", (
   ]);
 });
 
-Deno.test("a field cannot take the place of the time, the level or the sentence, nor be lost", () => {
+Deno.test("fields named time, level or message are prefixed", () => {
   const fields = JSON.parse('{"time":1,"level":"debug","message":"m","__proto__":2,"x":3}');
   const [line] = lines(
     (write) => jsonLogger(write, { wall: () => "now" }),
@@ -57,12 +57,12 @@ Deno.test("a field cannot take the place of the time, the level or the sentence,
   );
 });
 
-Deno.test("a number that JSON lacks is written as a string", () => {
+Deno.test("non-finite numbers are written as strings", () => {
   const [line] = lines(jsonLogger, (logger) => logger.log("info", "Hello.", { a: NaN, b: -Infinity }));
   assertEquals(line, '{"level":"info","message":"Hello.","a":"NaN","b":"-Infinity"}');
 });
 
-Deno.test("a text line can be read, and its fields told apart", () => {
+Deno.test("text lines quote ambiguous field values", () => {
   const written = lines((write) => textLogger(write, { level: "debug", wall: () => "12:00:00" }), (logger) => {
     logger.log("info", "Elected.", { term: 7, lead: null, why: "a b", empty: "", pair: "a=b", quote: '"' });
     logger.log("debug", "No fields.");
@@ -75,7 +75,7 @@ Deno.test("a text line can be read, and its fields told apart", () => {
   ]);
 });
 
-Deno.test("a text line has colours only where they are asked for", () => {
+Deno.test("text lines are colored only on request", () => {
   const written = lines((write) => textLogger(write, { level: "debug", colors: true }), logAll);
   assertEquals(written, [
     "\x1b[90mdebug\x1b[0m This is debug.",
@@ -86,7 +86,7 @@ Deno.test("a text line has colours only where they are asked for", () => {
   assertEquals(lines(textLogger, logAll)[0], "info  This is info.");
 });
 
-Deno.test("nothing that is logged can look like another line, or steer a terminal", () => {
+Deno.test("logged data cannot forge lines or control the terminal", () => {
   const evil = "a\nb\r\x1b[2Jc\x9b\u2028\u202ed";
   for (const colors of [false, true]) {
     const written = lines((write) => textLogger(write, { colors }), (logger) => {
@@ -101,7 +101,7 @@ Deno.test("nothing that is logged can look like another line, or steer a termina
   for (const character of ["\n", "\x1b"]) assert(!json.includes(character), json);
 });
 
-Deno.test("a stream that is closed does not stop whoever logs", () => {
+Deno.test("a closed output stream does not make logging throw", () => {
   for (const logger of [jsonLogger, textLogger]) {
     logger(() => {
       throw new Error("EPIPE");
@@ -109,7 +109,7 @@ Deno.test("a stream that is closed does not stop whoever logs", () => {
   }
 });
 
-Deno.test("withFields() adds fields, and an event's own fields count", () => {
+Deno.test("withFields() adds fields, and an event's own fields take precedence", () => {
   const written = lines(
     (write) => withFields(withFields(jsonLogger(write), { node: 1, part: "a" }), { part: "b" }),
     (logger) => {

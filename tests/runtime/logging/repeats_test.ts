@@ -17,7 +17,7 @@ function setup(everyMs: number, key?: (level: string, message: string, fields: L
   return { kept, logger, pass: (ms: number) => void (now += ms) };
 }
 
-Deno.test("equal events are let through once in a while, with the number of those that were left out", () => {
+Deno.test("repeated events are rate-limited and report how many were suppressed", () => {
   const { kept, logger, pass } = setup(1_000);
   for (let i = 0; i < 10; i++) {
     logger.log("warn", "Slow.", { i });
@@ -33,7 +33,7 @@ Deno.test("equal events are let through once in a while, with the number of thos
   ]);
 });
 
-Deno.test("other sentences and other levels are other events", () => {
+Deno.test("events with different messages or levels are limited separately", () => {
   const { kept, logger } = setup(1_000);
   logger.log("warn", "Slow.");
   logger.log("error", "Slow.");
@@ -48,7 +48,7 @@ Deno.test("a key may tell events apart by their fields", () => {
   assertEquals(kept.events.map(([, fields]) => fields?.peer), [1, 2, 3]);
 });
 
-Deno.test("an event can be let through once and never again", () => {
+Deno.test("an infinite interval logs each event once", () => {
   const { kept, logger, pass } = setup(Infinity);
   for (let i = 0; i < 5; i++) {
     logger.log("warn", "Slow.");
@@ -57,14 +57,14 @@ Deno.test("an event can be let through once and never again", () => {
   assertEquals(kept.events.length, 1);
 });
 
-Deno.test("events are forgotten, those first that were written longest ago, so that memory stays bounded", () => {
+Deno.test("the least recently logged events are evicted to bound memory", () => {
   const { kept, logger, pass } = setup(1_000, (_level, message) => message);
   for (const message of ["0", "1"]) logger.log("warn", message);
   pass(1_000);
   for (let i = 2; i < 1_000; i++) logger.log("warn", String(i));
-  logger.log("warn", "1"); // written again, so that it is the youngest
-  logger.log("warn", "1000"); // takes the place of 0
-  logger.log("warn", "1001"); // takes the place of 2
+  logger.log("warn", "1"); // now the most recent
+  logger.log("warn", "1000"); // evicts 0
+  logger.log("warn", "1001"); // evicts 2
   kept.events.length = 0;
   for (const message of ["1", "3", "999", "1000", "1001", "0"]) logger.log("warn", message);
   assertEquals(kept.events.map(([message]) => message), ["0"]);

@@ -1,6 +1,6 @@
 /**
- * Watchers that go from node to node, some of them slowly, while nodes crash, start again and are cut off, and the log is cut:
- * each follows the state machine with a copy, and misses and repeats nothing.
+ * Watchers switch between nodes during crashes, partitions and compaction. Each maintains a copy of the state machine,
+ * which must have no gaps or duplicates.
  */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
@@ -14,7 +14,7 @@ const COMMANDS = 100;
 class Run {
   readonly #cluster: Cluster;
   readonly #random: Random;
-  /** What was told of each entry. */
+  /** The event reported for each index. */
   readonly #told = new Map<string, string>();
 
   constructor(cluster: Cluster, random: Random) {
@@ -22,7 +22,7 @@ class Run {
     this.#random = random;
   }
 
-  /** Adds the numbers from 1 on, most of them several times under the same key. */
+  /** Proposes 1, 2, 3 and so on, repeating most commands with the same idempotency key. */
   async write(): Promise<void> {
     for (let by = 1; by <= COMMANDS; by++) {
       const idempotencyKey = `${by}`;
@@ -33,7 +33,7 @@ class Run {
     }
   }
 
-  /** Follows the counter until it has heard of everything. */
+  /** Watches the counter until it has seen every command. */
   async follow(): Promise<readonly number[]> {
     const { clock } = this.#cluster;
     const copy = new Counter();
@@ -72,7 +72,7 @@ class Run {
   }
 }
 
-Deno.test("watchers that go from node to node hear the same everywhere, and miss nothing", async () => {
+Deno.test("watchers that switch nodes see identical events without gaps", async () => {
   for (let seed = 1; seed <= times(50, 3); seed++) {
     const random = seededRandom(seed);
     const wishes = { compaction: { entries: 20, keep: 5 } };

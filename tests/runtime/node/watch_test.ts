@@ -1,4 +1,4 @@
-/** Whoever watches hears of every change once, in order, from whatever node. */
+/** A node's watch delivers every change once and in order. */
 import { assert, assertEquals, assertGreater, assertThrows } from "@std/assert";
 import { entryAt, NO_BYTES, ORIGIN, proposal } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
@@ -15,7 +15,7 @@ import { Counter } from "./counter.ts";
 
 type Heard = WatchEvent<number, number>;
 
-/** What `node` tells until something satisfies `isLast`. */
+/** Collects watch events until one satisfies `isLast`. */
 async function heard(
   node: CounterNode,
   options: WatchOptions,
@@ -37,7 +37,7 @@ async function add(cluster: Cluster, from: number, to: number): Promise<void> {
   for (let by = from; by <= to; by++) right(await cluster.waitFor((await cluster.leader()).propose(by)));
 }
 
-Deno.test("every node tells the same changes, once, and none for what was repeated", async () => {
+Deno.test("every node reports the same changes and omits duplicate commands", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const live = heard(leader, {}, adds(99));
@@ -63,7 +63,7 @@ Deno.test("every node tells the same changes, once, and none for what was repeat
   });
 });
 
-Deno.test("a watcher goes on with another node when one dies", async () => {
+Deno.test("a watch can resume on another node after a crash", async () => {
   await withCluster(3, {}, async (cluster) => {
     const events: Heard[] = [];
     let after = 0;
@@ -84,13 +84,13 @@ Deno.test("a watcher goes on with another node when one dies", async () => {
   });
 });
 
-Deno.test("what is no longer in the log is a snapshot, from which a copy of the state machine goes on", async () => {
+Deno.test("compacted entries are replaced by a snapshot that a copy can continue from", async () => {
   await withCluster(3, { compaction: { entries: 20, keep: 5 } }, async (cluster) => {
     const copy = new Counter();
     const slow = cluster.node(1).watch({ after: 0 })[Symbol.asyncIterator]();
     const types: string[] = [];
     for (let at = 0; at < 200;) {
-      await add(cluster, at + 1, at + 40); // the log is cut while nobody asks
+      await add(cluster, at + 1, at + 40); // the log is compacted while the watcher is not reading
       for (at += 40; copy.added.at(-1) !== at;) {
         const next = await cluster.waitFor(slow.next());
         assert(!next.done, "the node runs");
@@ -107,7 +107,7 @@ Deno.test("what is no longer in the log is a snapshot, from which a copy of the 
   });
 });
 
-Deno.test("a node that is behind tells nothing twice; an index that nobody has is told as missed", async () => {
+Deno.test("a lagging node repeats no events, and an index beyond the log is reported as Missed", async () => {
   await withCluster(3, {}, async (cluster) => {
     await add(cluster, 1, 3);
     const behind = await cluster.follower();
@@ -122,11 +122,13 @@ Deno.test("a node that is behind tells nothing twice; an index that nobody has i
     assertEquals(commands(await cluster.waitFor(events)), [7]);
     const unknown = await cluster.waitFor(heard(behind, { after: 1_000_000, snapshot: false }, () => true));
     assertEquals(unknown.map(({ type }) => type), ["Missed"]);
-    for (const after of [-1, NaN, 0.5]) assertThrows(() => behind.watch({ after }), RangeError, "is no index");
+    for (const after of [-1, NaN, 0.5]) {
+      assertThrows(() => behind.watch({ after }), RangeError, "must be a non-negative integer");
+    }
   });
 });
 
-/** A counter that refuses to become negative, which is no change. */
+/** A counter that ignores commands that would make it negative. */
 class Guarded extends Counter {
   override apply({ commands }: { readonly commands: readonly number[] }): readonly number[] {
     return commands.map((by) => this.value + by < 0 ? -1 : this.value += by);
@@ -137,7 +139,7 @@ class Guarded extends Counter {
   }
 }
 
-Deno.test("a state machine says what watchers hear of its replies, also after a restart", async () => {
+Deno.test("toWatchers controls the events, also after a restart", async () => {
   await withCluster(1, { stateMachine: new Guarded() }, async (cluster) => {
     for (const by of [5, -6, -2]) right(await cluster.waitFor((await cluster.leader()).propose(by)));
     const seen = async (): Promise<readonly unknown[]> => {
@@ -172,7 +174,7 @@ Deno.test("a watch ends with its signal, with `return`, and with the node, also 
   });
 });
 
-/** A counter that falls back to zero at a certain time. */
+/** A counter that resets to zero at a given time. */
 class Fading extends Counter {
   fadesAt: number | null = null;
 
@@ -188,7 +190,7 @@ class Fading extends Counter {
   }
 }
 
-Deno.test("who watches a state machine in which something falls due hears that time has passed", async () => {
+Deno.test("a state machine with deadlines produces TimePassed events", async () => {
   const stateMachine = new Fading();
   await withCluster(1, { stateMachine }, async (cluster) => {
     await cluster.leader();
@@ -203,13 +205,13 @@ Deno.test("who watches a state machine in which something falls due hears that t
   });
 });
 
-Deno.test("remarks on entries are kept until others take their places, and these say so", () => {
+Deno.test("the ring buffer reports the index that it evicts", () => {
   const remarks = new Remarks<string>();
   assertEquals([remarks.set(3, "a"), remarks.set(5, "b"), remarks.set(3 + 16_384, "c")], [0, 0, 3]);
   assertEquals([3, 4, 5, 3 + 16_384].map((index) => remarks.get(index)), [undefined, undefined, "b", "c"]);
 });
 
-Deno.test("after a restart, nobody has missed what has changed nothing", () => {
+Deno.test("a restart reports no gap for no-op entries", () => {
   const stamp = { time: 1_000, rememberMs: 1_000 };
   const open = encodeEnvelope({ type: "Open", nonce: new Uint8Array(8) });
   const command = encodeEnvelope({ type: "Plain", command: new Counter().codec.command.encode(5) });

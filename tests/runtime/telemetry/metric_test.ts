@@ -56,14 +56,14 @@ c_seconds_count 4
   assertEquals(parseMetrics(metricsText(metrics)).size, 3);
 });
 
-Deno.test("what a label or a help text says is escaped, and read back as it was", () => {
+Deno.test("labels and help texts are escaped and round-trip", () => {
   const text = 'a "quoted" \\ and\nbroken, {line}';
   const written = metricsText([{ name: "a", type: "gauge", help: text, samples: [{ labels: { x: text }, value: 1 }] }]);
   assertEquals(written.split("\n").length, 4);
   assertEquals(parseMetrics(written).get("a")?.samples, [{ name: "a", labels: { x: text }, value: 1 }]);
 });
 
-Deno.test("numbers that JSON lacks are written as Prometheus has them", () => {
+Deno.test("infinities and NaN use the Prometheus spelling", () => {
   const samples = [Infinity, -Infinity, NaN, 1e21, -0.5].map((value, i) => ({ labels: { i: String(i) }, value }));
   const written = metricsText([{ name: "a", type: "gauge", help: "As.", samples }]);
   assertEquals(parseMetrics(written).get("a")?.samples.map(({ value }) => value), [
@@ -75,7 +75,7 @@ Deno.test("numbers that JSON lacks are written as Prometheus has them", () => {
   ]);
 });
 
-Deno.test("the reader that the tests use refuses what the format does not allow", () => {
+Deno.test("the tests' Prometheus parser rejects malformed input", () => {
   const head = "# HELP a As.\n# TYPE a gauge\n";
   const histogram = "# HELP h Hs.\n# TYPE h histogram\n";
   const wrong = [

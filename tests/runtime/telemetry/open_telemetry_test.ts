@@ -16,13 +16,13 @@ import { testsThatNeed } from "../../permissions.ts";
 interface Recorder {
   readonly tracer: Tracer & NodeTracer;
   readonly provider: BasicTracerProvider;
-  /** The spans that have ended, by the order of their ends. */
+  /** Finished spans, in the order in which they ended. */
   spans(): readonly ReadableSpan[];
 }
 
 function recorder(node = 1, sampler?: Sampler): Recorder {
   const ended: ReadableSpan[] = [];
-  // The package's own exporter in memory leaves timers behind.
+  // The SDK's in-memory exporter leaks timers.
   const processor: SpanProcessor = {
     onStart: () => {},
     onEnd: (span) => void ended.push(span),
@@ -33,7 +33,7 @@ function recorder(node = 1, sampler?: Sampler): Recorder {
   return { tracer: openTelemetryTracer({ node, provider }), provider, spans: () => ended };
 }
 
-/** Spans as a tree: each with those that name it as their parent. */
+/** Arranges spans in a tree by parent. */
 function tree(spans: readonly ReadableSpan[], parent?: string): unknown[] {
   const known = new Set(spans.map((span) => span.spanContext().spanId));
   return spans
@@ -52,14 +52,14 @@ function find(spans: readonly ReadableSpan[], name: string): ReadableSpan {
   return found;
 }
 
-/** OpenTelemetry's provider asks the environment how it is to be set up. */
+/** The OpenTelemetry provider reads environment variables. */
 const test = testsThatNeed("env");
 const netTest = testsThatNeed("env", "net");
 
 const TRACE = "0af7651916cd43dd8448eb211c80319c";
 const PARENT = `00-${TRACE}-b7ad6b7169203331-01`;
 
-test("a proposal is a span with the parts append, commit and apply, one after the other", () => {
+test("a proposal has consecutive append, commit and apply spans", () => {
   const { tracer, spans } = recorder();
   const proposal = tracer.proposal();
   proposal?.appended(12, 7);
@@ -70,7 +70,7 @@ test("a proposal is a span with the parts append, commit and apply, one after th
   assertEquals(new Set(spans().map((span) => span.status.code)), new Set([0]));
 });
 
-test("a proposal that fails ends where it was, with the reason", () => {
+test("a failed proposal ends its current span with the reason", () => {
   const { tracer, spans } = recorder();
   tracer.proposal()?.failed("NoLeader");
   const second = tracer.proposal();
@@ -89,7 +89,7 @@ test("a proposal that fails ends where it was, with the reason", () => {
   );
 });
 
-test("what is called after the end does nothing", () => {
+test("calls after a trace has ended are ignored", () => {
   const { tracer, spans } = recorder();
   for (const end of ["applied", "failed"] as const) {
     const proposal = tracer.proposal();
@@ -104,17 +104,17 @@ test("what is called after the end does nothing", () => {
   }
 });
 
-test("a proposal that goes to another node says so", () => {
+test("a forwarded proposal has a raft.forward span", () => {
   const { tracer, spans } = recorder();
   const proposal = tracer.proposal();
   proposal?.forwarded(2);
   proposal?.appended(5, 3);
-  proposal?.applied(); // the entry was applied before it was known where it had landed
+  proposal?.applied(); // applied before the leader reported its index
   assertEquals(tree(spans()), [["raft.propose", "raft.forward", "raft.commit"]]);
   assertEquals(find(spans(), "raft.forward").attributes, { "raft.to": 2 });
 });
 
-test("a proposal within a request is a part of it, and one beside it is not", () => {
+test("only a proposal made inside a request becomes its child", () => {
   const { tracer, spans } = recorder();
   const request = tracer.request("PUT /a", PARENT);
   assertExists(request);
@@ -125,7 +125,7 @@ test("a proposal within a request is a part of it, and one beside it is not", ()
   assertEquals(find(spans(), "PUT /a").spanContext().traceId, TRACE);
 });
 
-test("within() ends with its work, also where that throws", () => {
+test("within() restores the context, even after an exception", () => {
   const { tracer, spans } = recorder();
   const request = tracer.request("PUT /a");
   assertExists(request);
@@ -140,7 +140,7 @@ test("within() ends with its work, also where that throws", () => {
   assertEquals(tree(spans()), [["raft.propose", "raft.append"], "PUT /a"]);
 });
 
-test("a header that is no traceparent begins a new trace", () => {
+test("an invalid traceparent starts a new trace", () => {
   const { tracer, spans } = recorder();
   for (const header of [undefined, "", "x", PARENT.replace(/b7ad.{12}/, "0".repeat(16))]) {
     tracer.request("GET /a", header)?.end();
@@ -152,7 +152,7 @@ test("a header that is no traceparent begins a new trace", () => {
   assertEquals(spans().length, 4);
 });
 
-test("what nobody records is undefined, for requests and proposals", () => {
+test("unsampled requests and proposals have no span", () => {
   const { tracer, spans } = recorder(1, new AlwaysOffSampler());
   assertEquals([tracer.request("GET /a"), tracer.proposal()], [undefined, undefined]);
   const parentBased = recorder(1, new ParentBasedSampler({ root: new AlwaysOffSampler() })).tracer;
@@ -169,7 +169,7 @@ Deno.test("without a provider nothing is recorded", () => {
   assertEquals([tracer.request("GET /a"), tracer.proposal()], [undefined, undefined]);
 });
 
-test("a span of another tracer, and no tracer at all, are run through", () => {
+test("within() runs its work for a foreign span and for noTracer", () => {
   const { tracer, spans } = recorder();
   const foreign = { set: () => {}, fail: () => {}, end: () => {} };
   assertEquals(tracer.within(foreign, () => 5), 5);
@@ -179,7 +179,7 @@ test("a span of another tracer, and no tracer at all, are run through", () => {
 
 test("a span that the program itself has made active is the parent", () => {
   const { tracer, provider, spans } = recorder();
-  // As small as a context manager can be: it knows no waiting.
+  // A minimal, synchronous context manager.
   let active = context.active();
   context.setGlobalContextManager({
     active: () => active,
@@ -206,7 +206,7 @@ test("a span that the program itself has made active is the parent", () => {
       tracer.proposal()?.applied();
       tracer.request("GET /a")?.end();
       tracer.request("GET /b", `00-${outer.spanContext().traceId}-b7ad6b7169203331-01`)?.end();
-      tracer.request("GET /c", PARENT)?.end(); // the client is in another trace: its word counts
+      tracer.request("GET /c", PARENT)?.end(); // the client's trace takes precedence
     });
     outer.end();
     assertEquals(tree(spans()), ["GET /c", ["job", ["raft.propose", "raft.append"], "GET /a", "GET /b"]]);
@@ -220,7 +220,7 @@ netTest("one trace shows a write from the client to the state machine", async ()
   const { tracer, spans } = recorder();
   await withServer({ tracer }, async ({ ask, node }) => {
     node.proposing = () => {
-      const proposal = tracer.proposal(); // as the node does it, before it first waits
+      const proposal = tracer.proposal(); // synchronously, as the node does
       node.gate = Promise.resolve().then(() => {
         proposal?.appended(9, 2);
         proposal?.committed();
@@ -242,7 +242,7 @@ netTest("one trace shows a write from the client to the state machine", async ()
   });
 });
 
-netTest("the span of a request names its error, and is failed where the server is to blame", async () => {
+netTest("a request span records the error type, and fails only for server errors", async () => {
   const { tracer, spans } = recorder();
   await withServer({ tracer }, async ({ ask, node }) => {
     node.defect = () => {

@@ -56,13 +56,13 @@ const INSIDE = [
   ["raft.propose", "PUT /raw/{cf}/{key}"],
 ];
 
-test("with OTEL_DENO=true alone, Deno exports the spans of a write, and one of its own around them", async () => {
+test("OTEL_DENO=true exports a write's spans inside Deno's request span", async () => {
   const spans = await exported(`traceparent: 00-${TRACE}-${SPAN}-01`);
   assertEquals(ours(spans), { names: [["PUT /raw/{cf}/{key}", "PUT"], ...INSIDE], traces: [TRACE] });
   assertEquals(spans.find(({ name }) => name === "PUT")?.parentSpanId, SPAN);
 });
 
-test("a write belongs to the trace of its client also where Deno itself overlooks the header", async () => {
+test("a write joins the client's trace even if Deno ignores the header", async () => {
   const spans = await exported(`Traceparent: 00-${TRACE}-${SPAN}-01`);
   assertEquals(ours(spans), { names: [["PUT /raw/{cf}/{key}", SPAN], ...INSIDE], traces: [TRACE] });
 });

@@ -1,24 +1,22 @@
 /**
- * A strict reader of Prometheus' text format (version 0.0.4): whatever the format does not allow, throws.
+ * A strict parser for the Prometheus text format (version 0.0.4). Throws on malformed input.
  *
  * @module
  */
 
-/** One line with a value. */
 export interface ParsedSample {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
-/** A metric with all its lines. */
 export interface ParsedMetric {
   readonly help: string;
   readonly type: string;
   readonly samples: readonly ParsedSample[];
 }
 
-/** Reads `text`: the metrics by name. */
+/** Parses `text` into metrics by name. */
 export function parseMetrics(text: string): ReadonlyMap<string, ParsedMetric> {
   if (!text.endsWith("\n")) throw new Error("the last line has no end");
   const metrics = new Map<string, { help: string; type: string; samples: ParsedSample[] }>();

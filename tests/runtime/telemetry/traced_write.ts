@@ -1,5 +1,5 @@
 /**
- * A program that writes once, over HTTP, with a tracer for whatever provider its process has.
+ * A program that makes one traced HTTP write, using the globally registered provider.
  *
  * @module
  */

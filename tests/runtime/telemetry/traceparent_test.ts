@@ -6,7 +6,7 @@ const TRACE = "0af7651916cd43dd8448eb211c80319c";
 const SPAN = "b7ad6b7169203331";
 const ZEROS = "0".repeat(32);
 
-Deno.test("parseTraceparent() reads what the standard allows, also of later versions", () => {
+Deno.test("parseTraceparent() accepts valid headers, including future versions", () => {
   for (
     const [header, flags] of [[`00-${TRACE}-${SPAN}-01`, 1], [`00-${TRACE}-${SPAN}-00`, 0], [
       `cc-${TRACE}-${SPAN}-ff-more`,
@@ -17,7 +17,7 @@ Deno.test("parseTraceparent() reads what the standard allows, also of later vers
   }
 });
 
-Deno.test("parseTraceparent() takes nothing else", () => {
+Deno.test("parseTraceparent() rejects invalid headers", () => {
   const wrong = [
     "",
     TRACE,

@@ -1,18 +1,16 @@
 /**
- * Certificates for tests, made when they are needed: just enough of X.509 (RFC 5280) for an authority and nodes.
+ * Generates test certificates with a minimal X.509 encoder (RFC 5280).
  *
  * @module
  */
 import { Buffer } from "node:buffer";
 import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
 
-/** Who signs. */
+/** A certificate authority. */
 export interface Authority {
   /** Its certificate, in PEM form. */
   readonly pem: string;
-  /** Its name. */
   readonly name: string;
-  /** Its key. */
   readonly key: KeyObject;
 }
 
@@ -24,20 +22,19 @@ export interface Certificate {
   readonly key: string;
 }
 
-/** What may be unusual about a certificate. */
 export interface CertificateOptions {
-  /** The last second in which it is valid. */
+  /** The expiry, as an ASN.1 GeneralizedTime. */
   readonly notAfter?: string;
-  /** Another subject. */
+  /** Default: the first DNS name. */
   readonly subject?: string;
-  /** Says that it is of version 1 of X.509, which some parsers refuse to read. */
+  /** Marks the certificate as X.509 v1, which some parsers reject. */
   readonly isVersion1?: boolean;
 }
 
 const FROM = "20200101000000Z";
 const TO = "20491231235959Z";
 
-/** Makes an authority: one that signs itself, or one that `by` vouches for. */
+/** Creates a root CA, or an intermediate signed by `by`. */
 export function makeAuthority(name: string, by?: Authority, curve = "P-256"): Authority {
   const key = newKey(curve);
   const extensions = [
@@ -58,7 +55,7 @@ export function makeAuthority(name: string, by?: Authority, curve = "P-256"): Au
   };
 }
 
-/** Makes a certificate for DNS names; the first one is also its subject, if there is no other. */
+/** Creates a leaf certificate for the DNS names. */
 export function makeCertificate(
   by: Authority,
   names: readonly string[],
@@ -92,7 +89,7 @@ interface Content {
 function signed({ subject, issuer, to, subjectKey, issuerKey, extensions, isVersion1 = false }: Content): string {
   const isLong = issuerKey.asymmetricKeyDetails?.namedCurve === "secp521r1";
   const [algorithmId, hash] = isLong ? ["1.2.840.10045.4.3.4", "sha512"] : ["1.2.840.10045.4.3.2", "sha256"];
-  const algorithm = sequence(oid(algorithmId)); // ECDSA with that hash
+  const algorithm = sequence(oid(algorithmId));
   const body = sequence(
     ...(isVersion1 ? [] : [tlv(0xa0, tlv(0x02, Buffer.from([2])))]),
     tlv(0x02, Buffer.concat([Buffer.from([1]), randomBytes(8)])),

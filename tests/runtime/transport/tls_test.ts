@@ -1,5 +1,5 @@
 /**
- * Certificates: who gets in, and who does not.
+ * Peer authentication with mutual TLS.
  *
  * @module
  */
@@ -31,7 +31,7 @@ import {
 
 const test = testsThatNeed("net", "read", "write");
 
-/** Runs a test with a folder of certificates. */
+/** Registers a test with a temporary certificate directory. */
 function testWithFolder(name: string, fn: (folder: Folder, world: World) => Promise<void>): void {
   test(name, async () => {
     const folder = makeFolder();
@@ -43,7 +43,7 @@ function testWithFolder(name: string, fn: (folder: Folder, world: World) => Prom
   });
 }
 
-/** What a client hears that says hello as node 2; with no TLS connection at all, an error. */
+/** Sends a handshake as node 2. Returns the type of the response, or the TLS error. */
 async function greet(node: Member, options: ConnectionOptions): Promise<readonly string[]> {
   const { hostname, port } = new URL(`http://${node.address}`);
   const socket = connect({ host: hostname, port: Number(port), servername: certificateName(1), ...options });
@@ -72,10 +72,10 @@ async function open(node: Member): Promise<Deno.TcpConn> {
   return await Deno.connect({ hostname, port: Number(port) });
 }
 
-testWithFolder("only a client with its own node's certificate of the same authority gets in", async (folder, world) => {
+testWithFolder("only a peer with its own certificate from a trusted CA is accepted", async (folder, world) => {
   const node = await start(world, 1);
   const ca = folder.authority.pem;
-  const other = makeAuthority("an authority"); // of the same name
+  const other = makeAuthority("an authority"); // same name as the real CA
   const name = certificateName(2);
   const clients: Record<string, ConnectionOptions> = {
     "no certificate": { ca },
@@ -111,7 +111,7 @@ testWithFolder("only a client with its own node's certificate of the same author
   assertEquals([node.asked, node.received], [[], []]);
   const reasons = node.logged.map(({ fields }) => String(fields["reason"]));
   for (
-    const reason of ["showed no certificate", "no authority of this cluster", "is valid from Jan  1 00:00:00 2020"]
+    const reason of ["presented no certificate", "not signed by a trusted CA", "only valid from Jan  1 00:00:00 2020"]
   ) {
     assert(reasons.some((said) => said.includes(reason)), reason);
   }
@@ -152,7 +152,7 @@ testWithFolder("a node does not talk to one that answers with the wrong certific
   }
 });
 
-testWithFolder("a certificate may be signed by way of others that it comes with", async (folder, world) => {
+testWithFolder("a certificate may chain through intermediates", async (folder, world) => {
   const far = makeAuthority("far", makeAuthority("nobody's"));
   const middle = makeAuthority("middle", folder.authority);
   const near = makeAuthority("near", middle, "P-521");
@@ -167,7 +167,7 @@ testWithFolder("a certificate may be signed by way of others that it comes with"
   await stop(world, ...members);
 });
 
-testWithFolder("a node that does not speak TLS gets nowhere, in both directions", async (_, world) => {
+testWithFolder("plaintext and TLS nodes cannot connect in either direction", async (_, world) => {
   const a = await start(world, 1);
   const plain = await start(world, 2, { transport: tcpTransport({ listen: "127.0.0.1:0", limits: QUICK }) });
   introduce([a, plain]);
@@ -177,7 +177,7 @@ testWithFolder("a node that does not speak TLS gets nowhere, in both directions"
   await stop(world, a, plain);
 });
 
-testWithFolder("certificates that change are used without a restart, and bad ones are not", async (folder) => {
+testWithFolder("changed certificates are reloaded, and invalid ones are ignored", async (folder) => {
   const world = tlsWorld(folder, { limits: { ...QUICK, refreshMs: 5 } });
   const members = await startCluster(world, 2);
   const [a, b] = members;
@@ -187,7 +187,7 @@ testWithFolder("certificates that change are used without a restart, and bad one
   const next = makeAuthority("the next authority");
   const both = { ...next, pem: folder.authority.pem + next.pem };
   const used = ({ logged }: Member) =>
-    logged.filter(({ message }) => message === "New certificates are in use.").length;
+    logged.filter(({ message }) => message === "Reloaded the TLS certificates.").length;
   for (const id of [1, 2]) folder.put(id, makeCertificate(folder.authority, [certificateName(id)]), both);
   await world.until(() => used(a) > 0 && used(b) > 0);
   const [usedA, usedB] = [used(a), used(b)];
@@ -202,11 +202,11 @@ testWithFolder("certificates that change are used without a restart, and bad one
   assert(oldTls.every((what) => what.startsWith("error")), `TLS 1.2: ${oldTls}`);
 
   Deno.writeTextFileSync(folder.files(1).cert, "half of a certi");
-  const bad = "The certificates on the disk cannot be used; those from before still are.";
+  const bad = "Cannot reload the TLS certificates; keeping the previous ones.";
   await world.until(() => a.logged.some(({ message }) => message === bad));
   assertEquals(await greet(a, young), ["Welcome"]);
   folder.put(1, makeCertificate(next, [certificateName(1)], { notAfter: "20200102000000Z" }), next);
-  await world.until(() => a.logged.some(({ fields }) => `${fields["reason"]}`.includes("it was valid until Jan")));
+  await world.until(() => a.logged.some(({ fields }) => `${fields["reason"]}`.includes("it expired on Jan")));
   assertEquals(await greet(a, young), ["Welcome"]);
   await stop(world, b);
   const again = await start(world, 2);
@@ -217,7 +217,7 @@ testWithFolder("certificates that change are used without a restart, and bad one
   await stop(world, a, again);
 });
 
-testWithFolder("a session that is resumed shows no certificate, and gets nowhere", async (folder, world) => {
+testWithFolder("resumed TLS sessions are refused", async (folder, world) => {
   folder.put(1, makeCertificate(folder.authority, [certificateName(1), "localhost"]));
   const node = await start(world, 1);
   const { port } = new URL(`http://${node.address}`);
@@ -229,11 +229,11 @@ testWithFolder("a session that is resumed shows no certificate, and gets nowhere
     await world.until(() => node.transport.violations() === tries);
   }
   assert(!reasons()[0].startsWith("TLS: "), reasons()[0]);
-  assertStringIncludes(reasons()[1], "TLS: the other end resumed an earlier session");
+  assertStringIncludes(reasons()[1], "TLS: the peer resumed a TLS session");
   await stop(world, node);
 });
 
-testWithFolder("a node that ends within the TLS handshake is accused of nothing, on both ends", async (_, world) => {
+testWithFolder("a disconnect during the TLS handshake is not counted as a violation", async (_, world) => {
   const node = await start(world, 1);
   const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   node.transport.setPeers(new Map([[2, `127.0.0.1:${listener.addr.port}`]]));
@@ -262,7 +262,7 @@ testWithFolder("connections without a handshake are closed in time", async (fold
   await stop(world, node);
 });
 
-testWithFolder("of too many connections without a handshake the oldest are closed", async (folder) => {
+testWithFolder("the oldest pending handshakes are closed at the limit", async (folder) => {
   const world = tlsWorld(folder, { limits: { ...QUICK, handshakes: 3 } });
   const node = await start(world, 1);
   const conns = [await open(node), await open(node), await open(node), await open(node), await open(node)];
@@ -270,7 +270,7 @@ testWithFolder("of too many connections without a handshake the oldest are close
   const reads = conns.map((conn, i) => conn.read(bytesOf(1)).catch(() => null).then(() => closed.push(i)));
   await Promise.all(reads.slice(0, 2));
   assertEquals(closed.toSorted(), [0, 1]);
-  const peer = await start(world, 2); // takes the place of the third
+  const peer = await start(world, 2); // evicts the third connection
   introduce([node, peer]);
   await connected(world, [node, peer]);
   await stop(world, node, peer);
@@ -278,15 +278,15 @@ testWithFolder("of too many connections without a handshake the oldest are close
   for (const conn of conns) conn.close();
 });
 
-testWithFolder("a node does not start with certificates that cannot be right, and says why", async (folder) => {
+testWithFolder("invalid certificates fail at startup with the reason", async (folder) => {
   const right = folder.files(1);
   const strange = folder.put(2, makeCertificate(folder.authority, [certificateName(3)]));
   const cases: [string, typeof right, string][] = [
     ["another node's", { ...right, cert: strange.cert, key: strange.key }, "DNS:node-1.raftfold"],
-    ["another key", { ...right, key: strange.key }, "the key in"],
+    ["another key", { ...right, key: strange.key }, "does not match the private key"],
     ["no file", { ...right, ca: `${right.ca}.none` }, "Cannot read"],
-    ["nonsense", { ...right, cert: right.key }, "does not hold what it should"],
-    ["no key", { ...right, key: right.cert }, "does not hold what it should"],
+    ["nonsense", { ...right, cert: right.key }, "must contain a PEM"],
+    ["no key", { ...right, key: right.cert }, "must contain a PEM"],
   ];
   for (const [name, tls, reason] of cases) {
     const transport = tcpTransport({ listen: "127.0.0.1:0", tls });

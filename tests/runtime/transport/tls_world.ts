@@ -1,5 +1,5 @@
 /**
- * Worlds with real sockets, certificates and files of them.
+ * Test networks with real sockets and certificate files.
  *
  * @module
  */
@@ -13,19 +13,17 @@ import {
 import { type Authority, type Certificate, makeAuthority, makeCertificate } from "./certificates.ts";
 import { QUICK, tcpWorld, type World } from "./world.ts";
 
-/** A folder with certificates. */
+/** A temporary certificate directory. */
 export interface Folder {
-  /** Who signs them. */
   readonly authority: Authority;
-  /** Writes the certificate of a node, and says where it is. */
+  /** Returns a node's TLS files, creating them on first use. */
   files(id: NodeId): TlsFiles;
-  /** Writes any certificate in place of that of a node. */
+  /** Overwrites a node's TLS files. */
   put(id: NodeId, certificate: Certificate, authority?: Authority): TlsFiles;
-  /** Removes it. */
   remove(): void;
 }
 
-/** Makes a folder, with an authority of its own. */
+/** Creates the directory and a new CA. */
 export function makeFolder(): Folder {
   const folder = Deno.makeTempDirSync({ prefix: "raftfold-certificates-" });
   const authority = makeAuthority("an authority");
@@ -46,7 +44,7 @@ export function makeFolder(): Folder {
   };
 }
 
-/** A world in which every node has a certificate in `folder`, which is removed with it. */
+/** A network that takes its certificates from `folder`, and removes it on disposal. */
 export function tlsWorld(folder: Folder, options: Partial<TcpTransportOptions> = {}): World {
   return {
     ...tcpWorld(),

@@ -1,0 +1,24 @@
+/** Lists the metrics that `serve` exports, for comparison with the reference page. */
+import { NodeHistograms } from "../../../effects/kv/serve/node_histograms.ts";
+import { replicate } from "../../../effects/runtime/quickstart/mod.ts";
+import { simulatedWorld } from "../../runtime/quickstart/world.ts";
+import { parseMetrics } from "../../runtime/telemetry/prometheus.ts";
+import { withServer } from "./client.ts";
+import { STATUS } from "./fake_node.ts";
+
+/** Returns one table row per metric: name, type, labels and help. The counters come from a real node. */
+export async function exportedMetrics(): Promise<readonly string[][]> {
+  const { options, run } = simulatedWorld(1);
+  const { counters } = (await run(replicate(options(1), (state) => state, 0))).node.status();
+  let text = "";
+  await withServer({ metrics: () => new NodeHistograms().metrics() }, async ({ ask, node }) => {
+    node.current = { ...STATUS, counters };
+    await (await ask("GET", "/leader")).body?.cancel();
+    text = await (await ask("GET", "/metrics")).text();
+  });
+  return [...parseMetrics(text)].map(([name, { type, help, samples }]) => {
+    const labels = new Set(samples.flatMap((sample) => Object.keys(sample.labels)));
+    labels.delete("le");
+    return [`\`${name}\``, type, [...labels].join(", "), help];
+  });
+}
