@@ -4,7 +4,7 @@
  * @module
  */
 import { Buffer } from "node:buffer";
-import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
+import { constants, createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
 
 /** A certificate authority. */
 export interface Authority {
@@ -29,6 +29,9 @@ export interface CertificateOptions {
   readonly subject?: string;
   /** Marks the certificate as X.509 v1, which some parsers reject. */
   readonly isVersion1?: boolean;
+  readonly isServerOnly?: boolean;
+  /** The PSS salt length, if the CA has an RSA key. Default: 32. */
+  readonly saltLength?: number;
 }
 
 const FROM = "20200101000000Z";
@@ -63,13 +66,14 @@ export function makeCertificate(
 ): Certificate {
   const key = newKey();
   const alternatives = sequence(...names.map((name) => tlv(0x82, Buffer.from(name))));
-  const usages = sequence(oid("1.3.6.1.5.5.7.3.1"), oid("1.3.6.1.5.5.7.3.2"));
+  const usages = sequence(oid("1.3.6.1.5.5.7.3.1"), ...options.isServerOnly ? [] : [oid("1.3.6.1.5.5.7.3.2")]);
   const cert = signed({
     subject: options.subject ?? names[0],
     issuer: by.name,
     to: options.notAfter ?? TO,
     subjectKey: key,
     issuerKey: by.key,
+    saltLength: options.saltLength,
     isVersion1: options.isVersion1,
     extensions: [extension("2.5.29.17", alternatives), extension("2.5.29.37", usages)],
   });
@@ -77,6 +81,7 @@ export function makeCertificate(
 }
 
 interface Content {
+  readonly saltLength?: number;
   readonly subject: string;
   readonly issuer: string;
   readonly to: string;
@@ -86,10 +91,14 @@ interface Content {
   readonly isVersion1?: boolean;
 }
 
-function signed({ subject, issuer, to, subjectKey, issuerKey, extensions, isVersion1 = false }: Content): string {
+function signed(
+  { subject, issuer, to, subjectKey, issuerKey, extensions, isVersion1 = false, saltLength = 32 }: Content,
+): string {
   const isLong = issuerKey.asymmetricKeyDetails?.namedCurve === "secp521r1";
   const [algorithmId, hash] = isLong ? ["1.2.840.10045.4.3.4", "sha512"] : ["1.2.840.10045.4.3.2", "sha256"];
-  const algorithm = sequence(oid(algorithmId));
+  const isRsa = issuerKey.asymmetricKeyType === "rsa";
+  const algorithm = isRsa ? pssAlgorithm(saltLength) : sequence(oid(algorithmId));
+  const signer = isRsa ? { key: issuerKey, padding: constants.RSA_PKCS1_PSS_PADDING, saltLength } : issuerKey;
   const body = sequence(
     ...(isVersion1 ? [] : [tlv(0xa0, tlv(0x02, Buffer.from([2])))]),
     tlv(0x02, Buffer.concat([Buffer.from([1]), randomBytes(8)])),
@@ -100,12 +109,20 @@ function signed({ subject, issuer, to, subjectKey, issuerKey, extensions, isVers
     createPublicKey(subjectKey).export({ type: "spki", format: "der" }),
     tlv(0xa3, sequence(...extensions)),
   );
-  const signature = tlv(0x03, Buffer.concat([Buffer.from([0]), sign(hash, body, issuerKey)]));
+  const signature = tlv(0x03, Buffer.concat([Buffer.from([0]), sign(hash, body, signer)]));
   const base64 = sequence(body, algorithm, signature).toString("base64").replace(/.{64}/g, "$&\n");
   return `-----BEGIN CERTIFICATE-----\n${base64}\n-----END CERTIFICATE-----\n`;
 }
 
+function pssAlgorithm(saltLength: number): Buffer {
+  const sha256 = sequence(oid("2.16.840.1.101.3.4.2.1"), tlv(0x05, Buffer.alloc(0)));
+  const mask = sequence(oid("1.2.840.113549.1.1.8"), sha256);
+  const salt = tlv(0x02, Buffer.from([saltLength]));
+  return sequence(oid("1.2.840.113549.1.1.10"), sequence(tlv(0xa0, sha256), tlv(0xa1, mask), tlv(0xa2, salt)));
+}
+
 function newKey(namedCurve = "P-256"): KeyObject {
+  if (namedCurve === "RSA") return generateKeyPairSync("rsa", { modulusLength: 2_048 }).privateKey;
   return generateKeyPairSync("ec", { namedCurve }).privateKey;
 }
 

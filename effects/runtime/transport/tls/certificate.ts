@@ -11,7 +11,10 @@ export function certificateName(id: NodeId): string {
   return `node-${id}.raftfold`;
 }
 
-/** Whether a DER certificate has the exact name of node `id`. Wildcards and the subject's common name do not count. */
+/** The name in a certificate that all members share, for clusters that assign node ids at run time. */
+export const SHARED_CERTIFICATE_NAME = "member.raftfold";
+
+/** Whether a DER certificate has the name of node `id` or the shared name. Wildcards and the common name do not count. */
 export function certifies(certificate: Bytes, id: NodeId): boolean {
-  return dnsNames(certificate).includes(certificateName(id));
+  return dnsNames(certificate).some((name) => name === certificateName(id) || name === SHARED_CERTIFICATE_NAME);
 }

@@ -6,13 +6,12 @@
  *
  * @module
  */
-import { type KeyObject, verify, X509Certificate } from "node:crypto";
+import { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import type { Bytes } from "../../../../core/entry.ts";
 import { reasonOf } from "../../problem.ts";
-import { elements } from "./der.ts";
+import { isSignedBy } from "./signature.ts";
 
 /** Bounds the work that a peer can cause: each signature check takes milliseconds. */
 const LONGEST_CHAIN = 8;
@@ -55,28 +54,6 @@ export function leadsTo(
 
 function isValid({ validFrom, validTo }: X509Certificate, now: Date): boolean {
   return now >= new Date(validFrom) && now <= new Date(validTo);
-}
-
-function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
-  if (!certificate.checkIssued(issuer)) return false;
-  const { publicKey } = issuer;
-  const { asymmetricKeyDetails } = publicKey;
-  return asymmetricKeyDetails?.namedCurve === "secp521r1"
-    ? isSignedWithP521(certificate.raw, publicKey)
-    : certificate.verify(publicKey);
-}
-
-/** The hashes of ecdsa-with-SHA256, -SHA384 and -SHA512 (RFC 5758 §3.2), by the last byte of their object identifiers. */
-const HASHES: ReadonlyMap<number | undefined, string> = new Map([[2, "sha256"], [3, "sha384"], [4, "sha512"]]);
-
-/** What `X509Certificate.verify` of Deno 2.9 refuses to judge. */
-function isSignedWithP521(certificate: Bytes, key: KeyObject): boolean {
-  const [whole] = elements(certificate);
-  const [body, algorithm, signature] = elements(whole.content);
-  const signed = whole.content.subarray(0, body.end);
-  const [id] = elements(algorithm.content);
-  const hash = HASHES.get(id.content.at(-1));
-  return hash !== undefined && verify(hash, signed, key, signature.content.subarray(1));
 }
 
 /** The peer's certificate chain, leaf first. A root refers to itself as its issuer. */

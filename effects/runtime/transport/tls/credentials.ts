@@ -4,6 +4,7 @@
  * @module
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { createSecureContext } from "node:tls";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -11,6 +12,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { readPem } from "../../input/text_file.ts";
 import type { Logger } from "../../logging/logger.ts";
 import { certificateName, certifies } from "./certificate.ts";
+import { missingUsages } from "./dns_names.ts";
+import { reasonOf } from "../../problem.ts";
 
 /** Paths of the PEM files for mutual TLS between nodes. */
 export interface TlsFiles {
@@ -29,6 +32,8 @@ export interface Credentials {
   readonly key: string;
   /** The certificates in `ca`. */
   readonly authorities: readonly X509Certificate[];
+  /** The certificates in `cert`, leaf first. */
+  readonly chain: readonly X509Certificate[];
 }
 
 /** Reads and validates the files. A `Left` is a message for the operator. */
@@ -38,13 +43,25 @@ export function readCredentials(files: TlsFiles, id: NodeId): Either<string, Cre
     E.apSW("ca", readPem(files.ca)),
     E.apSW("cert", readPem(files.cert)),
     E.apSW("key", readPem(files.key)),
-    E.bindW("authorities", ({ ca }) => parse(files.ca, () => certificatesIn(ca))),
-    E.chainFirst(({ cert, key }) =>
-      pipe(
-        E.Do,
-        E.bindW("certificate", () => parse(files.cert, () => new X509Certificate(cert))),
-        E.bindW("privateKey", () => parse(files.key, () => createPrivateKey(key))),
-        E.chain(({ certificate, privateKey }) => check(certificate, privateKey, files, id)),
+    E.bindW("authorities", ({ ca }) => parse(files.ca, "certificate", () => certificatesIn(ca))),
+    E.bindW("chain", ({ cert }) => parse(files.cert, "certificate", () => certificatesIn(cert))),
+    E.bindW(
+      "privateKey",
+      ({ key }) => parse(files.key, "private key", () => createPrivateKey(pemBlocks(key, "PRIVATE KEY")[0])),
+    ),
+    E.tap(({ chain, privateKey }) => check(chain[0], privateKey, files, id)),
+    // Runtimes differ in which unrelated PEM blocks they skip, so each gets only the blocks that it needs.
+    E.map(({ authorities, ca, cert, chain, key }) => ({
+      chain,
+      authorities,
+      ca: pemBlocks(ca, "CERTIFICATE").join(""),
+      cert: pemBlocks(cert, "CERTIFICATE").join(""),
+      key: pemBlocks(key, "PRIVATE KEY")[0],
+    })),
+    E.tap(({ ca, cert, key }) =>
+      E.tryCatch(
+        () => createSecureContext({ ca, cert, key }),
+        (error) => `Cannot use the certificate in ${files.cert}: unsupported key or algorithm (${reasonOf(error)}).`,
       )
     ),
   );
@@ -54,6 +71,12 @@ export function readCredentials(files: TlsFiles, id: NodeId): Either<string, Cre
 function check(certificate: X509Certificate, key: KeyObject, files: TlsFiles, id: NodeId): Either<string, void> {
   const cannot = `Cannot use the certificate in ${files.cert}`;
   if (!certificate.checkPrivateKey(key)) return E.left(`${cannot}: it does not match the private key in ${files.key}.`);
+  const missing = missingUsages(certificate.raw);
+  if (missing.length > 0) {
+    return E.left(
+      `${cannot}: its extended key usage must include ${missing.join(" and ")}, because nodes both dial and accept.`,
+    );
+  }
   if (certifies(certificate.raw, id)) return E.right(undefined);
   return E.left(`${cannot}: it needs the subject alternative name DNS:${certificateName(id)}.`);
 }
@@ -105,7 +128,7 @@ export class CredentialSource {
 
 /** Refuses to rotate to an expired certificate. Startup skips this check, because the clock may not be set yet. */
 function notExpired(found: Credentials, { cert }: TlsFiles): Either<string, Credentials> {
-  const { validTo } = new X509Certificate(found.cert);
+  const [{ validTo }] = found.chain;
   return new Date() <= new Date(validTo)
     ? E.right(found)
     : E.left(`Cannot use the certificate in ${cert}: it expired on ${validTo}.`);
@@ -113,10 +136,16 @@ function notExpired(found: Credentials, { cert }: TlsFiles): Either<string, Cred
 
 /** Parses all certificates in a PEM string. Throws if there is none. */
 function certificatesIn(pem: string): readonly X509Certificate[] {
-  const blocks = pem.match(/-----BEGIN [^-]*CERTIFICATE-----[^-]*-----END [^-]*CERTIFICATE-----/g) ?? [pem];
+  const blocks = pemBlocks(pem, "CERTIFICATE");
+  if (blocks.length === 0) throw new Error("none found");
   return blocks.map((block) => new X509Certificate(block));
 }
 
-function parse<A>(path: string, parser: () => A): Either<string, A> {
-  return E.tryCatch(parser, () => `Cannot read ${path}: it does not hold what it should, in PEM form.`);
+/** The PEM blocks whose label ends with `label`, each with its final newline. */
+function pemBlocks(pem: string, label: string): readonly string[] {
+  return pem.match(new RegExp(`-----BEGIN [^-]*${label}-----[^-]*-----END [^-]*${label}-----\n?`, "g")) ?? [];
+}
+
+function parse<A>(path: string, kind: string, parser: () => A): Either<string, A> {
+  return E.tryCatch(parser, () => `Cannot read ${path}: it must contain a PEM ${kind} of a supported type.`);
 }

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { Buffer } from "node:buffer";
 import type { Bytes } from "../../../../core/entry.ts";
 
 /** A tag-length-value element. */
@@ -29,4 +30,12 @@ export function elements(bytes: Bytes): readonly Element[] {
     at = begin + length;
   }
   return found;
+}
+
+export function children(element: Element | undefined): readonly Element[] {
+  return element === undefined ? [] : elements(element.content);
+}
+
+export function hex(element: Element | undefined): string {
+  return Buffer.from(element?.content ?? []).toString("hex");
 }

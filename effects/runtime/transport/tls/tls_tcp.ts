@@ -6,20 +6,22 @@
  *
  * @module
  */
-import { connect, createServer, type SecureContextOptions } from "node:tls";
+import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Cancel } from "../../clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
-import { type HostAndPort, parseAddress } from "../address.ts";
+import { type HostAndPort, isWildcard, parseAddress } from "../address.ts";
 import { connected, listening } from "../tcp/node_tcp.ts";
 import { HandshakeFailure, type Listener, type Network, type Socket } from "../tcp/socket.ts";
-import { certificateName } from "./certificate.ts";
-import { checkPeer } from "./chain.ts";
+import { certificateName, certifies } from "./certificate.ts";
+import { checkPeer, leadsTo } from "./chain.ts";
 import { type CredentialLogs, CredentialSource, readCredentials, type TlsFiles } from "./credentials.ts";
 import { TlsListener, type TlsListenerOptions } from "./tls_listener.ts";
 import { isLost, TlsSocket } from "./tls_socket.ts";
+import { reasonOf } from "../../problem.ts";
+import { silentLogger } from "../../logging/logger.ts";
 
 export interface TlsOptions extends TlsListenerOptions, CredentialLogs {
   /** This node's id, which its certificate must name. */
@@ -34,6 +36,12 @@ export function tlsTcp(files: TlsFiles, options: TlsOptions): Either<string, Net
   if (E.isLeft(credentials)) return credentials;
   return E.right(new TlsNetwork(new CredentialSource(credentials.right, { files, ...options }), options));
 }
+
+const IS_NODE = !("Deno" in globalThis || "Bun" in globalThis);
+
+const UNTRUSTED_CERTIFICATE =
+  "Cannot verify this node's own certificate against its CA file, so peers may refuse it. " +
+  "Check its validity period, intermediates and signature algorithm.";
 
 class TlsNetwork implements Network {
   readonly #source: CredentialSource;
@@ -50,7 +58,8 @@ class TlsNetwork implements Network {
   /** `minVersion` must be passed every time, because `setSecureContext` resets it to TLS 1.2. */
   get #secureContext(): SecureContextOptions {
     const { ca, cert, key } = this.#source.current;
-    return { ca, cert, key, minVersion: "TLSv1.3" };
+    // Without `allowPartialTrustChain`, OpenSSL does not accept an intermediate CA as a trust anchor.
+    return { ca, cert, key, minVersion: "TLSv1.3", allowPartialTrustChain: true };
   }
 
   async dial(address: Address, id: NodeId, signal: AbortSignal): Promise<Socket> {
@@ -58,7 +67,14 @@ class TlsNetwork implements Network {
     const parsed = parseAddress(address);
     if (E.isLeft(parsed)) throw new Error(parsed.left);
     const { hostname: host, port } = parsed.right;
-    const socket = connect({ ...this.#secureContext, host, port, servername: certificateName(id) });
+    const socket = connect({
+      ...this.#secureContext,
+      host,
+      port,
+      servername: certificateName(id),
+      checkServerIdentity: (name, { raw }) =>
+        certifies(raw, id) ? undefined : new Error(`the peer's certificate must have the name DNS:${name}`),
+    });
     let isThere = false;
     socket.once("connect", () => isThere = true);
     await connected(
@@ -75,16 +91,63 @@ class TlsNetwork implements Network {
   }
 
   async listen(at: HostAndPort): Promise<Either<string, Listener>> {
-    // `TlsListener` rejects unauthorized peers itself, so that it can log the reason.
-    const server = createServer({ ...this.#secureContext, requestCert: true, rejectUnauthorized: false });
+    const failure = await this.#checkOwnCertificate(at.hostname);
+    if (failure !== undefined) {
+      return E.left(
+        `this runtime cannot use the certificate's key, signature algorithm or extensions (${failure}). ` +
+          "Reissue it with an ECDSA P-256 or RSA-2048 key and SHA-256",
+      );
+    }
+    const listener = await this.#bind(at, this.#options);
+    if (E.isRight(listener)) this.#listeners.add(listener.right);
+    return listener;
+  }
+
+  async #bind(at: HostAndPort, options: TlsListenerOptions): Promise<Either<string, TlsListener>> {
+    const server = createServer({
+      ...this.#secureContext,
+      requestCert: true,
+      // `TlsListener` rejects unauthorized peers itself, so that it can log the reason.
+      rejectUnauthorized: false,
+      // Node's server ignores `allowPartialTrustChain` unless it is given a ready-made context.
+      SNICallback: IS_NODE ? (_name, use) => use(null, createSecureContext(this.#secureContext)) : undefined,
+    });
     const address = await listening(server, at);
     if (E.isLeft(address)) return address;
-    const listener = new TlsListener(server, address.right, {
-      ...this.#options,
-      authorities: () => this.#source.current.authorities,
-    });
-    this.#listeners.add(listener);
-    return E.right(listener);
+    return E.right(
+      new TlsListener(server, address.right, { ...options, authorities: () => this.#source.current.authorities }),
+    );
+  }
+
+  /**
+   * Performs a handshake with itself on a temporary port, and returns the TLS error, if any. Runtimes support different
+   * algorithms, and a node with an unsupported one would otherwise start and never connect.
+   */
+  async #checkOwnCertificate(hostname: string): Promise<string | undefined> {
+    const { clock, handshakeMs, id, logger } = this.#options;
+    const { authorities, chain } = this.#source.current;
+    const trusted = E.tryCatch(() => leadsTo(authorities, chain, new Date()), reasonOf);
+    if (E.isLeft(trusted)) return trusted.left;
+    if (!trusted.right) {
+      // Not fatal: the clock may not be set yet, and peers may trust other CAs.
+      logger.log("error", UNTRUSTED_CERTIFICATE, { issuer: chain[0].issuer, validTo: chain[0].validTo });
+      return undefined;
+    }
+    const at = { hostname: isWildcard(hostname) ? "127.0.0.1" : hostname, port: 0 };
+    const listener = await this.#bind(at, { ...this.#options, log: silentLogger, refused() {} }).catch(E.left);
+    if (E.isLeft(listener)) return undefined; // permissions may allow only the node's own port
+    listener.right.start((socket) => socket.close());
+    const timeout = new AbortController();
+    const cancel = clock.after(handshakeMs, () => timeout.abort());
+    try {
+      (await this.dial(listener.right.address, id, timeout.signal)).close();
+      return undefined;
+    } catch (error) {
+      return error instanceof HandshakeFailure && !timeout.signal.aborted ? error.message : undefined;
+    } finally {
+      cancel();
+      await listener.right.close();
+    }
   }
 
   close(): void {
