@@ -1,10 +1,10 @@
 /**
- * What stands around the reducer: running nodes with their clocks, disks and networks, and judges of reducers.
+ * The effects shell around the reducer: running nodes with their clocks, storage and transports.
  *
  * @module
  */
 
-// A node, and what it is made of.
+// Nodes and their configuration.
 export { StartFailure, startNode, type WhyNotStarted } from "./runtime/node/start_node.ts";
 export type { NodeSettings } from "./runtime/node/settings.ts";
 export * from "./runtime/node/state_machine.ts";
@@ -18,7 +18,7 @@ export * from "./runtime/logging/mod.ts";
 export { COMPACTION_LIMITS, type CompactionLimits } from "./runtime/node/machine/compaction.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./runtime/session/sessions.ts";
 
-// Its clients.
+// Clients.
 export { type ClientHandler, clientHandler, type ClientHandlerOptions } from "./runtime/client/client_handler.ts";
 export type { AccessOptions, TokenSource } from "./runtime/client/access.ts";
 export type { ClientCodec } from "./runtime/client/client_codec.ts";
@@ -42,7 +42,7 @@ export {
   type MemoryDiskOptions,
 } from "./runtime/disk/memory_disk.ts";
 
-// Parts of a node that can be replaced by others.
+// Replaceable components.
 export type { Journal, JournalParts } from "./runtime/diagnosis/journal.ts";
 export type { FailedRequests, Noticed, Observation } from "./runtime/diagnosis/observation.ts";
 export { type Cancel, type Clock, systemClock } from "./runtime/clock/clock.ts";
@@ -56,7 +56,7 @@ export type { NodeTracer, ProposalTrace } from "./runtime/telemetry/trace.ts";
 export { type Place, Problem } from "./runtime/problem.ts";
 export { BadInput } from "./runtime/input/bad_input.ts";
 
-// For judges of reducers: recordings of etcd-io/raft.
+// Conformance checks against recordings of etcd-io/raft.
 export { Judge, judgeFile, type JudgeFileOptions } from "./replay/etcd/judge_file.ts";
 export type { StepFunction } from "./replay/etcd/subject.ts";
 export type { Disagreement, Report, Summary, Tally } from "./replay/etcd/report.ts";

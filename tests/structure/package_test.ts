@@ -20,3 +20,8 @@ Deno.test("package.json depends on the tested versions of fp-ts and io-ts", () =
     ioTs,
   ]);
 });
+
+Deno.test("every command uses the frozen lock file", () => {
+  assertEquals(project.lock, { frozen: true });
+  assertEquals(Object.values(project.tasks).filter((task) => /--(no-)?lock/.test(task)), []);
+});
