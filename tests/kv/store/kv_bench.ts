@@ -1,6 +1,5 @@
 /**
- * What RaftKV's stores cost: `deno run -A tests/kv/store/kv_bench.ts [ROWS] [VALUE_BYTES]`. With 200,000 rows of 1,000 bytes, the
- * snapshot has 200 MB.
+ * Store benchmarks: `deno run -A tests/kv/store/kv_bench.ts [ROWS] [VALUE_BYTES]`.
  *
  * @module
  */
@@ -33,7 +32,7 @@ function anyKey(): Uint8Array {
   return keys[Math.floor(random.next() * ROWS)];
 }
 
-/** Prints time and CPU of the whole process per operation, and the longest turn of the loop meanwhile. */
+/** Prints wall time and process CPU time per operation, and the longest event loop stall. */
 async function measure(name: string, count: number, work: () => void | Promise<void>): Promise<number> {
   let longest = 0;
   let last = performance.now();

@@ -1,5 +1,5 @@
 /**
- * What the tests of RaftKV share.
+ * Helpers shared by the RaftKV tests.
  *
  * @module
  */
@@ -23,7 +23,6 @@ const DECODER = new TextDecoder();
 /** RaftKV as a state machine. */
 export type KvMachine = StateMachine<KvCommand, KvReply, KvQuery, KvAnswer>;
 
-/** The text of bytes. */
 export function text(bytes: Bytes): string {
   return DECODER.decode(bytes);
 }
@@ -66,7 +65,7 @@ export async function valuesOf(
   return answer.values.map((value) => O.isNone(value) ? null : text(value.value));
 }
 
-/** All pairs of a family, as texts, by scans of `limit`. */
+/** Reads all pairs of a family as strings, in scans of `limit` pairs. */
 export async function pairsOf(
   machine: KvMachine,
   cf: ColumnFamily = "default",
@@ -83,7 +82,7 @@ export async function pairsOf(
   }
 }
 
-/** All there is, by families. */
+/** Reads all pairs, grouped by column family. */
 export async function contentsOf(machine: KvMachine): Promise<readonly (readonly (readonly [string, string])[])[]> {
   return await Promise.all(COLUMN_FAMILIES.map((cf) => pairsOf(machine, cf)));
 }
@@ -95,7 +94,6 @@ export async function countOf(machine: KvMachine, cf: ColumnFamily = "default"):
   return answer.count;
 }
 
-/** Everything that a stream gives. */
 export async function collect(chunks: AsyncIterable<Bytes>): Promise<readonly Bytes[]> {
   const all: Bytes[] = [];
   for await (const chunk of chunks) all.push(chunk);
@@ -107,17 +105,17 @@ export async function* streamOf(chunks: readonly Bytes[]): AsyncGenerator<Bytes,
   for (const chunk of chunks) yield await Promise.resolve(chunk);
 }
 
-/** `chunks` as one. */
+/** Concatenates `chunks`. */
 export function joined(chunks: readonly Bytes[]): Bytes {
   return Uint8Array.from(chunks.flatMap((chunk) => Array.from(chunk)));
 }
 
-/** As `fc.record`, but the records look like those of the program. */
+/** Like `fc.record`, but generates objects with the normal prototype. */
 export function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record<T>(model, { noNullPrototype: true });
 }
 
-/** Any command; keys and values are short, and few keys are used again and again. */
+/** Generates commands over a small set of short keys, so that they often conflict. */
 export const anyCommand: fc.Arbitrary<KvCommand> = commands();
 
 function commands(): fc.Arbitrary<KvCommand> {

@@ -1,5 +1,5 @@
 /**
- * What a crash leaves of a store in memory.
+ * Simulated crashes of the memory store.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { bytes } from "../../bytes.ts";
 import { apply, collect, contentsOf, set, streamOf } from "./kv_support.ts";
 
 Deno.test("a durable memory store", async (t) => {
-  await t.step("is after a crash what it was when it was synced, with its index and its records", async () => {
+  await t.step("recovers the data, index and records of the last sync", async () => {
     const store = memoryStore({ durable: true });
     const machine = kvStateMachine(store);
     await apply(machine, 1, [set("a", "1")], [{ key: "x", value: bytes("1") }, { key: "y", value: bytes("1") }]);
@@ -23,7 +23,7 @@ Deno.test("a durable memory store", async (t) => {
     assertEquals(left.durability?.records, [{ key: "x", value: bytes("2") }]);
   });
 
-  await t.step("has lost what was not synced yet, and what is written while a sync is under way", async () => {
+  await t.step("loses unsynced writes, including those made during a sync", async () => {
     const store = memoryStore({ durable: true });
     const machine = kvStateMachine(store);
     await apply(machine, 1, [set("a", "1")]);
@@ -34,7 +34,7 @@ Deno.test("a durable memory store", async (t) => {
     assertEquals(await contentsOf(kvStateMachine(store.crash())), [[["a", "1"]], [], []]);
   });
 
-  await t.step("goes on after a crash without touching what it came from", async () => {
+  await t.step("is independent of the original after a crash", async () => {
     const store = memoryStore({ durable: true });
     const machine = kvStateMachine(store);
     await apply(machine, 1, [set("a", "1")]);
@@ -45,7 +45,7 @@ Deno.test("a durable memory store", async (t) => {
     assertEquals(await contentsOf(kvStateMachine(store.crash())), [[["a", "1"]], [], []]);
   });
 
-  await t.step("is durable where it was restored to, with the records of there and no others", async () => {
+  await t.step("makes a restore durable and replaces all records", async () => {
     const source = memoryStore();
     await apply(kvStateMachine(source), 1, [set("a", "new")]);
     const store = memoryStore({ durable: true });
@@ -57,7 +57,7 @@ Deno.test("a durable memory store", async (t) => {
     assertEquals([store.durability?.durable(), left.durability?.index], [9, 9]);
   });
 
-  await t.step("is the old one where a crash comes while it is being restored", async () => {
+  await t.step("keeps the old state if it crashes during a restore", async () => {
     const store = memoryStore({ durable: true });
     await apply(kvStateMachine(store), 1, [set("b", "old")]);
     await store.durability?.sync();
@@ -70,7 +70,7 @@ Deno.test("a durable memory store", async (t) => {
     assertEquals([await contentsOf(kvStateMachine(left)), left.durability?.index], [[[["b", "old"]], [], []], 1]);
   });
 
-  await t.step("refuses to keep or to copy half a batch", async () => {
+  await t.step("refuses to sync or snapshot in the middle of a batch", async () => {
     const store = memoryStore({ durable: true });
     store.put("default", bytes("a"), bytes("1"));
     await assertRejects(async () => await store.durability?.sync(), StoreFailure, "in the middle of a batch");

@@ -1,5 +1,5 @@
 /**
- * Memtables of changes against a map.
+ * Checks memtables against a plain map.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import { bytes } from "../../bytes.ts";
 import { record } from "./kv_support.ts";
 import { times } from "../../long.ts";
 
-/** Sets or removes (null). */
+/** A write. A null value deletes the key. */
 interface Change {
   readonly family: number;
   readonly key: Bytes;
@@ -28,7 +28,7 @@ const anyChange: fc.Arbitrary<Change> = record({
 });
 
 Deno.test("Memtable", async (t) => {
-  await t.step("says what a map would say, and hands over each key once and in order", () => {
+  await t.step("behaves like a map and flushes each key once, in order", () => {
     fc.assert(
       fc.property(fc.array(anyChange, { maxLength: 200 }), (changes) => {
         const memtable = new Memtable();
@@ -47,7 +47,7 @@ Deno.test("Memtable", async (t) => {
     );
   });
 
-  await t.step("hands over keys in order, whatever they have in common and however they differ", () => {
+  await t.step("sorts keys with arbitrary shared prefixes", () => {
     const key = fc.oneof(
       fc.string({ unit: fc.constantFrom("0", "1", "9"), maxLength: 25 }),
       fc.string({ unit: fc.constantFrom("\0", "a"), maxLength: 8 }),
@@ -66,14 +66,14 @@ Deno.test("Memtable", async (t) => {
     );
   });
 
-  await t.step("tells apart keys that have the same hash", () => {
+  await t.step("distinguishes keys with the same hash", () => {
     const memtable = new Memtable();
     for (let i = 0; i < 300; i++) memtable.set(0, bytes(String(i)), 5, bytes(`v${i}`));
     for (let i = 0; i < 300; i++) assertEquals(memtable.get(0, bytes(String(i)), 5), bytes(`v${i}`));
     assertEquals(memtable.get(1, bytes("1"), 5), undefined);
   });
 
-  await t.step("grows by many keys, and by values that are longer than a block", () => {
+  await t.step("holds many keys, and values larger than a block", () => {
     const memtable = new Memtable();
     const long = new Uint8Array(2 * BLOCK).fill(3);
     for (let i = 0; i < 20_000; i++) memtable.set(0, bytes(String(i)), hashKey(7, 0, bytes(String(i))), bytes(`v${i}`));
@@ -85,7 +85,7 @@ Deno.test("Memtable", async (t) => {
     assertGreater(memtable.size, 2 * BLOCK);
   });
 
-  await t.step("writes over a value where the new one is not longer, and what was read before does not change", () => {
+  await t.step("overwrites in place if the value fits, without changing earlier reads", () => {
     const memtable = new Memtable();
     const put = (value: string | null) => memtable.set(0, bytes("k"), 1, value === null ? null : bytes(value));
     put("12345");
@@ -103,7 +103,7 @@ Deno.test("Memtable", async (t) => {
 });
 
 Deno.test("Memtables", async (t) => {
-  await t.step("finds the newest value in whatever memtable it is, and what is removed above the older ones", () => {
+  await t.step("returns the newest value or tombstone across memtables", () => {
     const memtables = new Memtables(9);
     const get = () => ["a", "b", "c"].map((key) => memtables.get(0, bytes(key)));
     const freeze = () => {
@@ -117,7 +117,7 @@ Deno.test("Memtables", async (t) => {
     memtables.set(0, bytes("c"), null);
     assertEquals(get(), [bytes("1"), bytes("2"), null]);
     memtables.markFlushed(first);
-    assertEquals(get(), [bytes("1"), bytes("2"), null]); // The one that was written last can still be read here.
+    assertEquals(get(), [bytes("1"), bytes("2"), null]); // The last flushed memtable serves as a cache.
     memtables.markFlushed(second);
     assertEquals(get(), [undefined, bytes("2"), null]);
     memtables.clear();
@@ -133,10 +133,10 @@ Deno.test("hashKey()", async (t) => {
     assertNotEquals(hashKey(1, 0, bytes("ab")), hashKey(2, 0, bytes("ab")));
   });
 
-  await t.step("spreads keys that are alike", () => {
+  await t.step("distributes similar keys evenly", () => {
     const slots = new Set<number>();
     for (let i = 0; i < 10_000; i++) slots.add(hashKey(3, 0, bytes(`key:${i}`)) & 0xffff);
-    assert(slots.size > 9000, `10,000 keys take only ${slots.size} of 65,536 slots`); // 9,275 is to be expected.
+    assert(slots.size > 9000, `10,000 keys take only ${slots.size} of 65,536 slots`); // A uniform hash gives about 9,275.
   });
 });
 

@@ -1,6 +1,6 @@
 /**
- * What `node:sqlite` of Node 22.5 lacks, taken from Deno's: `get` returns a row of nulls where there is none, `iterate` does
- * not exist, and (in all of Node 22) bytes without memory are NULL.
+ * Emulates the quirks of `node:sqlite` in Node 22.5: `get` returns a row of nulls for a missing row, `iterate` does not
+ * exist, and an empty buffer is bound as NULL.
  *
  * @module
  */

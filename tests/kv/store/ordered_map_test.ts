@@ -1,5 +1,5 @@
 /**
- * The ordered map against a sorted array: every version says what its array says, whatever happens to the others.
+ * Checks the ordered map and its copies against a sorted plain map.
  *
  * @module
  */
@@ -26,7 +26,7 @@ Deno.test("compareBytes()", async (t) => {
 });
 
 Deno.test("OrderedMap", async (t) => {
-  await t.step("says in every version what a map and a sort would say", () => {
+  await t.step("matches a sorted map in every copy", () => {
     const key = fc.nat({ max: 400 }).map((n) => bytes(String(n)));
     const operation = fc.oneof(
       { weight: 5, arbitrary: fc.record({ type: fc.constant("set" as const), key, value: fc.nat() }) },
@@ -78,7 +78,7 @@ Deno.test("OrderedMap", async (t) => {
     assertSame(frozen, model);
   });
 
-  await t.step("begins to walk at the first key that is not before the given one", () => {
+  await t.step("starts iterating at the first key not less than the start key", () => {
     const map = new OrderedMap<number>();
     for (let i = 0; i < 1000; i++) map.set(bytes(String(2 * i).padStart(4, "0")), i);
     const first = (start: string) => {
@@ -95,7 +95,7 @@ Deno.test("OrderedMap", async (t) => {
     ]);
   });
 
-  await t.step("holds the key that was given last, so that an older one's memory can go", () => {
+  await t.step("stores the latest key object, so that the old one can be freed", () => {
     const map = new OrderedMap<number>();
     const [older, newer] = [bytes("k"), bytes("k")];
     map.set(older, 1);

@@ -1,5 +1,5 @@
 /**
- * The pages of a database, whose order does not rely on how SQLite happens to join rows.
+ * Snapshot pages must be sorted whatever order SQLite concatenates rows in.
  *
  * @module
  */

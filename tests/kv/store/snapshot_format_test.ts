@@ -1,5 +1,5 @@
 /**
- * Snapshots as streams of bytes.
+ * Encoding and decoding of the snapshot stream.
  *
  * @module
  */
@@ -32,12 +32,12 @@ const TRIPLES: readonly Triple[] = [[0, bytes("a"), bytes("11")], [0, bytes("ab"
 ]];
 
 Deno.test("the format of snapshots", async (t) => {
-  await t.step("has the bytes of the first version, but for the version", () => {
+  await t.step("matches version 1.0 byte for byte, except for the version number", () => {
     assertEquals(joined(encoded(TRIPLES)).toHex(), GOLDEN);
     for (const version of [FIRST, GOLDEN]) assertEquals(decoded([Uint8Array.fromHex(version)]), TRIPLES);
   });
 
-  await t.step("does not depend on where it is cut into chunks", () => {
+  await t.step("decodes with any chunk boundaries", () => {
     const all = Uint8Array.fromHex(GOLDEN);
     fc.assert(
       fc.property(fc.array(fc.nat({ max: all.length }), { maxLength: 8 }), (cuts) => {
@@ -49,7 +49,7 @@ Deno.test("the format of snapshots", async (t) => {
     assertEquals(decoded(Array.from(all, (byte) => Uint8Array.of(byte))), TRIPLES);
   });
 
-  await t.step("has chunks of 1 MiB, but for the last one, also where a value is longer", () => {
+  await t.step("uses chunks of 1 MiB, even for larger values", () => {
     const large: Triple[] = [[1, bytes("k"), new Uint8Array(3 * CHUNK + 5).fill(7)], [1, bytes("l"), bytes("m")]];
     const chunks = encoded(large);
     assertEquals(chunks.map(({ length }) => length).slice(0, 3), [CHUNK, CHUNK, CHUNK]);
@@ -59,7 +59,7 @@ Deno.test("the format of snapshots", async (t) => {
 
   await t.step("can be empty", () => assertEquals(decoded(encoded([])), []));
 
-  await t.step("takes many pairs at once like one after the other", () => {
+  await t.step("is the same from addMany() as from add()", () => {
     const encoder = new SnapshotEncoder();
     encoder.addMany(0, bytes("a11ab"), [1, 2, 2, 0]);
     encoder.addMany(2, bytes("3"), [0, 1]);
@@ -67,7 +67,7 @@ Deno.test("the format of snapshots", async (t) => {
     assertEquals(joined(encoder.ready).toHex(), GOLDEN);
   });
 
-  await t.step("does not use a chunk any more when the next one comes", () => {
+  await t.step("can be decoded from a reused chunk buffer", () => {
     const all = Uint8Array.fromHex(GOLDEN);
     const triples: Triple[] = [];
     const decoder = new SnapshotDecoder((family, key, value) => triples.push([family, key.slice(), value.slice()]));
@@ -83,12 +83,12 @@ Deno.test("the format of snapshots", async (t) => {
 });
 
 Deno.test("a snapshot is refused", async (t) => {
-  await t.step("if it is cut short anywhere", () => {
+  await t.step("if it is truncated at any byte", () => {
     const all = Uint8Array.fromHex(GOLDEN);
     for (let length = 0; length < all.length; length++) assertRefused(all.subarray(0, length), "not complete");
   });
 
-  await t.step("if it goes on behind its end", () => {
+  await t.step("if it has trailing data", () => {
     assertRefused(Uint8Array.fromHex(GOLDEN + "00"), "after the end marker");
     const decoder = new SnapshotDecoder(() => {});
     decoder.push(Uint8Array.fromHex(GOLDEN));
@@ -96,10 +96,10 @@ Deno.test("a snapshot is refused", async (t) => {
     assertThrows(() => decoder.end(), StoreFailure, "not complete");
   });
 
-  await t.step("if it is something else, or of a later major version", () => {
+  await t.step("if it has the wrong magic or a newer major version", () => {
     assertRefused(bytes("something else"), "not a RaftKV snapshot");
     assertRefused(changed(4, 2), "version 2.1");
-    assertEquals(decoded([changed(5, 9)]), TRIPLES); // A later minor version adds nothing that has to be understood.
+    assertEquals(decoded([changed(5, 9)]), TRIPLES); // A newer minor version is accepted.
   });
 
   await t.step("if its keys are not in order, or one comes twice", () => {
@@ -113,7 +113,7 @@ Deno.test("a snapshot is refused", async (t) => {
 
   await t.step(
     "if it has a pair of an unknown family",
-    () => assertRefused(changed(6, 99), "unknown column family 99"),
+    () => assertRefused(changed(6, 99), "if its pair count is wrong"),
   );
 
   await t.step("if it has another number of pairs than it says", () => {

@@ -1,5 +1,5 @@
 /**
- * What a crash leaves of a SQLite store.
+ * Crash recovery of the SQLite store.
  *
  * @module
  */
@@ -15,14 +15,14 @@ import { times } from "../../long.ts";
 
 const test = testsThatNeed("read", "write");
 
-test("a SQLite store says what is durable: nothing until sync(), and then everything", () =>
+test("the durable index advances with sync(), not with flushes", () =>
   withSqlite({}, async (store) => {
     const machine = kvStateMachine(store);
     await apply(machine, 1, [set("a", "1")]);
     await apply(machine, 2, []);
     assertEquals(store.durability.durable(), 0);
     assertEquals([await store.durability.sync(), store.durability.durable()], [2, 2]);
-    await countOf(machine); // What is written is not durable by that.
+    await countOf(machine); // Counting flushes the memtable but does not sync.
     await apply(machine, 3, [set("a", "2")]);
     await countOf(machine);
     assertEquals(store.durability.durable(), 2);
@@ -30,43 +30,43 @@ test("a SQLite store says what is durable: nothing until sync(), and then everyt
     assertEquals(await store.durability.sync(), 3);
   }));
 
-test("a SQLite store is, after a crash of its process, what it was at an index not before the durable one", () =>
+test("after a process crash, the store holds a consistent state at or after the durable index", () =>
   withFolder(async (folder) => {
     const random = seededRandom(5);
     const run = new Run();
     for (let crash = 0; crash < times(8, 3); crash++) {
       const store = await openSqlite(folder, { layerBytes: 1500 });
-      run.startsAgainFrom(store);
-      await assertIs(store, run);
-      await run.goOn(store, random, 20 + Math.floor(random.next() * 60));
+      run.resumeFrom(store);
+      await assertConsistent(store, run);
+      await run.applyBatches(store, random, 20 + Math.floor(random.next() * 60));
       store.crash();
     }
   }));
 
-test("a SQLite store is, after a crash of its machine, what it was at an index not before the durable one", () =>
+test("after a power failure, the store holds a consistent state at or after the durable index", () =>
   withFolder(async (folder) => {
     const random = seededRandom(6);
     const run = new Run();
     const store = await openSqlite(`${folder}/live`, { layerBytes: 1500 });
     let synced: Bytes = new Uint8Array(0);
     for (let round = 0; round < times(15, 5); round++) {
-      await run.goOn(store, random, 15, () => synced = logIn(`${folder}/live`));
-      await store.count("default"); // Now the worker is at rest, and nothing is written while it is copied.
+      await run.applyBatches(store, random, 15, () => synced = logIn(`${folder}/live`));
+      await store.count("default"); // Waits until the worker is idle, so that the files can be copied.
       const durable = store.durability.durable();
       const log = round % 5 === 0 ? new Uint8Array(0) : afterCrash(logIn(`${folder}/live`), synced, random);
       const copy = await openSqlite(copyDatabase(`${folder}/live`, `${folder}/copy${round}`, log));
       assert(copy.durability.index >= durable, `${copy.durability.index} is before ${durable}`);
-      await assertIs(copy, run);
+      await assertConsistent(copy, run);
       await copy.close();
     }
     await store.close();
   }));
 
-test("a SQLite store makes durable what it finds when it is opened", () =>
+test("opening the store makes the recovered state durable", () =>
   withFolder(async (folder) => {
     const live = await openSqlite(`${folder}/live`);
     await apply(kvStateMachine(live), 1, [set("a", "1")]);
-    await live.count("default"); // Now it is written, but not durable.
+    await live.count("default"); // Flushes without syncing.
     const killed = copyDatabase(`${folder}/live`, `${folder}/killed`, logIn(`${folder}/live`));
     await live.close();
     const store = await openSqlite(killed);
@@ -77,7 +77,7 @@ test("a SQLite store makes durable what it finds when it is opened", () =>
     await store.close();
   }));
 
-test("a SQLite store syncs its log instead, while a snapshot that is being read holds checkpoints up", () =>
+test("sync() falls back to the WAL while a snapshot blocks checkpoints", () =>
   withFolder(async (folder) => {
     const store = await openSqlite(`${folder}/live`);
     const machine = kvStateMachine(store);
@@ -122,14 +122,14 @@ test("a SQLite store that was closed in the middle of a batch has lost that batc
     await again.close();
   }));
 
-/** A run of commands of which every state is remembered: each command writes the index, so the state tells which it is. */
+/** A random workload that records the expected state at every index. */
 class Run {
   #index = 0;
   #durable = 0;
   readonly #history = new Map<number, ReadonlyMap<string, string>>([[0, new Map()]]);
 
-  /** The log has everything up to what is found. */
-  startsAgainFrom({ durability: { index } }: SqliteStore): void {
+  /** Resumes from the store's recovered index. */
+  resumeFrom({ durability: { index } }: SqliteStore): void {
     assert(index >= this.#durable, `${index} is before ${this.#durable}, which was durable`);
     this.#index = index;
   }
@@ -140,7 +140,7 @@ class Run {
   }
 
   /** Applies `count` batches, and syncs now and then. */
-  async goOn(store: SqliteStore, random: Random, count: number, onSync: () => void = () => {}): Promise<void> {
+  async applyBatches(store: SqliteStore, random: Random, count: number, onSync: () => void = () => {}): Promise<void> {
     const machine = kvStateMachine(store);
     for (let i = 0; i < count; i++) {
       const state = new Map(this.at(this.#index++));
@@ -167,8 +167,8 @@ class Run {
   }
 }
 
-/** Whether data, records and number of keys of a store are those of its index. */
-async function assertIs(store: SqliteStore, run: Run): Promise<void> {
+/** Asserts that the store's data, records and key count match the expected state at its index. */
+async function assertConsistent(store: SqliteStore, run: Run): Promise<void> {
   const { index, records } = store.durability;
   const machine = kvStateMachine(store);
   const [pairs] = await contentsOf(machine);
@@ -180,7 +180,7 @@ async function assertIs(store: SqliteStore, run: Run): Promise<void> {
   assertEquals(await valuesOf(machine, keys), expected.map(([, value]) => value));
 }
 
-/** A log of which some blocks are lost, that is as they were when it was synced. SQLite syncs the first one by itself. */
+/** Reverts random WAL blocks to their synced content. The first block is kept, because SQLite syncs the WAL header. */
 function afterCrash(log: Bytes, synced: Bytes, random: Random): Bytes {
   const left = log.slice();
   const intact = Math.floor(random.next() * log.length);

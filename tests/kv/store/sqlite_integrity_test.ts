@@ -1,6 +1,13 @@
 import { Buffer } from "node:buffer";
 import { DatabaseSync } from "node:sqlite";
-import { assert, assertEquals, assertGreater, assertLess, assertRejects, assertThrows } from "@std/assert";
+import {
+  assertEquals,
+  assertGreater,
+  assertLess,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { describe, it } from "@std/testing/bdd";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
@@ -52,7 +59,7 @@ describe("a SQLite store", { ignore: !isGranted("read", "write") }, () => {
         const peer = await fill(memoryStore());
         await store.restore(peer.snapshot(), { index: 2, records: [], isRepair: true });
         assertEquals(store.scan("default", bytes(""), 99), peer.scan("default", bytes(""), 99));
-        assert(Deno.statSync(`${folder}/corrupt.db`).isFile);
+        assertGreater(Deno.statSync(`${folder}/corrupt.db`).size, 0);
         await store.close();
       }));
   }
@@ -92,7 +99,7 @@ describe("a SQLite store", { ignore: !isGranted("read", "write") }, () => {
       withDatabase(async (folder, path) => {
         flip(path, target);
         const corrupt = Deno.readFileSync(path);
-        assert(left(await sqliteStore({ folder })).message.includes("is corrupt"));
+        assertStringIncludes(left(await sqliteStore({ folder })).message, "is corrupt");
         const store = await openSqlite(folder, { quarantine: true });
         assertEquals([store.durability.index, store.durability.wasCorrupt], [0, true]);
         assertEquals(Deno.readFileSync(`${folder}/corrupt.db`), corrupt);

@@ -1,5 +1,5 @@
 /**
- * How a SQLite store takes the place of another one.
+ * Restoring a snapshot into the SQLite store.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { databasesIn, openSqlite, withFolder, withSqlite } from "./sqlite_suppor
 
 const test = testsThatNeed("read", "write");
 
-test("a SQLite store that is restored has a new database, and the old one is gone", () =>
+test("a restore creates a new database and deletes the old one", () =>
   withFolder(async (folder) => {
     const source = kvStateMachine(memoryStore());
     await apply(source, 1, [set("a", "new")]);
@@ -22,14 +22,14 @@ test("a SQLite store that is restored has a new database, and the old one is gon
     await store.restore(source.snapshot(), { index: 9, records: [{ key: "new", value: bytes("2") }] });
     assertEquals(store.durability.durable(), 9);
     assertEquals(databasesIn(folder), ["pairs-2.db"]);
-    store.crash(); // Nothing was written to it since.
+    store.crash(); // The restore alone must be durable.
     const again = await openSqlite(folder);
     assertEquals(again.durability.records, [{ key: "new", value: bytes("2") }]);
     assertEquals([again.durability.index, await contentsOf(kvStateMachine(again))], [9, [[["a", "new"]], [], []]]);
     await again.close();
   }));
 
-test("a SQLite store answers while it is being restored, first with the old state and then with the new one", () =>
+test("reads during a restore switch atomically from the old state to the new one", () =>
   withSqlite({}, async (store) => {
     const source = kvStateMachine(memoryStore());
     await apply(source, 1, [set("a", "new"), set("z", "x".repeat(5_000_000))]);
@@ -50,7 +50,7 @@ test("a SQLite store answers while it is being restored, first with the old stat
     assertEquals([...kinds], ["old old", "new null"]);
   }));
 
-test("a SQLite store is the old one where a crash comes while it is being restored", () =>
+test("a crash during a restore keeps the old state", () =>
   withFolder(async (folder) => {
     const source = kvStateMachine(memoryStore());
     await apply(source, 1, [set("a", "new".repeat(1_000_000))]);
@@ -70,7 +70,7 @@ test("a SQLite store is the old one where a crash comes while it is being restor
     await again.close();
   }));
 
-test("a SQLite store is the new one where a crash came before the old one was removed", () =>
+test("the newest database wins if a crash leaves two", () =>
   withFolder(async (folder) => {
     for (const [name, value] of [["old", "1"], ["new", "2"]]) {
       const store = await openSqlite(`${folder}/${name}`);
@@ -83,7 +83,7 @@ test("a SQLite store is the new one where a crash came before the old one was re
     await store.close();
   }));
 
-test("a SQLite store refuses a damaged snapshot, fails, and is the old one when it is opened again", () =>
+test("a truncated snapshot fails the store and leaves the old state on disk", () =>
   withFolder(async (folder) => {
     const store = await openSqlite(folder);
     const machine = kvStateMachine(store);

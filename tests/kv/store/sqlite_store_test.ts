@@ -1,5 +1,5 @@
 /**
- * What a SQLite store promises about its files, and how it fails.
+ * File handling and failure modes of the SQLite store.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import { openSqlite, withFolder, withSqlite } from "./sqlite_support.ts";
 
 const test = testsThatNeed("read", "write");
 
-test("a SQLite store that was closed has everything when it is opened again", () =>
+test("a closed store reopens with all its data", () =>
   withFolder(async (folder) => {
     const first = await openSqlite(folder);
     assertEquals([first.durability.index, first.durability.durable(), first.durability.records], [0, 0, []]);
@@ -27,7 +27,7 @@ test("a SQLite store that was closed has everything when it is opened again", ()
     }]);
     await apply(machine, 2, [set("c", "")], [{ key: "gone", value: null }, { key: "empty", value: bytes("") }]);
     await first.close();
-    await first.close(); // A second time it does nothing.
+    await first.close(); // Closing is idempotent.
     const second = await openSqlite(folder);
     assertEquals([second.durability.index, second.durability.durable()], [2, 2]);
     assertEquals(second.durability.records, [{ key: "empty", value: bytes("") }, { key: "r", value: bytes("1") }]);
@@ -36,7 +36,7 @@ test("a SQLite store that was closed has everything when it is opened again", ()
     await second.close();
   }));
 
-test("keys among large pairs are found and removed, whoever looks for them", () =>
+test("keys with large values are found and deleted, on the main thread or in the worker", () =>
   withFolder(async (folder) => {
     const value = "v".repeat(300_000); // SQLite reads all of it to compare a key
     const keys = Array.from({ length: 60 }, (_, i) => `key ${i}`);
@@ -59,19 +59,19 @@ test("keys among large pairs are found and removed, whoever looks for them", () 
     await second.close();
   }));
 
-test("the log of a SQLite store begins again when it has reached its limit", () =>
+test("the WAL is checkpointed when it reaches its limit", () =>
   withSqlite({ layerBytes: 20_000, logBytes: 200_000 }, async (store, folder) => {
     const machine = kvStateMachine(store);
     for (let i = 1; i <= 300; i++) {
       await apply(machine, i, Array.from({ length: 20 }, (_, j) => set(`key${j}`, `${i} ${j}`.repeat(20))));
       if (i % 10 === 0) await countOf(machine);
     }
-    assertGreater(store.durability.durable(), 0); // Although nobody has asked for it.
+    assertGreater(store.durability.durable(), 0); // No explicit sync was needed.
     const { size } = Deno.statSync(`${folder}/pairs-1.db-wal`);
     assert(size < 400_000, `the log has grown to ${size} bytes`);
   }));
 
-test("a SQLite store lets go of a snapshot that is given up, or whose store is closed", () =>
+test("a snapshot is released when it is abandoned or the store closes", () =>
   withSqlite({}, async (store) => {
     const machine = kvStateMachine(store);
     await apply(machine, 1, [set("a", "1".repeat(3_000_000))]);
@@ -80,10 +80,10 @@ test("a SQLite store lets go of a snapshot that is given up, or whose store is c
     await snapshot.return?.();
     assertEquals(await snapshot.next(), { done: true, value: undefined });
     assertEquals((await collect(store.snapshot())).length, 3);
-    store.snapshot(); // Nobody reads it.
+    store.snapshot(); // Deliberately left unread.
   }));
 
-test("a SQLite store that cannot write fails for good", () =>
+test("a write error fails the store permanently", () =>
   withFolder(async (folder) => {
     const store = await openSqlite(folder);
     const machine = kvStateMachine(store);
@@ -99,7 +99,7 @@ test("a SQLite store that cannot write fails for good", () =>
     await store.close();
   }));
 
-test("a SQLite store that was closed says so", () =>
+test("a closed store rejects operations", () =>
   withFolder(async (folder) => {
     const store = await openSqlite(folder);
     await store.close();
@@ -108,7 +108,7 @@ test("a SQLite store that was closed says so", () =>
     await assertRejects(async () => await store.count("default"), StoreFailure, "is closed");
   }));
 
-test("a SQLite store makes the commands wait where they come faster than they can be written", () =>
+test("commit() applies backpressure when flushes fall behind", () =>
   withSqlite({ layerBytes: 10_000 }, async (store) => {
     let waits = 0;
     for (let index = 1; index <= 200; index++) {
@@ -122,7 +122,7 @@ test("a SQLite store makes the commands wait where they come faster than they ca
     assertEquals(await store.count("default"), 4000);
   }));
 
-test("a SQLite store writes no half of a batch, although somebody waits for what was before", () =>
+test("a pending flush waits for the open batch to end", () =>
   withSqlite({}, async (store, folder) => {
     store.put("default", bytes("first"), bytes("1"));
     store.commit(1, []);
@@ -140,7 +140,7 @@ test("a SQLite store writes no half of a batch, although somebody waits for what
     await again.close();
   }));
 
-test("a SQLite store refuses a database of a later major version, and names it", () =>
+test("a database with a newer major version is rejected", () =>
   withFolder(async (folder) => {
     await (await openSqlite(folder)).close();
     change(`${folder}/pairs-1.db`, "UPDATE facts SET value = '2.9' WHERE name = 'version'");
@@ -151,16 +151,16 @@ test("a SQLite store refuses a database of a later major version, and names it",
     assertRefused(await sqliteStore({ folder }), "has no format version");
   }));
 
-test("a SQLite store that could not be opened has let go of its database", () =>
+test("a failed open closes the database", () =>
   withFolder(async (folder) => {
     await (await openSqlite(folder)).close();
     const path = `${folder}/pairs-1.db`;
     change(path, "UPDATE facts SET value = '3.0' WHERE name = 'version'");
     assertRefused(await sqliteStore({ folder }), "version 3.0");
-    change(path, "PRAGMA journal_mode = DELETE"); // SQLite refuses it as long as somebody else has the database open.
+    change(path, "PRAGMA journal_mode = DELETE"); // Fails if another connection is open.
   }));
 
-test("a SQLite store refuses a file that is no database, and one of another program", () =>
+test("a file that is not a RaftKV database is rejected", () =>
   withFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/pairs-1.db`, "something else entirely".repeat(1000));
     assertRefused(await sqliteStore({ folder }), "not a database");
@@ -169,7 +169,7 @@ test("a SQLite store refuses a file that is no database, and one of another prog
     assertRefused(await sqliteStore({ folder }), "facts");
   }));
 
-test("a SQLite store refuses a folder that is open already, until it is closed or has crashed", () =>
+test("the directory stays locked until the store closes or crashes", () =>
   withFolder(async (folder) => {
     const first = await openSqlite(folder);
     assertRefused(await sqliteStore({ folder }), "it is open already");
@@ -179,13 +179,13 @@ test("a SQLite store refuses a folder that is open already, until it is closed o
     await (await openSqlite(folder)).close();
   }));
 
-test("a SQLite store takes only a locked folder for one that is open already", () =>
+test("a corrupt lock file is not reported as a held lock", () =>
   withFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/lock`, "something else entirely".repeat(1000));
     assertRefused(await sqliteStore({ folder }), `Cannot open the store in ${folder}: file is not a database.`);
   }));
 
-test("nobody but their owner reads the files of a SQLite store", () =>
+test("the store's files are readable only by their owner", () =>
   withFolder(async (folder) => {
     const store = await openSqlite(`${folder}/kv`);
     const modes = [...Deno.readDirSync(`${folder}/kv`)].map(({ name }) => [name, modeOf(`${folder}/kv/${name}`)]);
@@ -204,7 +204,7 @@ test("a SQLite store refuses a folder in which it cannot write", () =>
     left(await sqliteStore({ folder: `${folder}/file/folder` }));
   }));
 
-/** Changes a database behind the store's back. */
+/** Runs SQL through a separate connection. */
 function change(path: string, sql: string): void {
   const database = new DatabaseSync(path);
   database.exec(sql);

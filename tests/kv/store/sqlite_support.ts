@@ -16,7 +16,7 @@ export async function openSqlite(
   return right(await sqliteStore({ random: seededRandom(1), ...options, folder }));
 }
 
-/** Runs `work` with a folder. */
+/** Runs `work` with a temporary directory. */
 export async function withFolder(work: (folder: string) => Promise<void>): Promise<void> {
   const folder = await Deno.makeTempDir();
   try {
@@ -37,17 +37,17 @@ export async function withSqlite(
       await work(store, folder);
       await store.close();
     } finally {
-      store.crash(); // Where the test failed; a closed store stays as it is.
+      store.crash(); // Cleans up after a failed test. It does nothing to a closed store.
     }
   });
 }
 
-/** SQLite's log of the store in `folder`. */
+/** Reads the WAL of the store in `folder`. */
 export function logIn(folder: string): Bytes {
   return Deno.readFileSync(`${folder}/pairs-1.db-wal`);
 }
 
-/** Copies a database with another log, and returns where to. */
+/** Copies a database to `to` with the given WAL content, and returns `to`. */
 export function copyDatabase(from: string, to: string, log: Bytes): string {
   Deno.mkdirSync(to);
   Deno.copyFileSync(`${from}/pairs-1.db`, `${to}/pairs-1.db`);

@@ -1,5 +1,5 @@
 /**
- * What both stores promise: they are given the same commands as plain maps, and say the same.
+ * The contract that both stores share, checked against a model.
  *
  * @module
  */
@@ -29,7 +29,7 @@ import { times } from "../../long.ts";
 
 type Register = (name: string, fn: () => Promise<void>) => void;
 
-/** A kind of store, with which a test is run. */
+/** A store implementation under test. */
 interface Kind {
   readonly name: string;
   readonly test: Register;
@@ -41,29 +41,29 @@ const KINDS: readonly Kind[] = [
   {
     name: "the SQLite store",
     test: testsThatNeed("read", "write"),
-    // Memtables of 2 kB: most of what is tested happens while one is on its way into the database.
+    // Tiny memtables make most operations overlap with a flush.
     use: (work) => withSqlite({ layerBytes: 2000 }, (store) => work(store, kvStateMachine(store))),
   },
 ];
 
-/** What happens between two batches. */
-type Look = "get" | "scan" | "count" | "copy" | "sync" | "pause";
+/** An operation to run between two batches. */
+type Probe = "get" | "scan" | "count" | "copy" | "sync" | "pause";
 
 for (const { name, test, use } of KINDS) {
-  test(`${name} does what plain maps do, under any commands`, () =>
+  test(`${name} matches the model under random commands`, () =>
     use(async (_store, machine) => {
       let index = 0;
       let time = 0;
       await fc.assert(
-        fc.asyncProperty(fc.array(fc.tuple(anyBatch(), anyLook(), fc.nat(9)), { maxLength: 30 }), async (steps) => {
+        fc.asyncProperty(fc.array(fc.tuple(anyBatch(), anyProbe(), fc.nat(9)), { maxLength: 30 }), async (steps) => {
           const model = new Model();
           await apply(machine, ++index, await removals(machine));
-          for (const [commands, look, passed] of steps) {
+          for (const [commands, probe, passed] of steps) {
             time += passed;
             model.timeIs(time);
             const expected = commands.map((command) => model.apply(command, time));
             assertEquals(await apply(machine, ++index, commands, [], time), expected);
-            await assertLooksLike(machine, model, look, time);
+            await assertMatches(machine, model, probe, time);
           }
           assertEquals(await hexContentsOf(machine), model.contents());
         }),
@@ -71,7 +71,7 @@ for (const { name, test, use } of KINDS) {
       );
     }));
 
-  test(`${name} shows in a snapshot what there was when it was asked for, although writing goes on`, () =>
+  test(`${name} takes point-in-time snapshots while writes continue`, () =>
     use(async (_store, machine) => {
       const fill = (round: number) =>
         Array.from({ length: 3000 }, (_, i) => set(`key${i}`, `${round} ${i}`.repeat(100)));
@@ -93,7 +93,7 @@ for (const { name, test, use } of KINDS) {
       await assertRestores(other, (machine) => assertFilled(machine, 2999, 2));
     }));
 
-  test(`${name} is replaced by what it is restored from, and nothing is merged`, () =>
+  test(`${name} replaces its whole state on restore`, () =>
     use(async (_store, machine) => {
       const source = kvStateMachine(memoryStore());
       await apply(source, 1, [set("a", "new"), set("b", "", "lock"), set("", "empty key", "write")]);
@@ -106,7 +106,7 @@ for (const { name, test, use } of KINDS) {
       assertEquals(await contentsOf(machine), [[["c", "1"]], [["b", ""]], [["", "empty key"]]]);
     }));
 
-  test(`${name} stays as it is where what it is restored from breaks off`, () =>
+  test(`${name} keeps its state if the snapshot stream fails`, () =>
     use(async (_store, machine) => {
       await apply(machine, 1, [set("old", "1")]);
       const broken = async function* (): AsyncGenerator<Bytes> {
@@ -124,7 +124,7 @@ for (const { name, test, use } of KINDS) {
       assertEquals(await contentsOf(machine), [[], [], []]);
     }));
 
-  test(`${name} gives the same bytes in a snapshot as any other store with the same pairs`, () =>
+  test(`${name} produces the same snapshot bytes as any store with the same pairs`, () =>
     use(async (_store, machine) => {
       const pairs = Array.from({ length: 2500 }, (_, i) => set(`${i * 7919 % 2500}`, "x".repeat(i % 1500)));
       const others = [set("\0", "\0\xff"), set("k", "", "lock"), set("", "", "write")];
@@ -166,7 +166,7 @@ for (const { name, test, use } of KINDS) {
       assertEquals([await countOf(machine), await countOf(machine, "lock")], [count, 0]);
     }));
 
-  test(`${name} keeps nothing of the bytes that it was given`, () =>
+  test(`${name} copies keys and values`, () =>
     use(async (store, machine) => {
       const [key, value] = [bytes("key"), bytes("value")];
       store.put("default", key, value);
@@ -188,13 +188,13 @@ function anyBatch(): fc.Arbitrary<readonly KvCommand[]> {
   return fc.array(anyCommand, { maxLength: 12 });
 }
 
-function anyLook(): fc.Arbitrary<Look> {
-  return fc.constantFrom<Look>("get", "scan", "count", "copy", "sync", "pause");
+function anyProbe(): fc.Arbitrary<Probe> {
+  return fc.constantFrom<Probe>("get", "scan", "count", "copy", "sync", "pause");
 }
 
-async function assertLooksLike(machine: KvMachine, model: Model, look: Look, time: number): Promise<void> {
+async function assertMatches(machine: KvMachine, model: Model, probe: Probe, time: number): Promise<void> {
   const contents = model.contents();
-  switch (look) {
+  switch (probe) {
     case "get":
       for (const [i, cf] of COLUMN_FAMILIES.entries()) {
         const keys = contents[i].map(([key]) => Uint8Array.fromHex(key));
@@ -234,7 +234,7 @@ async function hexContentsOf(
   }));
 }
 
-/** Whether a store of either kind, restored from `chunks`, passes `check`. */
+/** Restores `chunks` into a memory store and runs `check` on it. */
 async function assertRestores(chunks: readonly Bytes[], check: (machine: KvMachine) => Promise<void>): Promise<void> {
   const machine = kvStateMachine(memoryStore());
   await machine.restore(streamOf(chunks), { index: 1, records: [] });
@@ -252,7 +252,7 @@ function sizeOf(chunks: readonly Bytes[]): number {
   return chunks.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** What removes everything. */
+/** Returns commands that delete every key. */
 async function removals(machine: KvMachine): Promise<readonly KvCommand[]> {
   const contents = await hexContentsOf(machine);
   return COLUMN_FAMILIES.map((cf, i) => {

@@ -1,5 +1,5 @@
 /**
- * The queue of changes that are on their way into a SQLite database.
+ * Backpressure in the SQLite store's flush queue.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { WriteQueue } from "../../../effects/kv/store/sqlite/write_queue.ts";
 import { StoreFailure } from "../../../effects/kv/store/store.ts";
 import { bytes } from "../../bytes.ts";
 
-Deno.test("waiting for room ends with the failure of the store", async () => {
+Deno.test("a commit that waits for a flush is rejected when the store fails", async () => {
   const disk = Promise.withResolvers<void>();
   const memtables = new Memtables(1);
   const queue = new WriteQueue(memtables, 100, () => disk.promise);

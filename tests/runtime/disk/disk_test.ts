@@ -1,5 +1,5 @@
 /**
- * What every disk does: the machine's, and the one in memory.
+ * The contract that the real and the in-memory disk share.
  *
  * @module
  */
@@ -48,10 +48,10 @@ everyDisk("writes anywhere in a file, and reads it again", async (disk) => {
   file.close();
 });
 
-onDisk("systemDisk() makes a folder that another node makes at the same time", () => {
+onDisk("systemDisk() tolerates a directory being created concurrently", () => {
   const root = Deno.makeTempDirSync();
   const { mkdirSync } = fs;
-  // The other one is faster each time.
+  // Simulate another process winning every race.
   const behind = (path: string, options: fs.MakeDirectoryOptions): void => {
     mkdirSync(path, options);
     mkdirSync(path, options);
@@ -66,7 +66,7 @@ onDisk("systemDisk() makes a folder that another node makes at the same time", (
   }
 });
 
-everyDisk("reads less only at the end of a file", (disk) => {
+everyDisk("returns a short read only at the end of a file", (disk) => {
   const file = disk.open("a/b/file", { create: true });
   file.write(bytes(1, 2, 3), 0);
   const into = bytes(0, 0, 0, 0);
@@ -79,7 +79,7 @@ everyDisk("reads less only at the end of a file", (disk) => {
   file.close();
 });
 
-everyDisk("cuts and extends a file", (disk) => {
+everyDisk("truncates and extends a file", (disk) => {
   const file = disk.open("a/b/file", { create: true });
   file.write(bytes(1, 2, 3), 0);
   file.truncate(1);
@@ -88,27 +88,27 @@ everyDisk("cuts and extends a file", (disk) => {
   file.close();
 });
 
-everyDisk("opens a file that exists as it is", (disk) => {
+everyDisk("keeps an existing file's content when opening with `create`", (disk) => {
   put(disk, "a/b/file", bytes(1, 2));
   const again = disk.open("a/b/file", { create: true });
   assertEquals(again.size(), 2);
   again.close();
 });
 
-everyDisk("makes a file only if it is asked to", (disk) => {
+everyDisk("creates a file only with `create`", (disk) => {
   const error = assertThrows(() => disk.open("a/b/file"), DiskError);
   assertEquals(error.kind, "NotFound");
   assert(error.path.endsWith("a/b/file"), error.path);
   assertEquals(disk.list("a/b"), []);
 });
 
-everyDisk("lists what is in a folder, sorted", (disk) => {
+everyDisk("lists a directory in sorted order", (disk) => {
   for (const name of ["c", "a", "b"]) put(disk, `a/b/${name}`, bytes());
   assertEquals(disk.list("a/b"), ["a", "b", "c"]);
   assertEquals(disk.list("nowhere"), []);
 });
 
-everyDisk("gives a file the name of another one", (disk) => {
+everyDisk("renames over an existing file", (disk) => {
   put(disk, "a/b/old", bytes(1));
   put(disk, "a/b/new", bytes(2));
   disk.rename("a/b/new", "a/b/old");
@@ -128,14 +128,14 @@ everyDisk("removes a file, also one that is open", (disk) => {
   assertEquals(assertThrows(() => disk.rename("a/b/file", "a/b/x"), DiskError).kind, "NotFound");
 });
 
-everyDisk("makes folders that exist once", (disk) => {
+everyDisk("leaves an existing directory unchanged", (disk) => {
   put(disk, "a/b/file", bytes(1));
   disk.makeFolder("a/b");
   disk.makeFolder("a/c/d");
   assertEquals(disk.list("a/b"), ["file"]);
 });
 
-everyDisk("gives a lock to one at a time", (disk) => {
+everyDisk("locks exclusively", (disk) => {
   const first = some(disk.lock("a/b/lock"));
   assertEquals(disk.lock("a/b/lock"), O.none);
   first();
@@ -143,15 +143,15 @@ everyDisk("gives a lock to one at a time", (disk) => {
   second();
 });
 
-everyDisk("refuses what is done to a closed file", (disk) => {
+everyDisk("rejects operations on a closed file", (disk) => {
   const file = disk.open("a/b/file", { create: true });
   file.close();
   assertEquals(assertThrows(() => file.write(bytes(1), 0), DiskError).kind, "Failed");
   assertEquals(assertThrows(() => file.size(), DiskError).kind, "Failed");
 });
 
-testsThatNeed("run")("systemDisk() tells a full disk", async () => {
-  // A device can be opened only by a program that may do everything.
+testsThatNeed("run")("systemDisk() reports a full disk", async () => {
+  // Deno opens a device only with all permissions, hence the subprocess.
   const disk = new URL("../../../effects/runtime/disk/system_disk.ts", import.meta.url);
   const code = `import { systemDisk } from "${disk}";
     try {
@@ -164,7 +164,7 @@ testsThatNeed("run")("systemDisk() tells a full disk", async () => {
   assertEquals(new TextDecoder().decode(stdout).trim(), "Full", new TextDecoder().decode(stderr));
 });
 
-onDisk("systemDisk() tells a broken disk", () => {
+onDisk("systemDisk() reports other I/O errors as failures", () => {
   const root = Deno.makeTempDirSync();
   try {
     put(systemDisk(root), "file", bytes());
@@ -176,7 +176,7 @@ onDisk("systemDisk() tells a broken disk", () => {
   }
 });
 
-onDisk("systemDisk() makes its root", () => {
+onDisk("systemDisk() creates its root directory", () => {
   const root = Deno.makeTempDirSync();
   try {
     const disk = systemDisk(`${root}/x/y`);

@@ -9,7 +9,7 @@ import { type DiskOperation, type MemoryDisk, memoryDisk } from "../../../effect
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { bytes } from "../../bytes.ts";
 
-/** What is found in `f/file` after each of many crashes. */
+/** Returns the distinct contents of a file over many random crashes. */
 function afterCrashes(disk: MemoryDisk, path = "f/file"): ReadonlySet<string> {
   const found = new Set<string>();
   for (let seed = 0; seed < 300; seed++) found.add(text(disk.crash(seededRandom(seed)), path));
@@ -23,13 +23,13 @@ function named(disk: MemoryDisk, content: string): ReturnType<Disk["open"]> {
   return file;
 }
 
-Deno.test("what is synced survives every crash", async () => {
+Deno.test("synced data survives every crash", async () => {
   const disk = memoryDisk();
   await named(disk, "abc").sync();
   assertEquals([...afterCrashes(disk)], ["abc"]);
 });
 
-Deno.test("what is not synced survives in any part", async () => {
+Deno.test("any subset of the unsynced data may survive a crash", async () => {
   const disk = memoryDisk();
   const file = named(disk, "abc");
   await file.sync();
@@ -51,7 +51,7 @@ Deno.test("the sectors of a write survive in any order", async () => {
   for (const outcome of ["", "a", "abc", "\0b", "\0c", "a\0c", "\0bc"]) assert(found.includes(outcome), outcome);
 });
 
-Deno.test("a file may be cut or not when it was not synced since", async () => {
+Deno.test("an unsynced truncation may be lost", async () => {
   const disk = memoryDisk();
   const file = named(disk, "abc");
   await file.sync();
@@ -61,7 +61,7 @@ Deno.test("a file may be cut or not when it was not synced since", async () => {
   assertEquals([...afterCrashes(disk)], ["a"]);
 });
 
-Deno.test("a sync is about what was written before it, and may be all or nothing while it lasts", async () => {
+Deno.test("a sync covers only earlier writes, and guarantees nothing until it resolves", async () => {
   let end = () => {};
   const disk = memoryDisk({ onSync: () => new Promise((resolve) => end = resolve) });
   const file = named(disk, "abc");
@@ -75,7 +75,7 @@ Deno.test("a sync is about what was written before it, and may be all or nothing
   assert(!found.includes(""), "what was synced is lost");
 });
 
-Deno.test("names are durable when their folder is synced, and may be earlier", async () => {
+Deno.test("directory entries are guaranteed to be durable only after syncFolder()", async () => {
   const disk = memoryDisk();
   await named(disk, "abc").sync();
   disk.rename("f/file", "f/new");
@@ -90,7 +90,7 @@ Deno.test("names are durable when their folder is synced, and may be earlier", a
   for (let seed = 0; seed < 50; seed++) assertEquals(disk.crash(seededRandom(seed)).list("f"), ["new"]);
 });
 
-Deno.test("a crash leaves the disk as it is, and the same random numbers leave the same", () => {
+Deno.test("crash() is deterministic and does not modify the original disk", () => {
   const disk = memoryDisk();
   named(disk, "abc");
   const left = (seed: number): string => text(disk.crash(seededRandom(seed)), "f/file");
@@ -105,7 +105,7 @@ Deno.test("after a crash nothing is locked", () => {
   assertEquals(disk.crash(seededRandom(1)).lock("f/lock")._tag, "Some");
 });
 
-Deno.test("a sync that fails loses what was written, although everybody still reads it", async () => {
+Deno.test("after a failed sync, data stays readable but never becomes durable", async () => {
   const disk = memoryDisk();
   const file = named(disk, "abc");
   await file.sync();
@@ -118,7 +118,7 @@ Deno.test("a sync that fails loses what was written, although everybody still re
   assertEquals([...afterCrashes(disk)], ["abc"]);
 });
 
-Deno.test("any operation fails, when it is to fail, and only once", () => {
+Deno.test("an injected failure affects exactly one operation", () => {
   const disk = memoryDisk();
   const file = named(disk, "abc");
   disk.fail("write", 1);
@@ -142,7 +142,7 @@ Deno.test("any operation fails, when it is to fail, and only once", () => {
   assertEquals(disk.list("f"), ["file"]);
 });
 
-Deno.test("a disk that fills up takes the beginning of what does not fit", () => {
+Deno.test("a write to a full disk stores a prefix of the data", () => {
   const disk = memoryDisk({ capacity: 5 });
   const file = named(disk, "abc");
   assertEquals(assertThrows(() => file.write(bytes("defg"), 3), DiskError).kind, "Full");
@@ -156,7 +156,7 @@ Deno.test("a disk that fills up takes the beginning of what does not fit", () =>
   assertEquals(disk.used(), 0);
 });
 
-Deno.test("a bit flips for everybody and for ever", async () => {
+Deno.test("a flipped bit is visible and survives crashes", async () => {
   const disk = memoryDisk();
   await named(disk, "abc").sync();
   disk.flip("f/file", 1, 5);
@@ -164,7 +164,7 @@ Deno.test("a bit flips for everybody and for ever", async () => {
   assertEquals([...afterCrashes(disk)], ["aBc"]);
 });
 
-Deno.test("whoever wants to know is told of every operation while it is under way", async () => {
+Deno.test("onOperation observes every operation", async () => {
   const seen: DiskOperation[] = [];
   const disk: MemoryDisk = memoryDisk({ onOperation: (operation) => void seen.push(operation) });
   disk.makeFolder("f");

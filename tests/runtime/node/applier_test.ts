@@ -1,4 +1,4 @@
-/** While a long backlog is applied, everything else that a node does gets its turn. */
+/** Applying a long backlog must not starve the event loop. */
 import { assert } from "@std/assert";
 import { entryAt, proposal } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
@@ -14,10 +14,10 @@ import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { Counter } from "./counter.ts";
 
-/** One batch each. */
+/** Each entry is applied as its own batch. */
 const ENTRIES = 100;
 
-/** A counter that answers later, but without a pause. */
+/** Returns a resolved promise, which does not yield to I/O. */
 class PromisingCounter extends Counter {
   override apply(batch: { readonly commands: readonly number[] }): Promise<readonly number[]> {
     return Promise.resolve(super.apply(batch));
@@ -25,7 +25,7 @@ class PromisingCounter extends Counter {
 }
 
 testsThatNeed("net")(
-  "sockets have their turn while a backlog is applied, whatever the state machine returns",
+  "sockets are served while a backlog is applied, with a synchronous or asynchronous apply",
   async () => {
     for (const counter of [new Counter(), new PromisingCounter()]) {
       const listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -49,7 +49,7 @@ testsThatNeed("net")(
   },
 );
 
-/** Resolves when everything is applied, by a clock for which each look at it takes 5 ms. */
+/** Applies all entries, with a clock that advances 5 ms per reading. */
 async function applyBacklog(machine: Counter): Promise<void> {
   let now = 0;
   const clock: Clock = { ...systemClock, now: () => now += 5 };

@@ -1,4 +1,4 @@
-/** The log is cut by its bytes, whatever else happens. */
+/** Log compaction keeps the log bounded across restarts, slow transfers and snapshot failures. */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Batch, StateMachine, SystemRecord } from "../../../effects/runtime/node/state_machine.ts";
@@ -8,13 +8,13 @@ import { Counter } from "./counter.ts";
 
 const LIMITS = { compaction: { bytes: 200, entries: 1_000_000, keep: 2 } }; // a command has two bytes
 
-/** What a state machine has on a disk of its own. */
+/** The persistent state of a durable state machine. */
 interface Stored {
   index: number;
   readonly records: Map<string, SystemRecord>;
 }
 
-/** A counter that begins with what was stored, and needs nothing of the log before that. */
+/** A durable counter that resumes from `stored`. */
 function durableCounter(stored: Stored): StateMachine<number, number, null, number> {
   const counter = new Counter();
   return Object.assign(counter, {
@@ -43,7 +43,7 @@ function lengthOfLog(node: CounterNode): number {
   return last - first + 1;
 }
 
-Deno.test("the log is cut by its bytes also if the node starts again before it has written as many", async () => {
+Deno.test("the byte limit counts entries from before a restart", async () => {
   const cluster = new Cluster(1);
   const lengths: number[] = [];
   const stored: Stored = { index: 0, records: new Map() };
@@ -57,7 +57,7 @@ Deno.test("the log is cut by its bytes also if the node starts again before it h
   assert(Math.max(...lengths) < 200, `${lengths}`);
 });
 
-Deno.test("the log is cut at so many entries also where as many as usual were to stay, and not again and again", async () => {
+Deno.test("the entry limit holds for any `keep`, without compacting on every write", async () => {
   for (const keep of [undefined, 100, 1_000]) {
     await withCluster(1, { compaction: { entries: 100, ...keep === undefined ? {} : { keep } } }, async (cluster) => {
       const node = await cluster.leader();
@@ -75,7 +75,7 @@ Deno.test("the log is cut at so many entries also where as many as usual were to
   }
 });
 
-Deno.test("the log is cut also while a member receives a snapshot for ever", async () => {
+Deno.test("a stalled snapshot transfer delays compaction only up to a limit", async () => {
   await withCluster(2, LIMITS, async (cluster) => {
     const leader = await cluster.leader();
     for (let i = 0; i < 50; i++) await write(cluster, leader, 10);
@@ -89,12 +89,12 @@ Deno.test("the log is cut also while a member receives a snapshot for ever", asy
       lengths.push(lengthOfLog(leader));
     }
     const most = Math.max(...lengths);
-    assert(most > 200, "there is some patience"); // in which a snapshot usually arrives
+    assert(most > 200, "compaction did not wait for the transfer");
     assert(most < 600, `${most} entries`);
   });
 });
 
-Deno.test("a state machine of which no snapshot can be made goes on, and its log is cut when one can", async () => {
+Deno.test("a node keeps running while snapshots fail, and compacts once they succeed", async () => {
   const failing: readonly (() => Iterable<unknown>)[] = [
     () => JSON.parse("{"),
     () => ["text"],

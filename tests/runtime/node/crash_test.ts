@@ -1,6 +1,6 @@
 /**
- * Nodes on a disk that forgets: at every operation of the disk in turn the machine crashes, the node is started again on what
- * is left, and everything that was promised to a client must be there, once.
+ * Crashes a node at each disk operation in turn. After the restart, every acknowledged write must be applied exactly
+ * once.
  */
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
@@ -35,7 +35,7 @@ class Run {
     this.counters.set(id, counter);
     const members = new Map(Array.from({ length: this.size }, (_, i) => [i + 1, `node-${i + 1}`]));
     return this.clock.waitFor(startNode({
-      logger: silentLogger, // of what happens to the disks
+      logger: silentLogger, // Disk failures are expected.
       id,
       cluster: members,
       storage: fileStorage("data", { disk, clock: this.clock, segmentBytes: 4_096 }),
@@ -67,7 +67,7 @@ async function leads(run: Run, node: CounterNode): Promise<void> {
   assert(await run.clock.runUntil(() => node.status().role === "leader", 30_000), "it does not lead");
 }
 
-/** Runs with a crash of node 1's machine at its operation number `at`; whether there was one. */
+/** Crashes node 1 at disk operation number `at`. Returns false if the run ends before that. */
 async function crashAt(size: number, at: number, seed: number): Promise<boolean> {
   const run = new Run(size, seed);
   let left: MemoryDisk | undefined;
@@ -91,7 +91,7 @@ async function crashAt(size: number, at: number, seed: number): Promise<boolean>
     if (!crashed()) await Promise.race([node.transferLeadership(1, { timeoutMs: 100 }), run.clock.advance(500)]);
   }
   const acknowledged = await addAll(run, node, 30, crashed);
-  await run.clock.waitFor(node.close({ handOver: false })); // what it does on its old disk has no effect any more
+  await run.clock.waitFor(node.close({ handOver: false })); // The crashed disk is a copy, so this does not affect it.
   const disk2 = left;
   if (disk2 === undefined) {
     await run.clock.waitFor(Promise.all(others.map((other) => other.close({ handOver: false }))));
@@ -112,19 +112,19 @@ async function crashAt(size: number, at: number, seed: number): Promise<boolean>
   return true;
 }
 
-Deno.test("a node alone loses nothing that it has acknowledged, wherever its machine crashes", async () => {
+Deno.test("a single node keeps acknowledged writes across a crash at any point", async () => {
   let at = 0;
   while (await crashAt(1, at, 1 + at % 7)) at += times(1, 4);
   assert(at > 100, `only ${at} crashes`);
 });
 
-longTest("a node of three that crashes goes on with the others, wherever its machine crashes", async () => {
+longTest("one of three nodes rejoins after a crash at any point", async () => {
   let at = 0;
   while (await crashAt(3, at, 1 + at % 5)) at += 2;
   assert(at > 50, `only ${at} crashes`);
 });
 
-Deno.test("a node whose disk fails stops, and says why; started again it has what it acknowledged", async () => {
+Deno.test("a disk error stops the node, and acknowledged writes survive", async () => {
   for (const type of ["sync", "write"] as const) {
     const run = new Run(1, 3);
     const disk = memoryDisk();
@@ -144,7 +144,7 @@ Deno.test("a node whose disk fails stops, and says why; started again it has wha
   }
 });
 
-Deno.test("a full disk stops a node, and with room it starts again with everything it has acknowledged", async () => {
+Deno.test("a full disk stops the node, and acknowledged writes survive", async () => {
   const run = new Run(1, 4);
   const disk = memoryDisk({ capacity: 30_000 });
   const node = await run.start(1, disk, 0);

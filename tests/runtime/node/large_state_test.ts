@@ -1,4 +1,4 @@
-/** A state machine whose state is larger than what is stored in one piece. */
+/** Snapshots whose chunks exceed the storage's chunk size. */
 import { assertEquals } from "@std/assert";
 import * as t from "io-ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
@@ -11,7 +11,7 @@ import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import { right } from "../../either.ts";
 
-/** Keeps texts. */
+/** A list of strings. */
 function notes(): StateMachine<string, number, null, readonly string[]> {
   let all: string[] = [];
   return {
@@ -28,7 +28,7 @@ function notes(): StateMachine<string, number, null, readonly string[]> {
   };
 }
 
-Deno.test("a snapshot may come in one piece, however large, and be collected before it is read", async () => {
+Deno.test("a large snapshot chunk is split, and `restore` may retain the pieces", async () => {
   const clock = new SimulatedClock();
   const storage = fileStorage("memory", { disk: memoryDisk(), clock });
   const start = () =>

@@ -63,11 +63,11 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
 
   function assertExclusive(secondIsDeno = false): void {
     const first = lockFile(`${folder}/lock`, 0o600, false);
-    assert(O.isSome(first));
+    assert(O.isSome(first), "the lock is held");
     assertEquals(lockFile(`${folder}/lock`, 0o600, secondIsDeno), O.none);
     first.value();
     const second = lockFile(`${folder}/lock`, 0o600, secondIsDeno);
-    assert(O.isSome(second));
+    assert(O.isSome(second), "the lock was not released");
     second.value();
   }
 
@@ -91,7 +91,7 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
     replace(process, "getBuiltinModule", undefined);
     replace(process, "emitWarning", (text: string) => warnings.push(text));
     assertExclusive();
-    assert(warnings[0].includes("other containers"));
+    assert(warnings[0].includes("other containers"), warnings[0]);
   });
 
   it("locking fails if no mechanism is available", () => {

@@ -1,5 +1,5 @@
 /**
- * Lives of a storage: a random workload on a disk on which the machine crashes at every operation.
+ * Runs a random storage workload and simulates a crash at every disk operation.
  *
  * @module
  */
@@ -7,39 +7,42 @@ import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memor
 import type { Random } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../either.ts";
 import { EMPTY } from "./model.ts";
-import { check, type Promises, storageOn, Workload } from "./workload.ts";
+import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
 
-/** What a crash has left, and what had been promised before it. */
+/** The disk after a crash, and the guarantees that held just before it. */
 export interface Crash {
   readonly disk: MemoryDisk;
-  readonly promises: Promises;
+  readonly guarantees: Guarantees;
 }
 
-/** How long a life is, and how often it crashes. */
-export interface Life {
+/** Parameters of one run. */
+export interface RunOptions {
   readonly random: Random;
   readonly steps: number;
-  /** How many crashes there are at each operation of the disk, on average. */
+  /** The average number of crashes per disk operation. */
   readonly crashes: number;
-  /** Is told what the operator is told. */
+  /** Receives recovery warnings. */
   readonly notice?: (notice: string) => void;
 }
 
-/** A disk on which nothing has happened. */
-export function birth(): Crash {
-  const promises = { history: [EMPTY], complete: new Map(), perhaps: new Map(), applied: 0 };
-  return { disk: memoryDisk(), promises };
+/** An empty disk with no guarantees yet. */
+export function freshDisk(): Crash {
+  const guarantees = { history: [EMPTY], complete: new Map(), optional: new Map(), applied: 0 };
+  return { disk: memoryDisk(), guarantees };
 }
 
-/** Opens what a crash has left, checks it, works on, and returns what crashes on the way would have left. */
-export async function live({ disk: before, promises }: Crash, life: Life): Promise<readonly Crash[]> {
-  const { random, steps, crashes, notice = () => {} } = life;
+/** Recovers and verifies a crashed disk, continues the workload, and returns the crashes simulated along the way. */
+export async function runWithCrashes(
+  { disk: before, guarantees }: Crash,
+  options: RunOptions,
+): Promise<readonly Crash[]> {
+  const { random, steps, crashes, notice = () => {} } = options;
   const left: Crash[] = [];
-  let now = (): Promises => promises;
+  let now = (): Guarantees => guarantees;
   const disk: MemoryDisk = before.crash(random, {
     onOperation() {
       for (let share = crashes; random.next() < share; share--) {
-        left.push({ disk: disk.crash(random), promises: now() });
+        left.push({ disk: disk.crash(random), guarantees: now() });
       }
     },
     async onSync() {
@@ -49,8 +52,8 @@ export async function live({ disk: before, promises }: Crash, life: Life): Promi
   const opened = right(await storageOn(disk, random).open());
   const { found } = opened;
   found.notices.forEach(notice);
-  const workload = new Workload(opened, random, await check(found, opened, promises));
-  now = () => workload.promises;
+  const workload = new Workload(opened, random, await check(found, opened, guarantees));
+  now = () => workload.guarantees;
   for (let i = 0; i < steps; i++) await workload.step(disk);
   await workload.close();
   return left;

@@ -1,26 +1,25 @@
 /**
- * At every operation of the disk the machine crashes, in several ways, and the storage is opened again: what was promised
- * is there, nothing that never was is there, and it works on and crashes again.
+ * Crashes at every disk operation, including during recovery. Synced data must survive and no data may be invented.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { birth, live } from "./crash.ts";
+import { freshDisk, runWithCrashes } from "./crash.ts";
 import { times } from "../../long.ts";
 
-Deno.test("whatever a crash leaves behind, everything that was promised is there", async () => {
+Deno.test("synced data survives a crash at any point", async () => {
   const seen = new Map<string, number>();
   const count = (what: string): void => void seen.set(what, (seen.get(what) ?? 0) + 1);
   const notice = (text: string): void => count(text.replace(/\d+/g, "N"));
   for (let seed = 1; seed <= times(15, 2); seed++) {
     const random = seededRandom(seed);
     try {
-      for (const crash of await live(birth(), { random, steps: 100, crashes: 2, notice })) {
+      for (const crash of await runWithCrashes(freshDisk(), { random, steps: 100, crashes: 2, notice })) {
         count("crash");
-        for (const again of await live(crash, { random, steps: 4, crashes: 0.04, notice })) {
+        for (const again of await runWithCrashes(crash, { random, steps: 4, crashes: 0.04, notice })) {
           count("crash after a crash");
-          await live(again, { random, steps: 2, crashes: 0, notice });
+          await runWithCrashes(again, { random, steps: 2, crashes: 0, notice });
         }
       }
     } catch (error) {

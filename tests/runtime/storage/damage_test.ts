@@ -1,5 +1,5 @@
 /**
- * Damage is found and named, never repaired by guessing, and never mistaken for what a crash leaves.
+ * Corruption is reported with its location and is never mistaken for a torn write.
  *
  * @module
  */
@@ -12,14 +12,14 @@ import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { segmentHeader } from "../../../effects/runtime/storage/log/segment.ts";
 import { some } from "../../either.ts";
 import { foundModel, textOf } from "./model.ts";
-import { contentOf, FOLDER, make, open, put, refusal, segmentsOn } from "./opening.ts";
+import { contentOf, FOLDER, loseSyncMark, make, open, put, refusal, segmentsOn } from "./opening.ts";
 import { entriesOf, entryOf, persistOf, snapshotOf } from "./persists.ts";
 import { times } from "../../long.ts";
 
 const SMALL = { segmentBytes: 1024 };
 
-/** A disk with a storage of several segments and a snapshot, and what it held after each sync. */
-async function inhabited({ closed }: { readonly closed: boolean }): Promise<{ disk: MemoryDisk; texts: string[] }> {
+/** Builds a storage with several segments and a snapshot. `texts` holds its state after each sync. */
+async function populated({ closed }: { readonly closed: boolean }): Promise<{ disk: MemoryDisk; texts: string[] }> {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   const texts: string[] = [];
@@ -30,7 +30,7 @@ async function inhabited({ closed }: { readonly closed: boolean }): Promise<{ di
     storage.write([persistOf({ entries: entriesOf(index, index + 1, index, "some-more-data-"), hardState })]);
     await storage.sync();
     if (index === 11) await make(storage, snapshotOf(6, 5, 1), "state");
-    texts.push(textOf({ ...foundModel(await lookAt(disk)) }));
+    texts.push(textOf({ ...foundModel(await recoverCopy(disk)) }));
   }
   assertGreaterOrEqual(segmentsOn(disk).length, 4);
   const [prepared] = segmentsOn(disk).slice(-1);
@@ -40,17 +40,17 @@ async function inhabited({ closed }: { readonly closed: boolean }): Promise<{ di
   return { disk, texts };
 }
 
-/** What a storage on a copy of `disk` holds. */
-async function lookAt(disk: MemoryDisk): Promise<Awaited<ReturnType<typeof open>>["found"]> {
+/** Opens a copy of `disk` and returns the recovered state. */
+async function recoverCopy(disk: MemoryDisk): Promise<Awaited<ReturnType<typeof open>>["found"]> {
   const storage = await open(disk.crash(seededRandom(0)), SMALL);
   await storage.close();
   return storage.found;
 }
 
 for (const closed of [true, false]) {
-  const state = closed ? "closed in order" : "after a crash";
-  Deno.test(`a flipped bit anywhere in a log that was ${state} is damage, or costs what was not known to be synced`, async () => {
-    const { disk, texts } = await inhabited({ closed });
+  const state = closed ? "a clean shutdown" : "a crash";
+  Deno.test(`after ${state}, a flipped bit in the log is reported or loses nothing`, async () => {
+    const { disk, texts } = await populated({ closed });
     const outcomes = { damage: 0, tail: 0, nothing: 0 };
     for (const name of segmentsOn(disk)) {
       const { length } = contentOf(disk, name);
@@ -73,14 +73,14 @@ for (const closed of [true, false]) {
         else outcomes.nothing++;
       }
     }
-    // Nobody reads the footers in segments that are followed by another one.
+    // Footers are not read while the next segment is intact.
     assertEquals(outcomes.nothing, times(32, 4) * (segmentsOn(disk).length - 2));
     assert(outcomes.damage > times(2000), JSON.stringify(outcomes));
   });
 }
 
 Deno.test("a flipped bit in a snapshot is found when the storage is opened, or when the chunk is read", async () => {
-  const { disk } = await inhabited({ closed: true });
+  const { disk } = await populated({ closed: true });
   const name = "snapshot-6-5.snap";
   const { length } = contentOf(disk, name);
   let late = 0;
@@ -103,8 +103,8 @@ Deno.test("a flipped bit in a snapshot is found when the storage is opened, or w
   assertEquals(late, 9 + 1 + "state".length); // the frame of the chunk
 });
 
-Deno.test("a file that was cut off anywhere is damage", async () => {
-  const { disk } = await inhabited({ closed: true });
+Deno.test("a truncated file is reported as corrupt", async () => {
+  const { disk } = await populated({ closed: true });
   const prepared = segmentsOn(disk).at(-1);
   for (const name of disk.list(FOLDER).filter((name) => name !== "lock" && name !== prepared)) {
     const { length } = contentOf(disk, name);
@@ -117,7 +117,7 @@ Deno.test("a file that was cut off anywhere is damage", async () => {
   }
 });
 
-Deno.test("a log of one segment that was cut off anywhere is damage, and no new log", async () => {
+Deno.test("a truncated first segment is not mistaken for a new log", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   storage.write([persistOf({ entries: entriesOf(1, 5, 1) })]);
@@ -131,8 +131,8 @@ Deno.test("a log of one segment that was cut off anywhere is damage, and no new 
   }
 });
 
-Deno.test("a file that is missing, or empty, is damage", async () => {
-  const { disk } = await inhabited({ closed: true });
+Deno.test("a missing or zeroed segment is reported as corrupt", async () => {
+  const { disk } = await populated({ closed: true });
   for (const name of segmentsOn(disk).slice(0, -1)) {
     const gone = disk.crash(seededRandom(1));
     gone.remove(`${FOLDER}/${name}`);
@@ -147,15 +147,15 @@ Deno.test("a file that is missing, or empty, is damage", async () => {
   }
 });
 
-Deno.test("nothing is changed where there is damage", async () => {
-  const { disk } = await inhabited({ closed: false });
+Deno.test("a failed open leaves corrupt files unchanged", async () => {
+  const { disk } = await populated({ closed: false });
   disk.flip(`${FOLDER}/log-0000000002.seg`, 500);
   const before = disk.list(FOLDER).map((name) => [name, contentOf(disk, name)]);
   await refusal(disk, SMALL);
   assertEquals(disk.list(FOLDER).map((name) => [name, contentOf(disk, name)]), before);
 });
 
-Deno.test("segments of another node are not taken for one's own", async () => {
+Deno.test("another node's segment is rejected", async () => {
   const disks = await Promise.all([1, 2].map(async (id) => {
     const disk = memoryDisk();
     const storage = await open(disk, SMALL);
@@ -171,7 +171,7 @@ Deno.test("segments of another node are not taken for one's own", async () => {
   assertEquals((await refusal(disks[0], SMALL)).type, "Damaged");
 });
 
-Deno.test("records of an earlier history are not taken for the continuation of a later one", async () => {
+Deno.test("leftovers of a truncated tail do not continue the log", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   storage.write([persistOf({ entries: [entryOf(1, 1, "a")] })]);
@@ -184,7 +184,7 @@ Deno.test("records of an earlier history are not taken for the continuation of a
   const old = contentOf(disk, "log-0000000001.seg");
   await storage.close();
 
-  // The same beginning, and then another record of the same size: what is behind it fits by position, not by its chain.
+  // Replace the second record with one of equal size. The third then has the right position but breaks the chain.
   const other = memoryDisk();
   put(other, "log-0000000001.seg", before);
   const again = await open(other);
@@ -202,8 +202,8 @@ Deno.test("records of an earlier history are not taken for the continuation of a
   await third.close();
 });
 
-Deno.test("data that looks like a record is data", async () => {
-  const { disk } = await inhabited({ closed: true });
+Deno.test("a record embedded in entry data is ignored by recovery", async () => {
+  const { disk } = await populated({ closed: true });
   const copy = contentOf(disk, "log-0000000003.seg");
   for (let shift = 0; shift < 8; shift++) { // records begin at multiples of 8
     const own = memoryDisk();
@@ -214,7 +214,9 @@ Deno.test("data that looks like a record is data", async () => {
     storage.write([persistOf({ entries: [entryOf(2, 1, new Uint8Array([...new Uint8Array(shift), ...copy]))] })]);
     await storage.sync();
     const torn = own.crash(seededRandom(0));
-    torn.flip(`${FOLDER}/log-0000000001.seg`, begin + 10); // the record with the copy is damaged, the copy is not
+    loseSyncMark(torn);
+    torn.open(`${FOLDER}/log-0000000001.seg`).write(new Uint8Array(8), endOfData(torn) - 8);
+    assertGreaterOrEqual(endOfData(torn), begin + 512);
     const again = await open(torn);
     assertEquals([again.found.log.last.index, again.found.notices.length], [1, 1]);
     await again.close();
@@ -222,7 +224,7 @@ Deno.test("data that looks like a record is data", async () => {
   }
 });
 
-Deno.test("a header that does not belong to its records is damage", async () => {
+Deno.test("a segment header that does not match its records is rejected", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   await storage.identify({ cluster: "c", id: 1, incarnation: "i", members: new Map() });
@@ -242,14 +244,14 @@ Deno.test("a header that does not belong to its records is damage", async () => 
   await (await open(disk)).close();
 });
 
-Deno.test("what was cut off is gone", async () => {
+Deno.test("a torn tail is erased and reported only once", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   storage.write([persistOf({ entries: entriesOf(1, 9, 1) })]);
   await storage.sync();
   const end = endOfData(disk);
   await storage.close();
-  disk.flip(`${FOLDER}/log-0000000001.seg`, end + 3); // in the record that says that all is durable
+  disk.flip(`${FOLDER}/log-0000000001.seg`, end + 3); // In the clean-shutdown record.
   disk.flip(`${FOLDER}/log-0000000001.seg`, end + 2000);
   const again = await open(disk);
   assertEquals(again.found.notices, [
@@ -262,8 +264,8 @@ Deno.test("what was cut off is gone", async () => {
   await third.close();
 });
 
-Deno.test("a crash while segments are removed that were never synced leaves no gap", async () => {
-  const { disk: before, texts } = await inhabited({ closed: false });
+Deno.test("a crash while removing unsynced segments leaves no gap", async () => {
+  const { disk: before, texts } = await populated({ closed: false });
   const last = Number(segmentsOn(before).at(-1)?.slice(4, 14));
   put(before, `log-${String(last + 1).padStart(10, "0")}.seg`, new Uint8Array(100));
   put(before, `log-${String(last + 2).padStart(10, "0")}.seg`, new Uint8Array(0));
@@ -273,11 +275,11 @@ Deno.test("a crash while segments are removed that were never synced leaves no g
     const left: MemoryDisk[] = [];
     const disk: MemoryDisk = before.crash(random, { onOperation: () => void left.push(disk.crash(random)) });
     await (await open(disk, SMALL)).close();
-    for (const crashed of left) assertEquals(textOf(foundModel(await lookAt(crashed))), texts.at(-1));
+    for (const crashed of left) assertEquals(textOf(foundModel(await recoverCopy(crashed))), texts.at(-1));
   }
 });
 
-/** The offset behind the last byte of the first segment that is not zero. */
+/** The offset just past the first segment's last non-zero byte. */
 function endOfData(disk: MemoryDisk): number {
   return contentOf(disk, "log-0000000001.seg").findLastIndex((byte) => byte !== 0) + 1;
 }

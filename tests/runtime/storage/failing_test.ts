@@ -1,5 +1,5 @@
 /**
- * Fail-stop: after the first failure nothing is tried again, and what was promised before is there at the next start.
+ * Fail-stop: nothing is retried after an I/O error, and synced data is intact at the next start.
  *
  * @module
  */
@@ -10,10 +10,10 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { type StorageError, StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../either.ts";
-import { birth } from "./crash.ts";
+import { freshDisk } from "./crash.ts";
 import { contentOf, FOLDER, open, watchedDisk } from "./opening.ts";
 import { entriesOf, persistOf } from "./persists.ts";
-import { check, type Promises, storageOn, Workload } from "./workload.ts";
+import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
 import { times } from "../../long.ts";
 
 const OPERATIONS: readonly DiskOperationType[] = [
@@ -22,7 +22,7 @@ const OPERATIONS: readonly DiskOperationType[] = [
 
 const SMALL = { segmentBytes: 1024 };
 
-Deno.test("a sync that has failed is never tried again, and everything fails from then on", async () => {
+Deno.test("a failed fsync is not retried and fails all later operations", async () => {
   const { disk, done } = watchedDisk();
   const storage = await open(disk);
   storage.write([persistOf({ entries: entriesOf(1, 1, 1) })]);
@@ -37,10 +37,10 @@ Deno.test("a sync that has failed is never tried again, and everything fails fro
   assertEquals(done, []);
 });
 
-Deno.test("a footer that cannot be synced stops the storage, although nobody waits for it", async () => {
+Deno.test("a failed background fsync of a footer fails the storage", async () => {
   const [first, second] = ["log-0000000001.seg", "log-0000000002.seg"];
   let written = "";
-  // The footer is what is written to the first segment when the log goes on in the second one.
+  // The footer is the only write to the first segment after the second one is in use.
   const isFooter = (path: string): boolean =>
     path === `data/${first}` && written === path && disk.list("data").includes(second) &&
     contentOf(disk, second).some((byte) => byte !== 0);
@@ -59,7 +59,7 @@ Deno.test("a footer that cannot be synced stops the storage, although nobody wai
   await storage.close();
 });
 
-Deno.test("what a failed sync has lost is not believed, although the system still shows it", async () => {
+Deno.test("recovery rewrites data that a failed fsync left only in the page cache", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   storage.write([persistOf({ entries: entriesOf(1, 1, 1) })]);
@@ -70,7 +70,7 @@ Deno.test("what a failed sync has lost is not believed, although the system stil
   await storage.close();
 
   const again = await open(disk);
-  assertEquals(again.found.log.last.index, 2); // so it has to be durable by now
+  assertEquals(again.found.log.last.index, 2); // Recovered entries must be durable.
   again.write([persistOf({ entries: entriesOf(3, 3, 1) })]);
   await again.sync();
   for (let seed = 0; seed < 20; seed++) {
@@ -81,13 +81,13 @@ Deno.test("what a failed sync has lost is not believed, although the system stil
   await again.close();
 });
 
-Deno.test("whatever is found after a failure is durable, before anybody is told of it", async () => {
+Deno.test("state recovered after a failure is durable when open() resolves", async () => {
   for (const type of ["sync", "syncFolder"] as const) {
     for (let after = 0;; after++) {
       const disk = memoryDisk();
       disk.fail(type, after);
       if (await wrote(disk, 300)) {
-        assertGreater(after, 3); // there are not so many
+        assertGreater(after, 3); // The workload has no more operations to fail.
         break;
       }
       const storage = await open(disk, SMALL);
@@ -101,7 +101,7 @@ Deno.test("whatever is found after a failure is durable, before anybody is told 
   }
 });
 
-/** Throws unless the log ends at `index` after every crash now. */
+/** Asserts that the log ends at `index` after several random crashes. */
 async function survives(disk: MemoryDisk, index: number): Promise<void> {
   for (let seed = 0; seed < times(10); seed++) {
     const again = await open(disk.crash(seededRandom(seed)), SMALL);
@@ -129,7 +129,7 @@ async function wrote(disk: MemoryDisk, count: number): Promise<boolean> {
 }
 
 for (const type of OPERATIONS) {
-  Deno.test(`whichever ${type} fails, what was promised is there at the next start, and after a crash behind it`, async () => {
+  Deno.test(`synced data survives any failed ${type}, and later crashes`, async () => {
     for (let seed = 1; seed <= times(3); seed++) {
       const { disk, done } = watchedDisk();
       await work(disk, seed);
@@ -140,19 +140,18 @@ for (const type of OPERATIONS) {
   });
 }
 
-/** What `work` came to. */
-interface Worked {
-  readonly promises: Promises;
+interface RunResult {
+  readonly guarantees: Guarantees;
   readonly error: StorageError | null;
 }
 
-/** Opens a storage on an empty disk and works until something fails: always in the same way. */
-async function work(disk: MemoryDisk, seed: number): Promise<Worked> {
+/** Runs a deterministic workload on an empty disk until it ends or fails. */
+async function work(disk: MemoryDisk, seed: number): Promise<RunResult> {
   const random = seededRandom(seed);
-  const { promises } = birth();
+  const { guarantees } = freshDisk();
   const opened = await storageOn(disk, random).open();
-  if (E.isLeft(opened)) return { promises, error: opened.left };
-  const workload = new Workload(opened.right, random, promises);
+  if (E.isLeft(opened)) return { guarantees, error: opened.left };
+  const workload = new Workload(opened.right, random, guarantees);
   let error: StorageError | null = null;
   try {
     for (let i = 0; i < 60; i++) await workload.step(disk);
@@ -161,23 +160,23 @@ async function work(disk: MemoryDisk, seed: number): Promise<Worked> {
     error = thrown.reason;
   }
   await workload.close();
-  return { promises: workload.promises, error };
+  return { guarantees: workload.guarantees, error };
 }
 
-/** Lets an operation fail. Where it is one of closing the storage, nobody learns of it. */
+/** Fails one operation and verifies recovery. A failure during `close` is not reported. */
 async function failsAt(type: DiskOperationType, after: number, seed: number): Promise<void> {
   const random = seededRandom(seed);
   let disk = memoryDisk();
   disk.fail(type, after);
-  const { error, promises: before } = await work(disk, seed);
+  const { error, guarantees: before } = await work(disk, seed);
   assert(error === null || error.type === "Failed", error?.type);
-  let promises = before;
+  let guarantees = before;
   for (let start = 0; start < 3; start++) {
     const opened = right(await storageOn(disk, random).open());
-    promises = await check(opened.found, opened, promises);
-    const workload = new Workload(opened, random, promises);
+    guarantees = await check(opened.found, opened, guarantees);
+    const workload = new Workload(opened, random, guarantees);
     for (let i = 0; i < 3; i++) await workload.step(disk);
-    promises = workload.promises;
+    guarantees = workload.guarantees;
     await workload.close();
     disk = disk.crash(random);
   }

@@ -1,5 +1,5 @@
 /**
- * What a storage keeps, and what it refuses.
+ * The basic contract of `fileStorage`.
  *
  * @module
  */
@@ -36,7 +36,7 @@ Deno.test("a new storage holds nothing", async () => {
   await storage.close();
 });
 
-Deno.test("what was synced is found again, as it was", async () => {
+Deno.test("synced state is recovered unchanged", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   await storage.identify(OWNER);
@@ -68,7 +68,7 @@ Deno.test("what was synced is found again, as it was", async () => {
   await close();
 });
 
-Deno.test("entries replace what the log holds at and behind the first of them", async () => {
+Deno.test("appended entries replace the log from their first index", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   storage.write([persistOf({ entries: entriesOf(1, 6, 1) })]);
@@ -81,7 +81,7 @@ Deno.test("entries replace what the log holds at and behind the first of them", 
   await again.close();
 });
 
-Deno.test("the last hard state counts", async () => {
+Deno.test("the last hard state wins", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   const states = [1, 2, 3].map((term) => ({ term, vote: O.some(term), commit: 0 }));
@@ -94,12 +94,12 @@ Deno.test("the last hard state counts", async () => {
   await again.close();
 });
 
-Deno.test("a compacted log begins behind the position up to which it was compacted", async () => {
+Deno.test("a compacted log starts after its compaction point", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   storage.write([persistOf({ entries: [...entriesOf(1, 3, 1), ...entriesOf(4, 6, 2)] })]);
   storage.compact({ index: 4, term: 2 });
-  storage.compact({ index: 2, term: 1 }); // that is done already
+  storage.compact({ index: 2, term: 1 }); // Already compacted.
   await storage.sync();
   await storage.close();
   const again = await open(disk);
@@ -115,7 +115,7 @@ Deno.test("a compacted log begins behind the position up to which it was compact
   await third.close();
 });
 
-Deno.test("a snapshot replaces the whole log, and the entries beside it follow it", async () => {
+Deno.test("an installed snapshot replaces the log, and later entries follow it", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   const snapshot = snapshotOf(10, 4, 1, 2);
@@ -138,7 +138,7 @@ Deno.test("a snapshot replaces the whole log, and the entries beside it follow i
   await again.close();
 });
 
-Deno.test("a snapshot whose data is not here replaces nothing", async () => {
+Deno.test("installing a snapshot without its file fails", async () => {
   const storage = await open(memoryDisk());
   const write = (): void => storage.write([persistOf({ snapshot: snapshotOf(10, 4, 1) })]);
   const error = assertThrows(write, StorageFailure);
@@ -147,7 +147,7 @@ Deno.test("a snapshot whose data is not here replaces nothing", async () => {
   await storage.close();
 });
 
-Deno.test("what would not follow the log is refused, for it could never be opened again", async () => {
+Deno.test("entries that would leave a gap or overwrite compacted entries are rejected", async () => {
   for (const from of [5, 2]) {
     const disk = memoryDisk();
     const storage = await open(disk);
@@ -180,7 +180,7 @@ Deno.test("a sync writes one record for everything since the last one, and nothi
   await storage.close();
 });
 
-Deno.test("a record that has become large does not wait for the sync", async () => {
+Deno.test("a large record is written before the sync", async () => {
   const { disk, done } = watchedDisk();
   const storage = await open(disk, { recordBytes: 1000 });
   done.length = 0;
@@ -189,7 +189,7 @@ Deno.test("a record that has become large does not wait for the sync", async () 
   await storage.close();
 });
 
-Deno.test("what is written during a sync is durable after the next one", async () => {
+Deno.test("a write during a sync is covered by the next sync", async () => {
   let end = () => {};
   let slow = false;
   const { disk, done } = watchedDisk({
@@ -211,7 +211,7 @@ Deno.test("what is written during a sync is durable after the next one", async (
   await storage.close();
 });
 
-Deno.test("an owner is written once", async () => {
+Deno.test("the identity can be set only once", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   await storage.identify(OWNER);
@@ -223,7 +223,7 @@ Deno.test("an owner is written once", async () => {
   await again.close();
 });
 
-Deno.test("a folder is open once at a time", async () => {
+Deno.test("an open data directory is locked", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   assertEquals(await refusal(disk), {
@@ -235,7 +235,7 @@ Deno.test("a folder is open once at a time", async () => {
   await (await open(disk)).close();
 });
 
-Deno.test("a storage that is closed does nothing any more", async () => {
+Deno.test("a closed storage rejects all operations", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   const writer = storage.createSnapshot(snapshotOf(1, 1, 1));
@@ -262,7 +262,7 @@ Deno.test("a storage that is closed does nothing any more", async () => {
   await again.close();
 });
 
-Deno.test("files of others are left alone", async () => {
+Deno.test("unrelated files are left alone", async () => {
   const disk = memoryDisk();
   const names = ["README", "log-1.seg", "log-0000000001.seg.bak", "snapshot-1.snap", "x.part", "making-1.part.old"];
   for (const name of names) put(disk, name, new Uint8Array([1, 2, 3]));
@@ -275,16 +275,16 @@ Deno.test("files of others are left alone", async () => {
   await again.close();
 });
 
-Deno.test("a disk that does not even make a folder is a failure", async () => {
+Deno.test("open() reports a failure to create the directory or the log", async () => {
   const disk = memoryDisk();
   disk.fail("makeFolder");
   assertEquals((await refusal(disk)).type, "Failed");
   disk.fail("create", 1);
   assertEquals((await refusal(disk)).type, "Failed");
-  await (await open(disk)).close(); // and it is not locked
+  await (await open(disk)).close(); // The lock was released.
 });
 
-Deno.test("memoryStorage() lasts as long as its object", async () => {
+Deno.test("memoryStorage() keeps its data when it is reopened", async () => {
   const memory = memoryStorage();
   const storage = await opened(memory);
   storage.write([persistOf({ entries: entriesOf(1, 3, 1) })]);
@@ -296,7 +296,7 @@ Deno.test("memoryStorage() lasts as long as its object", async () => {
   await again.close();
 });
 
-Deno.test("two folders on one disk have nothing in common", async () => {
+Deno.test("two directories on one disk are independent", async () => {
   const disk = memoryDisk();
   const [a, b] = [await opened(fileStorage("a", { disk })), await opened(fileStorage("b", { disk }))];
   a.write([persistOf({ entries: entriesOf(1, 3, 1) })]);

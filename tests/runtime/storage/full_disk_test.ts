@@ -1,5 +1,5 @@
 /**
- * A disk that fills up stops the storage cleanly; when there is room again, it goes on with everything that was promised.
+ * A full disk fails the storage cleanly, and all synced data is recovered once there is space.
  *
  * @module
  */
@@ -9,27 +9,27 @@ import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { StorageFailure } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../either.ts";
-import { birth } from "./crash.ts";
+import { freshDisk } from "./crash.ts";
 import { open, refusal, segmentsOn } from "./opening.ts";
 import { entriesOf, persistOf } from "./persists.ts";
-import { check, type Promises, storageOn, Workload } from "./workload.ts";
+import { check, type Guarantees, storageOn, Workload } from "./workload.ts";
 import { times } from "../../long.ts";
 
 const SMALL = { segmentBytes: 2048 };
 
-Deno.test("wherever a disk fills up, nothing that was promised is lost", async () => {
+Deno.test("synced data survives a disk that fills up at any point", async () => {
   let full = 0;
   for (let capacity = 0; capacity < 12_000; capacity += times(capacity < 3200 ? 13 : 101, 307)) {
     const random = seededRandom(7);
-    const { disk, promises } = birth();
+    const { disk, guarantees } = freshDisk();
     disk.resize(capacity);
-    let left: Promises = promises;
+    let left: Guarantees = guarantees;
     const opened = await storageOn(disk, random).open();
     if (E.isLeft(opened)) {
       assertEquals(opened.left.type, "DiskFull");
       full++;
     } else {
-      const workload = new Workload(opened.right, random, promises);
+      const workload = new Workload(opened.right, random, guarantees);
       try {
         for (let i = 0; i < 50; i++) await workload.step(disk);
       } catch (error) {
@@ -37,7 +37,7 @@ Deno.test("wherever a disk fills up, nothing that was promised is lost", async (
         assertEquals(error.reason.type, "DiskFull");
         full++;
       }
-      left = workload.promises;
+      left = workload.guarantees;
       await workload.close();
     }
     const machine = random.next() < 0.5 ? disk : disk.crash(random);
@@ -50,7 +50,7 @@ Deno.test("wherever a disk fills up, nothing that was promised is lost", async (
   assert(full > times(200, 10), `the disk was full ${full} times`);
 });
 
-Deno.test("a disk that is full while the next segment is prepared leaves a folder that opens, also while it is full", async () => {
+Deno.test("a disk that fills up during preallocation can be reopened while still full", async () => {
   const disk = memoryDisk();
   let storage = await open(disk, SMALL);
   let last = 0;
@@ -75,7 +75,7 @@ Deno.test("a disk that is full while the next segment is prepared leaves a folde
   await storage.close();
 });
 
-Deno.test("a disk without room for the first segment is full, and nothing of it stays", async () => {
+Deno.test("open() reports a full disk when it creates the log, and succeeds once there is space", async () => {
   const disk = memoryDisk({ capacity: 1000 });
   const error = await refusal(disk, SMALL);
   assertEquals([error.type, error.path], ["DiskFull", "data/log-0000000001.seg"]);

@@ -1,5 +1,5 @@
 /**
- * A storage that is always the same, to the byte: what is written today has to be readable tomorrow.
+ * Writes a byte-for-byte reproducible storage for format compatibility tests.
  *
  * @module
  */
@@ -10,10 +10,9 @@ import type { Identity } from "../../../effects/runtime/storage/storage.ts";
 import { foreignFile, make, open } from "./opening.ts";
 import { entriesOf, entryOf, persistOf, snapshotOf } from "./persists.ts";
 
-/** So small that there are several segments. */
+/** Small enough to produce several segments. */
 export const GOLDEN_LIMITS = { segmentBytes: 1024 };
 
-/** Its owner. */
 export const GOLDEN_OWNER: Identity = {
   cluster: "0123456789abcdef",
   id: 2,
@@ -21,7 +20,7 @@ export const GOLDEN_OWNER: Identity = {
   members: new Map([[1, "host-1:7001"], [2, "host-2:7002"], [3, "host-3:7003"]]),
 };
 
-/** Everything that can be written, in the newest version. */
+/** Writes every kind of record and file in the current format. */
 export async function goldenDisk(): Promise<MemoryDisk> {
   const disk = memoryDisk();
   const storage = await open(disk, GOLDEN_LIMITS);

@@ -1,6 +1,5 @@
 /**
- * The formats of the files: every version that was ever released stays readable for one release, and files of versions that
- * are not known are refused by name.
+ * Released file formats stay readable, and unknown versions are rejected with a clear message.
  *
  * @module
  */
@@ -34,7 +33,7 @@ function recorded(): MemoryDisk {
 
 withFiles("files of version 1.0 are read", () => assertRead(recorded()));
 
-/** Everything that {@linkcode goldenDisk} has written is read. */
+/** Asserts that `disk` holds everything that {@linkcode goldenDisk} writes. */
 async function assertRead(disk: MemoryDisk): Promise<void> {
   const storage = await open(disk, GOLDEN_LIMITS);
   const { identity, hardState, log, snapshot, peers, notices } = storage.found;
@@ -55,14 +54,14 @@ async function assertRead(disk: MemoryDisk): Promise<void> {
   await storage.close();
 }
 
-withFiles("what is written is version 1.0 to the byte: a format that changes gets another number", async () => {
+withFiles("written files match the version 1.0 fixtures byte for byte", async () => {
   const [written, kept] = [await goldenDisk(), recorded()];
   const names = written.list(FOLDER).filter((name) => name !== "lock");
   assertEquals(names, kept.list(FOLDER));
   for (const name of names) assertEquals(contentOf(written, name), contentOf(kept, name), name);
 });
 
-Deno.test("a segment of a newer major version is refused by name", async () => {
+Deno.test("a segment with a newer major version is rejected", async () => {
   const disk = await goldenDisk();
   const name = "log-0000000002.seg";
   put(disk, name, withVersion(contentOf(disk, name), 2, 0));
@@ -73,7 +72,7 @@ Deno.test("a segment of a newer major version is refused by name", async () => {
   });
 });
 
-Deno.test("a snapshot of a newer major version is refused by name", async () => {
+Deno.test("a snapshot with a newer major version is rejected", async () => {
   const disk = await goldenDisk();
   const name = "snapshot-20-2.snap";
   put(disk, name, withVersion(contentOf(disk, name), 2, 0));
@@ -100,7 +99,7 @@ Deno.test("a newer minor version is read", async () => {
   await assertRead(disk);
 });
 
-Deno.test("a kind of part that is not known is damage, or, in a newer file, a version that is not known", async () => {
+Deno.test("an unknown part type is corruption, unless the file has a newer minor version", async () => {
   const disk = memoryDisk();
   const storage = await open(disk);
   storage.write([persistOf({ entries: [entryOf(1, 1, "a")] })]);
@@ -115,13 +114,13 @@ Deno.test("a kind of part that is not known is damage, or, in a newer file, a ve
   assertEquals([unknown.type, unknown.path], ["UnknownVersion", "data/log-0000000001.seg"]);
 });
 
-Deno.test("undamaged records that contradict each other are damage", async () => {
+Deno.test("records with valid checksums that contradict each other are corruption", async () => {
   const parts: readonly (readonly [string, (writer: Writer) => void])[] = [
     ["there is a gap in the log", (writer) => writeEntryPart(writer, entryOf(9, 1), ORIGIN)],
     ["after the last part", (writer) => [0, 1].forEach((byte) => writer.u8(byte))],
     ["compacted beyond its end", (writer) => [4, 9, 1, 0, 0].forEach((byte) => writer.u8(byte))],
-    ["compacted to another term", (writer) => [4, 1, 2, 0, 0].forEach((byte) => writer.u8(byte))],
-    ["not stand where the segment says", (writer) => [7, 0, 0, 0, 0, 9, 9].forEach((byte) => writer.u8(byte))],
+    ["term does not match the log", (writer) => [4, 1, 2, 0, 0].forEach((byte) => writer.u8(byte))],
+    ["base does not match the log", (writer) => [7, 0, 0, 0, 0, 9, 9].forEach((byte) => writer.u8(byte))],
   ];
   for (const [message, write] of parts) {
     const disk = memoryDisk();

@@ -1,5 +1,5 @@
 /**
- * What a storage should hold: plain values, a new one after every operation.
+ * An immutable reference model of a storage.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import type { Found, Identity, Incarnation } from "../../../effects/runtime/storage/storage.ts";
 
-/** What a storage holds, but for the files of its snapshots. */
+/** A storage's state, excluding snapshot files. */
 export interface Model {
   readonly identity: Option<Identity>;
   readonly hardState: Option<HardState>;
@@ -21,16 +21,13 @@ export interface Model {
   readonly peers: ReadonlyMap<NodeId, Incarnation>;
 }
 
-/** A complete snapshot. */
 export interface ModelSnapshot {
   readonly snapshot: Snapshot;
   readonly chunks: readonly Bytes[];
 }
 
-/** A new storage. */
 export const EMPTY: Model = { identity: O.none, hardState: O.none, base: ORIGIN, entries: [], peers: new Map() };
 
-/** The last position of the log. */
 export function lastOf({ base, entries }: Model): EntryId {
   const last = entries.at(-1);
   return last === undefined ? base : { index: last.index, term: last.term };
@@ -41,7 +38,6 @@ export function termAt({ base, entries }: Model, index: number): number {
   return index === base.index ? base.term : entries[index - base.index - 1].term;
 }
 
-/** After `persist`. */
 export function persisted(model: Model, { hardState, entries, snapshot }: Persist): Model {
   let { base, entries: all } = model;
   if (O.isSome(snapshot)) {
@@ -52,12 +48,10 @@ export function persisted(model: Model, { hardState, entries, snapshot }: Persis
   return { ...model, base, entries: all, hardState: O.isSome(hardState) ? hardState : model.hardState };
 }
 
-/** After a compaction. */
 export function compacted(model: Model, to: EntryId): Model {
   return { ...model, base: to, entries: model.entries.slice(to.index - model.base.index) };
 }
 
-/** After a peer was remembered or forgotten. */
 export function remembered(model: Model, peer: NodeId, incarnation: Option<Incarnation>): Model {
   const peers = new Map(model.peers);
   if (O.isSome(incarnation)) peers.set(peer, incarnation.value);
@@ -65,12 +59,12 @@ export function remembered(model: Model, peer: NodeId, incarnation: Option<Incar
   return { ...model, peers };
 }
 
-/** What was found, as a model. */
+/** Converts recovered state to a model. */
 export function foundModel({ identity, hardState, log, peers }: Found): Model {
   return { identity, hardState, base: log.snapshot, entries: log.slice(log.first, log.last.index), peers };
 }
 
-/** The same text for the same model. */
+/** A canonical serialization, for comparing models. */
 export function textOf(model: Model): string {
   return JSON.stringify([
     O.isSome(model.identity) ? { ...model.identity.value, members: [...model.identity.value.members] } : null,

@@ -1,5 +1,5 @@
 /**
- * Opens storages, and looks into their files.
+ * Helpers that open storages and inspect their files.
  *
  * @module
  */
@@ -18,7 +18,7 @@ import { fileStorage, type FileStorageOptions } from "../../../effects/runtime/s
 import type { OpenStorage, Storage, StorageError } from "../../../effects/runtime/storage/storage.ts";
 import { right } from "../../either.ts";
 
-/** The folder that `open` and the others use. */
+/** The data directory that these helpers use. */
 export const FOLDER = "data";
 
 /** Opens the storage on `disk`, or throws. */
@@ -31,7 +31,7 @@ export async function opened(storage: Storage): Promise<OpenStorage> {
   return right(await storage.open());
 }
 
-/** Why the storage on `disk` cannot be opened. */
+/** Returns the error from opening the storage on `disk`. Throws if it opens. */
 export async function refusal(disk: Disk, options: FileStorageOptions = {}): Promise<StorageError> {
   const either = await fileStorage(FOLDER, { disk, ...options }).open();
   if (E.isLeft(either)) return either.left;
@@ -39,7 +39,7 @@ export async function refusal(disk: Disk, options: FileStorageOptions = {}): Pro
   throw new Error("The storage was opened.");
 }
 
-/** A disk, and what was done to it. */
+/** Returns a disk and the list in which its operations are recorded. */
 export function watchedDisk(options: MemoryDiskOptions = {}): { disk: MemoryDisk; done: DiskOperation[] } {
   const done: DiskOperation[] = [];
   return { disk: memoryDisk({ ...options, onOperation: (operation) => void done.push(operation) }), done };
@@ -54,7 +54,7 @@ export function contentOf(disk: Disk, name: string): Bytes {
   return bytes;
 }
 
-/** Makes a file in the folder. */
+/** Creates or overwrites a file in the data directory. */
 export function put(disk: Disk, name: string, bytes: Bytes): void {
   const file = disk.open(`${FOLDER}/${name}`, { create: true });
   file.truncate(0);
@@ -97,11 +97,16 @@ export async function chunksOf(storage: OpenStorage, at: EntryId): Promise<reado
   }
 }
 
-/** The bytes of a snapshot's file as another node has it. */
+/** Returns the bytes of a snapshot file as a peer would send them. */
 export async function foreignFile(snapshot: Snapshot, ...chunks: readonly string[]): Promise<Bytes> {
   const storage = await open(memoryDisk());
   await make(storage, snapshot, ...chunks);
   const bytes = fileBytes(storage, snapshot);
   await storage.close();
   return bytes;
+}
+
+/** Empties the sync mark, as a power failure can. */
+export function loseSyncMark(disk: Disk): void {
+  put(disk, "synced", new Uint8Array(0));
 }

@@ -1,5 +1,5 @@
 /**
- * Makes what a node wants written.
+ * Builders for `Persist` effects, entries and snapshots.
  *
  * @module
  */
@@ -9,7 +9,6 @@ import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 
-/** A `Persist` with these parts. */
 export function persistOf(
   parts: { readonly hardState?: HardState; readonly entries?: readonly Entry[]; readonly snapshot?: Snapshot },
 ): Persist {
@@ -24,7 +23,6 @@ export function persistOf(
   };
 }
 
-/** An entry. */
 export function entryOf(index: number, term: number, data: Bytes | string = "", type: EntryType = "normal"): Entry {
   const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
   return entryAt(proposal(bytes, type), index, term);
@@ -35,7 +33,6 @@ export function entriesOf(from: number, to: number, term: number, data = "x"): r
   return Array.from({ length: to - from + 1 }, (_, i) => entryOf(from + i, term, `${data}${from + i}`));
 }
 
-/** A snapshot. */
 export function snapshotOf(index: number, term: number, ...voters: readonly number[]): Snapshot {
   return { index, term, configuration: { ...NO_MEMBERS, voters }, data: new Uint8Array(0) };
 }

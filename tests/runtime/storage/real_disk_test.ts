@@ -1,5 +1,5 @@
 /**
- * A storage on the machine's file system.
+ * `fileStorage` on the real file system.
  *
  * @module
  */
@@ -22,7 +22,7 @@ async function inFolder(test: (folder: string) => Promise<void>): Promise<void> 
   }
 }
 
-onDisk("a storage lasts in a folder, which it makes", () =>
+onDisk("a storage creates its directory and recovers its state from it", () =>
   inFolder(async (folder) => {
     const storage = await opened(fileStorage(folder, { segmentBytes: 4096 }));
     for (let from = 1; from <= 500; from += 10) {
@@ -47,7 +47,7 @@ onDisk("a storage lasts in a folder, which it makes", () =>
     await again.close();
   }));
 
-onDisk("a folder is open once at a time, and damage is named with the whole path", () =>
+onDisk("lock and corruption errors include the full path", () =>
   inFolder(async (folder) => {
     const storage = await opened(fileStorage(folder));
     const second = left(await fileStorage(folder).open());
@@ -59,7 +59,7 @@ onDisk("a folder is open once at a time, and damage is named with the whole path
     assertEquals([third.type, third.path], ["Damaged", `${folder}/log-0000000001.seg`]);
   }));
 
-onDisk("a folder that cannot be made is a failure", () =>
+onDisk("open() fails if the directory cannot be created", () =>
   inFolder(async (folder) => {
     const storage = await opened(fileStorage(folder));
     await storage.close();

@@ -1,5 +1,5 @@
 /**
- * How a log is spread over files, and when they go.
+ * Segment rotation, preallocation and deletion.
  *
  * @module
  */
@@ -26,7 +26,7 @@ async function reopened(disk: MemoryDisk, storage: OpenStorage): Promise<OpenSto
   return await open(disk, SMALL);
 }
 
-Deno.test("a log goes on in the next segment when one is full", async () => {
+Deno.test("the log rotates to a new segment when one is full", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   await fill(storage, 1, 1000);
@@ -53,7 +53,7 @@ Deno.test("the first segments are small, and each is larger than the one before"
   await storage.close();
 });
 
-Deno.test("the next segment is filled with zeros, in step with the log, before it is used", async () => {
+Deno.test("the next segment is preallocated before it is used", async () => {
   const { disk, done } = watchedDisk();
   const storage = await open(disk, SMALL);
   let last = 0;
@@ -67,7 +67,7 @@ Deno.test("the next segment is filled with zeros, in step with the log, before i
   await storage.close();
 });
 
-Deno.test("a segment that was only prepared is no news", async () => {
+Deno.test("an unused preallocated segment is removed without a warning", async () => {
   const disk = memoryDisk();
   let storage = await open(disk, SMALL);
   let last = 0;
@@ -81,7 +81,7 @@ Deno.test("a segment that was only prepared is no news", async () => {
   await storage.close();
 });
 
-Deno.test("segments go one after the other when the log is durably compacted behind them", async () => {
+Deno.test("compacted segments are deleted one per sync", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   await fill(storage, 1, 1000);
@@ -102,7 +102,7 @@ Deno.test("segments go one after the other when the log is durably compacted beh
   await again.close();
 });
 
-Deno.test("everything but entries outlives the segments it was written in", async () => {
+Deno.test("metadata survives the deletion of the segments it was written to", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   const members = new Map([[1, "a:1"]]);
@@ -122,11 +122,11 @@ Deno.test("everything but entries outlives the segments it was written in", asyn
   await again.close();
 });
 
-Deno.test("a log that began anew behind a snapshot needs none of the segments before, however long it was", async () => {
+Deno.test("installing a snapshot makes all earlier segments obsolete", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   await fill(storage, 1, 600);
-  const before = segmentsOn(disk); // the last one is only prepared, the one before has the record of the snapshot
+  const before = segmentsOn(disk); // The last is only preallocated, and the one before it records the snapshot.
   await make(storage, snapshotOf(50, 3, 1));
   storage.write([persistOf({ snapshot: snapshotOf(50, 3, 1) })]);
   await fill(storage, 51, 200, 3);
@@ -137,7 +137,7 @@ Deno.test("a log that began anew behind a snapshot needs none of the segments be
   await again.close();
 });
 
-Deno.test("that is so too when it was opened again in between", async () => {
+Deno.test("segments before an installed snapshot are also deleted after a restart", async () => {
   const disk = memoryDisk();
   let storage = await open(disk, SMALL);
   await fill(storage, 1, 600);
@@ -152,7 +152,7 @@ Deno.test("that is so too when it was opened again in between", async () => {
   await storage.close();
 });
 
-Deno.test("entries that were replaced before they were compacted do not come back when their segments are gone", async () => {
+Deno.test("overwritten entries do not reappear after compaction", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   await fill(storage, 1, 300, 1);
@@ -164,7 +164,7 @@ Deno.test("entries that were replaced before they were compacted do not come bac
   await again.close();
 });
 
-Deno.test("segments that come back although they were removed do no harm", async () => {
+Deno.test("deleted segments that reappear after a crash are ignored", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   await fill(storage, 1, 1000);
@@ -183,7 +183,7 @@ Deno.test("segments that come back although they were removed do no harm", async
   await again.close();
 });
 
-Deno.test("a footer that a crash has prevented is written at the next start", async () => {
+Deno.test("recovery writes a missing footer", async () => {
   const disk = memoryDisk();
   const storage = await open(disk, SMALL);
   await fill(storage, 1, 110);
@@ -200,10 +200,10 @@ Deno.test("a footer that a crash has prevented is written at the next start", as
   assertEquals([error.type, error.path], ["Damaged", `data/${second}`]);
 });
 
-Deno.test("what was written by a process that was killed is durable before anybody is told of it", async () => {
+Deno.test("recovery syncs the unsynced writes of a killed process", async () => {
   const disk = memoryDisk();
   const killed = await open(disk, { recordBytes: 1 });
-  killed.write([persistOf({ entries: entriesOf(1, 5, 1) })]); // never synced, but the system has it
+  killed.write([persistOf({ entries: entriesOf(1, 5, 1) })]); // Only in the page cache.
   const survivor = unlocked(disk);
   const storage = await open(survivor);
   assertEquals(storage.found.log.last.index, 5);

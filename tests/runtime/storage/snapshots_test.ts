@@ -25,13 +25,13 @@ function at(index: number, term = 1): EntryId {
   return { index, term };
 }
 
-function isHere(storage: OpenStorage, id: EntryId): boolean {
+function isStored(storage: OpenStorage, id: EntryId): boolean {
   const file = storage.openSnapshot(id);
   if (O.isSome(file)) file.value.close();
   return O.isSome(file);
 }
 
-Deno.test("a snapshot comes out as it went in, also after a restart", async () => {
+Deno.test("a snapshot's chunks are read back unchanged, also after a restart", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   const snapshot = { ...snapshotOf(7, 1, 1, 2, 3), data: new Uint8Array([1, 2, 3]) };
@@ -64,13 +64,13 @@ Deno.test("a snapshot may be empty, and one chunk may have a mebibyte, but not m
   await storage.close();
 });
 
-Deno.test("a snapshot that is not finished does not exist", async () => {
+Deno.test("an unfinished snapshot cannot be opened", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   const [first, second] = [storage.createSnapshot(snapshotOf(5, 1, 1)), storage.createSnapshot(snapshotOf(5, 1, 1))];
   first.write(new Uint8Array(10));
   second.write(new Uint8Array(20));
-  assert(!isHere(storage, at(5)), "still there");
+  assert(!isStored(storage, at(5)), "still there");
   first.abandon();
   first.abandon();
   await assertRejects(() => first.finish(), TypeError, "finished or abandoned");
@@ -78,11 +78,11 @@ Deno.test("a snapshot that is not finished does not exist", async () => {
   await second.finish();
   assertThrows(() => second.write(new Uint8Array(1)), TypeError, "finished or abandoned");
   second.abandon();
-  assert(isHere(storage, at(5)), "not there");
+  assert(isStored(storage, at(5)), "not there");
   await storage.close();
 });
 
-Deno.test("the snapshot of another node is received as it is", async () => {
+Deno.test("a peer's snapshot is stored byte for byte", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   const file = await foreignFile(snapshotOf(30, 2, 1, 2), "a".repeat(1000), "b");
@@ -101,14 +101,14 @@ Deno.test("the snapshot of another node is received as it is", async () => {
   await again.close();
 });
 
-Deno.test("receiving goes on where it was interrupted, also after a restart", async () => {
+Deno.test("an interrupted transfer resumes, also after a restart", async () => {
   const disk = memoryDisk();
   let storage = await filled(disk);
   const file = await foreignFile(snapshotOf(30, 2, 1), "a".repeat(1000));
   let receiver = storage.receiveSnapshot(2, at(30, 2), file.length);
   receiver.write(file.subarray(0, 300));
   receiver.pause();
-  receiver.write(file.subarray(300, 400)); // of a connection that does not know yet: dropped
+  receiver.write(file.subarray(300, 400)); // Ignored after the pause.
   receiver = storage.receiveSnapshot(2, at(30, 2), file.length);
   assertEquals(receiver.offset, 300);
   receiver.write(file.subarray(300, 500));
@@ -125,7 +125,7 @@ Deno.test("receiving goes on where it was interrupted, also after a restart", as
   await storage.close();
 });
 
-Deno.test("of two connections that bring the same snapshot, the later one goes on", async () => {
+Deno.test("a second transfer of the same snapshot takes over from the first", async () => {
   const storage = await filled();
   const file = await foreignFile(snapshotOf(30, 2, 1), "a".repeat(1000));
   const first = storage.receiveSnapshot(2, at(30, 2), file.length);
@@ -140,16 +140,16 @@ Deno.test("of two connections that bring the same snapshot, the later one goes o
   left(await finishing); // the third one has taken over meanwhile
   right(await third.finish());
   third.pause();
-  assert(isHere(storage, at(30, 2)), "not there");
+  assert(isStored(storage, at(30, 2)), "not there");
   await storage.close();
 });
 
-Deno.test("a received file that is damaged is removed, and the storage goes on", async () => {
+Deno.test("a corrupt received file is deleted without failing the storage", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   const file = await foreignFile(snapshotOf(30, 2, 1), "a".repeat(50), "b".repeat(50));
   const swapped = file.slice();
-  const chunk = 60; // two chunks of equal size change places: each is undamaged
+  const chunk = 60; // Swap two intact chunks of equal size.
   const first = file.length - 30 - 2 * chunk;
   swapped.set(file.subarray(first + chunk, first + 2 * chunk), first);
   swapped.set(file.subarray(first, first + chunk), first + chunk);
@@ -163,14 +163,14 @@ Deno.test("a received file that is damaged is removed, and the storage goes on",
     assertEquals(receiver.offset, 0);
     receiver.write(bytes);
     left(await receiver.finish());
-    assert(!isHere(storage, at(30, 2)), "still there");
+    assert(!isStored(storage, at(30, 2)), "still there");
   }
   assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg"]);
   await storage.sync();
   await storage.close();
 });
 
-Deno.test("a received file that is a snapshot of another position is refused", async () => {
+Deno.test("a received snapshot with an unexpected index is rejected", async () => {
   const storage = await filled();
   const file = await foreignFile(snapshotOf(31, 2, 1), "a");
   const receiver = storage.receiveSnapshot(2, at(30, 2), file.length);
@@ -187,8 +187,8 @@ Deno.test("a snapshot that was received but never installed is removed at the ne
     const receiver = storage.receiveSnapshot(2, id, file.length);
     receiver.write(file);
     await receiver.finish();
-    storage.keepSnapshots([]); // it may be taken up any moment
-    assert(isHere(storage, id), "not there");
+    storage.keepSnapshots([]); // It may be about to be installed.
+    assert(isStored(storage, id), "not there");
   }
   await storage.close();
   const again = await open(disk);
@@ -201,7 +201,7 @@ Deno.test("a snapshot that was received but never installed is removed at the ne
   await again.close();
 });
 
-Deno.test("keepSnapshots() keeps what it is told, the newest, and what is under way", async () => {
+Deno.test("keepSnapshots() keeps the listed, the latest and the unfinished snapshots", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   for (const index of [3, 5, 7, 9]) await make(storage, snapshotOf(index, 1, 1), "x");
@@ -209,7 +209,7 @@ Deno.test("keepSnapshots() keeps what it is told, the newest, and what is under 
   const receiver = storage.receiveSnapshot(2, at(30, 2), 100);
   storage.receiveSnapshot(3, at(30, 2), 100).pause();
   storage.keepSnapshots([at(5)]);
-  const here = [3, 5, 7, 9].filter((index) => isHere(storage, at(index)));
+  const here = [3, 5, 7, 9].filter((index) => isStored(storage, at(index)));
   assertEquals(here, [5, 9]);
   assertEquals(disk.list(FOLDER), [
     "incoming-2-30-2-100.part",
@@ -226,19 +226,19 @@ Deno.test("keepSnapshots() keeps what it is told, the newest, and what is under 
   await storage.close();
 });
 
-Deno.test("a snapshot that is read can be removed meanwhile", async () => {
+Deno.test("an open snapshot stays readable after it is deleted", async () => {
   const storage = await filled();
   await make(storage, snapshotOf(3, 1, 1), "x");
   const file = some(storage.openSnapshot(at(3)));
   await make(storage, snapshotOf(5, 1, 1), "y");
   storage.keepSnapshots([]);
-  assert(!isHere(storage, at(3)), "still there");
+  assert(!isStored(storage, at(3)), "still there");
   assertEquals((await Array.fromAsync(file.chunks())).length, 1);
   file.close();
   await storage.close();
 });
 
-Deno.test("a snapshot that was made once more takes the place of one that was received", async () => {
+Deno.test("a local snapshot replaces a received one at the same index", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   const file = await foreignFile(snapshotOf(30, 2, 1), "a");
@@ -256,7 +256,7 @@ Deno.test("a snapshot that was made once more takes the place of one that was re
   await again.close();
 });
 
-Deno.test("a snapshot that was made here stays when the same one is received", async () => {
+Deno.test("a received snapshot does not replace a local one at the same index", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   await make(storage, snapshotOf(12, 1, 1), "a");
@@ -272,7 +272,7 @@ Deno.test("a snapshot that was made here stays when the same one is received", a
   await again.close();
 });
 
-Deno.test("the newest snapshot is the newest from which the log goes on", async () => {
+Deno.test("recovery picks the latest snapshot that the log continues from", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   await make(storage, snapshotOf(12, 1, 1), "x");
@@ -282,11 +282,11 @@ Deno.test("the newest snapshot is the newest from which the log goes on", async 
   await storage.close();
   const again = await open(disk);
   assertEquals(again.found.snapshot, O.some(snapshotOf(12, 1, 1)));
-  assert(isHere(again, at(8)), "not there"); // of no use for this node, but perhaps for another one
+  assert(isStored(again, at(8)), "not there"); // Older snapshots stay until `keepSnapshots`.
   await again.close();
 });
 
-Deno.test("without the snapshot behind which its log begins, a storage is damaged", async () => {
+Deno.test("a missing snapshot that covers compacted entries is corruption", async () => {
   for (const install of [true, false]) {
     const disk = memoryDisk();
     const storage = await filled(disk);
@@ -304,7 +304,7 @@ Deno.test("without the snapshot behind which its log begins, a storage is damage
   }
 });
 
-Deno.test("a log that is compacted although there is no snapshot needs none: others keep the state", async () => {
+Deno.test("a log compacted without a snapshot, as for a durable state machine, requires none", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   await make(storage, snapshotOf(5, 1, 1), "x");
@@ -317,7 +317,7 @@ Deno.test("a log that is compacted although there is no snapshot needs none: oth
   await again.close();
 });
 
-Deno.test("a snapshot of a position that the log does not have shows that the log has lost its end", async () => {
+Deno.test("a snapshot beyond the end of the log reveals lost entries", async () => {
   for (const id of [at(21), at(15, 2)]) {
     const disk = memoryDisk();
     const storage = await filled(disk);
@@ -329,7 +329,7 @@ Deno.test("a snapshot of a position that the log does not have shows that the lo
   }
 });
 
-Deno.test("a snapshot under the name of another one is damage", async () => {
+Deno.test("a snapshot whose file name has the wrong index is corruption", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   await make(storage, snapshotOf(12, 1, 1), "x");
@@ -339,7 +339,7 @@ Deno.test("a snapshot under the name of another one is damage", async () => {
   assertEquals([error.type, error.path], ["Damaged", "data/snapshot-13-1.snap"]);
 });
 
-Deno.test("snapshots without a log are not the beginning of a new one", async () => {
+Deno.test("a directory with snapshots but no log is not treated as new", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   await make(storage, snapshotOf(12, 1, 1), "x");
@@ -350,7 +350,7 @@ Deno.test("snapshots without a log are not the beginning of a new one", async ()
   assertEquals(disk.list(FOLDER), ["lock", "snapshot-12-1.snap"]);
 });
 
-Deno.test("a damaged chunk stops the storage when it is read", async () => {
+Deno.test("a corrupt chunk fails the read but not the storage", async () => {
   const disk = memoryDisk();
   const storage = await filled(disk);
   await make(storage, snapshotOf(12, 1, 1), "x".repeat(100), "y".repeat(100));

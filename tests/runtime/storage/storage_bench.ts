@@ -1,6 +1,6 @@
 /**
- * What the storage costs: `deno bench -A tests/runtime/storage/storage_bench.ts`. Groups on a disk that does nothing show the time
- * of the processor; on the machine's disk, the time until a group is durable; and a log of a million entries is opened.
+ * Storage benchmarks: `deno bench -A tests/runtime/storage/storage_bench.ts`. They measure CPU time per group commit on
+ * a no-op disk, commit latency on the real disk, and the time to open a log of a million entries.
  *
  * @module
  */
@@ -20,7 +20,7 @@ const root = Deno.makeTempDirSync({ prefix: "storage-bench-" });
 globalThis.addEventListener("unload", () => Deno.removeSync(root, { recursive: true }));
 
 for (const size of GROUPS) {
-  const storage = await opened(fileStorage("nothing", { disk: nowhere() }));
+  const storage = await opened(fileStorage("nothing", { disk: noopDisk() }));
   const write = writer(storage, size);
   Deno.bench(`write and sync ${size} entries of 64 bytes`, { group: "no disk" }, async () => {
     write();
@@ -76,8 +76,8 @@ async function fill(folder: string): Promise<void> {
   await storage.close();
 }
 
-/** A disk that takes everything and keeps nothing. */
-function nowhere(): Disk {
+/** A disk that discards all writes. */
+function noopDisk(): Disk {
   const file = {
     size: () => 0,
     read: () => 0,

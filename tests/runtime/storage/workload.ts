@@ -1,8 +1,8 @@
 /**
- * What a node does with its storage, at random, and what it may rely on at every moment.
+ * A random storage workload that tracks its durability guarantees.
  *
- * A history is the list of what the storage held after each operation. After a crash it has to hold one of these, not older
- * than the last that was synced.
+ * The history lists the expected state after each operation. After a crash, the storage must hold one of the states
+ * since the last sync.
  *
  * @module
  */
@@ -33,54 +33,53 @@ import {
 } from "./model.ts";
 import { entryOf, persistOf, snapshotOf } from "./persists.ts";
 
-/** What may be relied on. */
-export interface Promises {
-  /** What the storage held from the last sync on, in order. */
+/** The conditions that recovery must satisfy after a crash. */
+export interface Guarantees {
+  /** The states since the last sync, oldest first. */
   readonly history: readonly Model[];
-  /** Snapshots that are complete, and those that may be: being finished, or removed. */
+  /** `complete` snapshots must exist. Those in `optional` are being finished or deleted and may exist. */
   readonly complete: ReadonlyMap<string, ModelSnapshot>;
-  readonly perhaps: ReadonlyMap<string, ModelSnapshot>;
-  /** What was applied up to here is committed in the cluster and never replaced, even if this node forgets that it is. */
+  readonly optional: ReadonlyMap<string, ModelSnapshot>;
+  /** Entries up to this index are committed and never overwritten, even if the node loses its commit index. */
   readonly applied: number;
 }
 
-/** The storage that the workload uses. Its segments are small, so that there are many, but not always equally small. */
+/** Uses small segments of varying size, so that the log rotates often. */
 export function storageOn(disk: MemoryDisk, random: Random): Storage {
   const segmentBytes = random.next() < 0.7 ? 1536 : 4096;
   const recordBytes = random.next() < 0.7 ? 400 : 1 << 20;
   return fileStorage("data/1", { disk, segmentBytes, recordBytes });
 }
 
-/** A node at work. */
+/** Performs the storage operations of a Raft node in random order. */
 export class Workload {
   #storage: OpenStorage;
   readonly #random: Random;
   #history: Model[];
   #synced = 0;
   #complete: Map<string, ModelSnapshot>;
-  #perhaps: Map<string, ModelSnapshot>;
+  #optional: Map<string, ModelSnapshot>;
   #everApplied: number;
 
-  constructor(storage: OpenStorage, random: Random, promises: Promises) {
+  constructor(storage: OpenStorage, random: Random, guarantees: Guarantees) {
     this.#storage = storage;
     this.#random = random;
-    this.#history = [...promises.history];
-    this.#complete = new Map(promises.complete);
-    this.#perhaps = new Map(promises.perhaps);
-    this.#everApplied = promises.applied;
+    this.#history = [...guarantees.history];
+    this.#complete = new Map(guarantees.complete);
+    this.#optional = new Map(guarantees.optional);
+    this.#everApplied = guarantees.applied;
   }
 
-  /** What may be relied on now. */
-  get promises(): Promises {
+  get guarantees(): Guarantees {
     return {
       history: this.#history.slice(this.#synced),
       complete: new Map(this.#complete),
-      perhaps: new Map(this.#perhaps),
+      optional: new Map(this.#optional),
       applied: this.#everApplied,
     };
   }
 
-  /** Does something. */
+  /** Performs one random operation. */
   async step(disk: MemoryDisk): Promise<void> {
     const { index } = lastOf(this.#model);
     switch (this.#pick(16)) {
@@ -119,7 +118,6 @@ export class Workload {
     }
   }
 
-  /** Closes the storage. */
   async close(): Promise<void> {
     await this.#storage.close();
   }
@@ -140,7 +138,7 @@ export class Workload {
     return Math.min(Math.max(this.#commit, this.#everApplied), lastOf(this.#model).index);
   }
 
-  // What is committed and durable, whatever a crash would leave: only that is applied, and it is never replaced.
+  // Only entries that are committed and would survive any crash may be applied.
   #apply(): number {
     const model = this.#model;
     const possible = this.#history.slice(this.#synced);
@@ -193,7 +191,7 @@ export class Workload {
     this.#storage.rememberPeer(peer, incarnation);
   }
 
-  // A state machine with a disk of its own needs no snapshot behind which its log begins; others do.
+  // Models both durable state machines, which compact without a snapshot, and in-memory ones.
   #compact(): void {
     const newest = Math.max(0, ...[...this.#complete.values()].map(({ snapshot }) => snapshot.index));
     const applied = this.#apply();
@@ -214,7 +212,7 @@ export class Workload {
     const writer = this.#storage.createSnapshot(made.snapshot);
     for (const chunk of made.chunks) writer.write(chunk);
     if (this.#pick(4) === 0) return writer.abandon();
-    this.#perhaps.set(keyOf(made.snapshot), made);
+    this.#optional.set(keyOf(made.snapshot), made);
     await writer.finish();
     this.#complete.set(keyOf(made.snapshot), made);
   }
@@ -231,7 +229,7 @@ export class Workload {
     if (this.#pick(3) === 0) receiver.pause();
     const resumed = this.#pick(2) === 0 ? this.#storage.receiveSnapshot(2, { index, term }, file.length) : receiver;
     resumed.write(file.subarray(resumed === receiver ? half : resumed.offset));
-    this.#perhaps.set(keyOf(received.snapshot), received);
+    this.#optional.set(keyOf(received.snapshot), received);
     const finished = await resumed.finish();
     if (E.isLeft(finished)) return;
     if (this.#pick(4) === 0) return;
@@ -266,7 +264,7 @@ export class Workload {
   }
 
   #snapshot(at: EntryId): ModelSnapshot {
-    // A state at a position is always the same.
+    // The content depends only on the index and term.
     const random = seededRandom(at.index * 1000 + at.term);
     const chunks = Array.from({ length: Math.floor(random.next() * 4) }, () => random.bytes(random.next() * 700));
     return { snapshot: snapshotOf(at.index, at.term, 1, 2, 3), chunks };
@@ -277,29 +275,31 @@ export class Workload {
   }
 }
 
-/** Throws unless what was found is what was promised, and returns what may be relied on now. */
-export async function check(found: Found, storage: OpenStorage, promises: Promises): Promise<Promises> {
+/** Asserts that the recovered state satisfies the guarantees, and returns the guarantees from now on. */
+export async function check(found: Found, storage: OpenStorage, guarantees: Guarantees): Promise<Guarantees> {
   const text = textOf(foundModel(found));
-  const model = promises.history.find((model) => textOf(model) === text);
+  const model = guarantees.history.find((model) => textOf(model) === text);
   assert(model !== undefined, "the storage holds something that it never held since the last sync");
   const { log } = found;
-  const known = new Map([...promises.perhaps, ...promises.complete]);
-  const complete = [...promises.complete.values()].filter(({ snapshot: { index, term } }) => log.matches(index, term));
+  const known = new Map([...guarantees.optional, ...guarantees.complete]);
+  const complete = [...guarantees.complete.values()].filter(({ snapshot: { index, term } }) =>
+    log.matches(index, term)
+  );
   const newest = Math.max(0, ...complete.map(({ snapshot }) => snapshot.index));
   const index = O.isSome(found.snapshot) ? found.snapshot.value.index : 0;
   assert(index >= newest, `a snapshot at ${newest} was complete, but the newest is at ${index}`);
-  const perhaps = new Map<string, ModelSnapshot>();
-  for (const [key, model] of known) if (await isThere(storage, model)) perhaps.set(key, model);
+  const optional = new Map<string, ModelSnapshot>();
+  for (const [key, model] of known) if (await isStored(storage, model)) optional.set(key, model);
   const stays = new Map<string, ModelSnapshot>();
   if (O.isSome(found.snapshot)) {
-    const here = perhaps.get(keyOf(found.snapshot.value));
+    const here = optional.get(keyOf(found.snapshot.value));
     assert(here !== undefined, "the newest snapshot is none that was made");
     stays.set(keyOf(found.snapshot.value), here);
   }
-  return { history: [model], complete: stays, perhaps, applied: promises.applied };
+  return { history: [model], complete: stays, optional, applied: guarantees.applied };
 }
 
-/** The bytes of the file of a snapshot, as another node has it. */
+/** Returns the bytes of a snapshot file as a peer would send them. */
 export async function fileOf({ snapshot, chunks }: ModelSnapshot): Promise<Bytes> {
   const { memoryStorage } = await import("../../../effects/runtime/storage/memory_storage.ts");
   const opened = await memoryStorage().open();
@@ -315,7 +315,7 @@ export async function fileOf({ snapshot, chunks }: ModelSnapshot): Promise<Bytes
   return bytes;
 }
 
-async function isThere(storage: OpenStorage, { snapshot, chunks }: ModelSnapshot): Promise<boolean> {
+async function isStored(storage: OpenStorage, { snapshot, chunks }: ModelSnapshot): Promise<boolean> {
   const file = storage.openSnapshot(snapshot);
   if (O.isNone(file)) return false;
   const found: Bytes[] = [];
