@@ -27,6 +27,8 @@ export interface Backup {
   readonly verify: TaskEither<Problem, void>;
   /** Closes the file. */
   close(): void;
+  /** The clock that dates a restore from this backup. Defaults to the system clock. */
+  readonly clock?: Clock;
 }
 
 /**
@@ -68,5 +70,5 @@ function backupIn(
     for await (const _chunk of chunks()); // reading checks it
   });
   const { snapshot, size } = ends;
-  return { snapshot, size, chunks, verify, close: () => file.close() };
+  return { snapshot, size, chunks, verify, clock, close: () => file.close() };
 }

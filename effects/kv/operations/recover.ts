@@ -16,10 +16,14 @@ import { configuration, type ConfigurationIds, isJoint, isVoter } from "../../..
 import { type Entry, entryAt, isConfChange, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { refused } from "../../runtime/input/bad_input.ts";
-import { renameCluster } from "../../runtime/node/cluster_name.ts";
 import type { Problem } from "../../runtime/problem.ts";
-import { type Random, systemRandom } from "../../runtime/random/random.ts";
+import { type Random, randomName, systemRandom } from "../../runtime/random/random.ts";
 import type { OpenStorage } from "../../runtime/storage/storage.ts";
+import { type Clock, dateOf, systemClock } from "../../runtime/clock/clock.ts";
+import { loadMetadata, saveMetadata } from "../../runtime/node/cluster/metadata.ts";
+import { firstTermOfEpoch } from "../../runtime/node/cluster/record.ts";
+import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
+import { memberChange } from "../../runtime/node/members/member_change.ts";
 
 /** The index from which on the log determines the configuration. */
 export interface KnownConfiguration {
@@ -80,17 +84,23 @@ export function planRecovery(storage: OpenStorage, known: KnownConfiguration): E
 }
 
 /**
- * Does what a plan says, and gives the cluster another name if it removes anybody: durable when it resolves. Rejects with a
- * `StorageFailure`.
+ * Executes a plan and starts a new epoch under a new cluster id, so that the lost members are refused if they return.
+ * The result is durable when the promise resolves. Rejects with a `StorageFailure`.
  */
 export async function runRecovery(
   storage: OpenStorage,
-  { entries, last, removed }: RecoveryPlan,
+  { entries: planned, id, last, removed }: RecoveryPlan,
   random: Random = systemRandom,
+  clock: Clock = systemClock,
 ): Promise<void> {
-  const { hardState, identity } = storage.found;
-  if (O.isSome(identity) && removed.length > 0) renameCluster(storage, identity.value.cluster, random);
-  const term = (O.isSome(hardState) ? hardState.value.term : 0) + 1;
+  const { found } = storage;
+  const term = firstTermOfEpoch(O.toUndefined(found.hardState)?.term ?? 0, dateOf(clock));
+  const lineage = { id: randomName(random), origin: randomName(random), epoch: term };
+  const metadata = loadMetadata(found);
+  const version = Math.max(metadata.version, RECORD_VERSION);
+  const change = memberChange([{ type: "updateNode", id }], { lineage, version, removed: new Set(removed) }, version);
+  const entries = [...planned, entryAt(proposeConfChange(change), last + planned.length + 1, term)];
+  saveMetadata(storage, { ...metadata, lineage, identifiedAt: 0, version, rolledBack: false });
   const state = O.some({ term, vote: O.none, commit: last + entries.length });
   storage.write([{ type: "Persist", hardState: state, entries, snapshot: O.none, sync: true, then: [] }]);
   await storage.sync();

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { createHash } from "node:crypto";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -21,6 +22,10 @@ import type { Random } from "../../runtime/random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../../runtime/storage/storage.ts";
 import { WireError } from "../../runtime/wire/wire_error.ts";
 import type { Backup } from "./backup_file.ts";
+import { dateOf, systemClock } from "../../runtime/clock/clock.ts";
+import { loadMetadata, saveMetadata } from "../../runtime/node/cluster/metadata.ts";
+import { EMPTY_RECORD, firstTermOfEpoch } from "../../runtime/node/cluster/record.ts";
+import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
 
 /** Who a node of the new cluster is. */
 export interface RestoreOptions {
@@ -53,6 +58,12 @@ export function restoreBackup(
   );
 }
 
+/**
+ * The restored log skips this many indexes. Watch cursors and session ids from the lost history then count as compacted
+ * or expired, and cannot be mistaken for new ones.
+ */
+const INDEX_GAP = 1e9;
+
 async function restoreInto(
   storage: OpenStorage,
   backup: Backup,
@@ -64,12 +75,16 @@ async function restoreInto(
   }
   const identity = identify({ id, members, join: false }, found, random);
   if (E.isLeft(identity)) return E.left(new BadInput(identity.left));
-  const { index, term, data } = backup.snapshot;
+  const { term, data } = backup.snapshot;
+  const index = backup.snapshot.index + INDEX_GAP;
   const configuration = { ...NO_MEMBERS, voters: [...members.keys()] };
   const snapshot: Snapshot = { index, term, configuration, data };
   const chunks = backup.chunks()[Symbol.asyncIterator]();
   const system = await systemIn(chunks);
-  system.setMembers(NO_MEMBERS, {}); // the old members may have the same numbers
+  // Members restore independently, so the new cluster id is left to the first leader.
+  const lineage = { id: null, origin: await fingerprint(backup), epoch: 0 };
+  const versions = { version: Math.max(system.cluster.version, RECORD_VERSION), appVersion: system.cluster.appVersion };
+  system.cluster = { ...EMPTY_RECORD, ...versions, lineage };
   system.setMembers(configuration, { addresses: members });
   const writer = storage.createSnapshot(snapshot);
   try {
@@ -80,10 +95,19 @@ async function restoreInto(
   }
   await writer.finish();
   // One record, with one sync: the folder belongs to a node that has all of it, or to nobody.
-  const hardState = O.some({ term, vote: O.none, commit: index });
+  const epoch = firstTermOfEpoch(term, dateOf(backup.clock ?? systemClock));
+  saveMetadata(storage, { ...loadMetadata(found), ...versions, lineage: { ...lineage, epoch } });
+  const hardState = O.some({ term: epoch, vote: O.none, commit: index });
   storage.write([{ type: "Persist", hardState, entries: [], snapshot: O.some(snapshot), sync: true, then: [] }]);
   await storage.identify(identity.right);
-  return E.right(snapshot);
+  return E.right({ ...snapshot, index: backup.snapshot.index });
+}
+
+/** Hashes the backup, so that members that were restored from different backups refuse each other. */
+async function fingerprint(backup: Backup): Promise<string> {
+  const hash = createHash("sha256").update(`${backup.snapshot.index} ${backup.snapshot.term}`);
+  for await (const chunk of backup.chunks()) hash.update(chunk);
+  return hash.digest("hex").slice(0, 16);
 }
 
 /** The shell's own records, with which the backup begins. */

@@ -6,12 +6,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { createHash } from "node:crypto";
 import type { NodeId } from "../../../core/entry.ts";
 import { type Random, randomName } from "../random/random.ts";
 import type { Address, Found, Identity } from "../storage/storage.ts";
-import { currentName } from "./cluster_name.ts";
 
 /** What a node says of itself when it is started. */
 export interface Claim {
@@ -32,12 +30,7 @@ export function clusterOf(members: ReadonlyMap<NodeId, Address>): string {
 export function identify(claim: Claim, found: Found, random: Random): Either<string, Identity> {
   const { id, join, members } = claim;
   if (members.size === 0) return E.left("Cannot start without a cluster: name its first members.");
-  if (O.isSome(found.identity)) {
-    return pipe(
-      returning(claim, found.identity.value),
-      E.map((stored) => ({ ...stored, cluster: currentName(stored.cluster, found) })),
-    );
-  }
+  if (O.isSome(found.identity)) return returning(claim, found.identity.value);
   if (join && members.has(id)) {
     return E.left(`Cannot join as node ${id}: it is one of the first members, start it without join.`);
   }

@@ -12,7 +12,7 @@ import type { OpenStorage, SnapshotReceiver } from "../storage/storage.ts";
 import type { PeerIdentity, TransportHandler } from "../transport/transport.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { CloseConnection, EventLoop } from "./event_loop.ts";
-import type { PeerAdmission } from "./peer_admission.ts";
+import type { ClusterGuard } from "./cluster/cluster_guard.ts";
 import { isForwarded } from "./peer_network.ts";
 import type { WhyRejected } from "./raft_node.ts";
 import { stopReason } from "./stop_reason.ts";
@@ -23,14 +23,15 @@ import { SeenRequests } from "./leader/seen_requests.ts";
 /** What a handler is made of. */
 export interface PeerHandlerParts {
   readonly engine: EventLoop;
-  /** Who may connect. */
-  readonly admission: PeerAdmission;
+  readonly cluster: ClusterGuard;
   /** Hears who has answered. */
   readonly rounds: Pick<RoundPeers, "answered">;
   /** Where received snapshots are kept. */
   readonly storage: OpenStorage;
   /** Carries out a request of a peer. */
-  readonly serve: (request: LeaderRequest) => Promise<Either<WhyRejected, LeaderResponse>>;
+  readonly serve: (
+    request: Exclude<LeaderRequest, { type: "Profile" }>,
+  ) => Promise<Either<WhyRejected, LeaderResponse>>;
   readonly clock: Clock;
   /** Until then no vote is given, except one that the leader has asked for. */
   readonly silentUntil: number;
@@ -39,6 +40,7 @@ export interface PeerHandlerParts {
 /** The handler of a running node. */
 export class PeerHandler implements TransportHandler {
   readonly #parts: PeerHandlerParts;
+  #timeoutNow: PeerMessage | null = null;
   readonly #seen = new SeenRequests();
   /** Counted since the start. */
   readonly counters = { violations: 0 };
@@ -49,13 +51,15 @@ export class PeerHandler implements TransportHandler {
   }
 
   admit(peer: PeerIdentity): Either<string, void> {
-    return this.#parts.admission.admit(peer);
+    return this.#parts.cluster.admit(peer);
   }
 
   /** Gives messages to the reducer. One that no node of this version sends closes the connection. */
   receive(from: NodeId, messages: readonly PeerMessage[], violation: CloseConnection): void {
-    const { admission, engine, rounds } = this.#parts;
-    if (!admission.isConfirmed(from)) return;
+    const { cluster, engine, rounds } = this.#parts;
+    const refusal = cluster.received(from);
+    if (refusal !== null) return violation(refusal);
+    if (!cluster.isConfirmed(from)) return;
     const wrong = messages.find(neverSent);
     if (wrong !== undefined) {
       this.counters.violations++;
@@ -63,8 +67,29 @@ export class PeerHandler implements TransportHandler {
     }
     for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
     const silent = this.#parts.clock.now() < this.#parts.silentUntil;
-    const ignored = (message: PeerMessage): boolean => isForwarded(message) || (silent && asksForVote(message));
+    const ignored = (message: PeerMessage): boolean =>
+      isForwarded(message) || !cluster.allows(message) || (silent && asksForVote(message));
     engine.receive(messages.some(ignored) ? messages.filter((message) => !ignored(message)) : messages, violation);
+    const timeoutNow = messages.find(({ type }) => type === "TimeoutNow");
+    if (timeoutNow === undefined) return;
+    this.#timeoutNow = timeoutNow;
+    this.#retryTransfer();
+  }
+
+  /** Call after a configuration change has been applied. */
+  reconfigured(): void {
+    if (this.#timeoutNow !== null) queueMicrotask(() => this.#retryTransfer());
+  }
+
+  /**
+   * The reducer ignores `TimeoutNow` while a committed configuration change is unapplied, and the leader sends it only
+   * once. Without a retry, a leadership transfer right after a change would time out.
+   */
+  #retryTransfer(): void {
+    const { engine } = this.#parts;
+    const [message, { applied, commit, term }] = [this.#timeoutNow, engine.node];
+    if (message?.term !== term || applied >= commit) this.#timeoutNow = null;
+    if (message?.term === term) engine.deliver(message);
   }
 
   /** Answers a request, but a second copy of it never. */
@@ -73,6 +98,11 @@ export class PeerHandler implements TransportHandler {
     if (E.isLeft(decoded)) throw new Error(decoded.left);
     const [id, request] = decoded.right;
     if (!this.#seen.isFirst(from, id)) return await new Promise(() => {});
+    if (request.type === "Profile") {
+      this.#parts.cluster.profileChanged(from, request.profile);
+      return encodeResponse(E.right({ index: 0, term: 0 }));
+    }
+    if (this.#parts.cluster.received(from) !== null) return encodeResponse(E.left("Aborted"));
     if (request.type === "Propose" && !request.proposals.every(isReadable)) {
       throw new Error("An entry is not readable.");
     }
@@ -84,6 +114,8 @@ export class PeerHandler implements TransportHandler {
   offerSnapshot(from: NodeId, message: InstallSnapshot, size: number): Either<string, SnapshotReceiver> {
     const { node } = this.#parts.engine;
     const { index, term } = message.snapshot;
+    const refusal = this.#parts.cluster.received(from);
+    if (refusal !== null) return E.left(refusal);
     if (message.term < node.term) return E.left(`The term is ${node.term} by now.`);
     if (index <= node.commit) {
       // The leader does not know, and would send it for ever: the reducer tells it without looking at the data.
@@ -122,8 +154,8 @@ export class PeerHandler implements TransportHandler {
   }
 
   /** The message comes after the data that it speaks of. */
-  snapshotReceived(_from: NodeId, message: InstallSnapshot): void {
-    this.#parts.engine.receive([message], () => {});
+  snapshotReceived(from: NodeId, message: InstallSnapshot): void {
+    if (this.#parts.cluster.received(from) === null) this.#parts.engine.receive([message], () => {});
   }
 
   /** Whatever was sent ahead may be lost. */

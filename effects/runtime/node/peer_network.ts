@@ -53,6 +53,8 @@ export class PeerNetwork {
   readonly #resendMs: number;
   /** Null until it is open: nobody can be reached yet. */
   transport: OpenTransport | null = null;
+  /** Decides whether a message may be sent. */
+  allows: (message: PeerMessage) => boolean = () => true;
   /** Whose answers are needed to serve reads. */
   readonly rounds = new RoundPeers();
   /** When messages leave. */
@@ -81,6 +83,7 @@ export class PeerNetwork {
    * heartbeat, in case they were lost; but connections lose nothing while they last, and the peer's disk may just be slow.
    */
   send(message: PeerMessage): void {
+    if (!this.allows(message)) return;
     if (isForwarded(message) || (message.type === "Append" && this.#isUnderWay(message))) return;
     this.transport?.send(message);
     this.timing.sent(message);
@@ -118,7 +121,7 @@ export class PeerNetwork {
   /** Tries the other address of members that do not answer. */
   retry(): void {
     const now = this.#clock.now();
-    const lost = [...this.#moved].filter(([id, { since }]) => now - since >= TRY_MS && !this.#isConnected(id));
+    const lost = [...this.#moved].filter(([id, { since }]) => now - since >= TRY_MS && !this.isConnected(id));
     for (const [id, moved] of lost) {
       const { called, known, says } = moved;
       this.#moved.set(id, { ...moved, called: called === says ? known : says, since: now });
@@ -133,7 +136,7 @@ export class PeerNetwork {
   moved(): ReadonlyMap<NodeId, Address> {
     const moved = new Map<NodeId, Address>();
     for (const [id, { called, says }] of this.#moved) {
-      if (called === says && this.#isConnected(id)) moved.set(id, says);
+      if (called === says && this.isConnected(id)) moved.set(id, says);
     }
     const { addresses } = this.#system;
     const own = this.#said.get(this.#id);
@@ -175,7 +178,7 @@ export class PeerNetwork {
     return false;
   }
 
-  #isConnected(id: NodeId): boolean {
+  isConnected(id: NodeId): boolean {
     return this.transport?.counters().get(id)?.connected === true;
   }
 }

@@ -105,6 +105,8 @@ export interface MemberChanges {
   readonly promote?: readonly NodeId[];
   /** Nodes to remove. */
   readonly remove?: readonly NodeId[];
+  /** Applies the change even if the leader cannot reach a majority of the resulting voters. Defaults to false. */
+  readonly force?: boolean;
 }
 
 /** A client session, which retries commands and applies each at most once. */
@@ -131,6 +133,10 @@ export interface MemberStatus {
   readonly match: Option<number>;
   /** Whether the reporting node has a connection to the member. */
   readonly connected: boolean;
+  /** The highest cluster version that the member supports. Absent if it has not connected. */
+  readonly version?: number;
+  /** The member's `appVersion` setting. Absent if it has not connected. */
+  readonly appVersion?: number;
   /** How far the member's clock is ahead of the reporting node's, in milliseconds. Absent if unknown. */
   readonly clockAheadMs?: number;
   /** The member's client addresses by protocol (`resp`, `http`). Absent if unknown. */
@@ -141,6 +147,16 @@ export interface MemberStatus {
 export interface Status {
   /** The cluster's identifier. */
   readonly cluster: string;
+  /** The random id assigned at bootstrap, upgrade, restore or recovery. Absent until it is committed. */
+  readonly clusterId?: string;
+  /** The feature level that every member supports. It rises when a rolling upgrade completes and never decreases. */
+  readonly clusterVersion?: number;
+  /** The highest `appVersion` that every member has reached. It never decreases. */
+  readonly appVersion?: number;
+  /** 0 until a restore or recovery, and different after each. Log indexes are comparable only within an epoch. */
+  readonly epoch?: number;
+  /** The ids of former members. */
+  readonly removed?: readonly NodeId[];
   /** The node's id. */
   readonly id: NodeId;
   /** The random identifier of the node's data directory. */

@@ -96,6 +96,7 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
     });
     selfWatch.roleChanged(changed);
     events.emit(changed);
+    this.#parts.cluster.updateRecord();
     proposals.tryAgain();
     engine.wake(); // submits requests that were waiting for a leader
   }

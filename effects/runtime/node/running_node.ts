@@ -8,7 +8,6 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Journal } from "../diagnosis/journal.ts";
@@ -20,7 +19,7 @@ import { assemble, type NodeParts, type StartedNode } from "./assemble.ts";
 import { ClientSession } from "./clients/client_session.ts";
 import { encodeReadably } from "./clients/readable.ts";
 import { askLeader, findLeader } from "./leader/find_leader.ts";
-import { configurationAfter, wrongMemberIn } from "./members/member_change.ts";
+import { changeMembers } from "./members/change_members.ts";
 import type {
   MemberChanges,
   NodeEvent,
@@ -59,6 +58,12 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   /** The handler for incoming peer traffic. */
   get handler(): TransportHandler {
     return this.#parts.peerHandler;
+  }
+
+  /** The components that answer handshakes and probes. */
+  get parts(): Pick<NodeParts<Command, Reply, Query, Answer>, "cluster" | "joins"> {
+    const { cluster, joins } = this.#parts;
+    return { cluster, joins };
   }
 
   get journal(): Journal {
@@ -141,7 +146,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
 
   status(): Status {
     const {
-      admission,
+      cluster,
       applier,
       clients,
       clocks,
@@ -157,6 +162,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     } = this.#parts;
     return statusOf({
       node: engine.node,
+      cluster,
       identity,
       system,
       applied: applier.index,
@@ -170,7 +176,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
         ...applier.counters,
         ...reads.counters,
         ...snapshots.counters,
-        ...admission.counters,
+        ...cluster.counters,
         ...peerHandler.counters,
       },
     });
@@ -199,27 +205,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   }
 
   changeMembers(changes: MemberChanges, options: RequestOptions = {}): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { engine, membership, network, reads, replies } = this.#parts;
-    const check = (changes: MemberChanges): Either<ProposeError, void> => {
-      const wrong = wrongMemberIn(changes, network.transport?.address ?? "", this.status().members);
-      return wrong === null ? E.right(undefined) : E.left(replies.rejected("InvalidRequest", wrong));
-    };
-    return this.#answered(pipe(
-      TE.of(changes),
-      TE.flatMapEither(check),
-      TE.flatMap(() => findLeader(this.#parts, options)),
-      TE.flatMap((leader) => this.#leaderThatStays(leader, changes, options)),
-      TE.flatMap((leader) =>
-        leader === this.id ? () => membership.change(changes, options) : pipe(
-          askLeader(this.#parts, leader, { request: { type: "Members", changes }, options }),
-          TE.flatMap(() =>
-            changes.remove?.includes(this.id)
-              ? TE.right(configurationAfter(engine.node.configuration, changes)) // a removed node receives no more entries
-              : pipe(() => reads.ready(options), TE.map((): ConfigurationIds => engine.node.configuration))
-          ),
-        )
-      ),
-    ));
+    return this.#answered(changeMembers(this, this.#parts, changes, options));
   }
 
   compact(): Promise<number> {
@@ -302,7 +288,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     this.#parts.journal.tick();
     void addressChanges.replicate();
     void membership.keepPromises();
-    void membership.identify();
+    this.#parts.cluster.tick();
     engine.runNow();
   }
 
@@ -313,13 +299,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     } catch (error) {
       this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
     }
-  }
-
-  /** Transfers leadership away from a leader that is being removed, to avoid waiting for an election timeout. */
-  #leaderThatStays(leader: NodeId, { remove = [] }: MemberChanges, options: RequestOptions): TaskEither<never, NodeId> {
-    const { voters } = this.#parts.engine.node.configuration;
-    if (!remove.includes(leader) || voters.every((id) => remove.includes(id))) return TE.right(leader);
-    return pipe(() => this.transferLeadership(undefined, options), TE.orElse(() => TE.right(leader)));
   }
 
   async #stop(reason: StopReason): Promise<void> {

@@ -11,7 +11,6 @@ import type { RoleChanged } from "../../../core/outbox.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { THRESHOLDS } from "../diagnosis/thresholds.ts";
-import { startsIn } from "../transport/session_name.ts";
 import type { OpenTransport } from "../transport/transport.ts";
 import type { Engine } from "./engine.ts";
 import { leaderOf } from "./leader/leader_of.ts";
@@ -93,11 +92,11 @@ export class SelfWatch {
   }
 
   /** Detects a peer's restart from a change of `session`, which identifies its process. */
-  connected(peer: NodeId, session: string): void {
+  connected(peer: NodeId, session: string, starts: number): void {
     const before = this.#sessions.get(peer);
     this.#sessions.set(peer, session);
     if (before === undefined || before === session) return;
-    this.#parts.journal.add({ type: "PeerStarted", peer, start: startsIn(session) });
+    this.#parts.journal.add({ type: "PeerStarted", peer, start: starts });
   }
 
   tick(): void {

@@ -31,6 +31,13 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly cluster: ReadonlyMap<NodeId, Address> | Readonly<Record<NodeId, Address>>;
   /** Set on a node that is not an initial member: it waits until the cluster adds it. Default: false. */
   readonly join?: boolean;
+  /** Whether this node, as leader, adds nodes that ask to join. `discoverCluster` sets it. Defaults to false. */
+  readonly acceptJoins?: boolean;
+  /**
+   * The version of your state machine: a non-negative integer, 0 by default. Raise it when you add a command, and propose
+   * that command only once `status().appVersion` has reached it. Nodes with a lower version are refused from then on.
+   */
+  readonly appVersion?: number;
   /** The peer address to advertise, which replaces the stored one. Default: the address that the cluster has stored. */
   readonly address?: Address;
   /** New addresses of other members, for when all have moved at once. Each is stored once the member answers there. */
@@ -122,6 +129,8 @@ export function completeSettings<Command, Reply, Query, Answer>(
     ...settings,
     // An explicit `undefined` also selects the default.
     join: settings.join ?? false,
+    acceptJoins: settings.acceptJoins ?? false,
+    appVersion: settings.appVersion ?? 0,
     clock: settings.clock ?? systemClock,
     random: settings.random ?? systemRandom,
     logger: settings.logger ?? errorLogger,

@@ -19,7 +19,6 @@ import type { Found, Identity, OpenStorage, Storage, StorageError } from "../sto
 import type { LocalNode } from "../transport/transport.ts";
 import type { StartedNode } from "./assemble.ts";
 import { checkSettings } from "./check_settings.ts";
-import { NodeIdentity } from "./cluster_name.ts";
 import { REPLACE_IT } from "./describe_stop.ts";
 import { EventLoop } from "./event_loop.ts";
 import { identify } from "./identity.ts";
@@ -27,8 +26,11 @@ import { recoverMachine } from "./machine/recover_machine.ts";
 import { SystemState } from "./machine/system_state.ts";
 import type { RaftNode } from "./raft_node.ts";
 import { RunningNode } from "./running_node.ts";
-import { countStart, type Start } from "./folder_rollback.ts";
 import { type CompleteSettings, completeSettings, type NodeSettings, reducerOptions } from "./settings.ts";
+import { type Random, randomName } from "../random/random.ts";
+import { loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./cluster/metadata.ts";
+import { SUPPORTED_VERSION } from "./cluster/version.ts";
+import { missingSetting } from "./required_settings.ts";
 
 /** Why a node does not start. */
 export type WhyNotStarted =
@@ -72,6 +74,8 @@ export class StartFailure extends Problem {
 export async function startNode<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer>,
 ): Promise<RaftNode<Command, Reply, Query, Answer>> {
+  const missing = missingSetting(settings);
+  if (missing !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${missing}` });
   const complete = completeSettings(settings);
   const started = await pipe(
     TE.fromEither(checkSettings(complete)),
@@ -121,7 +125,8 @@ function startOn<Command, Reply, Query, Answer>(
   return pipe(
     identityOf(storage, settings),
     TE.map((identity) => ({ identity })),
-    TE.bindW("start", ({ identity }) => TE.fromTask(() => writeStart(storage, identity))),
+    TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings.appVersion))),
+    TE.bindW("metadata", ({ identity }) => TE.fromTask(() => writeStart(storage, identity, settings))),
     TE.bindW("applied", ({ identity }) => {
       const voters = [...identity.members.keys()];
       system.setMembers({ ...NO_MEMBERS, voters }, { addresses: identity.members });
@@ -134,7 +139,8 @@ function startOn<Command, Reply, Query, Answer>(
       "reducer",
       ({ applied }) => TE.fromEither(startReducer(storage.found, { id: settings.id, options }, { applied, system })),
     ),
-    TE.flatMap(({ applied, identity, reducer: [node, outbox], start }) => {
+    TE.flatMap(({ applied, identity, metadata, reducer: [node, outbox] }) => {
+      const start = { metadata: withRecord(metadata, system.cluster, applied), last: node.log.last.index };
       const { clock, recorder = null } = settings;
       recorder?.begin(node, outbox);
       const engine = new EventLoop(node, clock, recorder);
@@ -154,11 +160,31 @@ function identityOf<Command, Reply, Query, Answer>(
   );
 }
 
-/** Stores the start, and at the first one the identity of the node; resolves with the start. */
-async function writeStart(storage: OpenStorage, identity: Identity): Promise<Start> {
-  const start = countStart(storage, identity.id);
+/** Refuses a downgrade: the log may hold entries that this program cannot apply. */
+function checkVersions(stored: NodeMetadata, appVersion: number): Either<StartFailure, void> {
+  if (!Number.isSafeInteger(appVersion) || appVersion < 0) {
+    const message = `Cannot start: \`appVersion\` must be a non-negative integer, got ${JSON.stringify(appVersion)}.`;
+    return E.left(new StartFailure({ type: "Settings", message }));
+  }
+  if (stored.version <= SUPPORTED_VERSION && stored.appVersion <= appVersion) return E.right(undefined);
+  const problem = stored.version > SUPPORTED_VERSION
+    ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
+    : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
+  const message = `Cannot start: the data directory requires ${problem}. Upgrade the node.`;
+  return E.left(new StartFailure({ type: "Identity", message }));
+}
+
+/** Makes this start durable, together with the node's identity if the data directory is new. */
+async function writeStart(
+  storage: OpenStorage,
+  identity: Identity,
+  { electionMs, random }: { readonly electionMs: number; readonly random: Random },
+): Promise<NodeMetadata> {
+  const started = withStart(loadMetadata(storage.found), randomName(random), storage.found.wasClosed ?? true);
+  const metadata = { ...started, electionMs: Math.max(started.electionMs, electionMs) };
+  saveMetadata(storage, metadata);
   await (O.isNone(storage.found.identity) ? storage.identify(identity) : storage.sync());
-  return start;
+  return metadata;
 }
 
 /** What the reducer makes of what is on the disk. */
@@ -193,24 +219,26 @@ function describeContradiction(error: StartError): string {
 function run<Command, Reply, Query, Answer>(
   started: StartedNode<Command, Reply, Query, Answer>,
 ): TaskEither<StartFailure, RaftNode<Command, Reply, Query, Answer>> {
-  const { engine, settings, start: { count: starts }, storage, system } = started;
+  const { identity, settings, start: { last, metadata: { starts } }, system } = started;
   const { clock, logger, random, recorder, transport } = settings;
-  const isNew = (): boolean => engine.node.log.last.index === 0;
-  const identity = new NodeIdentity(started.identity, storage, isNew);
+  const running = new RunningNode(started);
+  const { cluster, joins } = running.parts;
   const { id, incarnation } = identity;
   const formerAddress = system.addresses.get(id);
   const local: LocalNode = {
     get cluster() {
-      return identity.cluster;
+      return cluster.local.name;
     },
-    called: (cluster) => identity.called(cluster),
+    called: (name) => cluster.local.adoptName(name),
+    profile: (to) => cluster.profile(to),
+    refusedBy: (peer) => cluster.refusedBy(peer),
+    probed: (payload) => joins.probed(payload),
     met: (id, address) => running.met(id, address),
     address: O.fromNullable(settings.address ?? formerAddress),
     formerAddress,
-    last: engine.node.log.last.index,
+    last,
     ...{ id, incarnation, starts, clock, random, logger },
   };
-  const running = new RunningNode({ ...started, identity });
   return pipe(
     () => transport.open(local, running.handler),
     TE.orElseFirst(() => async () => E.right(await recorder?.close())),

@@ -13,10 +13,12 @@ import type { MemberStatus, Status } from "./raft_node.ts";
 import type { ClientDirectory } from "./members/client_directory.ts";
 import { leaderOf } from "./leader/leader_of.ts";
 import type { SystemState } from "./machine/system_state.ts";
+import type { ClusterGuard } from "./cluster/cluster_guard.ts";
 
 /** Where a status comes from. */
 export interface StatusParts {
   readonly node: Node;
+  readonly cluster: ClusterGuard;
   /** Who the node is. */
   readonly identity: Identity;
   /** Where its members listen. */
@@ -39,7 +41,7 @@ export function statusOf(parts: StatusParts): Status {
   const peers = transport?.counters();
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = node.configuration;
   return {
-    cluster: identity.cluster,
+    ...parts.cluster.local.status(),
     id: identity.id,
     incarnation: identity.incarnation,
     address: transport?.address ?? "",
@@ -58,7 +60,12 @@ export function statusOf(parts: StatusParts): Status {
     members: node.configuration.members.map((id) => {
       const known = member(id, node, system, peers?.get(id)?.connected ?? id === node.id);
       const clockAheadMs = parts.clockAheadMs(id);
-      return { ...known, ...clockAheadMs === undefined ? {} : { clockAheadMs }, ...parts.clients.about(id) };
+      return {
+        ...known,
+        ...parts.cluster.versionsOf(id),
+        ...clockAheadMs === undefined ? {} : { clockAheadMs },
+        ...parts.clients.about(id),
+      };
     }),
     waiting,
     counters: { ...counters, transportViolations: transport?.violations() ?? 0 },
@@ -71,7 +78,7 @@ function member(id: NodeId, { configuration, role, own }: Node, system: SystemSt
     id,
     address: O.fromNullable(system.addresses.get(id)),
     part: configuration.voters.includes(id) ? "voter" : isLearner(configuration, id) ? "learner" : "outgoing",
-    ...system.promised.has(id) ? { promised: true } : {},
+    ...system.cluster.promised.has(id) ? { promised: true } : {},
     match: role === "leader" ? O.some(own.progress[position].match) : O.none,
     connected,
   };

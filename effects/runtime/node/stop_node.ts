@@ -5,7 +5,7 @@
  */
 import type { NodeParts } from "./assemble.ts";
 import { describeStop } from "./describe_stop.ts";
-import { rememberStop } from "./folder_rollback.ts";
+import { saveMetadata } from "./cluster/metadata.ts";
 import type { StopReason } from "./raft_node.ts";
 
 /** Resolves when every part has ended. */
@@ -31,7 +31,12 @@ export async function stopNode<Command, Reply, Query, Answer>(
   await network.transport?.close();
   await persistence.idle();
   try {
-    if (reason.type === "Closed") rememberStop(storage, parts.identity.id, parts.journal.now);
+    const { metadata } = parts.cluster.local;
+    if (reason.type === "Closed") saveMetadata(storage, { ...metadata, stoppedAt: parts.journal.now });
+    if (reason.type === "Fault" && reason.reason.type === "CommitBeyondLog") {
+      saveMetadata(storage, { ...metadata, rolledBack: true });
+      await storage.sync();
+    }
   } catch {
     // A disk that fails now has been promised nothing.
   }

@@ -22,6 +22,7 @@ export interface LinkState {
   readonly connected: boolean;
   /** Bytes that wait to be written on it. */
   readonly queuedBytes: number;
+  readonly refusal?: string;
 }
 
 const NO_LINK: LinkState = { connected: false, queuedBytes: 0 };
@@ -45,8 +46,8 @@ export class Counters {
   /** What was counted so far, with the state of each link. */
   report(links: ReadonlyMap<NodeId, LinkState>): ReadonlyMap<NodeId, PeerCounters> {
     return new Map([...this.#counts].map(([peer, count]) => {
-      const { connected, queuedBytes } = links.get(peer) ?? NO_LINK;
-      return [peer, { ...count, connected, queuedBytes }];
+      const { connected, queuedBytes, refusal } = links.get(peer) ?? NO_LINK;
+      return [peer, { ...count, connected, queuedBytes, ...refusal === undefined ? {} : { refusal } }];
     }));
   }
 }

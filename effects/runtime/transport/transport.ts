@@ -39,6 +39,12 @@ export interface LocalNode {
   readonly random: Random;
   /** Where events go. */
   readonly logger: Logger;
+  /** Returns the opaque profile to send to node `to` in a handshake. Call it anew for each packet. */
+  readonly profile?: (to: NodeId) => string;
+  /** Call when a dialed peer refuses this node and identifies itself. */
+  readonly refusedBy?: (peer: PeerIdentity) => void;
+  /** Call with the payload of an authenticated probe. Returns the opaque answer. */
+  readonly probed?: (payload: string) => string;
 }
 
 /** Who is at the other end, as it has said itself in its handshake (and its certificate has confirmed). */
@@ -58,6 +64,8 @@ export interface PeerIdentity {
   readonly last?: number;
   /** Its process: another one after every start. */
   readonly session?: string;
+  /** The result of the peer's `LocalNode.profile`. */
+  readonly profile?: string;
 }
 
 /** Takes what arrives. Every method is called with peers that were admitted only. */
@@ -123,6 +131,11 @@ export interface OpenTransport {
   request(to: NodeId, payload: Bytes, signal: AbortSignal, unsent?: (why: WhyUnsent) => void): Promise<Option<Bytes>>;
   /** Sends the file of a snapshot, and resolves with whether all of it arrived; resumes after a broken connection. */
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean>;
+  /**
+   * Sends `payload` to whichever node listens at `address`, without joining its cluster. Resolves with the result of its
+   * `LocalNode.probed`, or with the error on the left. Only discovery needs this method.
+   */
+  probe?(address: Address, payload: string): Promise<Either<string, string>>;
   /** What was counted since the start, by peer. */
   counters(): ReadonlyMap<NodeId, PeerCounters>;
   /** Connections that were refused or closed because of what came on them. */

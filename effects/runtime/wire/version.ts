@@ -51,7 +51,7 @@ export const FORMATS: { readonly [K in FormatName]: Format } = {
   // has added the time of each step, and to the end why a node stopped by itself.
   recording: { magic: "RFrc", newest: { major: 1, minor: 2 }, oldest: { major: 1, minor: 0 } },
   // 1.1 says that the node can read the stamps of leaders in the log, 1.2 that it can be told where clients reach the others.
-  handshake: { magic: "RFhs", newest: { major: 1, minor: 2 }, oldest: { major: 1, minor: 0 } },
+  handshake: { magic: "RFhs", newest: { major: 1, minor: 3 }, oldest: { major: 1, minor: 0 } },
 };
 
 /** The number of bytes of a header. */

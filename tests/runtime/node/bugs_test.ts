@@ -117,7 +117,7 @@ Deno.test("a snapshot that was made to cut the log is there for peers", () =>
     for (let i = 0; i < 20; i++) await cluster.waitFor(node.propose(1));
     const index = await cluster.waitFor(node.compact());
     await cluster.clock.advance(10);
-    assertEquals([node.status().snapshot, index], [21, 21]);
+    assertEquals([node.status().snapshot, index], [22, 22]);
   }));
 
 Deno.test("the log is cut again when it has grown too long while a snapshot was made, although nothing more comes", async () => {
@@ -201,7 +201,7 @@ Deno.test("a proposal is not made again as long as its entry may still be commit
       node === quiet ? [] : [1, 2].map((by) => node.propose(by, { timeoutMs: 60_000 }))
     );
     await cluster.clock.advance(10);
-    assertEquals(first.status().last, 8);
+    assertEquals(first.status().last, 9);
     // The next leader puts others of its own in their places, and those get no further either.
     network.setFilter((from, to, parcel) => from !== first.id && to !== first.id && !isAppend(parcel));
     const led = (): number => others.findIndex((node) => node.status().role === "leader");
@@ -209,7 +209,7 @@ Deno.test("a proposal is not made again as long as its entry may still be commit
     const second = others[led()];
     const late = Array.from({ length: 5 }, () => quiet.propose(100, { timeoutMs: 60_000 }));
     await cluster.clock.advance(200); // until it has heard who leads
-    assertEquals(second.status().last, 8);
+    assertEquals(second.status().last, 9);
     // Now the first one is the only one that can win.
     const own = early[led()];
     const apart = others.find(({ id }) => id !== second.id)?.id ?? 0;

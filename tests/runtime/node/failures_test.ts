@@ -27,8 +27,8 @@ Deno.test("a committed entry that cannot be read stops the node, which would oth
   assertEquals(E.isLeft(outcome) && outcome.left.type, "Unknown");
   const reason = await cluster.waitFor(node.stopped);
   const { term } = node.status();
-  const message = `Cannot read the committed entry 2 (term ${term}): 13 is no number. ` +
-    "If that stops every node, start all of them with `skipEntries: [2]`, or run `recover --skip-entry 2` on each.";
+  const message = `Cannot read the committed entry 3 (term ${term}): 13 is no number. ` +
+    "If that stops every node, start all of them with `skipEntries: [3]`, or run `recover --skip-entry 3` on each.";
   assertEquals(reason, { type: "StateMachineFailed", message });
 });
 

@@ -3,9 +3,7 @@ import { assert, assertEquals, assertExists, assertStringIncludes } from "@std/a
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
-import { SeenStarts } from "../../../effects/runtime/node/folder_rollback.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
-import { sessionName, startsIn } from "../../../effects/runtime/transport/session_name.ts";
 import { left } from "../../either.ts";
 import { Cluster } from "./cluster.ts";
 
@@ -80,16 +78,6 @@ Deno.test("a copy of a folder in use is refused by all who have heard that the l
   await cluster.close();
 });
 
-Deno.test("a process is not refused for what its log had when it began, although it was forgotten meanwhile", () => {
-  const seen = new SeenStarts({ found: { peers: new Map() }, rememberPeer: () => {} });
-  const [first, second, third] = [1, 2, 3].map((starts) => sessionName("0123456789abcdef", starts));
-  assertEquals(seen.hasGoneBack(7, first, 0), false);
-  seen.forget(7); // it has left, and comes in again
-  seen.holds(7, 133);
-  assertEquals(seen.hasGoneBack(7, first, 0), false);
-  assertEquals([seen.hasGoneBack(7, second, 132), seen.hasGoneBack(7, third, 133)], [true, false]);
-});
-
 Deno.test("nodes that start again and again are not refused", async () => {
   const cluster = await Cluster.started(3);
   for (let round = 0; round < 4; round++) {
@@ -104,12 +92,4 @@ Deno.test("nodes that start again and again are not refused", async () => {
     assertEquals(await cluster.waitFor(node.read(null)), E.right(0));
   }
   await cluster.close();
-});
-
-Deno.test("the name of a process says how often the node has started, if that is counted", () => {
-  const digits = "0123456789abcdef";
-  assertEquals(sessionName(digits), digits);
-  assertEquals(sessionName(digits, 0x1f), "00000000001fcdef");
-  assertEquals([digits, sessionName(digits, 1), sessionName(digits, 0x1f)].map(startsIn), [0, 1, 0x1f]);
-  assertEquals(sessionName(digits, 2 ** 20), digits); // nobody can count further
 });

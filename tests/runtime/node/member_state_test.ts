@@ -5,8 +5,6 @@ import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { Log } from "../../../core/log.ts";
 import { clusterOf, identify } from "../../../effects/runtime/node/identity.ts";
 import { decodeRecords, encodeRecords, SystemState } from "../../../effects/runtime/node/machine/system_state.ts";
-import { factsIn, memberChange } from "../../../effects/runtime/node/members/member_change.ts";
-import { type MemberFacts, NO_FACTS } from "../../../effects/runtime/node/members/member_facts.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import type { Found } from "../../../effects/runtime/storage/storage.ts";
 import { left, right } from "../../either.ts";
@@ -54,29 +52,6 @@ Deno.test("only one of the first members starts without join, and only another n
   left(identify({ id: 1, members: new Map(), join: false }, EMPTY, random));
 });
 
-Deno.test("what is known of members travels in the change of the configuration", () => {
-  const contextOf = (facts: Partial<MemberFacts>) => memberChange([{ type: "addNode", id: 4 }], facts).context;
-  const facts = {
-    addresses: new Map([[4, "d:4"]]),
-    promised: new Set([4]),
-    incarnations: new Map([[1, "00000000000000aa"], [4, "00000000000000ab"]]),
-  };
-  assertEquals(factsIn(contextOf(facts)), facts);
-  assertEquals(factsIn(contextOf({ addresses: facts.addresses })), { ...NO_FACTS, addresses: facts.addresses });
-  for (const other of [new Uint8Array(0), Uint8Array.of(1, 2, 3)]) assertEquals(factsIn(other), NO_FACTS);
-});
-
-Deno.test("a date can be the id of a member", () => {
-  for (const id of [Date.UTC(2026), 2 ** 41 + 1, 2 ** 52]) {
-    const facts: MemberFacts = {
-      addresses: new Map([[id, "d:4"]]),
-      promised: new Set([id]),
-      incarnations: new Map([[id, "00000000000000ab"]]),
-    };
-    assertEquals(factsIn(memberChange([{ type: "addNode", id }], facts).context), facts, `${id}`);
-  }
-});
-
 Deno.test("the system state comes back from its records, in as many chunks as it takes", () => {
   const state = new SystemState();
   state.setMembers({ ...NO_MEMBERS, voters: [1, 2, 3] }, { addresses: MEMBERS });
@@ -94,11 +69,11 @@ Deno.test("a promised vote is a part of the system state until it is given, or t
   state.setMembers(learning, { addresses: new Map([[2, "b:2"], [3, "c:3"]]), promised: new Set([2, 3]) });
   const copy = new SystemState();
   copy.restore(state.records());
-  assertEquals(copy.promised, new Set([2, 3]));
+  assertEquals(copy.cluster.promised, new Set([2, 3]));
   copy.setMembers(learning, { addresses: new Map([[3, "c:3"]]) });
-  assertEquals(copy.promised, new Set([2]));
+  assertEquals(copy.cluster.promised, new Set([2]));
   copy.setMembers({ ...NO_MEMBERS, voters: [1, 2], learners: [3] }, {});
-  assertEquals([copy.promised, copy.addresses.size], [new Set(), 2]);
+  assertEquals([copy.cluster.promised, copy.addresses.size], [new Set(), 2]);
 });
 
 Deno.test("the data folders of the members are a part of the system state, until they leave", () => {
@@ -109,9 +84,9 @@ Deno.test("the data folders of the members are a part of the system state, until
   });
   const copy = new SystemState();
   copy.restore(state.records());
-  assertEquals(copy.incarnations, new Map([[1, "aa"], [2, "bb"]]));
+  assertEquals(copy.cluster.incarnations, new Map([[1, "aa"], [2, "bb"]]));
   copy.setMembers({ ...NO_MEMBERS, voters: [1] }, {});
-  assertEquals(copy.incarnations, new Map([[1, "aa"]]));
+  assertEquals(copy.cluster.incarnations, new Map([[1, "aa"]]));
 });
 
 Deno.test("the address of a node that has left is forgotten", () => {

@@ -93,7 +93,7 @@ Deno.test("a command whose leader is cut off times out, since it may still be ap
     const leader = await cluster.leader();
     cluster.isolate(leader.id);
     const outcome = await cluster.waitFor(leader.propose(7, { timeoutMs: 400 }));
-    assertEquals(outcome, E.left({ type: "Timeout", index: 2 }));
+    assertEquals(outcome, E.left({ type: "Timeout", index: 3 }));
   });
 });
 
@@ -495,8 +495,8 @@ Deno.test("a state machine that throws stops its node, and whoever waits is told
   const outcome = left(await cluster.waitFor(node.propose(1)));
   assert(outcome.type === "Unknown", outcome.type);
   const { term } = node.status();
-  const message = `Cannot apply the committed entry 2 (term ${term}): broken. ` +
-    "If that stops every node, start all of them with `skipEntries: [2]`, or run `recover --skip-entry 2` on each.";
+  const message = `Cannot apply the committed entry 3 (term ${term}): broken. ` +
+    "If that stops every node, start all of them with `skipEntries: [3]`, or run `recover --skip-entry 3` on each.";
   assertEquals(await cluster.waitFor(node.stopped), { type: "StateMachineFailed", message });
   const after = left(await cluster.waitFor(node.propose(2)));
   assert(after.type === "Rejected", after.type);

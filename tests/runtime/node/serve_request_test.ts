@@ -42,7 +42,7 @@ Deno.test("a proposal that comes in another term than the one in which it was se
   };
   assertEquals(await ask(1, term - 1), E.right(E.left("SteppedDown")));
   assertEquals(cluster.counter(1).added, []);
-  assertEquals(await ask(2, term), E.right(E.right({ index: 2, term })));
+  assertEquals(await ask(2, term), E.right(E.right({ index: 3, term })));
   await cluster.clock.advance(100);
   assertEquals(cluster.counter(1).added, [7]);
   await cluster.waitFor(peer.close());

@@ -120,7 +120,7 @@ Deno.test("a log has no time before every member can read it; afterwards nobody 
   await cluster.clock.advance(5_000);
   assertStringIncludes(
     refusals[0],
-    "Node 3 runs a version that cannot read the log of this cluster any more: update it.",
+    "Node 3 supports cluster version 1, but the cluster requires 3.",
   );
   await cluster.close();
 });

@@ -23,7 +23,7 @@ Deno.test("a trace shows a proposal from the client to the state machine, and th
     assertEquals(await cluster.waitFor(leader.propose(1)), E.right(1));
     const { term } = leader.status();
     assertEquals(lines, [
-      `proposal 1 appended at 2 in term ${term}`,
+      `proposal 1 appended at 3 in term ${term}`,
       "proposal 1 committed",
       "proposal 1 applied",
     ]);
@@ -32,13 +32,13 @@ Deno.test("a trace shows a proposal from the client to the state machine, and th
     assertEquals(await cluster.waitFor(follower.propose(1)), E.right(2));
     assertEquals(lines, [
       `proposal 2 forwarded to ${leader.id}`,
-      `proposal 2 appended at 3 in term ${term}`,
+      `proposal 2 appended at 4 in term ${term}`,
       "proposal 2 committed",
       "proposal 2 applied",
     ]);
     lines.length = 0;
     cluster.isolate(leader.id);
     await cluster.waitFor(leader.propose(1, { timeoutMs: 200 }));
-    assertEquals(lines, [`proposal 3 appended at 4 in term ${term}`, "proposal 3 failed: Timeout"]);
+    assertEquals(lines, [`proposal 3 appended at 5 in term ${term}`, "proposal 3 failed: Timeout"]);
   });
 });

@@ -262,7 +262,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assert(!isConnected(a, 2), "still connected");
     assertEquals(b.received, []);
     const { session = "", ...asked } = b.asked[0];
-    assertEquals(asked, { id: 1, incarnation: "0000000000000001", address: O.some(a.address), last: 0, minor: 2 });
+    assertEquals(asked, { id: 1, incarnation: "0000000000000001", address: O.some(a.address), last: 0, minor: 3 });
     assertMatch(session, /^[0-9a-f]{16}$/);
   });
 

@@ -26,7 +26,7 @@ export const goldenPackets: readonly Packet[] = [
   { type: "End" },
   { type: "Arrived" },
   { type: "Failed", reason: "a checksum is wrong" },
-  { type: "Hello", introduction: introduction(1, 2, { last: 300, address: O.some("127.0.0.1:7001") }) }, // in version 1.2
+  { type: "Hello", introduction: introduction(1, 2, { last: 300, minor: 2, address: O.some("127.0.0.1:7001") }) }, // in version 1.2
 ];
 
 /** Their frames, in hexadecimal digits. */

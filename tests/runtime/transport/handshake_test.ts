@@ -58,8 +58,8 @@ Deno.test("a handshake", async (t) => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     const [{ session: first, ...one }, { session: second, ...two }] = [b.asked[0], a.asked[0]];
-    assertEquals(one, { id: 1, incarnation: "0000000000000001", address: O.some("node-1:1"), last: 0, minor: 2 });
-    assertEquals(two, { id: 2, incarnation: "0000000000000002", address: O.some("node-2:1"), last: 0, minor: 2 });
+    assertEquals(one, { id: 1, incarnation: "0000000000000001", address: O.some("node-1:1"), last: 0, minor: 3 });
+    assertEquals(two, { id: 2, incarnation: "0000000000000002", address: O.some("node-2:1"), last: 0, minor: 3 });
     assert(first !== second, `both say that they are the start ${first}`);
     await stop(world, a, b);
   });

@@ -67,7 +67,7 @@ export function introduction(from: NodeId, to: NodeId, differences: Partial<Intr
     session,
     address: O.none,
     ...(differences.minor ?? 2) < 2 ? {} : { last: 0 }, // earlier versions do not say it
-    minor: 2,
+    minor: 3,
     ...differences,
   };
 }

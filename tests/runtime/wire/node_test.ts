@@ -148,7 +148,7 @@ Deno.test("Settings come back", async (t) => {
 
   await t.step("and are refused if no node can have them", () => {
     const wrong = encode({ ...DEFAULT_OPTIONS, maxSizePerMsg: NaN }, writeOptions);
-    assertMatch(assertRefused(wrong, readOptions), /Cannot use maxSizePerMsg/);
+    assertMatch(assertRefused(wrong, readOptions), /maxSizePerMsg must be/);
   });
 });
 

@@ -24,7 +24,7 @@ import { REJECT_REASON_CODES } from "../../wire/names.ts";
 import { decode, type Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { MemberChanges, WhyRejected } from "../raft_node.ts";
-import { readAddresses, writeAddresses } from "../members/member_facts.ts";
+import { readAddresses, writeAddresses } from "../../wire/addresses.ts";
 import type { ClientAddresses } from "../members/client_addresses.ts";
 
 /** Asks to append entries to the log. */
@@ -62,6 +62,11 @@ export interface ClientsRequest extends Tagged<"Clients"> {
   readonly addresses: ClientAddresses;
 }
 
+/** Sends any peer the sender's current profile (`cluster/profile.ts`). */
+export interface ProfileRequest extends Tagged<"Profile"> {
+  readonly profile: string;
+}
+
 export type LeaderRequest =
   | ProposeRequest
   | ReadRequest
@@ -69,6 +74,7 @@ export type LeaderRequest =
   | MembersRequest
   | MovedRequest
   | DateRequest
+  | ProfileRequest
   | ClientsRequest;
 
 /**
@@ -118,7 +124,7 @@ export function encodeRequest({ run, counter }: RequestId, request: LeaderReques
       writer.varint(O.isSome(request.to) ? request.to.value : 0);
       break;
     case "Members":
-      writer.u8(3);
+      writer.u8(request.changes.force ? 11 : 3);
       writeChanges(writer, request.changes);
       break;
     case "Moved":
@@ -128,6 +134,10 @@ export function encodeRequest({ run, counter }: RequestId, request: LeaderReques
       break;
     case "Date":
       writer.u8(5);
+      break;
+    case "Profile":
+      writer.u8(10);
+      writer.string(request.profile);
       break;
     case "Clients":
       writer.u8(6);
@@ -190,6 +200,10 @@ function readRequest(reader: Reader): LeaderRequest {
       return { type: "Moved", id: reader.varint(), address: reader.string() };
     case 5:
       return { type: "Date" };
+    case 11:
+      return { type: "Members", changes: { ...readChanges(reader), force: true } };
+    case 10:
+      return { type: "Profile", profile: reader.string() };
     case 6:
       return { type: "Clients", id: reader.varint(), addresses: readClients(reader) };
     default:

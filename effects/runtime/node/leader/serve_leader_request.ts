@@ -15,7 +15,7 @@ import type { LeaderRequest, LeaderResponse } from "./leader_requests.ts";
 /** Resolves with the response. Rejects if the outcome is unknown, so that the peer receives none. */
 export async function serveLeaderRequest<Command, Reply, Query, Answer>(
   parts: NodeParts<Command, Reply, Query, Answer>,
-  request: LeaderRequest,
+  request: Exclude<LeaderRequest, { type: "Profile" }>,
 ): Promise<Either<WhyRejected, LeaderResponse>> {
   const { applier, clients, engine, leadership, membership, network: { timing }, proposals, reads } = parts;
   const { clock, stateMachine: { codec } } = parts.settings;

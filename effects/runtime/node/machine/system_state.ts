@@ -8,29 +8,21 @@ import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuratio
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { LogTime } from "../../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../../session/sessions.ts";
-import type { Address, Incarnation } from "../../storage/storage.ts";
+import type { Address } from "../../storage/storage.ts";
 import { readConfiguration, writeConfiguration } from "../../wire/configuration.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import {
-  type MemberFacts,
-  NO_FACTS,
-  readAddresses,
-  readFacts,
-  writeAddresses,
-  writeFacts,
-} from "../members/member_facts.ts";
 import type { SystemRecord } from "../state_machine.ts";
+import { readAddresses, writeAddresses } from "../../wire/addresses.ts";
+import { type ClusterRecord, EMPTY_RECORD, type RecordUpdate, updateRecord } from "../cluster/record.ts";
+import { readUpdate, writeUpdate } from "../cluster/record_codec.ts";
 
 /** The state, as of the last entry that was applied. */
 export class SystemState {
   configuration: ConfigurationIds = NO_MEMBERS;
-  /** Where the members listen for their peers. */
-  readonly addresses = new Map<NodeId, Address>();
-  /** The learners that get a vote as soon as they have caught up, whoever leads by then. */
-  readonly promised = new Set<NodeId>();
-  /** The data folders of the members, as far as a leader has met them. */
-  readonly incarnations = new Map<NodeId, Incarnation>();
+  cluster: ClusterRecord = EMPTY_RECORD;
+  /** Whether the latest change affected members or addresses, rather than only the rest of the record. */
+  changedMembership = false;
   /** The time of the log. */
   readonly time = new LogTime();
   readonly sessions: Sessions;
@@ -40,22 +32,18 @@ export class SystemState {
     this.sessions = new Sessions(limits, this.time);
   }
 
-  /** The configuration is this one from now on, and the facts are added to those that are known. Nodes that left are forgotten. */
-  setMembers(configuration: ConfigurationIds, facts: Partial<MemberFacts>): void {
-    const { addresses, incarnations, promised } = { ...NO_FACTS, ...facts };
+  /** The peer address of each member. */
+  get addresses(): ReadonlyMap<NodeId, Address> {
+    return this.cluster.addresses;
+  }
+
+  /** Applies a configuration change and the record update that it carries. */
+  setMembers(configuration: ConfigurationIds, update: RecordUpdate): void {
+    const parts = ({ learners, voters, votersOutgoing }: ConfigurationIds): string =>
+      [voters, votersOutgoing, learners].map((ids) => ids.toSorted()).join(" ");
+    this.changedMembership = parts(configuration) !== parts(this.configuration) || (update.addresses?.size ?? 0) > 0;
     this.configuration = configuration;
-    const { voters, votersOutgoing, learners } = configuration;
-    const members = new Set([...voters, ...votersOutgoing, ...learners]);
-    for (const [id, address] of addresses) {
-      this.addresses.set(id, address);
-      if (promised.has(id)) this.promised.add(id);
-      else this.promised.delete(id);
-    }
-    for (const [id, incarnation] of incarnations) this.incarnations.set(id, incarnation);
-    for (const known of [this.addresses, this.incarnations]) {
-      for (const id of [...known.keys()]) if (!members.has(id)) known.delete(id);
-    }
-    for (const id of this.promised) if (!learners.includes(id)) this.promised.delete(id);
+    this.cluster = updateRecord(this.cluster, configuration, update);
     this.#membersChanged = true;
   }
 
@@ -87,17 +75,13 @@ export class SystemState {
   restore(records: readonly SystemRecord[]): void {
     this.time.restore(records);
     this.sessions.restore(records);
-    for (const known of [this.addresses, this.promised, this.incarnations]) known.clear();
+    this.cluster = EMPTY_RECORD;
     const members = records.find(({ key }) => key === "members");
     if (members === undefined || members.value === null) return;
     const reader = new Reader(members.value);
     this.configuration = readConfiguration(reader);
-    for (const [id, address] of readAddresses(reader)) this.addresses.set(id, address);
-    if (reader.rest > 0) {
-      const { incarnations, promised } = readFacts(reader);
-      for (const id of promised) this.promised.add(id);
-      for (const [id, incarnation] of incarnations) this.incarnations.set(id, incarnation);
-    }
+    const addresses = readAddresses(reader);
+    this.cluster = { ...EMPTY_RECORD, ...reader.rest > 0 ? readUpdate(reader) : {}, addresses };
     this.#membersChanged = false;
   }
 
@@ -105,8 +89,8 @@ export class SystemState {
     const writer = new Writer();
     writeConfiguration(writer, this.configuration);
     writeAddresses(writer, this.addresses);
-    // Earlier versions do not look so far.
-    if (this.promised.size + this.incarnations.size > 0) writeFacts(writer, { ...this, addresses: NO_FACTS.addresses });
+    // The oldest format ends after the addresses, and its readers ignore the rest.
+    writeUpdate(writer, { ...this.cluster, addresses: undefined }, this.cluster.version);
     return { key: "members", value: writer.copy() };
   }
 }

@@ -7,28 +7,50 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Change, ConfChange } from "../../../../core/conf_change.ts";
 import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
-import type { Bytes } from "../../../../core/entry.ts";
+import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Address } from "../../storage/storage.ts";
 import { parseAddress, parseReachable } from "../../transport/address.ts";
 import { decode } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import type { MemberChanges, MemberStatus } from "../raft_node.ts";
-import { type MemberFacts, NO_FACTS, readFacts, writeFacts } from "./member_facts.ts";
+import type { MemberChanges, MemberStatus, ProposeError } from "../raft_node.ts";
+import type { RecordUpdate } from "../cluster/record.ts";
+import { readUpdate, writeUpdate } from "../cluster/record_codec.ts";
 
-/**
- * The change that these parts make up, with what is to be known of the members: one at a time, or together through a joint
- * configuration.
- */
-export function memberChange(changes: readonly Change[], facts: Partial<MemberFacts>): ConfChange {
+/** Builds a configuration change that carries `update`, encoded for a cluster at `version`. */
+export function memberChange(changes: readonly Change[], update: RecordUpdate, version: number): ConfChange {
   const writer = new Writer();
-  writeFacts(writer, { ...NO_FACTS, ...facts });
+  writeUpdate(writer, update, version);
   return { transition: "auto", changes, context: writer.copy() };
 }
 
-/** The facts that travel in a change's context; none if it has another one. */
-export function factsIn(context: Bytes): MemberFacts {
-  const facts = decode(context, readFacts);
-  return E.isRight(facts) ? facts.right : NO_FACTS;
+/** The record update in the context of a configuration change. Empty if the context holds something else. */
+export function factsIn(context: Bytes): RecordUpdate {
+  const update = decode(context, readUpdate);
+  return E.isRight(update) ? update.right : {};
+}
+
+/** Whether a majority of the voters that remain after `changes` is live. Changes that keep the voters always pass. */
+export function keepsLiveQuorum(
+  current: ConfigurationIds,
+  changes: MemberChanges,
+  isLive: (id: NodeId) => boolean,
+): boolean {
+  const { voters } = configurationAfter(current, changes);
+  const isUnchanged = voters.length === current.voters.length && voters.every((id) => current.voters.includes(id));
+  return isUnchanged || 2 * voters.filter(isLive).length > voters.length;
+}
+
+/** Adds a message to an `InvalidChange` rejection. A remote leader sends only the reason code. */
+export function explainRejection(error: ProposeError, current: ConfigurationIds, changes: MemberChanges): ProposeError {
+  if (error.type !== "Rejected" || error.reason !== "InvalidChange") return error;
+  const { voters } = configurationAfter(current, changes);
+  const unknown = changes.promote?.find((id) => !current.voters.includes(id) && !current.learners.includes(id));
+  if (unknown !== undefined) return { ...error, message: `Cannot promote node ${unknown}: it is not a member.` };
+  if (voters.length === 0) return { ...error, message: "A cluster must keep at least one voter." };
+  if (changes.force) return error;
+  const message = `The change would lose the quorum: the leader cannot reach a majority of the resulting voters ` +
+    `(${voters.join(", ")}). Start or remove the unreachable members first, or force the change.`;
+  return { ...error, message };
 }
 
 /** What `changes` make of a configuration in the end. */
@@ -49,7 +71,7 @@ export function configurationAfter(
  * What is wrong with the new members, or null. Their addresses are of the kind that the cluster uses already, as in `known`, and
  * none of the `members` answers there.
  */
-export function wrongMemberIn(
+export function validateChanges(
   { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
   known: Address,
   members: readonly MemberStatus[],

@@ -16,19 +16,18 @@ import type { Address, Incarnation } from "../../storage/storage.ts";
 import { wait } from "../../clock/wait.ts";
 import type { Engine } from "../engine.ts";
 import { deadlineOf } from "../clients/waiter.ts";
-import { memberChange } from "./member_change.ts";
-import type { MemberFacts } from "./member_facts.ts";
+import { keepsLiveQuorum, memberChange } from "./member_change.ts";
 import type { SystemState } from "../machine/system_state.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { MemberChanges, ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../raft_node.ts";
+import type { RecordUpdate } from "../cluster/record.ts";
 
 /** What it is made of. */
 export interface MembershipParts<Reply> {
   readonly engine: Engine;
-  /** Knows where the members are, and who is promised a vote. */
-  readonly system: Pick<SystemState, "addresses" | "incarnations" | "promised">;
-  /** The data folders of this node and of those that it has met, if every member can keep them. */
-  readonly met: () => ReadonlyMap<NodeId, Incarnation>;
+  readonly system: Pick<SystemState, "cluster">;
+  /** When the last message from a peer arrived, on the monotonic clock. */
+  readonly heardAt: (id: NodeId) => number;
   readonly clock: Clock;
   readonly propose: (entry: Proposal, options: RequestOptions) => Promise<Either<ProposeError, EntryOutcome<Reply>>>;
   /** A rejection, with the leader as far as it is known. */
@@ -44,16 +43,13 @@ export interface MembershipParts<Reply> {
 /** How far a learner may be behind when it is promoted, in entries. */
 const CAUGHT_UP = 64;
 
-/** So long a leader waits for more members before it has written down whom it has met. */
-const GATHER_MS = 10_000;
-
 /** The changes that this leader carries out. */
 export class Membership<Reply> {
   readonly #parts: MembershipParts<Reply>;
   /** How many changes are under way. */
   #running = 0;
-  /** Since when this leader has met members that the cluster does not know. */
-  #metSince: number | null = null;
+  /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
+  #isProposing = false;
 
   /** Nothing is under way. */
   constructor(parts: MembershipParts<Reply>) {
@@ -75,7 +71,7 @@ export class Membership<Reply> {
 
   /** Promotes who was promised a vote and has caught up by now. To be asked with every tick. */
   async keepPromises(): Promise<void> {
-    const { engine: { node }, system: { promised } } = this.#parts;
+    const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
     if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
     const promote = [...promised].filter((id) => hasCaughtUp(node, id));
     if (promote.length > 0) await this.change({ promote }, {});
@@ -91,7 +87,12 @@ export class Membership<Reply> {
     }
     const caughtUp = await this.#caughtUp([...add.keys(), ...promote], left);
     if (E.isLeft(caughtUp)) return caughtUp;
-    return await this.#replicate(this.#final(changes), { addresses: new Map([...add, ...learners]) }, left);
+    // Only messages that arrive from now on prove a member live: it may have failed a moment ago.
+    const { clock, engine, heardAt } = this.#parts;
+    const since = clock.now();
+    const isLive = (id: NodeId): boolean => id === engine.node.id || heardAt(id) > since;
+    const isSafe = (): boolean => changes.force === true || keepsLiveQuorum(engine.node.configuration, changes, isLive);
+    return await this.#replicate(this.#final(changes), { addresses: new Map([...add, ...learners]) }, left, isSafe);
   }
 
   /** Makes a learner of a node that is to vote; with a promise, every later leader knows that too. */
@@ -103,9 +104,11 @@ export class Membership<Reply> {
   ): Promise<Either<ProposeError, unknown>> {
     const { engine: { node }, system } = this.#parts;
     const isLearner = node.configuration.learners.includes(id);
-    const at = address ?? system.addresses.get(id);
+    const at = address ?? system.cluster.addresses.get(id);
     if (isVoter(node.configuration, id) || at === undefined) return E.right(undefined);
-    if (isLearner && (!isPromise || system.promised.has(id) || (node.role === "leader" && hasCaughtUp(node, id)))) {
+    if (
+      isLearner && (!isPromise || system.cluster.promised.has(id) || (node.role === "leader" && hasCaughtUp(node, id)))
+    ) {
       return E.right(undefined);
     }
     const change: Change = { type: isLearner ? "updateNode" : "addLearnerNode", id };
@@ -115,26 +118,20 @@ export class Membership<Reply> {
 
   /** Has replicated where a member listens now. Nobody comes in by that. */
   async move(id: NodeId, address: Address): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { engine, rejected, system: { promised } } = this.#parts;
+    const { engine, rejected, system: { cluster: { promised } } } = this.#parts;
     if (positionOf(engine.node.configuration, id) < 0) return E.left(rejected("InvalidChange"));
-    const facts = { addresses: new Map([[id, address]]), promised };
-    return await this.#replicate([{ type: "updateNode", id }], facts, this.#timeLeft());
+    const update = { addresses: new Map([[id, address]]), promised };
+    return await this.#replicate([{ type: "updateNode", id }], update, this.#timeLeft());
   }
 
-  /**
-   * Has replicated in which data folders the members are, as far as this leader has met them and the cluster does not know: one
-   * that comes back with another folder is then refused by those too that have never met it.
-   */
-  async identify(): Promise<void> {
-    const { clock, engine: { node }, met, system } = this.#parts;
-    const missing = node.configuration.members.filter((id) => !system.incarnations.has(id));
-    const incarnations = new Map([...missing.length === 0 ? [] : met()].filter(([id]) => missing.includes(id)));
-    if (incarnations.size === 0 || node.role !== "leader") return void (this.#metSince = null);
-    this.#metSince ??= clock.now();
-    if (this.#running > 0 || clock.now() - this.#metSince < GATHER_MS) return;
-    this.#running++;
-    await this.#replicate([{ type: "updateNode", id: node.id }], { incarnations }, this.#timeLeft());
-    this.#running--;
+  /** Adds a discovered node as a learner that is promoted once it has caught up. */
+  addDiscovered(id: NodeId, address: Address, incarnation: Incarnation): Promise<Either<ProposeError, unknown>> {
+    const update = {
+      addresses: new Map([[id, address]]),
+      incarnations: new Map([[id, incarnation]]),
+      promised: new Set([id]),
+    };
+    return this.#replicate([{ type: "addLearnerNode", id }], update, this.#timeLeft());
   }
 
   /** What is left to do when all new members are learners that have caught up. */
@@ -151,20 +148,31 @@ export class Membership<Reply> {
     return changes;
   }
 
-  /** Proposes one change and waits until it is applied, and a joint configuration left. */
+  /**
+   * Proposes one change, and waits until it is applied and any joint configuration has been left. The change is rejected
+   * unless `isSafe` holds within an election timeout. It is checked last, so that concurrent changes are accounted for.
+   */
   async #replicate(
     changes: readonly Change[],
-    facts: Partial<MemberFacts>,
+    update: RecordUpdate,
     left: () => RequestOptions,
+    isSafe: () => boolean = () => true,
   ): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { engine, propose, rejected } = this.#parts;
+    const { clock, engine, propose, rejected, stopping, tickMs } = this.#parts;
     if (changes.length === 0) return E.right(engine.node.configuration);
-    const change = memberChange(changes, facts);
-    for (;;) {
+    const change = memberChange(changes, update, this.#parts.system.cluster.version);
+    for (let ticks = 0;;) {
       if (!await this.#settled(left)) return E.left({ type: "Timeout" });
       if (engine.node.role !== "leader") return E.left(rejected("SteppedDown"));
       if (E.isLeft(changeConfiguration(engine.node.configuration, change))) return E.left(rejected("InvalidChange"));
-      const outcome = await propose(proposeConfChange(change), left());
+      if (this.#isProposing || !isSafe()) {
+        if (!this.#isProposing && ticks++ >= engine.node.options.electionTick) return E.left(rejected("InvalidChange"));
+        if (this.#isOver(left())) return E.left({ type: "Timeout" });
+        await wait(tickMs, clock, stopping);
+        continue;
+      }
+      this.#isProposing = true;
+      const outcome = await propose(proposeConfChange(change), left()).finally(() => this.#isProposing = false);
       if (E.isLeft(outcome)) return outcome;
       if (outcome.right.type === "Reconfigured") {
         if (!outcome.right.changed) return E.left(rejected("InvalidChange"));

@@ -23,7 +23,7 @@ export function baseParts<Command, Reply, Query, Answer>(
   const stopping = new AbortController();
   const network = new PeerNetwork(identity.id, system, clock, 3 * tickMs);
   const journal = new Journal({ clock, tell: (observation) => logObservation(identity.id, observation, logger) });
-  const { count, crashes, stoppedAt } = parts.start;
+  const { starts: count, crashes, stoppedAt } = parts.start.metadata;
   const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
   if (count > 1) journal.add({ type: "Started", start: count, crashes }, downMs);
   const leads = (): boolean => engine.node.role === "leader";

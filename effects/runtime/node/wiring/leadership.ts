@@ -7,15 +7,15 @@ import { ClockDifferences } from "../leader/clock_differences.ts";
 import { Leadership } from "../leader/leadership.ts";
 import { Lease } from "../leader/lease.ts";
 import { Stamping } from "../leader/stamping.ts";
-import { everybodyReadsTime } from "../leader/time_readers.ts";
 import { SplitVote } from "../split_vote.ts";
 import type { BaseParts, LeadershipParts, NodeParts } from "./parts.ts";
+import { STAMPS_SINCE_MINOR } from "../../session/stamp.ts";
 
 export function leadershipParts<Command, Reply, Query, Answer>(
   parts: BaseParts<Command, Reply, Query, Answer>,
   node: () => NodeParts<Command, Reply, Query, Answer>,
 ): LeadershipParts {
-  const { engine, leaderClient, network, replies, settings, system, ticket } = parts;
+  const { engine, leaderClient, replies, settings, system, ticket } = parts;
   const { clock, electionMs, electionTick, requestTimeoutMs: timeoutMs, stateMachine: machine, tickMs } = settings;
   const lease = new Lease(clock, electionTick, tickMs);
   const leadership = new Leadership({
@@ -31,7 +31,7 @@ export function leadershipParts<Command, Reply, Query, Answer>(
     engine,
     clock,
     time: () => system.time.now,
-    isUnderstood: (): boolean => everybodyReadsTime(engine, network, node().admission),
+    isUnderstood: (): boolean => node().cluster.mayStamp(),
     due: () => earliest(system.sessions.due(), machine.due?.() ?? null),
     append: (entry) => void node().proposals.append([entry]),
     rememberMs: wholeMs(Math.max(settings.sessions?.rememberMs ?? 0, 10 * timeoutMs)),
@@ -41,8 +41,8 @@ export function leadershipParts<Command, Reply, Query, Answer>(
     engine,
     clock,
     client: leaderClient,
-    answers: (id) => node().admission.readsTime(id),
-    holds: (id, index) => node().admission.holds(id, index),
+    answers: (id) => node().cluster.speaks(id, STAMPS_SINCE_MINOR),
+    holds: (id, index) => node().cluster.holds(id, index),
   });
   return { lease, leadership, stamping, clocks, splitVote: new SplitVote(engine) };
 }

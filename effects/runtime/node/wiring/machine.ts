@@ -29,9 +29,10 @@ export function machineParts<Command, Reply, Query, Answer>(
     },
     reconfigured: (configuration, index) => {
       network.updateAddresses();
-      node().admission.membersChanged(engine.node.configuration.members);
+      node().cluster.recordChanged();
+      node().peerHandler.reconfigured();
       snapshots.reconfigured();
-      emit({ type: "MembershipChanged", configuration, index });
+      if (system.changedMembership) emit({ type: "MembershipChanged", configuration, index });
     },
     restored: (snapshot) => {
       node().proposals.passedOver(snapshot);
@@ -39,7 +40,7 @@ export function machineParts<Command, Reply, Query, Answer>(
       compaction.restored();
       snapshots.restored(snapshot);
       network.updateAddresses();
-      node().admission.membersChanged(engine.node.configuration.members);
+      node().cluster.recordChanged();
     },
   };
   const applier = new Applier(

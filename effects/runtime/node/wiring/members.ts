@@ -9,7 +9,8 @@ import { serveLeaderRequest } from "../leader/serve_leader_request.ts";
 import { AddressChanges } from "../members/address_changes.ts";
 import { ClientDirectory, CLIENTS_SINCE_MINOR } from "../members/client_directory.ts";
 import { Membership } from "../members/membership.ts";
-import { PeerAdmission } from "../peer_admission.ts";
+import { ClusterGuard } from "../cluster/cluster_guard.ts";
+import { Joins } from "../cluster/joins.ts";
 import { PeerHandler } from "../peer_handler.ts";
 import type { NodeEvent } from "../raft_node.ts";
 import { SelfWatch } from "../self_watch.ts";
@@ -20,7 +21,7 @@ export function memberParts<Command, Reply, Query, Answer>(
   node: () => NodeParts<Command, Reply, Query, Answer>,
 ): MemberParts<Reply> {
   const { applier, clocks, engine, events, identity, journal, leaderClient, network, persistence, proposals } = parts;
-  const { replies, settings, stamping, stopping: { signal }, storage, system } = parts;
+  const { replies, settings, start, stopping: { signal }, storage, system } = parts;
   const { clock, electionMs, logger, requestTimeoutMs: timeoutMs, tickMs } = settings;
   const emit = (event: NodeEvent): void => events.emit(event);
   const transport = () => network.transport;
@@ -28,8 +29,7 @@ export function memberParts<Command, Reply, Query, Answer>(
   const clients = new ClientDirectory({
     engine,
     client: leaderClient,
-    hears: (id): boolean =>
-      admission.speaks(id, CLIENTS_SINCE_MINOR) && transport()?.counters().get(id)?.connected === true,
+    hears: (id): boolean => cluster.speaks(id, CLIENTS_SINCE_MINOR) && network.isConnected(id),
     own: () => settings.clients(system.addresses.get(identity.id)),
     logger: limitRepeats(logger, { clock, everyMs: 60_000 }),
   });
@@ -38,30 +38,27 @@ export function memberParts<Command, Reply, Query, Answer>(
     clock,
     timeoutMs,
     rejected: replies.rejected,
-
     system,
-    // Versions that cannot keep them are gone when the log has time.
-    met: () => new Map(stamping.hasBegun ? [...admission.incarnations, [identity.id, identity.incarnation]] : []),
+    heardAt: (id) => cluster.heardAt(id),
     propose: (entry, options) => proposals.enqueue(entry, options, E.right),
     stopping: signal,
     tickMs,
   });
 
-  const admission = new PeerAdmission({
-    engine,
-    storage,
+  const cluster: ClusterGuard = new ClusterGuard({
+    ...{ applied, emit, engine, identity, journal, network, settings, start, storage, system },
+    client: leaderClient,
     wantSync: (durable) => persistence.wantSync(durable),
-    emit,
-    journal,
-    met: (id, session) => selfWatch.connected(id, session),
-    network,
-    clients,
-    replicated: system.incarnations,
-    hasTime: (): boolean => stamping.hasBegun,
+    append: (entry) => void proposals.append([entry]),
+    connected(id, session, starts): void {
+      selfWatch.connected(id, session, starts);
+      clients.connected(id);
+    },
   });
+  const joins = new Joins({ cluster, engine, identity, membership, network, settings, system });
   const peerHandler = new PeerHandler({
     engine,
-    admission,
+    cluster,
     rounds: network.rounds,
     storage,
     serve: (request) => serveLeaderRequest(node(), request),
@@ -89,5 +86,5 @@ export function memberParts<Command, Reply, Query, Answer>(
     patienceMs: 2 * electionMs,
   });
 
-  return { admission, peerHandler, membership, clients, addressChanges, selfWatch };
+  return { cluster, joins, peerHandler, membership, clients, addressChanges, selfWatch };
 }

@@ -13,7 +13,7 @@ import type { Proposals } from "../clients/proposals.ts";
 import type { Reads } from "../clients/reads.ts";
 import type { EventLoop } from "../event_loop.ts";
 import type { Events } from "../events.ts";
-import type { Start } from "../folder_rollback.ts";
+import type { Start } from "../cluster/local_state.ts";
 import type { ClockDifferences } from "../leader/clock_differences.ts";
 import type { LeaderClient } from "../leader/leader_client.ts";
 import type { Leadership } from "../leader/leadership.ts";
@@ -26,7 +26,8 @@ import type { SystemState } from "../machine/system_state.ts";
 import type { AddressChanges } from "../members/address_changes.ts";
 import type { ClientDirectory } from "../members/client_directory.ts";
 import type { Membership } from "../members/membership.ts";
-import type { PeerAdmission } from "../peer_admission.ts";
+import type { ClusterGuard } from "../cluster/cluster_guard.ts";
+import type { Joins } from "../cluster/joins.ts";
 import type { PeerHandler } from "../peer_handler.ts";
 import type { PeerNetwork } from "../peer_network.ts";
 import type { Persistence } from "../persistence.ts";
@@ -93,7 +94,8 @@ export interface MachineParts<Command, Reply, Query, Answer> {
 
 /** Membership and incoming peer traffic. */
 export interface MemberParts<Reply> {
-  readonly admission: PeerAdmission;
+  readonly cluster: ClusterGuard;
+  readonly joins: Joins;
   readonly peerHandler: PeerHandler;
   readonly membership: Membership<Reply>;
   readonly clients: ClientDirectory;

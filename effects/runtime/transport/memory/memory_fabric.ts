@@ -10,7 +10,6 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../clock/clock.ts";
 import type { Random } from "../../random/random.ts";
 import type { Address } from "../../storage/storage.ts";
-import { sessionName } from "../session_name.ts";
 import type { Transport } from "../transport.ts";
 import type { MemoryNetwork, NetworkInternals } from "./memory_parts.ts";
 import { OpenMemoryTransport } from "./memory_transport.ts";
@@ -51,7 +50,7 @@ export class MemoryFabric implements MemoryNetwork, NetworkInternals {
           const message = `Cannot listen on ${address}: the address is already in use.`;
           return Promise.resolve(E.left({ type: "TransportError", message }));
         }
-        const session = sessionName((++this.#sessions).toString(16).padStart(16, "0"), local.starts);
+        const session = (++this.#sessions).toString(16).padStart(16, "0");
         const opened = new OpenMemoryTransport(this, { address, session, local, handler });
         this.#open.set(address, opened);
         return Promise.resolve(E.right(opened));

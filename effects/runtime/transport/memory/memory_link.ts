@@ -14,7 +14,7 @@ import { decodePeerMessage, writeMessage, Writer } from "../../wire/mod.ts";
 import { checkMessage } from "../check_message.ts";
 import type { LinkState } from "../counters.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
-import { identity, match } from "../tcp/handshake.ts";
+import { greeted, identity, match } from "../tcp/handshake.ts";
 import { PendingRequests } from "../tcp/pending_requests.ts";
 import type { WhyUnsent } from "../transport.ts";
 import type { MemoryPeer, NetworkInternals } from "./memory_parts.ts";
@@ -47,6 +47,7 @@ export class MemoryLink implements LinkState {
   #queue: Queued[] = [];
   #bytes = 0;
   #isClosed = false;
+  refusal: string | undefined;
   readonly #writer = new Writer();
   readonly #outbound: MemoryPath;
   readonly #inbound: MemoryPath;
@@ -168,9 +169,13 @@ export class MemoryLink implements LinkState {
     const { id, address } = this;
     const from = this.#from;
     const target = this.#network.at(address);
+    this.refusal = undefined;
     if (O.isNone(target) || this.#outbound.isCut || this.#inbound.isCut) return this.#retryAfter(RETRY_MS);
     const refusal = handshake(from, id, target.value);
-    if (E.isLeft(refusal)) return this.#retryAfter(REFUSED_RETRY_MS);
+    if (E.isLeft(refusal)) {
+      this.refusal = refusal.left;
+      return this.#retryAfter(REFUSED_RETRY_MS);
+    }
     this.#target = target;
     this.#requests = new PendingRequests();
     from.reachability.restored(id);
@@ -260,11 +265,15 @@ function handshake(
   target: MemoryPeer,
 ): E.Either<string, void> {
   const theirs = from.introduce(to, "messages");
-  target.greetedBy(theirs);
+  greeted(target.local, theirs);
   const answer = target.introduce(from.id, "messages");
-  return firstLeft(
+  const accepted = firstLeft(
     () => countRefusal(target, match(answer, theirs)),
     () => countRefusal(target, target.handler.admit(identity(theirs))),
+  );
+  if (E.isLeft(accepted)) from.local.refusedBy?.(identity(target.introduce(from.id, "messages")));
+  return firstLeft(
+    () => accepted,
     () => countRefusal(from, match(theirs, answer)),
     () => countRefusal(from, from.handler.admit(identity(answer))),
   );

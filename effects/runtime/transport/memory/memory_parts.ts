@@ -11,7 +11,7 @@ import type { Address } from "../../storage/storage.ts";
 import type { Counters } from "../counters.ts";
 import type { Reachability } from "../reachability.ts";
 import type { ConnectionKind, Introduction } from "../tcp/handshake.ts";
-import type { Transport, TransportHandler } from "../transport.ts";
+import type { LocalNode, Transport, TransportHandler } from "../transport.ts";
 import type { Conditions, Filter, LinkConditions, NetworkFaults, Parcel, Where } from "./network_conditions.ts";
 
 /** An in-memory network with fault injection. */
@@ -61,8 +61,7 @@ export interface MemoryPeer {
   readonly finishing: Map<NodeId, Promise<void>>;
   /** This node's handshake for a connection to `to`. */
   introduce(to: NodeId, kind: ConnectionKind): Introduction;
-  /** Reports an incoming handshake, even if the connection is then refused. */
-  greetedBy(caller: Introduction): void;
+  readonly local: LocalNode;
   /** A peer has connected over `link`. */
   called(introduction: Introduction, link: InboundLink): void;
 }

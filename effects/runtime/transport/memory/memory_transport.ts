@@ -3,6 +3,8 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
@@ -13,7 +15,7 @@ import { Counters } from "../counters.ts";
 import { InOrder } from "../in_order.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import { Reachability } from "../reachability.ts";
-import { type ConnectionKind, greeted, type Introduction } from "../tcp/handshake.ts";
+import type { ConnectionKind, Introduction } from "../tcp/handshake.ts";
 import type { LocalNode, OpenTransport, PeerCounters, TransportHandler, WhyUnsent } from "../transport.ts";
 import { MemoryLink } from "./memory_link.ts";
 import type { InboundLink, MemoryPeer, NetworkInternals } from "./memory_parts.ts";
@@ -124,14 +126,21 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
   }
 
   introduce(to: NodeId, kind: ConnectionKind): Introduction {
-    const { local: { cluster, id, incarnation, address, last = 0 }, session } = this.#member;
+    const { local: { cluster, id, incarnation, address, last = 0, profile }, session } = this.#member;
     const own = O.isSome(address) ? address : O.some(this.address);
     const { minor } = FORMATS.handshake.newest;
-    return { kind, cluster, from: id, to, incarnation, session, address: own, last, minor };
+    return { kind, cluster, from: id, to, incarnation, session, address: own, last, minor, profile: profile?.(to) };
   }
 
-  greetedBy(caller: Introduction): void {
-    greeted(this.#member.local, caller);
+  get local(): LocalNode {
+    return this.#member.local;
+  }
+
+  probe(address: Address, payload: string): Promise<Either<string, string>> {
+    const { conditions } = this.#network;
+    const target = O.toUndefined(this.#network.at(address));
+    const isReachable = target && !conditions.isCut(this.id, target.id) && !conditions.isCut(target.id, this.id);
+    return Promise.resolve(isReachable ? E.right(target.local.probed?.(payload) ?? "") : E.left("unreachable"));
   }
 
   /** Accepts an inbound connection. An unlisted peer is dialed back at the address it advertises. */

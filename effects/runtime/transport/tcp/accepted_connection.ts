@@ -6,7 +6,15 @@
 import * as E from "fp-ts/lib/Either.js";
 import { Connection } from "./connection.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
-import { greeted, identity, type Introduction, match, type UnknownVersion } from "./handshake.ts";
+import {
+  greeted,
+  identity,
+  type Introduction,
+  match,
+  PROFILE_SINCE_MINOR,
+  UNASSIGNED_ID,
+  type UnknownVersion,
+} from "./handshake.ts";
 import type { Packet } from "./packet.ts";
 import type { ConnectionService } from "./connection_service.ts";
 import type { Socket } from "./socket.ts";
@@ -56,6 +64,7 @@ export class AcceptedConnection {
     if (packet.type === "Refusal") this.#refused(packet.reason);
     else if (this.#service !== null) this.#service.packet(packet);
     else if (packet.type === "Hello") this.#hello(packet.introduction);
+    else if (packet.type === "Probe") this.#probed(packet.payload);
     else this.connection.violate(`It began with ${packet.type}.`);
   }
 
@@ -67,23 +76,32 @@ export class AcceptedConnection {
     const mine = isKnown ? introduce(context, theirs.from, theirs.kind) : introduce(context, 0, "messages");
     if (isKnown) this.#caller = String(theirs.from);
     const agreed = match(mine, theirs);
-    if (E.isLeft(agreed)) return this.#refuse(agreed.left);
+    if (E.isLeft(agreed)) return this.#refuse(agreed.left, isKnown ? theirs : undefined);
     if (!isKnown) return;
     if (!this.#socket.certifies(theirs.from)) {
       return this.#refuse(`The certificate of the caller does not name node ${theirs.from}.`);
     }
     const admitted = context.handler.admit(identity(theirs));
-    if (E.isLeft(admitted)) return this.#refuse(admitted.left);
+    if (E.isLeft(admitted)) return this.#refuse(admitted.left, theirs);
     this.connection.open();
     connection.out.packet({ type: "Welcome", introduction: mine });
     connection.out.flush();
     this.#service = this.#events.admitted(this, theirs);
   }
 
-  #refuse(reason: string): void {
+  #probed(payload: string): void {
+    if (!this.#socket.certifies(UNASSIGNED_ID)) return this.#refuse("Discovery requires the shared peer certificate.");
+    const answer = this.#context.local.probed?.(payload) ?? "";
+    this.connection.part({ type: "Probe", payload: answer }, "the probe was answered");
+  }
+
+  #refuse(reason: string, dialer?: Introduction): void {
     this.#context.counters.violations++;
     this.#context.log.log("warn", "A connection was refused.", { peer: this.#caller, reason });
-    this.connection.part({ type: "Refusal", reason }, reason);
+    const introduction = dialer && dialer.minor >= PROFILE_SINCE_MINOR && this.#socket.certifies(dialer.from)
+      ? introduce(this.#context, dialer.from, dialer.kind)
+      : undefined;
+    this.connection.part({ type: "Refusal", reason, introduction }, reason);
   }
 
   // The caller has seen who answered, and does not want it.

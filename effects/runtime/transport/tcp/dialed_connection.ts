@@ -11,7 +11,7 @@ import type { Address } from "../../storage/storage.ts";
 import { Connection } from "./connection.ts";
 import type { ConnectionService } from "./connection_service.ts";
 import { type ConnectionKind, identity, type Introduction, match, type UnknownVersion } from "./handshake.ts";
-import type { Packet } from "./packet.ts";
+import type { Packet, Refusal } from "./packet.ts";
 import { pump } from "./pump.ts";
 import { HandshakeFailure, type Network, type Socket } from "./socket.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
@@ -112,7 +112,7 @@ export class DialedConnection {
   #packet(connection: Connection, packet: Packet, socket: Socket): void {
     if (this.#service !== null) this.#service.packet(packet);
     else if (packet.type === "Welcome") this.#welcomed(connection, packet.introduction, socket);
-    else if (packet.type === "Refusal") this.#refused(connection, packet.reason);
+    else if (packet.type === "Refusal") this.#refused(connection, packet, socket);
     else connection.violate(`It answered with ${packet.type}.`);
   }
 
@@ -136,7 +136,8 @@ export class DialedConnection {
     connection.part({ type: "Refusal", reason }, reason);
   }
 
-  #refused(connection: Connection, reason: string): void {
+  #refused(connection: Connection, { introduction: theirs, reason }: Refusal, socket: Socket): void {
+    if (theirs && "from" in theirs && socket.certifies(theirs.from)) this.#context.local.refusedBy?.(identity(theirs));
     this.#failure = { refused: true, reason };
     connection.close(reason);
   }

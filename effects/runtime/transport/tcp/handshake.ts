@@ -2,7 +2,7 @@
  * How two ends of a connection introduce themselves: which versions, which cluster, which node, which data folder.
  *
  * ```text
- * introduction   announcement (12) · kind · cluster · from · to · incarnation · session · [address] · last (from 1.2 on)
+ * introduction   announcement (12) · kind · cluster · from · to · incarnation · session · [address] · last (1.2) · [profile] (1.3)
  * ```
  *
  * What follows the announcement is written so that the oldest version in it can be read by, and a later version may add
@@ -50,6 +50,8 @@ export interface Introduction {
   readonly address: Option<Address>;
   /** The last entry of the log that it has started with; nodes before version 1.2 do not say it. */
   readonly last?: number;
+  /** Opaque data for the admission policy. Absent before version 1.3. */
+  readonly profile?: string;
   /** The minor version of the handshake that it speaks, as far as this node does too. It is in the announcement. */
   readonly minor: number;
 }
@@ -62,6 +64,13 @@ export interface UnknownVersion {
 
 const KINDS = new Enumeration<ConnectionKind>("kind of connection", { messages: 1, snapshot: 2 });
 const LAST_SINCE_MINOR = 2;
+
+/** The minor version that adds profiles, and the introduction in a refusal. */
+export const PROFILE_SINCE_MINOR = 3;
+
+/** Stands for a node whose id is not known yet. Only the shared peer certificate is valid for it. */
+export const UNASSIGNED_ID = Number.MAX_SAFE_INTEGER;
+
 const DIGITS = /^[0-9a-f]{16}$/;
 
 export function writeIntroduction(
@@ -78,6 +87,7 @@ export function writeIntroduction(
   writer.string(introduction.session);
   writeOption(writer, introduction.address, (writer, address) => writer.string(address));
   if (introduction.minor >= LAST_SINCE_MINOR) writer.varint(introduction.last ?? 0);
+  if (introduction.minor >= PROFILE_SINCE_MINOR) writer.string(introduction.profile ?? "");
 }
 
 /** Reads an introduction, if it is in a version that is known. */
@@ -96,6 +106,7 @@ export function match(mine: Introduction, theirs: Introduction | UnknownVersion)
   if ("unknownVersion" in theirs) {
     return E.left(`Node ${mine.from} says: ${theirs.unknownVersion}`);
   }
+  if (mine.from === UNASSIGNED_ID) return E.left("The node at this address is still in discovery and has no id.");
   if (theirs.cluster !== mine.cluster) {
     return E.left(
       `Node ${theirs.from} belongs to cluster ${theirs.cluster}, node ${mine.from} to ${mine.cluster}: they were first ` +
@@ -125,8 +136,8 @@ export function greeted(
 }
 
 /** Who a peer is, as the handler wants to know it. */
-export function identity({ from, incarnation, address, last, minor, session }: Introduction): PeerIdentity {
-  return { id: from, incarnation, address, last, minor, session };
+export function identity({ from, incarnation, address, last, minor, profile, session }: Introduction): PeerIdentity {
+  return { id: from, incarnation, address, last, minor, session, ...profile === undefined ? {} : { profile } };
 }
 
 function speaking(minor: number): Format {
@@ -143,8 +154,14 @@ function readRest(reader: Reader, { minor }: Version): Introduction {
     session: readDigits(reader),
     address: readOption(reader, readAddress),
     ...minor >= LAST_SINCE_MINOR ? { last: reader.varint() } : {},
+    ...minor >= PROFILE_SINCE_MINOR ? readProfile(reader) : {},
     minor,
   };
+}
+
+function readProfile(reader: Reader): Pick<Introduction, "profile"> {
+  const profile = reader.string();
+  return profile === "" ? {} : { profile };
 }
 
 function readDigits(reader: Reader): string {

@@ -32,6 +32,7 @@ export class Link implements LinkState {
   #retry: Option<Cancel> = O.none;
   #openedAt = 0;
   #isClosed = false;
+  refusal: string | undefined;
 
   /** Calls the peer `id` at once, and again whenever the connection is lost. */
   constructor(
@@ -152,6 +153,7 @@ export class Link implements LinkState {
       closed: (reason) => this.#lost(service, reason),
     });
     this.#service = service;
+    this.refusal = undefined;
     this.#openedAt = context.local.clock.now();
     context.reachability.restored(id);
     context.local.logger.log("info", "Connected to a peer.", { peer: id, address: this.#target });
@@ -161,6 +163,7 @@ export class Link implements LinkState {
   #failed({ refused, reason }: DialFailure): void {
     const { id } = this;
     const { log, limits } = this.#context;
+    this.refusal = refused ? reason : undefined;
     const sentence = refused ? "A peer and this node do not accept each other." : "Cannot connect to a peer.";
     log.log("warn", sentence, { peer: id, address: this.#target, reason });
     this.#connectLater(refused ? limits.refusedBackoffMs : limits.longestBackoffMs);

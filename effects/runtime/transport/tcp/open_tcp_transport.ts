@@ -3,6 +3,7 @@
  *
  * @module
  */
+import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
@@ -18,6 +19,7 @@ import { Link } from "./link.ts";
 import { sendSnapshot } from "./send_snapshot.ts";
 import type { Listener, Network, Socket } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
+import { probe } from "./probe.ts";
 
 /** What was flushed before `close` has this long to be written. */
 const GRACE_MS = 1_000;
@@ -88,6 +90,10 @@ export class OpenTcpTransport implements OpenTransport {
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
     const both = AbortSignal.any([signal, this.#closing.signal]);
     return this.#shipments.run(message.to, () => this.#ship(message, file, both));
+  }
+
+  probe(address: Address, payload: string): Promise<Either<string, string>> {
+    return probe(this.#context, this.#network, { address, payload, closing: this.#closing.signal });
   }
 
   /** What was counted so far. */

@@ -36,6 +36,13 @@ export interface Welcome extends Tagged<"Welcome"> {
 export interface Refusal extends Tagged<"Refusal"> {
   /** Why, for the log of the other one. */
   readonly reason: string;
+  /** Identifies the refusing node, so that an empty dialer learns that a cluster exists. Since version 1.3. */
+  readonly introduction?: Introduction | UnknownVersion;
+}
+
+/** A discovery probe or its answer. It replaces the handshake, and the connection closes afterwards. */
+export interface Probe extends Tagged<"Probe"> {
+  readonly payload: string;
 }
 
 /** Messages that left together. */
@@ -107,6 +114,7 @@ export type Packet =
   | Hello
   | Welcome
   | Refusal
+  | Probe
   | Messages
   | RequestPacket
   | ResponsePacket

@@ -25,6 +25,7 @@ const CHUNK = 12;
 const END = 13;
 const ARRIVED = 14;
 const FAILED = 15;
+const PROBE = 16;
 
 /** A longer reason is cut, so that it fits in the frame of a handshake. */
 const LONGEST_REASON = 500;
@@ -41,7 +42,12 @@ export function writePacket(writer: Writer, packet: Packet): void {
     case "Welcome":
       return writeIntroduced(writer, WELCOME, packet.introduction);
     case "Refusal":
-      return writeReason(writer, REFUSAL, packet.reason);
+      writeReason(writer, REFUSAL, packet.reason);
+      if (packet.introduction && "from" in packet.introduction) writeIntroduction(writer, packet.introduction);
+      return;
+    case "Probe":
+      writer.u8(PROBE);
+      return writer.string(packet.payload);
     case "Messages":
       beginMessages(writer);
       for (const message of packet.messages) writeMessage(writer, message);
@@ -82,7 +88,13 @@ export function readPacket(reader: Reader): Packet {
     case WELCOME:
       return { type: "Welcome", introduction: readIntroduction(reader) };
     case REFUSAL:
-      return { type: "Refusal", reason: reader.string().slice(0, LONGEST_REASON) };
+      return {
+        type: "Refusal",
+        reason: reader.string().slice(0, LONGEST_REASON),
+        ...reader.rest > 0 ? { introduction: readIntroduction(reader) } : {},
+      };
+    case PROBE:
+      return { type: "Probe", payload: reader.string() };
     case MESSAGES:
       return { type: "Messages", messages: readMessages(reader) };
     case REQUEST:

@@ -14,7 +14,6 @@ import { FORMATS } from "../../wire/version.ts";
 import { Counters } from "../counters.ts";
 import type { TransportLimits } from "../limits.ts";
 import { Reachability } from "../reachability.ts";
-import { sessionName } from "../session_name.ts";
 import type { LocalNode, TransportHandler } from "../transport.ts";
 import type { ConnectionKind, Introduction } from "./handshake.ts";
 
@@ -48,7 +47,7 @@ export function newContext(local: LocalNode, handler: TransportHandler, limits: 
     limits,
     counters: new Counters(),
     reachability: new Reachability(clock, limits.unreachableEveryMs, (peer) => handler.unreachable(peer)),
-    session: sessionName(randomName(local.random), local.starts),
+    session: randomName(local.random),
     finishing: new Map(),
     address: O.none,
     log: limitRepeats(logger, { clock, everyMs: REPEAT_MS, key: sameFields }),
@@ -57,8 +56,9 @@ export function newContext(local: LocalNode, handler: TransportHandler, limits: 
 
 /** What this node says of itself on a connection to `to`. */
 export function introduce(context: TransportContext, to: NodeId, kind: ConnectionKind): Introduction {
-  const { local: { cluster, id, incarnation, last = 0 }, session, address } = context;
-  return { kind, cluster, from: id, to, incarnation, session, address, last, minor: FORMATS.handshake.newest.minor };
+  const { local: { cluster, id, incarnation, last = 0, profile }, session, address } = context;
+  const { minor } = FORMATS.handshake.newest;
+  return { kind, cluster, from: id, to, incarnation, session, address, last, minor, profile: profile?.(to) };
 }
 
 function sameFields(level: string, message: string, fields: LogFields | undefined): string {

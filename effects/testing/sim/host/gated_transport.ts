@@ -6,7 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { olderThanBefore } from "../../../runtime/node/folder_rollback.ts";
+import { rollbackMessage } from "../../../runtime/node/cluster/admission.ts";
 import type { OpenTransport, Transport, TransportHandler } from "../../../runtime/transport/transport.ts";
 import type { Gate } from "./gate.ts";
 
@@ -40,7 +40,7 @@ function gatedHandler(handler: TransportHandler, gate: Gate, wire: Wire): Transp
       if (wire.dead()) return E.left("The node is down.");
       const admitted = handler.admit(peer);
       // Simulated disks never roll back synced data, so this refusal is a false alarm.
-      if (E.isLeft(admitted) && admitted.left === olderThanBefore(peer.id)) wire.accused(peer.id, admitted.left);
+      if (E.isLeft(admitted) && admitted.left === rollbackMessage(peer.id)) wire.accused(peer.id, admitted.left);
       return admitted;
     },
     receive: (from, messages, violation) =>
