@@ -7,6 +7,8 @@
 // Nodes and their configuration.
 export { StartFailure, startNode, type WhyNotStarted } from "./runtime/node/start_node.ts";
 export type { NodeSettings } from "./runtime/node/settings.ts";
+export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/cluster/discover.ts";
+export * from "./runtime/quickstart/mod.ts";
 export * from "./runtime/node/state_machine.ts";
 export type { ClientAddresses } from "./runtime/node/members/client_addresses.ts";
 export { jsonCodec } from "./runtime/node/json_codec.ts";
