@@ -125,7 +125,8 @@ function factsOf(entry: Entry, { entries, leaderAt, reports }: Context): readonl
     case "Unreachable": {
       const { connected, peer, refusal } = entry;
       const [own, other] = [by, peer].map((node) => reports.find(({ id }) => id === node));
-      const link = { senders: [peer], receivers: [by], bothWays: !connected };
+      // Followers only reply, so a leader cannot know which direction failed.
+      const link = { senders: [peer], receivers: [by], bothWays: !connected || leaderAt(entry.from) === by };
       if (refusal !== undefined) return report({ type: "LockedOut", ...link, reason: refusal });
       // Unless the peer's own report covers this time, a network fault cannot be distinguished from a dead process.
       if (other === undefined || entry.to < other.since + RECONNECT_MS) {
