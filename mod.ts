@@ -1,45 +1,26 @@
 /**
- * Raft as a fold: the whole protocol is one pure function from a node and a message to a node and an outbox. Around it
- * stand nodes that run, and replicate a state machine of yours:
+ * Raft as a fold: the protocol is one pure function, `(state, message) => [state, outbox]`, inside an effects shell.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import * as t from "io-ts";
- * import { jsonCodec, memoryNetwork, memoryStorage, startNode, systemClock, systemRandom } from "@raftfold/raftfold";
+ * import { bootstrap, DEFAULT_OPTIONS, step } from "@raftfold/raftfold";
  *
- * let sum = 0;
- * const node = await startNode({
- *   id: 1,
- *   cluster: { 1: "one" },
- *   storage: memoryStorage(), // fileStorage("data/1") for files
- *   transport: memoryNetwork(systemClock, systemRandom).transport("one"), // tcpTransport({ listen: "127.0.0.1:7001" })
- *   stateMachine: {
- *     codec: { command: jsonCodec(t.number), reply: jsonCodec(t.number) },
- *     apply: ({ commands }) => commands.map((by) => sum += by),
- *     query: () => sum,
- *     async *snapshot() {
- *       yield new TextEncoder().encode(`${sum}`);
- *     },
- *     async restore(chunks) {
- *       for await (const chunk of chunks) sum = Number(new TextDecoder().decode(chunk));
- *     },
- *   },
- * });
- * assertEquals(await node.propose(5), E.right(5));
- * await node.close();
+ * const follower = bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]);
+ * if (E.isLeft(follower)) throw new Error(follower.left.type);
+ * const [candidate, outbox] = step(follower.right, { type: "Campaign" });
+ * assertEquals(candidate.role, "candidate");
+ * assertEquals(outbox.filter((effect) => effect.type === "Persist").length, 1);
  * ```
  *
- * | to                                   | begin with                                                                       |
- * | ------------------------------------ | -------------------------------------------------------------------------------- |
- * | replicate a state machine            | {@linkcode startNode}, {@linkcode StateMachine}, {@linkcode jsonCodec}           |
- * | use files and several processes      | {@linkcode fileStorage}, {@linkcode tcpTransport}                                |
- * | serve clients                        | {@linkcode clientHandler}, and `@raftfold/raftfold/client` in the client         |
- * | back up and restore                  | {@linkcode RaftNode.backup}, {@linkcode openBackup}, {@linkcode restoreBackup}   |
- * | test without waiting                 | {@linkcode SimulatedClock}, {@linkcode memoryNetwork}, {@linkcode memoryStorage} |
- * | fold messages yourself               | {@linkcode bootstrap}, {@linkcode step} of `@raftfold/raftfold/core`             |
- *
- * The other names are the types of these, parts that you can replace by your own, and what hosts of the reducer need.
+ * | to                                | start with                                                               |
+ * | --------------------------------- | ------------------------------------------------------------------------ |
+ * | run a job in exactly one process  | {@linkcode runOnLeader}                                                  |
+ * | replicate your own reducer        | {@linkcode replicate}                                                    |
+ * | replicate any state machine       | {@linkcode startNode}, {@linkcode fileStorage}, {@linkcode tcpTransport} |
+ * | serve clients                     | {@linkcode clientHandler} and `@raftfold/raftfold/client`                |
+ * | back up and restore               | {@linkcode RaftNode.backup}, {@linkcode restoreBackup}                   |
+ * | drive or test the protocol itself | {@linkcode step} and `@raftfold/raftfold/testing`                        |
  *
  * @module
  */
