@@ -13,25 +13,26 @@ import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { HttpLimits } from "./limits.ts";
 
 /** The methods of a RaftKV node that the HTTP server uses. */
-export type KvNode = Pick<
-  RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>,
-  | "id"
-  | "journal"
-  | "propose"
-  | "read"
-  | "status"
-  | "transferLeadership"
-  | "changeMembers"
-  | "backup"
-  | "watch"
-  | "stopped"
->;
+export type KvNode =
+  & Pick<
+    RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>,
+    | "id"
+    | "journal"
+    | "propose"
+    | "read"
+    | "status"
+    | "transferLeadership"
+    | "changeMembers"
+    | "backup"
+    | "watch"
+    | "stopped"
+  >
+  & Partial<Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "barrier">>;
 
 /** State shared by all requests. */
 export interface Service extends HttpService {
   readonly node: KvNode;
   readonly limits: HttpLimits;
-  readonly dataDir: string | undefined;
   /** Why the node has stopped; undefined while it runs. */
   stopped(): StopReason | undefined;
   metrics(): readonly Metric[];

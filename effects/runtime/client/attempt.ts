@@ -13,7 +13,7 @@ import { clueInWords } from "../findings/clue.ts";
 import { readAtMost } from "../http/read_at_most.ts";
 import { reasonOf } from "../problem.ts";
 import type { WhyNotServed } from "./client_error.ts";
-import { LEADER_HEADER } from "./leader_address.ts";
+import { readHints, type RoutingHints } from "./routing_hints.ts";
 
 /** The subset of the global `fetch` that the client uses. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
@@ -39,8 +39,8 @@ export interface Failure {
 
 export interface Attempt {
   readonly result: Either<Failure, Bytes>;
-  /** The leader's HTTP address, if the responding node is not the leader. */
-  readonly leader: string | null;
+  /** Absent if there was no response. */
+  readonly hints?: RoutingHints;
 }
 
 export interface AttemptParts {
@@ -98,10 +98,19 @@ export async function listenTo(
     readonly path: string;
     readonly signal: AbortSignal;
   },
-): Promise<Either<Failure, ReadableStream<Bytes>>> {
+): Promise<Either<Failure, { readonly body: ReadableStream<Bytes>; readonly hints: RoutingHints }>> {
   try {
-    const response = await fetch(`${url}/${path}`, { headers, signal, redirect: "manual" });
-    if (response.ok && response.body !== null) return E.right(response.body);
+    // A custom `fetch` may ignore the signal.
+    const response = await new Promise<Response>((resolve, reject) => {
+      const abort = (): void => reject(signal.reason);
+      signal.addEventListener("abort", abort);
+      Promise.resolve(fetch(`${url}/${path}`, { headers, signal, redirect: "manual" })).then(resolve, reject).finally(
+        () => signal.removeEventListener("abort", abort),
+      );
+    });
+    const { body, ok } = response;
+    const isEventStream = response.headers.get("content-type")?.startsWith("text/event-stream") ?? true;
+    if (ok && isEventStream && body !== null) return E.right({ body, hints: readHints(response.headers) });
     return E.left(failureOf(url, response.status, O.getOrElse(() => NO_BYTES)(await bodyOf(response))));
   } catch (error) {
     return E.left(notSent(url, error));
@@ -109,7 +118,7 @@ export async function listenTo(
 }
 
 function failed(failure: Failure): Attempt {
-  return { result: E.left(failure), leader: null };
+  return { result: E.left(failure) };
 }
 
 /**
@@ -133,13 +142,13 @@ function notSent(url: string, error: unknown): Failure {
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
 
 async function read(url: string, response: Response): Promise<Attempt> {
-  const leader = response.headers.get(LEADER_HEADER);
+  const hints = readHints(response.headers);
   const body = await bodyOf(response);
   if (O.isNone(body)) {
     const message = `The response from ${url} exceeds the limit of ${MOST_BYTES} bytes.`;
-    return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), leader };
+    return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), hints };
   }
-  return { result: response.ok ? E.right(body.value) : E.left(failureOf(url, response.status, body.value)), leader };
+  return { result: response.ok ? E.right(body.value) : E.left(failureOf(url, response.status, body.value)), hints };
 }
 
 /** Reads the body, or returns none if it exceeds the size limit. */

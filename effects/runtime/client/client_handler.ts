@@ -14,7 +14,7 @@ import type { Logger } from "../logging/logger.ts";
 import { type AccessOptions, accessRules } from "./access.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import { clientEndpoints, type ServedNode } from "./endpoints.ts";
-import { LEADER_HEADER, leaderAddress } from "./leader_address.ts";
+import { LEADER_HEADER, MEMBERS_FIELD, MEMBERS_HEADER, routingHints } from "./routing_hints.ts";
 
 /** Options of {@linkcode clientHandler}. */
 export interface ClientHandlerOptions<Command, Reply, Query = never, Answer = never> extends AccessOptions {
@@ -52,10 +52,10 @@ export function clientHandler<Command, Reply, Query, Answer>(
   const access = accessRules(options, clock, logger);
   const admission = new Admission(limits, clock);
   void node.stopped.then(() => admission.close());
-  const streams = new EventStreams(node, clock, limits.maxWatchers);
+  const hints = routingHints(node, clock);
+  const streams = new EventStreams(node, clock, limits.maxWatchers, () => MEMBERS_FIELD + hints().members);
   const replies = new LargeReplies(limits, clock);
   const service = { node, codec, limits, admission, replies, streams };
-  const leader = leaderAddress(node, clock);
   const endpoints = clientEndpoints<Command, Reply, Query, Answer>();
   const handle = frontEnd({
     service,
@@ -70,8 +70,10 @@ export function clientHandler<Command, Reply, Query, Answer>(
   });
   return async (request, connection) => {
     const response = await handle(request, connection);
-    const address = leader();
-    if (address !== undefined) response.headers.set(LEADER_HEADER, address);
+    if (response.status === 401 || response.status === 403 || request.method === "OPTIONS") return response;
+    const { leader, members } = hints();
+    if (leader !== "") response.headers.set(LEADER_HEADER, leader);
+    if (members !== "") response.headers.set(MEMBERS_HEADER, members);
     return response;
   };
 }

@@ -1,79 +1,164 @@
 /**
- * Watches a state machine from afar: where a connection breaks, or says nothing for long, another node goes on after the last
- * event that was told.
+ * A client's watch. If a connection breaks or goes silent, it resumes on another node after the last event received.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
+import { formatEventId } from "../http/event_id.ts";
+import { abortable } from "../node/watch/abortable.ts";
 import type { WatchEvent, WatchOptions } from "../node/watch/watch_event.ts";
+import { listenTo } from "./attempt.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import type { ClientRejected } from "./client_error.ts";
-import type { NodeUrls } from "./node_urls.ts";
+import { NodeSelector, type NodeUrls } from "./node_urls.ts";
 import { type NodesParts, pause } from "./nodes.ts";
-import { listenTo } from "./attempt.ts";
 import { readEvents } from "./read_events.ts";
-import { WatchDecoder } from "./watch_codec.ts";
+import { positionOf, WatchDecoder } from "./watch_codec.ts";
 
-/** What a client hears that watches. After `Rejected` there is nothing more: no other attempt would be served either. */
+/** An event from a client's `watch`. `Rejected` reports a permanent error and ends the watch. */
 export type ClientWatchEvent<Command, Reply> = WatchEvent<Command, Reply> | ClientRejected;
 
-/** What it takes to watch. */
 export interface ClientWatchParts<Command, Reply> extends NodesParts {
-  /** The nodes, for this watcher alone: watchers need not be with the leader. */
   readonly urls: NodeUrls;
   readonly codec: Pick<ClientCodec<Command, Reply>, "command" | "reply">;
-  /** The headers of each request: a token may change. */
+  /** Called for each connection, because the token may be rotated. */
   readonly headers: () => Headers;
+  readonly closed: AbortSignal;
 }
 
-/** Nodes say something every 15 s: one that does not is gone, even if the connection stands. */
-const SILENCE_MS = 40_000;
+/** A connection without events or keep-alives for this long is dead. Older nodes can be quiet for 30 seconds. */
+const IDLE_TIMEOUT_MS = 40_000;
 
-/** What is applied after `after`, until `signal` aborts. */
-export async function* watchNodes<Command, Reply>(
-  parts: ClientWatchParts<Command, Reply>,
-  { after, snapshot = true }: WatchOptions,
-  signal: AbortSignal,
-): AsyncGenerator<ClientWatchEvent<Command, Reply>, void, void> {
-  const { clock, codec, fetch, headers, urls } = parts;
-  let last = after;
-  for (let tries = 0; !signal.aborted; tries++) {
-    if (tries > 0 && tries % urls.size === 0) await pause(parts, tries / urls.size - 1, signal);
-    const url = urls.current;
-    const silence = new AbortController();
-    let cancel = clock.after(SILENCE_MS, () => silence.abort());
-    try {
-      const from = last === undefined ? "" : `&after=${last}`;
-      const ends = AbortSignal.any([signal, silence.signal]);
-      const path = `watch?snapshot=${snapshot}${from}`;
-      const stream = await listenTo(url, { fetch, headers: headers(), path, signal: ends });
-      if (E.isLeft(stream)) {
-        const { message, reason, retry } = stream.left;
-        if (retry === "never" && !signal.aborted) return yield { type: "Rejected", reason, message };
-        continue;
-      }
-      const decoder = new WatchDecoder(codec);
-      for await (const event of readEvents(stream.right, ends)) {
-        cancel();
-        const told = decoder.decode(event);
-        if (E.isLeft(told)) return yield unreadable(told.left);
-        if (event.id !== undefined) last = Number(event.id);
-        if (told.right !== null) {
-          tries = 0;
-          yield told.right;
+/** The time allowed until the first event id. It grows with each failed round, for slow links. */
+const CONNECT_TIMEOUT_MS = 3_000;
+
+/** If failed connections delay the start for longer than this, the watch begins with a gap event. */
+const MAX_START_DELAY_MS = 1_000;
+
+/** An event, or null for a keep-alive, with the id to resume from. */
+interface Received<Command, Reply> {
+  readonly event: ClientWatchEvent<Command, Reply> | null;
+  readonly id?: string;
+}
+
+export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEvent<Command, Reply>> {
+  /** Resolves when the start position is fixed, so that every later command will be delivered. */
+  readonly started: Promise<void>;
+  readonly #parts: ClientWatchParts<Command, Reply>;
+  readonly #options: WatchOptions;
+  /** Not shared with requests: watches need not follow the leader. */
+  readonly #selector: NodeSelector;
+  readonly #cancelStart = new AbortController();
+  #startId: string | undefined;
+  #hasFailed = false;
+  #isLate = false;
+
+  constructor(parts: ClientWatchParts<Command, Reply>, options: WatchOptions) {
+    this.#parts = parts;
+    this.#options = options;
+    this.#selector = new NodeSelector(parts.urls, parts.clock, parts.random);
+    const { after, epoch } = options;
+    if (after !== undefined && epoch !== undefined) this.#startId = formatEventId({ index: after, epoch });
+    this.started = after === undefined ? this.#findStart() : Promise.resolve();
+  }
+
+  /** Notes that a request could not wait for `started`, so the watch has to report a gap. */
+  markLate(): void {
+    this.#isLate = true;
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<ClientWatchEvent<Command, Reply>> {
+    return abortable((signal) => {
+      signal.addEventListener("abort", () => this.#cancelStart.abort(), { once: true });
+      return this.#events(signal);
+    }, [this.#parts.closed, this.#options.signal])[Symbol.asyncIterator]();
+  }
+
+  /** Disconnects after the first id, so that a watch that is never iterated holds no connection. */
+  async #findStart(): Promise<void> {
+    const { clock, closed } = this.#parts;
+    const calledAt = clock.now();
+    const signals = [closed, this.#options.signal, this.#cancelStart.signal];
+    for await (const { id } of abortable((signal) => this.#receive(signal), signals)) {
+      this.#startId = id;
+      if (id !== undefined) break;
+    }
+    if (this.#hasFailed && clock.now() - calledAt > MAX_START_DELAY_MS) this.markLate();
+  }
+
+  async *#events(signal: AbortSignal): AsyncGenerator<ClientWatchEvent<Command, Reply>, void, void> {
+    await this.started;
+    if (this.#isLate && this.#startId !== undefined) yield { type: "Missed", ...positionOf(this.#startId) };
+    for await (const { event } of this.#receive(signal)) if (event !== null) yield event;
+  }
+
+  /** Reconnects until the signal aborts or an error is permanent. */
+  async *#receive(signal: AbortSignal): AsyncGenerator<Received<Command, Reply>, void, void> {
+    let lastId = this.#startId;
+    for (let failures = 0; !signal.aborted;) {
+      const url = this.#selector.current;
+      const round = Math.floor(failures / this.#parts.urls.all.length);
+      try {
+        for await (const received of this.#connect(url, lastId, round, signal)) {
+          if (signal.aborted) return;
+          lastId = received.id ?? lastId;
+          if (received.event !== null) failures = 0;
+          yield received;
+          if (received.event?.type === "Rejected") return;
         }
-        cancel = clock.after(SILENCE_MS, () => silence.abort());
+      } catch {
+        // The connection broke. Resume on the next node.
       }
-    } catch {
-      // The connection broke: another one goes on.
+      this.#hasFailed = true;
+      this.#selector.markFailed(url);
+      if (++failures % this.#parts.urls.all.length === 0) await pause(this.#parts, round, signal);
+    }
+  }
+
+  async *#connect(
+    url: string,
+    lastId: string | undefined,
+    round: number,
+    stop: AbortSignal,
+  ): AsyncGenerator<Received<Command, Reply>, void, void> {
+    const { clock, codec, fetch, urls } = this.#parts;
+    const { after, snapshot = true } = this.#options;
+    const headers = E.tryCatch(
+      this.#parts.headers,
+      () => "Cannot watch: the token function threw, or the token is invalid.",
+    );
+    if (E.isLeft(headers)) {
+      return yield { event: { type: "Rejected", reason: "InvalidRequest", message: headers.left } };
+    }
+    headers.right.set("accept", "text/event-stream");
+    if (lastId !== undefined) headers.right.set("last-event-id", lastId);
+    const path = `watch?snapshot=${snapshot}${after === undefined ? "" : `&after=${after}`}`;
+    const timeout = new AbortController();
+    const signal = AbortSignal.any([stop, timeout.signal]);
+    let cancel = clock.after(Math.min(CONNECT_TIMEOUT_MS * (round + 1), IDLE_TIMEOUT_MS), () => timeout.abort());
+    try {
+      const opened = await listenTo(url, { fetch, headers: headers.right, path, signal });
+      if (E.isLeft(opened)) {
+        const { message, reason, retry } = opened.left;
+        if (retry === "never") yield { event: { type: "Rejected", reason, message } };
+        return;
+      }
+      urls.learn(url, opened.right.hints.members);
+      const decoder = new WatchDecoder(codec);
+      for await (const raw of readEvents(opened.right.body, signal)) {
+        cancel(); // time spent in the consumer is not idle time
+        urls.learn(url, raw.members ?? "");
+        const decoded = decoder.decode(raw);
+        yield E.isLeft(decoded) ? { event: undecodable(decoded.left) } : { event: decoded.right, id: raw.id };
+        cancel = clock.after(IDLE_TIMEOUT_MS, () => timeout.abort());
+      }
     } finally {
       cancel();
-      urls.avoid(url);
     }
   }
 }
 
-function unreadable(why: string): ClientRejected {
-  const message = `Cannot read what a node tells: ${why}. Do the client and the node have the same codec?`;
+function undecodable(why: string): ClientRejected {
+  const message = `Cannot decode a watch event: ${why}. The client and the nodes must use the same codec.`;
   return { type: "Rejected", reason: "NotServed", message };
 }

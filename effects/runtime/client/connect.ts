@@ -14,16 +14,16 @@ import { bearer } from "../http/bearer.ts";
 import { wrongOptions } from "../node/clients/waiter.ts";
 import type { ReadOptions, RequestOptions } from "../node/raft_node.ts";
 import type { Codec } from "../node/state_machine.ts";
-import { abortable } from "../node/watch/abortable.ts";
 import type { WatchOptions } from "../node/watch/watch_event.ts";
 import { reasonOf } from "../problem.ts";
 import { type Random, randomName, systemRandom } from "../random/random.ts";
 import type { Fetch, Question } from "./attempt.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import type { ClientError } from "./client_error.ts";
-import { type ClientWatchEvent, watchNodes } from "./client_watch.ts";
+import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls } from "./node_urls.ts";
 import { Nodes, type NodesParts } from "./nodes.ts";
+import { wait } from "../clock/wait.ts";
 
 /** Options of {@linkcode connect}. */
 export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
@@ -57,7 +57,7 @@ export interface Client<Command, Reply, Query = never, Answer = never> {
   read(query: Query, options?: ReadOptions): Promise<Either<ClientError, Answer>>;
   /**
    * Streams applied commands, each once and in log order, failing over between nodes. Without `after`, the call
-   * immediately asks the cluster for its position, and this client's later commands are always included.
+   * immediately asks the cluster for its position, and this client's later commands are included.
    */
   watch(options?: WatchOptions): AsyncIterable<ClientWatchEvent<Command, Reply>>;
   /** Aborts all requests and watches in flight, and rejects new ones. */
@@ -71,16 +71,22 @@ export function connect<Command, Reply, Query = never, Answer = never>(
   return new HttpClient(options);
 }
 
+const MAX_WATCH_WAIT_MS = 4_000;
+
 class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply, Query, Answer> {
   readonly #options: ClientOptions<Command, Reply, Query, Answer>;
   readonly #parts: NodesParts & { readonly random: Random };
+  readonly #urls: NodeUrls;
   readonly #nodes: Nodes;
+  /** Watches whose start position is not fixed yet. */
+  readonly #startingWatches = new Set<ClientWatch<Command, Reply>>();
 
   constructor(options: ClientOptions<Command, Reply, Query, Answer>) {
     const { clock = { after, now }, fetch = globalThis.fetch.bind(globalThis), nodes, random = systemRandom } = options;
     this.#options = options;
     this.#parts = { clock, fetch, random };
-    this.#nodes = new Nodes(nodes, this.#parts);
+    this.#urls = new NodeUrls(nodes);
+    this.#nodes = new Nodes(this.#urls, this.#parts);
   }
 
   propose(command: Command, options: RequestOptions = {}): Promise<Either<ClientError, Reply>> {
@@ -112,9 +118,18 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<ClientWatchEvent<Command, Reply>> {
-    const { codec, nodes } = this.#options;
-    const parts = { ...this.#parts, urls: new NodeUrls(nodes, this.#parts), codec, headers: () => this.#headers({}) };
-    return abortable((signal) => watchNodes(parts, options, signal), [this.#nodes.closed, options.signal]);
+    const { codec } = this.#options;
+    const parts = {
+      ...this.#parts,
+      urls: this.#urls,
+      codec,
+      headers: () => this.#headers({}),
+      closed: this.#nodes.closed,
+    };
+    const watch = new ClientWatch(parts, options);
+    this.#startingWatches.add(watch);
+    void watch.started.then(() => this.#startingWatches.delete(watch));
+    return watch;
   }
 
   close(): void {
@@ -146,7 +161,8 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       });
     }
     const { question, signal, timeoutMs, to } = prepared.right;
-    const answer = await this.#nodes.ask(question, timeoutMs, signal);
+    const waitedMs = this.#startingWatches.size === 0 ? 0 : await this.#awaitWatches(timeoutMs / 2, signal);
+    const answer = await this.#nodes.ask(question, timeoutMs - waitedMs, signal);
     if (E.isLeft(answer)) return answer;
     return pipe(
       decodeWith(to, answer.right),
@@ -156,6 +172,18 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
           `Cannot decode the response to "${question.path}" (${why}). The client and the nodes must use the same codec.`,
       })),
     );
+  }
+
+  /** Keeps a request from overtaking an earlier `watch` call. Returns the time waited. */
+  async #awaitWatches(maxMs: number, signal: AbortSignal | undefined): Promise<number> {
+    const { clock } = this.#parts;
+    const startedAt = clock.now();
+    const watches = [...this.#startingWatches];
+    const done = new AbortController();
+    void Promise.all(watches.map(({ started }) => started)).then(() => done.abort());
+    await wait(Math.min(maxMs, MAX_WATCH_WAIT_MS), clock, AbortSignal.any([done.signal, signal ?? done.signal]));
+    for (const watch of watches) if (!signal?.aborted && this.#startingWatches.delete(watch)) watch.markLate();
+    return Math.min(maxMs, clock.now() - startedAt);
   }
 
   #headers(more: Readonly<Record<string, string>>): Headers {

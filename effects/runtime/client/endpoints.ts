@@ -17,8 +17,9 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import type { Endpoint, HttpCall, HttpService } from "../http/front_end.ts";
-import { badRequest, type HttpProblem, problem } from "../http/http_problem.ts";
+import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
 import { both, choice, type Parameters, parseQuery } from "../http/query_string.ts";
 import { readOptions, writeOptions } from "../http/request_options.ts";
@@ -29,10 +30,12 @@ import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import { encodeWatchEvents } from "./watch_codec.ts";
 
 /** The methods of a node that `clientHandler` uses. */
-export type ServedNode<Command, Reply, Query, Answer> = Pick<
-  RaftNode<Command, Reply, Query, Answer>,
-  "id" | "propose" | "read" | "status" | "stopped" | "watch"
->;
+export type ServedNode<Command, Reply, Query, Answer> =
+  & Pick<
+    RaftNode<Command, Reply, Query, Answer>,
+    "id" | "propose" | "read" | "status" | "stopped" | "watch"
+  >
+  & Partial<Pick<RaftNode<Command, Reply, Query, Answer>, "barrier">>;
 
 interface Service<Command, Reply, Query, Answer> extends HttpService {
   readonly node: ServedNode<Command, Reply, Query, Answer>;
@@ -89,13 +92,22 @@ function watch<Command, Reply, Query, Answer>(
   const { codec, node, streams } = service;
   return pipe(
     parseQuery(query, ["after", "snapshot"]),
-    E.flatMap((parameters) => both(choice(parameters, "snapshot", ["true", "false"]), afterOf(request, parameters))),
+    E.flatMap((parameters) =>
+      both(choice(parameters, "snapshot", ["true", "false"]), resumePosition(request, parameters))
+    ),
     E.flatMap(([snapshot, given]) => {
-      const after = given ?? node.status().applied;
+      const status = node.status();
+      const { index = status.applied, epoch } = given ?? {};
+      const formatId = acceptsEpochs(request) ? formatEventId : (id: EventId): string => `${id.index}`;
       return streams.reply(
         request,
-        `${after}`,
-        (signal) => encodeWatchEvents(node.watch({ after, snapshot: snapshot === "true", signal }), codec),
+        formatId({ index, epoch: epoch ?? status.epoch }),
+        (signal) =>
+          encodeWatchEvents(
+            node.watch({ after: index, epoch, snapshot: snapshot === "true", signal }),
+            codec,
+            formatId,
+          ),
       );
     }),
     TE.fromEither,
@@ -103,13 +115,22 @@ function watch<Command, Reply, Query, Answer>(
 }
 
 /** The position to resume from. The header wins, because `EventSource` reconnects with its original URL. */
-function afterOf({ headers }: Request, parameters: Parameters): Either<HttpProblem, number | undefined> {
-  const id = headers.get("last-event-id") ?? parameters.get("after");
-  if (id === undefined) return E.right(undefined);
-  return /^\d{1,15}$/.test(id) ? E.right(Number(id)) : E.left(NO_INDEX);
+function resumePosition(request: Request, parameters: Parameters): Either<HttpProblem, EventId | undefined> {
+  const header = request.headers.get("last-event-id");
+  const text = header ?? parameters.get("after");
+  if (text === undefined) return E.right(undefined);
+  const id = parseEventId(text);
+  if (id === undefined || id.part !== undefined) {
+    return E.left(badRequest(`The watch position must be an event id or a log index, got ${quote(text)}.`));
+  }
+  // An event id without an epoch is from epoch 0. A plain index in `after` may be from any epoch.
+  return E.right(header !== null && acceptsEpochs(request) ? { ...id, epoch: id.epoch ?? 0 } : id);
 }
 
-const NO_INDEX = badRequest("Cannot go on after this event: its id is an index of the log.");
+/** Clients of release 0.1.0 parse event ids as numbers. Unlike newer ones and `EventSource`, they omit this header. */
+function acceptsEpochs({ headers }: Request): boolean {
+  return headers.get("accept")?.includes("text/event-stream") ?? false;
+}
 
 /** Decodes the body, calls the node and encodes the result. Avoids `flatMap`, which adds 10 % to a small request. */
 function ask<Command, Reply, Query, Answer, Asked, Told>(

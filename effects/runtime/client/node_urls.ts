@@ -1,5 +1,5 @@
 /**
- * Which node a client asks next: the leader, as far as it is known, and another one when that cannot be reached.
+ * The node URLs that a client knows, and its choice among them.
  *
  * @module
  */
@@ -7,71 +7,86 @@ import type { Clock } from "../clock/clock.ts";
 import { BadInput } from "../input/bad_input.ts";
 import type { Random } from "../random/random.ts";
 
-/**
- * So long a node that could not be reached is no leader to go to, in milliseconds. Others pass requests on to it, and perhaps only they
- * can reach it.
- */
+/** Hints to a leader are ignored for this long after it failed. It may be reachable only by its peers, which forward. */
 const AVOID_MS = 30_000;
 
-/** What it takes to choose one. */
-export interface NodeUrlsParts {
-  readonly clock: Pick<Clock, "now">;
-  /** For the first one: clients are spread until they know the leader. */
-  readonly random: Pick<Random, "next">;
+const MAX_DISCOVERED = 64;
+
+/** The configured URLs, followed by the members that a node last reported. Shared by a client's requests and watches. */
+export class NodeUrls {
+  readonly configured: readonly string[];
+  #all: readonly string[];
+  #lastHint = "";
+
+  /** Throws if the list is empty or a URL is invalid. */
+  constructor(configured: readonly string[]) {
+    if (!Array.isArray(configured) || configured.length === 0) {
+      throw new BadInput("Cannot connect: `nodes` must be an array of at least one URL.");
+    }
+    this.#all = this.configured = configured.map(normalizeUrl);
+  }
+
+  get all(): readonly string[] {
+    return this.#all;
+  }
+
+  /** Replaces the discovered URLs with the comma-separated `members` that the node at `source` reported. */
+  learn(source: string, members: string): void {
+    if (members === "" || members === this.#lastHint) return;
+    this.#lastHint = members;
+    const discovered = members.split(",", MAX_DISCOVERED).map((host) => withHost(source, host));
+    this.#all = [...new Set([...this.configured, ...discovered])];
+  }
 }
 
-/** The URLs of the nodes. */
-export class NodeUrls {
-  readonly #clock: NodeUrlsParts["clock"];
-  readonly #given: readonly string[];
-  readonly #failed = new Map<string, number>();
-  #at: number;
+/** Sticks to one node, moves to the leader on a hint, and rotates through the others on failure. */
+export class NodeSelector {
+  readonly #urls: NodeUrls;
+  readonly #clock: Pick<Clock, "now">;
+  readonly #failedAt = new Map<string, number>();
+  #position: number;
   #current: string;
 
-  /** Begins with any of them. Throws if one is no URL, or there is none. */
-  constructor(given: readonly string[], { clock, random }: NodeUrlsParts) {
-    if (!Array.isArray(given) || given.length === 0) {
-      throw new BadInput("Cannot connect: `nodes` has to be a list with the URL of a node at least.");
-    }
+  /** Starts at a random configured node, to spread clients out. */
+  constructor(urls: NodeUrls, clock: Pick<Clock, "now">, random: Pick<Random, "next">) {
+    this.#urls = urls;
     this.#clock = clock;
-    this.#given = given.map(withoutSlash);
-    this.#at = Math.floor(random.next() * given.length);
-    this.#current = this.#given[this.#at];
+    this.#position = Math.floor(random.next() * urls.configured.length);
+    this.#current = urls.configured[this.#position];
   }
 
-  /** How many were given. */
-  get size(): number {
-    return this.#given.length;
-  }
-
-  /** The one to ask. */
   get current(): string {
     return this.#current;
   }
 
-  /** A node has answered, and said that clients reach the leader at another host and port. Everything else is the same there. */
-  follow(node: string, leader: string): void {
-    const url = new URL(node);
-    url.host = leader;
-    const there = withoutSlash(url.href);
-    const failed = this.#failed.get(there);
-    if (failed === undefined || this.#clock.now() - failed > AVOID_MS) this.#current = there;
+  /** Switches to the `leader` that the node at `source` reported, unless it failed recently. */
+  follow(source: string, leader: string): void {
+    if (leader === "") return;
+    const url = withHost(source, leader);
+    if (this.#clock.now() - (this.#failedAt.get(url) ?? -Infinity) > AVOID_MS) this.#current = url;
   }
 
-  /** A node cannot be reached, or cannot answer: others are next. */
-  avoid(node: string): void {
-    if (this.#failed.size > this.#given.length * 2) this.#failed.clear(); // leaders come and go
-    this.#failed.set(node, this.#clock.now());
-    if (node !== this.#current) return; // another request has found out before
-    this.#at = (this.#at + 1) % this.#given.length;
-    if (this.#given[this.#at] === node) this.#at = (this.#at + 1) % this.#given.length;
-    this.#current = this.#given[this.#at];
+  markFailed(url: string): void {
+    const { all } = this.#urls;
+    if (this.#failedAt.size > all.length * 2) this.#failedAt.clear(); // drops former members
+    this.#failedAt.set(url, this.#clock.now());
+    if (url !== this.#current) return; // a concurrent request has already moved on
+    this.#position = (this.#position + 1) % all.length;
+    if (all[this.#position] === url) this.#position = (this.#position + 1) % all.length;
+    this.#current = all[this.#position];
   }
 }
 
-function withoutSlash(node: string): string {
+/** Keeps the scheme and path, so that a hint cannot downgrade HTTPS. */
+function withHost(source: string, host: string): string {
+  const url = new URL(source);
+  url.host = host;
+  return normalizeUrl(url.href);
+}
+
+function normalizeUrl(node: string): string {
   if (!/^https?:\/\/[^?#]+$/.test(node) || !URL.canParse(node)) {
-    throw new BadInput(`Cannot connect to "${node}": it is no URL such as http://127.0.0.1:8001.`);
+    throw new BadInput(`Cannot connect: each node must be a URL such as http://127.0.0.1:8001, got "${node}".`);
   }
   return node.replace(/\/+$/, "");
 }

@@ -11,7 +11,7 @@ import { wait } from "../clock/wait.ts";
 import type { Random } from "../random/random.ts";
 import { attempt, type Failure, type Fetch, type Question } from "./attempt.ts";
 import type { ClientError } from "./client_error.ts";
-import { NodeUrls } from "./node_urls.ts";
+import { NodeSelector, type NodeUrls } from "./node_urls.ts";
 
 export interface NodesParts {
   readonly fetch: Fetch;
@@ -42,12 +42,13 @@ const PAUSE_MS = { first: 25, longest: 1_000 };
 export class Nodes {
   readonly #parts: NodesParts;
   readonly #urls: NodeUrls;
+  readonly #selector: NodeSelector;
   readonly #closing = new AbortController();
 
-  /** Throws if a URL is invalid. */
-  constructor(urls: readonly string[], parts: NodesParts) {
+  constructor(urls: NodeUrls, parts: NodesParts) {
     this.#parts = parts;
-    this.#urls = new NodeUrls(urls, parts);
+    this.#urls = urls;
+    this.#selector = new NodeSelector(urls, parts.clock, parts.random);
   }
 
   /** Resolves with the response body or an error within `timeoutMs`. */
@@ -58,16 +59,15 @@ export class Nodes {
     let past: Past = { last: NOT_ASKED, unsureSince: Infinity };
     for (let tries = 0; !stop.aborted; tries++) {
       const now = clock.now();
-      const left = began + timeoutMs - now;
+      const left = Math.min(began + timeoutMs, past.unsureSince + RETRY_WINDOW_MS) - now;
       if (left <= (isAnswered(past) ? LEAST_RETRY_MS : 0)) break;
       const result = await this.#try(question, left, stop);
       if (E.isRight(result)) return result;
       past = after(past, result.left, question, now);
       const { retry } = result.left;
       if (retry === "never") return E.left(errorOf(past, "Unknown"));
-      if (clock.now() - past.unsureSince > RETRY_WINDOW_MS) break;
-      if (retry === "later" || (tries + 1) % this.#urls.size === 0) {
-        await pause(this.#parts, Math.floor(tries / this.#urls.size), stop, began + timeoutMs - clock.now());
+      if (retry === "later" || (tries + 1) % this.#urls.all.length === 0) {
+        await pause(this.#parts, Math.floor(tries / this.#urls.all.length), stop, began + timeoutMs - clock.now());
       }
     }
     return E.left(errorOf(past, "Timeout"));
@@ -84,11 +84,14 @@ export class Nodes {
 
   async #try(question: Question, left: number, signal: AbortSignal): Promise<Either<Failure, Bytes>> {
     const { clock, fetch } = this.#parts;
-    const url = this.#urls.current;
+    const url = this.#selector.current;
     const timeoutMs = Math.min(LONGEST_ATTEMPT_MS, left, Math.max(left / 2, SHORTEST_ATTEMPT_MS));
-    const { leader, result } = await attempt(url, question, { clock, fetch, signal, timeoutMs });
-    if (leader !== null) this.#urls.follow(url, leader);
-    if (E.isLeft(result) && result.left.retry === "elsewhere") this.#urls.avoid(url);
+    const { hints, result } = await attempt(url, question, { clock, fetch, signal, timeoutMs });
+    if (hints !== undefined) {
+      this.#urls.learn(url, hints.members);
+      this.#selector.follow(url, hints.leader);
+    }
+    if (E.isLeft(result) && result.left.retry === "elsewhere") this.#selector.markFailed(url);
     return result;
   }
 }

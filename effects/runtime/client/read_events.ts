@@ -5,15 +5,19 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
+import { MEMBERS_FIELD } from "./routing_hints.ts";
+
+type ReceivedEvent = ServerEvent & { readonly members?: string };
 
 /** Yields the events in `body` until `signal` aborts. A keep-alive comment yields an event without data. */
 export async function* readEvents(
   body: ReadableStream<Bytes>,
   signal: AbortSignal,
-): AsyncGenerator<ServerEvent, void, void> {
+): AsyncGenerator<ReceivedEvent, void, void> {
   const reader = body.getReader();
   const cancel = (): void => void reader.cancel().catch(() => {}); // the stream may already have failed
   signal.addEventListener("abort", cancel);
+  if (signal.aborted) cancel();
   const decoder = new TextDecoder();
   let text = "";
   try {
@@ -33,12 +37,14 @@ export async function* readEvents(
   }
 }
 
-function eventIn(block: string): ServerEvent {
+function eventIn(block: string): ReceivedEvent {
   let id: string | undefined;
+  let members: string | undefined;
   const data: string[] = [];
   for (const line of block.split("\n")) {
     if (line.startsWith("id: ")) id = line.slice(4);
+    else if (line.startsWith(MEMBERS_FIELD)) members = line.slice(MEMBERS_FIELD.length);
     else if (line.startsWith("data: ")) data.push(line.slice(6));
   }
-  return { ...id === undefined ? {} : { id }, ...data.length === 0 ? {} : { data: data.join("\n") } };
+  return { id, members, data: data.length === 0 ? undefined : data.join("\n") };
 }

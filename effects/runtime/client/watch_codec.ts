@@ -30,22 +30,30 @@ import type { Codec } from "../node/state_machine.ts";
 import type { AppliedCommand, WatchEvent } from "../node/watch/watch_event.ts";
 import { reasonOf } from "../problem.ts";
 import type { ClientCodec } from "./client_codec.ts";
+import { type EventId, parseEventId } from "../http/event_id.ts";
 
 type WatchedCodec<Command, Reply> = Pick<ClientCodec<Command, Reply>, "command" | "reply">;
 
 export async function* encodeWatchEvents<Command, Reply>(
   events: AsyncIterable<WatchEvent<Command, Reply>>,
   codec: WatchedCodec<Command, Reply>,
+  formatId: (id: EventId) => string,
 ): AsyncGenerator<ServerEvent, void, void> {
   for await (const event of events) {
-    const { index, type } = event;
+    const { type } = event;
     if (type === "Snapshot") {
       for await (const chunk of event.chunks) yield { data: JSON.stringify({ type: "Chunk", bytes: toBase64(chunk) }) };
     }
-    const data = type === "Applied"
-      ? appliedJson(event, codec)
-      : JSON.stringify(type === "Missed" ? { type } : { type, time: event.time });
-    yield { id: `${index}`, data };
+    const data = E.tryCatch(
+      () =>
+        type === "Applied"
+          ? appliedJson(event, codec)
+          : JSON.stringify(type === "Missed" ? { type } : { type, time: event.time }),
+      reasonOf,
+    );
+    // The codec would fail on every node, so the client must not keep reconnecting.
+    if (E.isLeft(data)) return yield { data: JSON.stringify({ type: "Failed", message: data.left }) };
+    yield { id: formatId(event), data: data.right };
   }
 }
 
@@ -70,16 +78,16 @@ export class WatchDecoder<Command, Reply> {
 
   /** Returns null for a keep-alive, a snapshot chunk or an unknown event type. */
   decode({ data = "null", id }: ServerEvent): Either<string, WatchEvent<Command, Reply> | null> {
-    return E.tryCatch(() => this.#read(Number(id), Object(JSON.parse(data))), reasonOf);
+    return E.tryCatch(() => this.#read(positionOf(id), Object(JSON.parse(data))), reasonOf);
   }
 
-  #read(index: number, told: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {
+  #read(position: EventId, told: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {
     const time = Number(told.time);
     switch (told.type) {
       case "Applied": {
         const command = valueOf(this.#codec.command, told.command);
         const reply = told.reply === undefined ? {} : { reply: valueOf(this.#codec.reply, told.reply) };
-        return { type: "Applied", index, time, command, ...reply };
+        return { type: "Applied", ...position, time, command, ...reply };
       }
       case "Chunk":
         this.#chunks.push(fromBase64(String(told.bytes)));
@@ -87,16 +95,24 @@ export class WatchDecoder<Command, Reply> {
       case "Snapshot": {
         const chunks = this.#chunks;
         this.#chunks = [];
-        return { type: "Snapshot", index, time, chunks: inTurn(chunks) };
+        return { type: "Snapshot", ...position, time, chunks: inTurn(chunks) };
       }
       case "TimePassed":
-        return { type: "TimePassed", index, time };
+        return { type: "TimePassed", ...position, time };
       case "Missed":
-        return { type: "Missed", index };
+        return { type: "Missed", ...position };
+      case "Failed":
+        throw new Error(`the node could not encode it (${told.message})`);
       default:
         return null;
     }
   }
+}
+
+/** The `index` and `epoch` fields of the event with this id. */
+export function positionOf(id = ""): Pick<EventId, "index" | "epoch"> {
+  const { index = NaN, epoch } = parseEventId(id) ?? {};
+  return epoch ? { index, epoch } : { index };
 }
 
 const JSON_TYPE = "application/json";

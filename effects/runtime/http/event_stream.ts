@@ -1,128 +1,114 @@
 /**
- * Server-sent events (the format of `EventSource`), as fast as the client takes them.
+ * Server-sent event streams with backpressure and keep-alives.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Cancel, Clock } from "../clock/clock.ts";
-import type { RaftNode } from "../node/raft_node.ts";
 import { type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
+import { isCaughtUp, type ProbedNode } from "./readiness.ts";
 import { streamReply, textReply } from "./reply.ts";
 
-/** An event; without data, it is only remembered how far the client has come. */
+/** An event. One without data only advances the position that the next keep-alive reports. */
 export interface ServerEvent {
-  /** What the client says in `Last-Event-ID` to go on after this event. Without one, it goes on after an earlier event. */
+  /** The value of `Last-Event-ID` that resumes after this event. */
   readonly id?: string;
-  /** Text, perhaps of several lines. */
   readonly data?: string;
 }
 
-/**
- * After so many milliseconds without an event, a comment keeps proxies from closing the connection; or the stream ends, because
- * the node has lost the others, and the client had better ask one of them.
- */
-const QUIET_MS = 15_000;
+/** Well below the idle timeouts of proxies and of `Bun.serve`, whose default is 10 seconds. */
+const KEEP_ALIVE_MS = 5_000;
 
-/** So many characters are gathered while the client takes what was before. */
-const MOST_GATHERED = 65_536;
+/** The number of characters buffered for a slow client before the event source is paused. */
+const MAX_BUFFERED = 65_536;
 
-/** The second one has nginx pass on events as they come. */
+/** `x-accel-buffering` stops nginx from buffering the stream. */
 const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
 
 const ENCODER = new TextEncoder();
 
-/** The node whose events are told. */
-type WatchedNode = Pick<RaftNode<never, unknown, never, unknown>, "status">;
-
-/** The streams of a server: there may be only so many, and they end when it closes. */
+/** The open streams of a server. They end if the node falls out of the cluster, so that clients fail over. */
 export class EventStreams {
-  readonly #node: WatchedNode;
+  readonly #node: ProbedNode;
   readonly #clock: Clock;
-  readonly #most: number;
+  readonly #maxStreams: number;
+  readonly #keepAliveLine: () => string;
   readonly #open = new Set<EventStream>();
   #isClosed = false;
-  /** Calls off the next look at all of them: a timer for each event would cost more than the event. */
-  #cancel: Cancel | null = null;
+  /** All streams share one timer: resetting a timer per event would cost more than the event. */
+  #cancelTimer: Cancel | null = null;
 
-  /** At most `most` at a time. */
-  constructor(node: WatchedNode, clock: Clock, most: number) {
+  constructor(node: ProbedNode, clock: Clock, maxStreams: number, keepAliveLine = (): string => ": nothing new") {
     this.#node = node;
     this.#clock = clock;
-    this.#most = most;
+    this.#maxStreams = maxStreams;
+    this.#keepAliveLine = keepAliveLine;
   }
 
-  /** How many there are. */
   get size(): number {
     return this.#open.size;
   }
 
-  /**
-   * Answers with what `listen` tells, until that ends or the client leaves; on the left if there are too many. The client gets
-   * `begin`, an id, at once.
-   */
+  /** Responds with `startId`, then with the events from `listen` until they end or the client disconnects. */
   reply(
     request: Request,
-    begin: string,
+    startId: string,
     listen: (signal: AbortSignal) => AsyncIterable<ServerEvent>,
   ): Either<HttpProblem, Response> {
     if (request.method === "HEAD") return E.right(textReply("", HEADERS["content-type"]));
-    if (this.#isClosed || this.#open.size >= this.#most) return E.left(TOO_MANY);
-    const stream = new EventStream(begin);
+    if (this.#isClosed || this.#open.size >= this.#maxStreams) return E.left(TOO_MANY_WATCHES);
+    const stream = new EventStream(startId);
     this.#open.add(stream);
-    this.#cancel ??= this.#clock.after(QUIET_MS, () => this.#look());
-    stream.signal.addEventListener("abort", () => this.#left(stream), { once: true });
-    void stream.gather(listen(stream.signal));
+    this.#cancelTimer ??= this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());
+    stream.signal.addEventListener("abort", () => this.#remove(stream), { once: true });
+    void stream.pump(listen(stream.signal));
     return E.right(streamReply(stream.body, HEADERS));
   }
 
-  /** Ends them all. */
   close(): void {
     this.#isClosed = true;
     for (const stream of this.#open) stream.end();
   }
 
-  #look(): void {
-    const isAlone = O.isNone(this.#node.status().lead);
-    this.#cancel = this.#clock.after(QUIET_MS, () => this.#look());
-    for (const stream of this.#open) stream.look(isAlone);
+  async #tick(): Promise<void> {
+    this.#cancelTimer = this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());
+    const line = this.#keepAliveLine();
+    for (const stream of this.#open) stream.keepAlive(line);
+    if (await isCaughtUp(this.#node, KEEP_ALIVE_MS)) return;
+    for (const stream of this.#open) stream.end();
   }
 
-  #left(stream: EventStream): void {
+  #remove(stream: EventStream): void {
     this.#open.delete(stream);
     if (this.#open.size > 0) return;
-    this.#cancel?.();
-    this.#cancel = null;
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
   }
 }
 
-const TOO_MANY = problem(429, "Overloaded", "Cannot serve another watcher: there are too many already.", {
+const TOO_MANY_WATCHES = problem(429, "Overloaded", "Too many watches are open. Retry later or use another node.", {
   headers: RETRY_AFTER,
 });
 
-/** Gathers events while the client reads, and waits while it does not. */
 class EventStream {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   readonly #controller = new AbortController();
-  #isQuiet = true;
-  #id: string;
-  #text: string;
-  #isOver = false;
-  /** Whoever waits for the other side: the client for an event, or the events for the client. */
+  #lastId: string;
+  #buffer: string;
+  /** Wakes whichever side is waiting: the client on an empty buffer, or the event source on a full one. */
   #wake: () => void = () => {};
 
-  constructor(begin: string) {
-    this.#id = begin;
-    this.#text = `id: ${begin}\n\n`;
+  constructor(startId: string) {
+    this.#lastId = startId;
+    this.#buffer = `id: ${startId}\n\n`;
     this.signal.addEventListener("abort", () => this.#wake(), { once: true });
-    this.body = new ReadableStream({
-      pull: (stream) => this.#pull(stream),
-      cancel: () => this.end(),
-    }, { highWaterMark: 0 });
+    this.body = new ReadableStream({ pull: (stream) => this.#pull(stream), cancel: () => this.end() }, {
+      highWaterMark: 0,
+    });
   }
 
-  /** Aborts when it ends. */
+  /** Aborts when the stream ends. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -131,45 +117,38 @@ class EventStream {
     this.#controller.abort();
   }
 
-  /** To be called now and then, with whether the node has lost the others. */
-  look(isAlone: boolean): void {
-    if (isAlone) return this.end();
-    if (this.#isQuiet && this.#text === "") {
-      this.#text = `: nothing new\nid: ${this.#id}\n\n`;
-      this.#wake();
-    }
-    this.#isQuiet = true;
-  }
-
-  async gather(events: AsyncIterable<ServerEvent>): Promise<void> {
-    try {
-      for await (const { id, data } of events) {
-        if (id !== undefined) this.#id = id;
-        if (data === undefined) continue;
-        this.#isQuiet = false;
-        if (id !== undefined) this.#text += `id: ${id}\n`;
-        this.#text += `data: ${data.replaceAll(/\r\n|\r|\n/g, "\ndata: ")}\n\n`;
-        this.#wake();
-        while (this.#text.length > MOST_GATHERED && !this.signal.aborted) await this.#other();
-        if (this.signal.aborted) break;
-      }
-    } catch {
-      // The client connects again, and goes on after the last event that it has got.
-    }
-    this.#isOver = true;
-    this.end();
-    this.#wake(); // where it was aborted before, nobody hears of that any more
-  }
-
-  async #pull(stream: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> {
-    if (this.#text === "" && !this.#isOver) await this.#other();
-    if (this.#text !== "") stream.enqueue(ENCODER.encode(this.#text));
-    else stream.close();
-    this.#text = "";
+  keepAlive(line: string): void {
+    if (this.#buffer.length > MAX_BUFFERED) return;
+    this.#buffer += `${line}\nid: ${this.#lastId}\n\n`;
     this.#wake();
   }
 
-  #other(): Promise<void> {
+  async pump(events: AsyncIterable<ServerEvent>): Promise<void> {
+    try {
+      for await (const { id, data } of events) {
+        if (id !== undefined) this.#lastId = id;
+        if (data === undefined) continue;
+        if (id !== undefined) this.#buffer += `id: ${id}\n`;
+        this.#buffer += `data: ${data.replaceAll(/\r\n|\r|\n/g, "\ndata: ")}\n\n`;
+        this.#wake();
+        while (this.#buffer.length > MAX_BUFFERED && !this.signal.aborted) await this.#sleep();
+        if (this.signal.aborted) break;
+      }
+    } catch {
+      // The client reconnects and resumes after the last event that it received.
+    }
+    this.end();
+  }
+
+  async #pull(stream: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> {
+    if (this.#buffer === "" && !this.signal.aborted) await this.#sleep();
+    if (this.#buffer !== "") stream.enqueue(ENCODER.encode(this.#buffer));
+    else stream.close();
+    this.#buffer = "";
+    this.#wake();
+  }
+
+  #sleep(): Promise<void> {
     return new Promise((resolve) => this.#wake = resolve);
   }
 }

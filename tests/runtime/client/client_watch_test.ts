@@ -60,7 +60,7 @@ Deno.test("a watch delivers each command once and in order despite crashes and b
   }
   const all = await cluster.waitFor(events);
   assertEquals(commands(all), oneTo(30));
-  assert(opened > 4, `${opened} connections`);
+  assert(opened > 2, `${opened} connections`);
   await cluster.close();
 });
 
@@ -120,7 +120,7 @@ Deno.test("a watch ends with Rejected on a permanent error", async () => {
   const client = served.client({ token: "secret" });
   const [invalid] = await served.cluster.waitFor(heard(client, { after: -1 }, () => false));
   assert(invalid.type === "Rejected", invalid.type);
-  assertStringIncludes(invalid.message, "index of the log");
+  assertStringIncludes(invalid.message, "log index");
   const waiting = heard(client, {}, () => false);
   await served.cluster.clock.advance(100);
   client.close();

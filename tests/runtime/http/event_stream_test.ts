@@ -1,14 +1,21 @@
-/** Server-sent events: what is written, and what is not kept for clients that do not read. */
+/** Server-sent events: format, backpressure and keep-alives. */
 import { assert, assertEquals, assertLess } from "@std/assert";
-import * as O from "fp-ts/lib/Option.js";
+import * as E from "fp-ts/lib/Either.js";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { EventStreams, type ServerEvent } from "../../../effects/runtime/http/event_stream.ts";
 import { left, right } from "../../either.ts";
 import { STATUS } from "../../kv/http/fake_node.ts";
 
-/** A node that knows the leader until `isLost`. */
-function subject(): { readonly node: { isLost: boolean; status(): typeof STATUS }; readonly clock: SimulatedClock } {
-  const node = { isLost: false, status: () => node.isLost ? { ...STATUS, lead: O.none } : STATUS };
+const REQUEST = new Request("http://localhost/watch");
+
+/** A node whose read barrier fails once `isLost` is set, although it still knows a leader. */
+function subject() {
+  const node = {
+    isLost: false,
+    status: () => STATUS,
+    barrier: (): Promise<E.Either<{ type: "Timeout" }, number>> =>
+      Promise.resolve(node.isLost ? E.left({ type: "Timeout" }) : E.right(1)),
+  };
   return { node, clock: new SimulatedClock() };
 }
 
@@ -16,7 +23,7 @@ async function* events(...all: readonly ServerEvent[]): AsyncGenerator<ServerEve
   yield* all;
 }
 
-/** Tells nothing until `signal` aborts. */
+/** Yields nothing until `signal` aborts. */
 async function* silence(signal: AbortSignal): AsyncGenerator<ServerEvent> {
   await new Promise((resolve) => signal.addEventListener("abort", resolve));
   yield* events();
@@ -30,21 +37,21 @@ function readerOf(response: Response): () => Promise<string | undefined> {
 Deno.test("events are written with their ids, and every line of their data", async () => {
   const { clock, node } = subject();
   const all = events({ id: "2", data: "a\nb" }, { id: "3" }, { data: "c" });
-  const response = right(new EventStreams(node, clock, 1).reply(new Request("http://localhost/watch"), "1", () => all));
+  const response = right(new EventStreams(node, clock, 1).reply(REQUEST, "1", () => all));
   assertEquals(await response.text(), "id: 1\n\nid: 2\ndata: a\ndata: b\n\ndata: c\n\n");
 });
 
-Deno.test("nothing is gathered for a client that does not read", async () => {
+Deno.test("a client that does not read pauses the event source", async () => {
   const { clock, node } = subject();
   let told = 0;
   async function* endless(): AsyncGenerator<ServerEvent> {
     for (;;) yield { data: `${told++}`.padEnd(1_000) };
   }
   const streams = new EventStreams(node, clock, 1);
-  const response = right(streams.reply(new Request("http://localhost/watch"), "0", endless));
+  const response = right(streams.reply(REQUEST, "0", endless));
   await clock.advance(1_000);
   assertLess(told, 100);
-  assertEquals([left(streams.reply(new Request("http://localhost/watch"), "0", endless)).status, streams.size], [
+  assertEquals([left(streams.reply(REQUEST, "0", endless)).status, streams.size], [
     429,
     1,
   ]);
@@ -53,25 +60,26 @@ Deno.test("nothing is gathered for a client that does not read", async () => {
   assertEquals(streams.size, 0);
 });
 
-Deno.test("a quiet stream says how far it has come, and ends when the node has lost the others", async () => {
+Deno.test("an idle stream sends keep-alives within Bun's idle timeout, and ends when the node is partitioned", async () => {
   const { clock, node } = subject();
   const read = readerOf(
-    right(new EventStreams(node, clock, 1).reply(new Request("http://localhost/watch"), "7", silence)),
+    right(new EventStreams(node, clock, 1).reply(REQUEST, "7", silence)),
   );
   assertEquals(await read(), "id: 7\n\n");
-  assertEquals(await clock.waitFor(read(), 16_000), ": nothing new\nid: 7\n\n");
+  assertEquals(await clock.waitFor(read(), 6_000), ": nothing new\nid: 7\n\n");
   node.isLost = true;
-  assertEquals(await clock.waitFor(read(), 16_000), undefined);
+  await clock.waitFor(read(), 6_000);
+  assertEquals(await clock.waitFor(read(), 6_000), undefined);
 });
 
 Deno.test("streams end when their server closes", async () => {
   const { clock, node } = subject();
   const streams = new EventStreams(node, clock, 2);
-  const response = right(streams.reply(new Request("http://localhost/watch"), "7", silence));
+  const response = right(streams.reply(REQUEST, "7", silence));
   streams.close();
   assertEquals(await response.text(), "id: 7\n\n");
   assert(
-    left(streams.reply(new Request("http://localhost/watch"), "7", silence)).status === 429,
+    left(streams.reply(REQUEST, "7", silence)).status === 429,
     "a server that closes takes no more",
   );
 });

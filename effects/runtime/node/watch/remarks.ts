@@ -1,29 +1,27 @@
 /**
- * Something about some of the newest entries of a log.
+ * A ring buffer of values keyed by log index.
  *
  * @module
  */
 
-/** Remarks are kept for so many entries at least. */
-const ENTRIES = 16_384;
+const CAPACITY = 16_384;
 
-/** Each has a place, which is used again by a later entry. (A map costs more with every one that is removed from its beginning.) */
+/** Keeps values for at least the last `CAPACITY` indexes. A `Map` would slow down as its oldest keys are deleted. */
 export class Remarks<A> {
-  readonly #indices = new Float64Array(ENTRIES);
-  readonly #remarks = new Array<A | undefined>(ENTRIES);
+  readonly #indexes = new Float64Array(CAPACITY);
+  readonly #values = new Array<A | undefined>(CAPACITY);
 
-  /** Remembers `remark`, and returns the index of the entry whose remark is forgotten for it; 0 if there is none. */
-  set(index: number, remark: A): number {
-    const place = index % ENTRIES;
-    const before = this.#indices[place];
-    this.#indices[place] = index;
-    this.#remarks[place] = remark;
-    return before;
+  /** Stores a value and returns the index that it evicts, or 0. */
+  set(index: number, value: A): number {
+    const slot = index % CAPACITY;
+    const evicted = this.#indexes[slot];
+    this.#indexes[slot] = index;
+    this.#values[slot] = value;
+    return evicted;
   }
 
-  /** The remark on the entry at `index`. */
   get(index: number): A | undefined {
-    const place = index % ENTRIES;
-    return this.#indices[place] === index ? this.#remarks[place] : undefined;
+    const slot = index % CAPACITY;
+    return this.#indexes[slot] === index ? this.#values[slot] : undefined;
   }
 }

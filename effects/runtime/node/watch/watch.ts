@@ -7,6 +7,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../clock/clock.ts";
+import { TimeSlice } from "../../clock/time_slice.ts";
 import { wait } from "../../clock/wait.ts";
 import { LogTime } from "../../session/log_time.ts";
 import type { SnapshotFile } from "../../storage/storage.ts";
@@ -23,24 +24,25 @@ export interface WatchParts<Command, Reply, Query, Answer> {
   /** Provides the read barrier that distinguishes a lagging node from an unknown index. */
   readonly reads: Pick<Reads, "ready">;
   readonly clock: Clock;
+  readonly cluster?: { readonly epoch: number };
   /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
 }
 
-/** A watcher yields to the event loop after running for this long. */
-const MOST_MS_AT_ONCE = 4;
+/** The delay before a failed read barrier is retried. */
+const RETRY_MS = 100;
 
 /** Streams the changes after `after` until the node stops, the signal aborts or the consumer returns. */
 export function watch<Command, Reply, Query, Answer>(
   parts: WatchParts<Command, Reply, Query, Answer>,
-  { after = parts.history.last, snapshot = true, signal }: WatchOptions,
+  { after = parts.history.last, epoch, snapshot = true, signal }: WatchOptions,
 ): AsyncIterable<WatchEvent<Command, Reply>> {
   if (!Number.isSafeInteger(after) || after < 0) {
     throw new RangeError(`after must be a non-negative integer, got ${after}.`);
   }
   return abortable((signal) => {
     signal.addEventListener("abort", () => parts.history.wake(), { once: true });
-    return new Watcher(parts, snapshot, signal).eventsAfter(after);
+    return new Watcher(parts, snapshot, signal).eventsAfter(after, after === 0 ? undefined : epoch);
   }, [parts.stopping, signal]);
 }
 
@@ -55,35 +57,41 @@ class Watcher<Command, Reply, Query, Answer> {
     this.#signal = signal;
   }
 
-  async *eventsAfter(after: number): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
+  async *eventsAfter(after: number, epoch?: number): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
     const { clock, history } = this.#parts;
-    let at = after;
-    let since = clock.now();
+    let position = await this.#isFromOtherHistory(after, epoch) ? -1 : after;
+    const slice = new TimeSlice(clock);
     while (!this.#signal.aborted) {
-      if (at > history.last && await this.#isUnknown(at)) at = -1;
-      else if (at >= history.last || history.last < history.first) {
+      if (position >= history.last || history.last < history.first) {
         await history.more();
-        since = clock.now();
-      } else if (at < history.first) {
+        slice.restart();
+      } else if (position < history.first) {
         for await (const event of this.#instead()) {
-          yield event;
-          at = event.index;
+          yield this.#withEpoch(event);
+          position = event.index;
         }
       } else {
-        const change = history.at(++at);
-        if (change !== null) yield change;
-        if (clock.now() - since <= MOST_MS_AT_ONCE) continue;
-        await wait(0, clock);
-        since = clock.now();
+        const change = history.at(++position);
+        if (change !== null) yield this.#withEpoch(change);
+        if (slice.isOver) await slice.pause();
       }
     }
   }
 
-  /** Whether `index` is beyond the cluster's log, as after a restore. Otherwise this node is merely lagging. */
-  async #isUnknown(index: number): Promise<boolean> {
-    const { history, reads } = this.#parts;
-    const ready = await reads.ready({ signal: this.#signal });
-    return E.isRight(ready) && index > history.last;
+  #withEpoch(event: WatchEvent<Command, Reply>): WatchEvent<Command, Reply> {
+    const epoch = this.#parts.cluster?.epoch;
+    return epoch ? { ...event, epoch } : event;
+  }
+
+  /** Whether a position predates a restore or recovery. A read barrier rules out that this node is merely lagging. */
+  async #isFromOtherHistory(index: number, epoch: number | undefined): Promise<boolean> {
+    const { clock, cluster, history, reads } = this.#parts;
+    const isUnknown = (): boolean => index > history.last || (epoch !== undefined && epoch !== (cluster?.epoch ?? 0));
+    while (isUnknown() && !this.#signal.aborted) {
+      if (E.isRight(await reads.ready({ signal: this.#signal }))) break;
+      await wait(RETRY_MS, clock, this.#signal);
+    }
+    return isUnknown();
   }
 
   /** Yields a snapshot or a `Missed` event in place of compacted entries. */

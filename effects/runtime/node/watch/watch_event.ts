@@ -6,8 +6,14 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Tagged } from "../../../../core/message.ts";
 
+/** Identifies the history that a watch event belongs to. */
+export interface WatchEpoch {
+  /** Changes with each restore or recovery of the cluster. Absent, meaning 0, before the first. */
+  readonly epoch?: number;
+}
+
 /** A command was applied. Every node reports the same events, once each and in log order. */
-export interface AppliedCommand<Command, Reply> extends Tagged<"Applied"> {
+export interface AppliedCommand<Command, Reply> extends Tagged<"Applied">, WatchEpoch {
   /** The log index. Pass it as `after` to resume on any node. */
   readonly index: number;
   /** The log time that `apply` received, in Unix milliseconds. */
@@ -22,7 +28,7 @@ export interface AppliedCommand<Command, Reply> extends Tagged<"Applied"> {
  * The log time advanced without a command, so that timers and expiry could run. Reported only for state machines with a
  * `due` method.
  */
-export interface TimePassed extends Tagged<"TimePassed"> {
+export interface TimePassed extends Tagged<"TimePassed">, WatchEpoch {
   /** The log index. */
   readonly index: number;
   /** The new log time in Unix milliseconds. */
@@ -30,7 +36,7 @@ export interface TimePassed extends Tagged<"TimePassed"> {
 }
 
 /** The requested commands are no longer available. Replace your state with this snapshot; later events follow it. */
-export interface WatchedSnapshot extends Tagged<"Snapshot"> {
+export interface WatchedSnapshot extends Tagged<"Snapshot">, WatchEpoch {
   /** The last log index that the snapshot includes. */
   readonly index: number;
   /** The log time at that index, in Unix milliseconds. */
@@ -40,7 +46,7 @@ export interface WatchedSnapshot extends Tagged<"Snapshot"> {
 }
 
 /** A gap: the requested commands are no longer available, and no snapshot is available or wanted. */
-export interface MissedCommands extends Tagged<"Missed"> {
+export interface MissedCommands extends Tagged<"Missed">, WatchEpoch {
   /** Commands up to this index may have been skipped. A read that starts now includes their effects. */
   readonly index: number;
 }
@@ -52,6 +58,11 @@ export type WatchEvent<Command, Reply> = AppliedCommand<Command, Reply> | TimePa
 export interface WatchOptions {
   /** The index of the last event already seen, or 0 for all events. Default: start at the time of the call. */
   readonly after?: number;
+  /**
+   * The epoch of that event: `event.epoch ?? 0`. If the cluster has been restored or recovered since, the watch starts
+   * with a gap event. Default: the epoch is not checked.
+   */
+  readonly epoch?: number;
   /** Whether to fill a gap with a `Snapshot` event instead of reporting `Missed`. Default: true. */
   readonly snapshot?: boolean;
   /** Ends the watch when it aborts. */
