@@ -11,13 +11,17 @@ import { reasonOf } from "../problem.ts";
 import { BadInput } from "./bad_input.ts";
 import { isGzip } from "./gzip.ts";
 import type { ReadCount } from "./read_count.ts";
-import { TextLines } from "./text_lines.ts";
+import { TextLines, type TextLinesOptions } from "./text_lines.ts";
 
 /** Yields the lines of the file in batches. */
-export async function* readLines(path: string, count: ReadCount = { bytes: 0 }): AsyncGenerator<readonly string[]> {
+export async function* readLines(
+  path: string,
+  count: ReadCount = { bytes: 0 },
+  options: TextLinesOptions = {},
+): AsyncGenerator<readonly string[]> {
   await checkFile(path);
   const compressed = isGzip(await headOf(path));
-  const text = new TextLines();
+  const text = new TextLines(options);
   let line = 0;
   const complain = (what: string): never => {
     throw new BadInput(`${path}:${line + 1}: ${what}`);
