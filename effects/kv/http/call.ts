@@ -33,6 +33,7 @@ export type KvNode =
 export interface Service extends HttpService {
   readonly node: KvNode;
   readonly limits: HttpLimits;
+  readonly dataDir: string | undefined;
   /** Why the node has stopped; undefined while it runs. */
   stopped(): StopReason | undefined;
   metrics(): readonly Metric[];

@@ -52,6 +52,8 @@ export interface HttpServerOptions {
    * only if `listen` is a loopback address, otherwise every name.
    */
   readonly hosts?: readonly string[];
+  /** A directory on the node's data volume, whose free space `/status` reports. Default: free space is not reported. */
+  readonly dataDir?: string;
   /** Receives log events. Default: errors go to standard error. */
   readonly logger?: Logger;
   /** Traces requests. Default: no tracing. */
@@ -132,7 +134,7 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
 }
 
 function serviceOf(
-  { node, clock, limits, tracer, metrics }: HttpServerOptions,
+  { node, clock, dataDir, limits, tracer, metrics }: HttpServerOptions,
   counted: HttpMetrics,
 ): Service {
   const all: HttpLimits = { ...DEFAULT_LIMITS, ...limits };
@@ -143,6 +145,7 @@ function serviceOf(
   node.stopped.then((stopped) => void (reason = stopped));
   return {
     node,
+    dataDir,
     limits: all,
     admission,
     replies,
