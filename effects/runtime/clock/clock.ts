@@ -24,9 +24,12 @@ export interface Clock {
   date?(): number;
 }
 
+/** The latest time that a `Date` can represent. */
+const MAX_DATE = 8.64e15;
+
 /** The wall-clock time of `clock`, as an integer in Unix milliseconds. */
 export function dateOf(clock: Pick<Clock, "now" | "date">): number {
-  return Math.max(0, Math.floor(clock.date?.() ?? clock.now()));
+  return Math.min(Math.max(0, Math.floor(clock.date?.() ?? clock.now()) || 0), MAX_DATE);
 }
 
 /** The operating system's clock and timers. */

@@ -9,6 +9,7 @@ import { machineParts } from "./wiring/machine.ts";
 import { memberParts } from "./wiring/members.ts";
 import type { NodeParts, StartedNode } from "./wiring/parts.ts";
 import { requestParts } from "./wiring/requests.ts";
+import { timeParts } from "./wiring/time.ts";
 
 export type { NodeParts, StartedNode };
 
@@ -18,10 +19,10 @@ export function assemble<Command, Reply, Query, Answer>(
 ): NodeParts<Command, Reply, Query, Answer> {
   const node = (): NodeParts<Command, Reply, Query, Answer> => parts;
   const base = baseParts(started, node);
-  const machine = machineParts(base, node);
-  const leadership = leadershipParts(base, node);
-  const requests = requestParts({ ...base, ...leadership }, node);
-  const local = { ...base, ...machine, ...leadership, ...requests };
-  const parts = { ...local, ...memberParts(local, node) };
+  const withMachine = { ...base, ...machineParts(base, node) };
+  const withTime = { ...withMachine, ...timeParts(withMachine, node) };
+  const withLeadership = { ...withTime, ...leadershipParts(withTime, node) };
+  const withRequests = { ...withLeadership, ...requestParts(withLeadership) };
+  const parts = { ...withRequests, ...memberParts(withRequests, node) };
   return parts;
 }

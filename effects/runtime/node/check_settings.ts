@@ -21,8 +21,11 @@ export function checkSettings<Command, Reply, Query, Answer>(
 
 type Checked = CompleteSettings<never, never, never, never>;
 
-function wrongNode({ cluster, id }: Pick<Checked, "cluster" | "id">): string | null {
+function wrongNode({ cluster, id, leaderPriority }: Pick<Checked, "cluster" | "id" | "leaderPriority">): string | null {
   if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${shown(id)}.`;
+  if (!Number.isSafeInteger(leaderPriority) || leaderPriority < 0) {
+    return `\`leaderPriority\` must be a non-negative integer, got ${shown(leaderPriority)}.`;
+  }
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {
       return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${shown(member)}.`;

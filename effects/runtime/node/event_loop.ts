@@ -20,6 +20,8 @@ export interface EffectHandler {
   gatherRequests(): void;
   /** Whether any client requests are still queued. */
   hasRequests(): boolean;
+  /** Sees each peer message first. Returns false to drop it. */
+  accepts(message: PeerMessage): boolean;
   runEffect(effect: Effect): void;
   /** Reports a message that the reducer refused. `closeConnection` is null for local messages. */
   refused(reason: RefusedReason, message: Message, closeConnection: CloseConnection | null): void;
@@ -31,10 +33,10 @@ export interface EffectHandler {
 /** Closes the connection on which a protocol violation arrived. */
 export type CloseConnection = (reason: string) => void;
 
-interface Received {
+type Received = { readonly message: PeerMessage; readonly closeConnection: CloseConnection } | {
   readonly message: Message;
-  readonly closeConnection: CloseConnection | null;
-}
+  readonly closeConnection: null;
+};
 
 /** How often one turn drains the inbox before it yields to other work. */
 const MOST_ROUNDS = 8;
@@ -108,7 +110,8 @@ export class EventLoop implements Engine {
         const inbox = this.#inbox;
         this.#inbox = [];
         for (let i = 0; i < inbox.length && !this.#isStopped; i++) {
-          this.#step(inbox[i].message, inbox[i].closeConnection);
+          const { closeConnection, message } = inbox[i];
+          if (closeConnection === null || handler.accepts(message)) this.#step(message, closeConnection);
         }
         if (this.#isStopped) return;
         handler.flush();

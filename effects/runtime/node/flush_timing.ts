@@ -12,7 +12,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import type { Clock } from "../clock/clock.ts";
+import type { Cancel, Clock } from "../clock/clock.ts";
 import type { RoundPeers } from "./leader/round_peers.ts";
 
 /** The maximum delay of a non-urgent message. This is the shortest possible timer. */
@@ -32,8 +32,8 @@ export class FlushTiming {
   readonly #urgent = new Set<NodeId>();
   /** Peers to flush when a timer fires. */
   readonly #late = new Set<NodeId>();
-  /** The durations of the running timers. */
-  readonly #timers = new Set<number>();
+  /** The running timers, by duration. */
+  readonly #timers = new Map<number, Cancel>();
   #acknowledged = 0;
   #askedAt = -Infinity;
 
@@ -69,15 +69,21 @@ export class FlushTiming {
     this.#urgent.clear();
   }
 
+  stop(): void {
+    for (const cancel of this.#timers.values()) cancel();
+  }
+
   #flushWithin(ms: number, to: NodeId): void {
     this.#late.add(to);
     if (this.#timers.has(ms)) return;
-    this.#timers.add(ms);
-    this.#clock.after(ms, () => {
-      this.#timers.delete(ms);
-      if (this.#late.size > 0) this.#flush(this.#late);
-      this.#late.clear();
-    });
+    this.#timers.set(
+      ms,
+      this.#clock.after(ms, () => {
+        this.#timers.delete(ms);
+        if (this.#late.size > 0) this.#flush(this.#late);
+        this.#late.clear();
+      }),
+    );
   }
 
   #mayBeLate(message: PeerMessage): boolean {

@@ -9,12 +9,12 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Persist } from "../../../core/outbox.ts";
-import type { OpenStorage } from "../storage/storage.ts";
 import type { Clock } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
+import { reasonOf } from "../problem.ts";
+import type { OpenStorage } from "../storage/storage.ts";
 import type { Engine } from "./engine.ts";
 import type { Meters } from "./meters.ts";
-import { reasonOf } from "../problem.ts";
 
 export interface PersistenceParts {
   readonly engine: Engine;
@@ -50,6 +50,11 @@ export class Persistence {
     return this.#syncing !== null;
   }
 
+  /** How long the current fsync has been in flight, or 0. */
+  get syncingMs(): number {
+    return this.#syncing === null ? 0 : this.#parts.clock.now() - this.#syncsSince;
+  }
+
   /** Queues an effect for the next `flush`. */
   add(persist: Persist): void {
     this.#gathered.push(persist);
@@ -80,7 +85,7 @@ export class Persistence {
 
   /** Reports a slow fsync while it is still in flight, since it may never return. */
   tick(): void {
-    if (this.#syncing !== null) this.#note(this.#parts.clock.now() - this.#syncsSince);
+    this.#note(this.syncingMs);
   }
 
   /** Resolves when no fsync is in flight. */

@@ -111,13 +111,16 @@ export interface MemberChanges {
 
 /** A client session, which retries commands and applies each at most once. */
 export interface Session<Command, Reply> {
-  /** The index of the log entry that opened the session. */
+  /** The index of the log entry that opened the session. It changes if an idle session expires and is reopened. */
   readonly id: number;
   /** Like `RaftNode.propose`, but retries until the timeout. Commands are applied in call order. */
   propose(command: Command, options?: RequestOptions): Promise<Either<ProposeError, Reply>>;
   /** Waits for pending commands, then closes the session. */
   close(): Promise<void>;
 }
+
+/** A component that has made no progress for three election timeouts, and at least three seconds. */
+export type StalledComponent = "disk" | "stateMachine";
 
 /** A member, as seen by the reporting node. */
 export interface MemberStatus {
@@ -139,6 +142,14 @@ export interface MemberStatus {
   readonly appVersion?: number;
   /** How far the member's clock is ahead of the reporting node's, in milliseconds. Absent if unknown. */
   readonly clockAheadMs?: number;
+  /** Milliseconds since the reporting node last heard from the member. Absent for itself, and before any contact. */
+  readonly lastContactMs?: number;
+  /** The member's applied index, as last reported. Members report once a second. */
+  readonly applied?: number;
+  /** The member's effective leader priority, as last reported. It is 0 for a minute after a stall. */
+  readonly leaderPriority?: number;
+  /** Set if the member last reported a stall. */
+  readonly stalled?: StalledComponent;
   /** The member's client addresses by protocol (`resp`, `http`). Absent if unknown. */
   readonly clients?: ClientAddresses;
 }
@@ -188,6 +199,10 @@ export interface Status {
    * runs a release without log time.
    */
   readonly time?: number;
+  /** How far log time is ahead of the majority's clocks, in milliseconds. Absent below ten seconds. See `resetTime`. */
+  readonly timeAheadMs?: number;
+  /** Set while the node's disk or state machine hangs. */
+  readonly stalled?: StalledComponent;
   /** The applied configuration. */
   readonly configuration: ConfigurationIds;
   /** The members of the applied configuration. */
@@ -248,6 +263,13 @@ export interface RaftNode<Command, Reply, Query, Answer> {
     work: (signal: AbortSignal, fence: number) => Promise<A>,
     options?: { readonly signal?: AbortSignal },
   ): Promise<Either<ProposalRejected, A>>;
+  /** Estimates the log time that a command proposed now would get, in Unix milliseconds. */
+  now(): number;
+  /**
+   * Sets log time back to the date of a majority of the voters, after it was pushed into the future by wrong clocks.
+   * Resolves with the new time. Stored deadlines are not adjusted.
+   */
+  resetTime(options?: RequestOptions): Promise<Either<ProposeError, number>>;
   /** The problems and elections that the node observed in the last 12 hours. */
   readonly journal: Journal;
   /** Returns the node's current state. */

@@ -4,7 +4,7 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { Message } from "../../../core/message.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Effect, RefusedReason, Rejected, RoleChanged } from "../../../core/outbox.ts";
 import type { NodeParts } from "./assemble.ts";
 import type { CloseConnection, EffectHandler } from "./event_loop.ts";
@@ -25,19 +25,28 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
   gatherRequests(): void {
     this.#parts.proposals.flush();
     this.#parts.reads.flush();
+    this.#parts.readRounds.flush();
   }
 
   hasRequests(): boolean {
-    return this.#parts.proposals.hasGathered || this.#parts.reads.hasGathered;
+    const { proposalQueue, readRounds, reads } = this.#parts;
+    return !proposalQueue.isEmpty || reads.hasQueued || readRounds.hasQueued;
+  }
+
+  accepts(message: PeerMessage): boolean {
+    const { lease, settings, voteGuard } = this.#parts;
+    if (message.type === "HeartbeatResponse") lease.acknowledged(message);
+    return voteGuard.accepts(message, settings.clock.now());
   }
 
   runEffect(effect: Effect): void {
-    const { applier, network, persistence, proposals, reads, snapshots } = this.#parts;
+    const { applier, lease, network, persistence, proposals, readRounds, snapshots } = this.#parts;
     switch (effect.type) {
       case "Persist":
         return persistence.add(effect);
       case "Send":
         if (effect.message.type === "InstallSnapshot") return snapshots.send(effect.message);
+        lease.sent(effect.message);
         return network.send(effect.message);
       case "Apply":
         proposals.committed(effect.entries);
@@ -49,7 +58,7 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
         return snapshots.wanted();
       case "ReadReady":
         network.rounds.confirmed();
-        return reads.confirmed(effect);
+        return readRounds.confirmed(effect);
       case "Appended":
         return proposals.appended(effect);
       case "Rejected":
@@ -69,20 +78,21 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
   }
 
   flush(): void {
-    const { applier, leadership, network, persistence, reads } = this.#parts;
+    const { applier, leadership, leaderWork, network, persistence, readRounds } = this.#parts;
     leadership.observe();
+    leaderWork.update();
     network.timing.turnEnds();
     persistence.flush();
     this.#compactStorage();
     applier.flush();
     network.timing.turnEnds();
-    reads.prepare();
+    readRounds.prepare();
   }
 
   /** Offers the rejection to each component until one recognizes its ticket. */
   #rejected(rejected: Rejected): void {
-    const { leadership, proposals, reads } = this.#parts;
-    if (!proposals.reject(rejected) && !reads.reject(rejected)) leadership.reject(rejected);
+    const { leadership, proposals, readRounds } = this.#parts;
+    if (!proposals.reject(rejected) && !readRounds.reject(rejected)) leadership.reject(rejected);
   }
 
   #roleChanged(changed: RoleChanged): void {

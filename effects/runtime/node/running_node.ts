@@ -9,7 +9,9 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
-import type { Bytes, NodeId } from "../../../core/entry.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import { dateOf } from "../clock/clock.ts";
+import { wait } from "../clock/wait.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../problem.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
@@ -17,29 +19,19 @@ import type { Address, SnapshotFile } from "../storage/storage.ts";
 import type { OpenTransport, TransportHandler } from "../transport/transport.ts";
 import { assemble, type NodeParts, type StartedNode } from "./assemble.ts";
 import { ClientSession } from "./clients/client_session.ts";
-import { encodeReadably } from "./clients/readable.ts";
 import { askLeader, findLeader } from "./leader/find_leader.ts";
+import { resetTime } from "./leader/reset_time.ts";
 import { changeMembers } from "./members/change_members.ts";
-import type {
-  MemberChanges,
-  NodeEvent,
-  ProposalRejected,
-  ProposeError,
-  RaftNode,
-  ReadError,
-  ReadOptions,
-  RequestOptions,
-  Session,
-  Status,
-  StopReason,
-} from "./raft_node.ts";
+import type { MemberChanges, NodeEvent, ProposalRejected, ProposeError, RaftNode, ReadError, ReadOptions, RequestOptions, Session, Status, StopReason } from "./raft_node.ts";
 import { EffectRunner } from "./run_effects.ts";
 import { statusOf } from "./status.ts";
 import { stopNode } from "./stop_node.ts";
-import { stopReason } from "./stop_reason.ts";
 import { Ticker } from "./ticker.ts";
 import { watch } from "./watch/watch.ts";
 import type { WatchEvent, WatchOptions } from "./watch/watch_event.ts";
+
+/** How long a closing leader keeps serving after it has transferred leadership. */
+const MAX_DRAIN_MS = 100;
 
 export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Command, Reply, Query, Answer> {
   readonly id: NodeId;
@@ -86,17 +78,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   }
 
   propose(command: Command, options: RequestOptions = {}): Promise<Either<ProposeError, Reply>> {
-    const { proposals, replies } = this.#parts;
-    const encoded = this.#encode(command);
-    if (E.isLeft(encoded)) return Promise.resolve(encoded);
+    const { proposalQueue, replies } = this.#parts;
     try {
-      const { idempotencyKey: key } = options;
-      const data = encodeEnvelope(
-        key === undefined
-          ? { type: "Plain", command: encoded.right }
-          : { type: "Keyed", key: checkedKey(key), command: encoded.right },
-      );
-      return proposals.propose(data, options, replies.reply);
+      return proposalQueue.addCommand(command, options, replies.reply);
     } catch (error) {
       return Promise.resolve(E.left(replies.rejected("InvalidRequest", reasonOf(error))));
     }
@@ -120,9 +104,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   openSession(options: RequestOptions = {}): Promise<Either<ProposeError, Session<Command, Reply>>> {
     const { proposals, replies, settings, stopping } = this.#parts;
     const { clock, random, requestTimeoutMs, tickMs } = settings;
-    const data = encodeEnvelope({ type: "Open", nonce: random.bytes(8) });
+    const open = (options: RequestOptions): Promise<Either<ProposeError, number>> =>
+      proposals.propose(encodeEnvelope({ type: "Open", nonce: random.bytes(8) }), options, replies.session);
     return pipe(
-      () => this.#answered(() => proposals.propose(data, options, replies.session)),
+      () => this.#answered(() => open(options)),
       TE.map((id) =>
         new ClientSession<Command, Reply>(id, {
           clock,
@@ -130,7 +115,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
           retryMs: tickMs,
           timeoutMs: requestTimeoutMs,
           rejected: replies.rejected,
-          encode: (command) => this.#encode(command),
+          encode: this.#parts.encode,
+          open,
           propose: (data, options) => proposals.propose(data, options, replies.reply),
         })
       ),
@@ -141,45 +127,20 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     work: (signal: AbortSignal, fence: number) => Promise<A>,
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Either<ProposalRejected, A>> {
-    return this.#parts.leadership.whileLeader(work, options.signal);
+    return this.#parts.leaderWork.run(work, options.signal);
+  }
+
+  now(): number {
+    const { settings, time } = this.#parts;
+    return time.isKnown ? time.now() : Math.max(time.now(), dateOf(settings.clock));
+  }
+
+  resetTime(options: RequestOptions = {}): Promise<Either<ProposeError, number>> {
+    return this.#answered(() => resetTime(this.#parts, options)());
   }
 
   status(): Status {
-    const {
-      cluster,
-      applier,
-      clients,
-      clocks,
-      engine,
-      identity,
-      network,
-      peerHandler,
-      persistence,
-      proposals,
-      reads,
-      snapshots,
-      system,
-    } = this.#parts;
-    return statusOf({
-      node: engine.node,
-      cluster,
-      identity,
-      system,
-      applied: applier.index,
-      waiting: proposals.size + reads.size,
-      transport: network.transport,
-      clockAheadMs: (id) => clocks.aheadOf(id),
-      clients,
-      counters: {
-        ...engine.counters,
-        ...persistence.counters,
-        ...applier.counters,
-        ...reads.counters,
-        ...snapshots.counters,
-        ...cluster.counters,
-        ...peerHandler.counters,
-      },
-    });
+    return statusOf(this.#parts);
   }
 
   events(): AsyncIterable<NodeEvent> {
@@ -231,7 +192,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     const { engine, leadership, settings, stopping } = this.#parts;
     const { node } = engine;
     if (handOver && !stopping.signal.aborted && node.role === "leader" && node.configuration.voters.length > 1) {
-      await leadership.transfer(O.none, { timeoutMs: settings.electionTick * settings.tickMs });
+      await leadership.transfer(O.none, { timeoutMs: settings.electionMs });
+// Requests forwarded during the transfer need an answer, or their outcome would be unknown.
+await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, stopping.signal);
     }
     engine.stop({ type: "Closed" });
     await this.stopped;
@@ -248,14 +211,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     } catch (error) {
       return failed(error);
     }
-  }
-
-  /** Encodes a command, checking that it decodes again and fits the size limit. */
-  #encode(command: Command): Either<ProposeError, Bytes> {
-    const { replies, settings: { mostCommandBytes, stateMachine } } = this.#parts;
-    const encoded = encodeReadably(stateMachine.codec.command, command);
-    if (E.isLeft(encoded)) return E.left(replies.rejected("InvalidRequest", encoded.left));
-    return encoded.right.length > mostCommandBytes ? E.left(replies.rejected("TooLarge")) : encoded;
   }
 
   /** Runs a request, converting an exception caused by invalid arguments into a rejection. */
@@ -280,8 +235,13 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     leadership.tick(now);
     leaderClient.expire(now);
     compaction.cutIfDue();
-    this.#timePasses();
     this.#parts.clocks.tick();
+    this.#parts.time.tick();
+    this.#parts.stamping.tick();
+    this.#parts.expiry.poll();
+    this.#parts.voteGuard.tick();
+this.#parts.health.tick();
+    this.#parts.succession.tick();
     this.#parts.clients.tick();
     this.#parts.selfWatch.tick();
     this.#parts.failedRequests.tick();
@@ -292,24 +252,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     engine.runNow();
   }
 
-  /** It asks the state machine what falls due. */
-  #timePasses(): void {
-    try {
-      this.#parts.stamping.tick();
-    } catch (error) {
-      this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
-    }
-  }
-
   async #stop(reason: StopReason): Promise<void> {
     this.#ticker?.stop();
+    this.#parts.network.timing.stop();
     await stopNode(this.#parts, reason);
     this.#resolveStopped(reason);
   }
-}
-
-/** Validates an idempotency key. Distinct malformed keys could otherwise encode to the same bytes. */
-function checkedKey(key: string): string {
-  if (typeof key === "string" && key !== "" && key.length <= 128 && key.isWellFormed()) return key;
-  throw new TypeError("`idempotencyKey` must be a well-formed string of 1 to 128 characters.");
 }

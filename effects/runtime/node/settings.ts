@@ -14,10 +14,10 @@ import type { SessionLimits } from "../session/sessions.ts";
 import type { Address, Storage } from "../storage/storage.ts";
 import type { NodeTracer } from "../telemetry/trace.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { Meters } from "./meters.ts";
-import type { Recorder } from "./recorder.ts";
 import { COMPACTION_LIMITS, type CompactionLimits } from "./machine/compaction.ts";
 import type { ClientAddresses } from "./members/client_addresses.ts";
+import type { Meters } from "./meters.ts";
+import type { Recorder } from "./recorder.ts";
 import type { StateMachine } from "./state_machine.ts";
 
 /** The options of `startNode`. */
@@ -76,6 +76,8 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
    * Default: false.
    */
   readonly leaseReads?: boolean;
+  /** A non-negative integer. A leader transfers leadership to a healthy voter with a higher priority. Default: 0. */
+  readonly leaderPriority?: number;
   /** When the log is compacted. Default: at 100,000 entries or 256 MiB, keeping 10,000 entries. */
   readonly compaction?: Partial<CompactionLimits>;
   /** When sessions and idempotency keys expire. Must be the same on every node. Default: `SESSION_LIMITS`. */
@@ -136,6 +138,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
     logger: settings.logger ?? errorLogger,
     requestTimeoutMs: settings.requestTimeoutMs ?? 5_000,
     leaseReads: settings.leaseReads ?? false,
+    leaderPriority: settings.leaderPriority ?? 0,
     mostWaiting: settings.mostWaiting ?? 100_000,
     mostCommandBytes: settings.mostCommandBytes ?? 8 * 1024 * 1024,
     cluster: addressesOf(settings.cluster),

@@ -1,5 +1,5 @@
 /**
- * A node at an instant, for people and for metrics.
+ * Implements `RaftNode.status`.
  *
  * @module
  */
@@ -7,37 +7,13 @@ import * as O from "fp-ts/lib/Option.js";
 import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Identity } from "../storage/storage.ts";
-import type { OpenTransport } from "../transport/transport.ts";
-import type { MemberStatus, Status } from "./raft_node.ts";
-import type { ClientDirectory } from "./members/client_directory.ts";
 import { leaderOf } from "./leader/leader_of.ts";
 import type { SystemState } from "./machine/system_state.ts";
-import type { ClusterGuard } from "./cluster/cluster_guard.ts";
+import type { MemberStatus, Status } from "./raft_node.ts";
+import type { NodeParts } from "./wiring/parts.ts";
 
-/** Where a status comes from. */
-export interface StatusParts {
-  readonly node: Node;
-  readonly cluster: ClusterGuard;
-  /** Who the node is. */
-  readonly identity: Identity;
-  /** Where its members listen. */
-  readonly system: SystemState;
-  /** Up to where the state machine has applied the log. */
-  readonly applied: number;
-  readonly waiting: number;
-  /** The way to the others. */
-  readonly transport: OpenTransport | null;
-  readonly counters: Readonly<Record<string, number>>;
-  /** By how much the clock of a member is ahead of this node's, if that is known. */
-  readonly clockAheadMs: (id: NodeId) => number | undefined;
-  /** Knows where clients reach the members. */
-  readonly clients: Pick<ClientDirectory, "about">;
-}
-
-/** Sums a node up. */
-export function statusOf(parts: StatusParts): Status {
-  const { applied, counters, identity, node, system, transport, waiting } = parts;
+export function statusOf<Command, Reply, Query, Answer>(parts: NodeParts<Command, Reply, Query, Answer>): Status {
+  const { applier, engine: { node }, health, identity, network: { transport }, proposals, reads, system } = parts;
   const peers = transport?.counters();
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = node.configuration;
   return {
@@ -53,23 +29,47 @@ export function statusOf(parts: StatusParts): Status {
     first: node.log.first,
     stable: node.stable,
     commit: node.commit,
-    applied,
+    applied: applier.index,
     snapshot: O.isSome(node.snapshot) ? node.snapshot.value.index : 0,
-    ...system.time.now > 0 ? { time: system.time.now } : {},
+    ...withoutUndefined({
+      time: system.time.now || undefined,
+      timeAheadMs: parts.time.aheadMs,
+      stalled: health.stalled ?? undefined,
+    }),
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },
     members: node.configuration.members.map((id) => {
       const known = member(id, node, system, peers?.get(id)?.connected ?? id === node.id);
-      const clockAheadMs = parts.clockAheadMs(id);
-      return {
-        ...known,
-        ...parts.cluster.versionsOf(id),
-        ...clockAheadMs === undefined ? {} : { clockAheadMs },
-        ...parts.clients.about(id),
-      };
+      const report = id === node.id
+        ? { applied: applier.index, priority: health.priority, stalled: health.stalled }
+        : parts.clocks.reportOf(id);
+      const contactMs = parts.clocks.lastContactMs(id);
+      const probed = withoutUndefined({
+        clockAheadMs: parts.clocks.aheadOf(id),
+        lastContactMs: contactMs && Math.round(contactMs),
+        applied: report?.applied,
+        leaderPriority: report?.priority,
+        stalled: report?.stalled ?? undefined,
+      });
+      return { ...known, ...parts.cluster.versionsOf(id), ...probed, ...parts.clients.about(id) };
     }),
-    waiting,
-    counters: { ...counters, transportViolations: transport?.violations() ?? 0 },
+    waiting: proposals.size + reads.size,
+    counters: {
+      ...parts.engine.counters,
+      ...parts.persistence.counters,
+      ...parts.applier.counters,
+      ...parts.readRounds.counters,
+      ...parts.snapshots.counters,
+      ...parts.cluster.counters,
+      ...parts.peerHandler.counters,
+      transportViolations: transport?.violations() ?? 0,
+    },
   };
+}
+
+function withoutUndefined<A extends object>(fields: A): Partial<A> {
+  const defined: Partial<A> = {};
+  for (const name in fields) if (fields[name] !== undefined) defined[name] = fields[name];
+  return defined;
 }
 
 function member(id: NodeId, { configuration, role, own }: Node, system: SystemState, connected: boolean): MemberStatus {

@@ -9,12 +9,12 @@
  * 4 key, command                                     applied once for each key, as long as it is remembered
  * ```
  *
- * The leader may have put a stamp before it, of kind 5 (`stamp.ts`).
+ * The leader may prefix it with a timestamp, of kind 5 or 6 (`stamp.ts`).
  *
  * @module
  */
-import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";

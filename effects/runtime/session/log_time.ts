@@ -1,92 +1,106 @@
 /**
- * Time in the log. Whoever leads stamps what it appends with its clock, and the time of the replicated state is the highest
- * stamp so far: the same on every node, never going back, whatever the clock of the one that applies says.
+ * Log time: the highest timestamp applied since the last reset, or 0 before the first. It is the same on every replica,
+ * regardless of local clocks.
  *
- * Clocks jump, and nothing may be forgotten too early for that. So the age of what is remembered is counted apart: between two
- * stamps it grows by a tenth of the time for which things are remembered, at the most.
- *
- * A log has no time before its first stamp, which a leader writes when every member can read it.
+ * Session expiry uses a separate `age`, which each timestamp advances by at most a tenth of the retention period, so
+ * that a clock jump cannot expire sessions early.
  *
  * @module
  */
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
-import type { SystemRecord } from "./system_record.ts";
 import type { Stamp } from "./stamp.ts";
+import type { SystemRecord } from "./system_record.ts";
 
-/** The name of its record. */
 const KEY = "time";
 
-/** The time as of the last entry that was applied. */
 export class LogTime {
   #now = 0;
   #age = 0;
   #rememberMs = 0;
+  #resets = 0;
+  #replyBytes = Infinity;
   #isChanged = false;
 
-  /** Milliseconds since 1970; 0 before the first stamp. */
+  /** How often an operator has reset log time. */
+  get resets(): number {
+    return this.#resets;
+  }
+
+  /** The latest timestamp's limit on cached replies. */
+  get replyBytes(): number {
+    return this.#replyBytes;
+  }
+
+  /** Unix milliseconds, or 0 before the first timestamp. */
   get now(): number {
     return this.#now;
   }
 
-  /** The log goes on with this stamp. A lower one than before does not turn the time back. */
-  advance({ time, rememberMs }: Stamp): void {
+  /** Applies a timestamp. Only a reset moves time backward, and timestamps written before a reset cannot undo it. */
+  advance({ time, rememberMs, replyBytes = this.#replyBytes, resets = 0 }: Stamp): void {
+    if (resets < this.#resets) return;
     if (this.#now > 0) this.#age += Math.min(Math.max(0, time - this.#now), stepOf(rememberMs));
-    this.#now = Math.max(this.#now, time);
+    this.#now = resets > this.#resets ? Math.max(1, time) : Math.max(this.#now, time);
+    this.#resets = resets;
+    this.#replyBytes = replyBytes;
     this.#rememberMs = rememberMs;
     this.#isChanged = true;
   }
 
-  /** For how many milliseconds the log has had time, without the jumps of clocks. */
+  /** Milliseconds since the first timestamp, with jumps capped. */
   get age(): number {
     return this.#age;
   }
 
-  /** Whether that may be forgotten which was used last at the age `used`. */
+  /** Whether the retention period has passed for something last used at age `used`. */
   isOld(used: number): boolean {
     return this.#age > used + this.#rememberMs;
   }
 
-  /** When time has to pass next, so that it becomes old. */
+  /** The log time of the next timestamp needed to age something last used at age `used`. */
   due(used: number): number {
     const left = Math.max(0, used + this.#rememberMs + 1 - this.#age);
     return this.#now + Math.min(left, stepOf(this.#rememberMs));
   }
 
-  /** The record of the time, if it has changed since it was last taken. */
+  /** Returns the record if it changed since the last call. */
   changes(): readonly SystemRecord[] {
     if (!this.#isChanged) return [];
     this.#isChanged = false;
     return this.records();
   }
 
-  /** What has changed need not be stored. */
   forgetChanges(): void {
     this.#isChanged = false;
   }
 
-  /** The record of the time; none before the first stamp, as in versions that know no time. */
+  /** There is no record before the first timestamp, to match releases without log time. */
   records(): readonly SystemRecord[] {
     if (this.#now === 0) return [];
     const writer = new Writer();
     writer.varint(this.#now);
     writer.varint(this.#age);
     writer.varint(this.#rememberMs);
+    if (this.#replyBytes < Infinity) {
+      writer.varint(this.#resets);
+      writer.varint(this.#replyBytes);
+    }
     return [{ key: KEY, value: writer.copy() }];
   }
 
-  /** Takes the time out of these records. */
   restore(records: readonly SystemRecord[]): void {
     const value = records.find(({ key }) => key === KEY)?.value;
     const reader = value === undefined || value === null ? null : new Reader(value);
     [this.#now, this.#age, this.#rememberMs] = reader === null
       ? [0, 0, 0]
       : [reader.varint(), reader.varint(), reader.varint()];
+    [this.#resets, this.#replyBytes] = reader?.rest ? [reader.varint(), reader.varint()] : [0, Infinity];
     this.#isChanged = false;
   }
 }
 
-/** By so much a stamp makes things older, at the most. */
+/** The most that one timestamp adds to the age. */
 function stepOf(rememberMs: number): number {
   return Math.max(1, Math.floor(rememberMs / 10));
 }

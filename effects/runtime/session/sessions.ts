@@ -1,115 +1,110 @@
 /**
- * Client sessions (thesis §6.3): which commands were applied already, and what the replies were. The table is part of the
- * replicated state: whatever changes it is an entry of the log, so all nodes forget the same sessions at the same index.
+ * The session table (thesis §6.3): which commands were applied, and their replies. It is replicated state, so every
+ * replica evicts the same sessions at the same index. An idempotency key is stored as a session with one command.
  *
- * A key that a client has used is a session with one command, and with no other: of two that come with the same key, the one
- * that is first in the log is applied. What is forgotten lets a command that is sent again be applied
- * again, so nothing is forgotten before the time of the log says that nobody sends it again. A log without time (see
- * `log_time.ts`) knows only how many entries and sessions there were since.
+ * Evicting a key would let a retry apply twice, so nothing is evicted within the retention period. Before the log has
+ * time (`log_time.ts`), only the entry and session counts apply.
  *
  * @module
  */
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { Reader } from "../wire/reader.ts";
-import { Slab } from "../wire/slab.ts";
-import { Writer } from "../wire/writer.ts";
-import type { SystemRecord } from "./system_record.ts";
 import type { Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
+import { ReplyBudget } from "./reply_budget.ts";
+import type { Retention } from "./stamp.ts";
+import { decodeSession, encodeSession, type KeptReply, type StoredSession } from "./stored_session.ts";
+import type { SystemRecord } from "./system_record.ts";
 
-/** When sessions are forgotten. Every node of a cluster must have the same limits. */
+export type { KeptReply };
+
+/** When sessions and idempotency keys expire. `entries`, `sessions` and `most` must be the same on every node. */
 export interface SessionLimits {
-  /** A session that was not used by so many entries of the log expires, unless it is younger than `rememberMs`. */
+  /** A session or key expires when unused for this many log entries, once `rememberMs` has passed. */
   readonly entries: number;
-  /** With more sessions, those that were not used for the longest expire, unless they are younger than `rememberMs`. */
+  /** Beyond this many sessions and keys, the least recently used expire, once `rememberMs` has passed. */
   readonly sessions: number;
   /**
-   * For how many milliseconds a session or a key is remembered at the least. The leader's counts; never less than ten of its
-   * request timeouts.
+   * The minimum lifetime of a session or key in milliseconds. The leader's value applies. Default and lower bound:
+   * 50,000 or ten request timeouts, whichever is longer.
    */
   readonly rememberMs?: number;
-  /** With so many sessions and keys, new ones are refused until the oldest may expire; 200,000 if it is not given. */
+  /** At this many sessions and keys, new ones are rejected until old ones expire. Default: 200,000. */
   readonly most?: number;
+  /**
+   * The maximum total size of cached replies in bytes. Beyond it the oldest are dropped: a retry is still not applied again,
+   * but fails with `Unknown`. The leader's value applies. Default: 64 MiB.
+   */
+  readonly replyBytes?: number;
 }
 
-/** A million entries, ten thousand sessions; more while they are young. */
+/** The default limits: 1,000,000 entries and 10,000 sessions. */
 export const SESSION_LIMITS: SessionLimits = { entries: 1_000_000, sessions: 10_000 };
 
-/** What is to be done with an entry. */
+/** HTTP clients retry for up to 40 seconds, whatever the nodes' request timeout. */
+const MIN_REMEMBER_MS = 50_000;
+
+/** The limits that a leader with these settings writes to the log. */
+export function retentionOf(limits: SessionLimits | undefined, requestTimeoutMs: number): Retention {
+  const encodable = (value: number): number => Math.min(Math.ceil(value), Number.MAX_SAFE_INTEGER);
+  return {
+    rememberMs: encodable(Math.max(limits?.rememberMs ?? 0, 10 * requestTimeoutMs, MIN_REMEMBER_MS)),
+    replyBytes: encodable(limits?.replyBytes ?? 64 * 1024 * 1024),
+  };
+}
+
+/** What the applier must do with an entry. */
 export type Verdict =
-  /** Apply the command; `session` is where its reply has to be kept, if anywhere. */
+  /** Apply the command, and store its reply in `kept` unless that is null. */
   | { readonly type: "Apply"; readonly command: Bytes; readonly kept: KeptReply | null }
-  /** The command was applied before: this is its reply, or will be once the batch that it is in is applied. */
+  /** A duplicate. `kept` holds the original reply once the current batch has been applied. */
   | { readonly type: "Repeat"; readonly kept: KeptReply }
   | { readonly type: "Opened"; readonly session: number }
   | { readonly type: "Closed" }
   | { readonly type: "SessionExpired" }
   /** The key belongs to another command. */
   | { readonly type: "KeyReused" }
-  /** There is no room for another session or key, and none is old enough to be forgotten. */
+  /** The table is full and nothing is old enough to evict. */
   | { readonly type: "TooManyKeys" }
   | { readonly type: "AlreadyAcknowledged" };
 
-/** The reply to a command of a session. */
-export interface KeptReply {
-  readonly name: string;
-  /** The command's number in it. */
-  readonly sequence: number;
-  /** The encoded reply, once there is one. */
-  reply: Bytes;
-}
+/** Bounds a session whose client never acknowledges replies. */
+const MAX_REPLIES = 1_000;
 
-/** A client that acknowledges nothing does not make a session grow for ever. */
-const MOST_REPLIES = 1_000;
+const DEFAULT_MAX_SESSIONS = 200_000;
 
-/** So many sessions and keys fit, unless the limits say otherwise. */
-const MOST_SESSIONS = 200_000;
+/** Spreads the evictions after a burst over several entries, to bound latency. */
+const MAX_EVICTIONS_PER_ENTRY = 1_000;
 
-/** After a rush there may be very many to forget: others do not wait for all of them. */
-const MOST_FORGOTTEN_AT_ONCE = 1_000;
+/** The name prefix of idempotency keys. Sessions use "s". */
+const KEY_PREFIX = "k";
 
-/** How the names of keys begin; those of sessions begin with an s. */
-const KEY = "k";
-
-interface Session {
-  /** The index of the entry that used it last. */
-  used: number;
-  /** The age of the log then (see `LogTime`); 0 if it had no time. */
-  time: number;
-  /** Tells the command of a key from others; 0 in a session, and where an earlier version has noted the key. */
-  readonly digest: number;
-  acknowledged: number;
-  readonly replies: Map<number, KeptReply>;
-}
-
-/** The table of sessions, in the order in which they were used last. */
+/** The session table, ordered from least to most recently used. */
 export class Sessions {
-  readonly #limits: Required<Omit<SessionLimits, "rememberMs">>;
+  readonly #limits: Required<Omit<SessionLimits, keyof Retention>>;
   readonly #time: LogTime;
-  readonly #sessions = new Map<string, Session>();
+  readonly #sessions = new Map<string, StoredSession>();
   readonly #changed = new Set<string>();
+  #replies = new ReplyBudget();
 
-  /** Without a `time` that goes on, they expire by the number of entries and sessions alone. */
   constructor(limits: SessionLimits = SESSION_LIMITS, time: LogTime = new LogTime()) {
-    this.#limits = { ...limits, most: limits.most ?? MOST_SESSIONS };
+    this.#limits = { ...limits, most: limits.most ?? DEFAULT_MAX_SESSIONS };
     this.#time = time;
   }
 
-  /** How many there are. */
   get size(): number {
     return this.#sessions.size;
   }
 
-  /** Judges the entry at `index`, and notes what it changes. The caller sets `reply` of what it applies. */
+  /** Deduplicates the entry at `index` and updates the table. The caller fills in the reply of an applied command. */
   judge(envelope: Envelope, index: number): Verdict {
     if (envelope.type === "Plain") return { type: "Apply", command: envelope.command, kept: null };
-    this.expire(index);
+    this.#evict(index);
     switch (envelope.type) {
       case "Open":
         if (this.#isFull()) return { type: "TooManyKeys" };
         this.#put(`s${index}`, this.#newSession(index, 0));
-        this.expire(index);
+        this.#evict(index);
         return { type: "Opened", session: index };
       case "InSession":
         return this.#inSession(envelope, index);
@@ -120,28 +115,39 @@ export class Sessions {
     }
   }
 
-  /** Forgets what is old enough, as of the entry at `index`. */
+  /**
+   * Evicts old sessions and excess replies. Call at each timestamp: it starts a batch on every replica, so all earlier
+   * replies have their final size.
+   */
   expire(index: number): void {
-    let forgotten = 0;
-    for (const [name, session] of this.#sessions) {
-      const idle = session.used + this.#limits.entries < index;
-      if (!idle && this.#sessions.size <= this.#limits.sessions) return;
-      if (this.#time.now > 0) {
-        if (!this.#time.isOld(session.time) || ++forgotten > MOST_FORGOTTEN_AT_ONCE) return;
-      }
-      this.#sessions.delete(name);
+    this.#evict(index);
+    for (const [name, session] of this.#replies.takeExcess(this.#time.replyBytes)) {
+      // Marking the replies as acknowledged keeps their commands deduplicated.
+      this.#sessions.set(name, { ...session, acknowledged: Math.max(...session.replies.keys()), replies: new Map() });
       this.#changed.add(name);
     }
   }
 
-  /** The time from which on there is something to forget; null if no time changes that. */
+  #evict(index: number): void {
+    let evicted = 0;
+    for (const [name, session] of this.#sessions) {
+      const idle = session.used + this.#limits.entries < index;
+      if (!idle && this.#sessions.size <= this.#limits.sessions) return;
+      if (this.#time.now > 0) {
+        if (!this.#time.isOld(session.time) || ++evicted > MAX_EVICTIONS_PER_ENTRY) return;
+      }
+      this.#delete(name);
+    }
+  }
+
+  /** The log time at which a timestamp is next needed for eviction, or null. */
   due(): number | null {
     if (this.#time.now === 0 || this.#sessions.size <= this.#limits.sessions) return null;
     for (const { time } of this.#sessions.values()) return this.#time.due(time);
     return null;
   }
 
-  /** The records of what has changed since they were last taken. */
+  /** The records that changed since the last call. */
   changes(): readonly SystemRecord[] {
     if (this.#changed.size === 0) return [];
     const records = [...this.#changed].map((name): SystemRecord => {
@@ -152,43 +158,43 @@ export class Sessions {
     return records;
   }
 
-  /** What has changed need not be stored. */
   forgetChanges(): void {
     this.#changed.clear();
   }
 
-  /** The records of all sessions, in the order in which they were used last. */
+  /** All records, least recently used first. */
   records(): readonly SystemRecord[] {
     return [...this.copy()];
   }
 
   /**
-   * The same, as of this call: the bytes of keys are made when a record is asked for, since there may be very many. What is
-   * known of a key is replaced where it changes; a session changes, so its bytes are made now.
+   * A point-in-time copy of all records. Keys are numerous and never mutated, so they are encoded lazily. Sessions are
+   * mutated in place, so they are encoded now.
    */
   copy(): Iterable<SystemRecord> {
     const names = [...this.#sessions.keys()];
-    const known: (Session | Bytes)[] = [...this.#sessions.values()];
+    const known: (StoredSession | Bytes)[] = [...this.#sessions.values()];
     let at = 0;
     for (const session of this.#sessions.values()) {
-      if (!names[at].startsWith(KEY)) known[at] = encodeSession(session);
+      if (!names[at].startsWith(KEY_PREFIX)) known[at] = encodeSession(session);
       at++;
     }
     return recordsOf(names, known);
   }
 
-  /** Replaces the table by these records; others than a session's are passed over. */
+  /** Replaces the table, ignoring records of other kinds. */
   restore(records: readonly SystemRecord[]): void {
     this.#sessions.clear();
-    this.#changed.clear();
-    const found: [string, Session][] = [];
+    this.#replies = new ReplyBudget();
+    const found: [string, StoredSession][] = [];
     for (const { key, value } of records) {
       if (value !== null && key.startsWith("session/")) {
         const name = key.slice("session/".length);
         found.push([name, decodeSession(name, value)]);
       }
     }
-    for (const [name, session] of found.sort(([, a], [, b]) => a.used - b.used)) this.#sessions.set(name, session);
+    for (const [name, session] of found.sort(([, a], [, b]) => a.used - b.used)) this.#put(name, session);
+    this.#changed.clear();
   }
 
   #inSession({ session: id, sequence, acknowledged, command }: InSession, index: number): Verdict {
@@ -206,7 +212,7 @@ export class Sessions {
   }
 
   #keyed({ key, command }: Keyed, index: number): Verdict {
-    const name = `${KEY}${key}`;
+    const name = `${KEY_PREFIX}${key}`;
     const known = this.#sessions.get(name);
     if (known === undefined && this.#isFull()) return { type: "TooManyKeys" };
     const digest = digestOf(command);
@@ -214,90 +220,62 @@ export class Sessions {
       ? this.#newSession(index, digest)
       : { ...known, used: index, time: this.#time.age };
     this.#put(name, session);
-    this.expire(index);
+    this.#evict(index);
     if (session.digest !== digest && session.digest !== 0) return { type: "KeyReused" };
     return this.#once(name, session, 1, command);
   }
 
-  #once(name: string, session: Session, sequence: number, command: Bytes): Verdict {
+  #once(name: string, session: StoredSession, sequence: number, command: Bytes): Verdict {
     if (sequence <= session.acknowledged) return { type: "AlreadyAcknowledged" };
     const known = session.replies.get(sequence);
     if (known !== undefined) return { type: "Repeat", kept: known };
     const kept: KeptReply = { name, sequence, reply: NO_BYTES };
     session.replies.set(sequence, kept);
-    if (session.replies.size > MOST_REPLIES) acknowledgeOldest(session);
+    if (session.replies.size > MAX_REPLIES) acknowledgeOldest(session);
     return { type: "Apply", command, kept };
   }
 
   #close({ session }: Close): Verdict {
-    const name = `s${session}`;
-    if (this.#sessions.delete(name)) this.#changed.add(name);
+    this.#delete(`s${session}`);
     return { type: "Closed" };
   }
 
-  /** Puts a session last, as the one that was used most recently. */
-  #put(name: string, session: Session): void {
+  #delete(name: string): void {
+    if (this.#sessions.delete(name)) this.#changed.add(name);
+    this.#replies.delete(name);
+  }
+
+  /** Stores a session as the most recently used. */
+  #put(name: string, session: StoredSession): void {
     this.#sessions.delete(name);
     this.#sessions.set(name, session);
+    this.#replies.used(name, session);
     this.#changed.add(name);
   }
 
-  #newSession(index: number, digest: number): Session {
+  #newSession(index: number, digest: number): StoredSession {
     return { used: index, time: this.#time.age, digest, acknowledged: 0, replies: new Map() };
   }
 
-  /** Without time in the log there is always room: the oldest gives way. */
+  /** Without log time the table is never full, because the oldest session is evicted regardless of age. */
   #isFull(): boolean {
     return this.#time.now > 0 && this.#sessions.size >= this.#limits.most;
   }
 }
 
-function* recordsOf(names: readonly string[], known: readonly (Session | Bytes)[]): Generator<SystemRecord> {
+function* recordsOf(names: readonly string[], known: readonly (StoredSession | Bytes)[]): Generator<SystemRecord> {
   for (const [i, one] of known.entries()) {
     yield { key: `session/${names[i]}`, value: one instanceof Uint8Array ? one : encodeSession(one) };
   }
 }
 
-function acknowledgeOldest(session: Session): void {
+function acknowledgeOldest(session: StoredSession): void {
   const oldest = Math.min(...session.replies.keys());
   session.acknowledged = oldest;
   session.replies.delete(oldest);
 }
 
-/** Used again and again: there may be very many sessions. */
-const WRITER = new Writer();
-const SLAB = new Slab();
-
-/** A number of 48 bits, never 0. */
+/** A 48-bit hash, never 0. */
 function digestOf(command: Bytes): number {
   return createHash("sha256").update(command).digest().readUIntBE(0, 6) || 1;
-}
-
-/** Time and digest are at the end, and missing where they are 0: versions without them read no further. */
-function encodeSession({ used, time, digest, acknowledged, replies }: Session): Bytes {
-  const writer = WRITER;
-  writer.reset();
-  writer.varint(used);
-  writer.varint(acknowledged);
-  writer.varint(replies.size);
-  for (const { sequence, reply } of replies.values()) {
-    writer.varint(sequence);
-    writer.bytes(reply);
-  }
-  if (time > 0 || digest > 0) writer.varint(time);
-  if (digest > 0) writer.varint(digest);
-  return SLAB.copy(writer.view());
-}
-
-function decodeSession(name: string, value: Bytes): Session {
-  const reader = new Reader(value);
-  const [used, acknowledged, count] = [reader.varint(), reader.varint(), reader.varint()];
-  const replies = new Map<number, KeptReply>();
-  for (let i = 0; i < count; i++) {
-    const sequence = reader.varint();
-    replies.set(sequence, { name, sequence, reply: reader.bytes().slice() });
-  }
-  const time = reader.rest > 0 ? reader.varint() : 0;
-  const digest = reader.rest > 0 ? reader.varint() : 0;
-  return { used, time, digest, acknowledged, replies };
 }

@@ -1,74 +1,80 @@
 /**
- * The stamps that leaders put into the log: the clock of the leader, before the data of the first entry of those that it
- * appends together, or by itself where only time has to pass.
+ * The format of timestamps. A timestamp precedes the data of an entry (`envelope.ts`), which may be empty.
  *
  * ```text
- * 5 time, remember, data of the entry (envelope.ts)
+ * 5 time, rememberMs, data                       basic, since cluster version 2
+ * 6 time, rememberMs, resets, replyBytes, data   extended, since cluster version 3
  * ```
- *
- * A node whose handshake is older than 1.1 cannot read it, and stops. So stamps begin when no member is one of those
- * (`effects/runtime/node/leader/stamping.ts`).
  *
  * @module
  */
-import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { decode } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";
 import { Writer } from "../wire/writer.ts";
 
-/** What a leader says of time. */
-export interface Stamp {
-  /** Its clock, in milliseconds since 1970. */
-  readonly time: number;
-  /**
-   * For how many milliseconds sessions and idempotency keys are remembered at the least. It is in the log, so that all nodes
-   * forget the same ones, however each of them is set up.
-   */
+/** Limits on the session table. They are written to the log so that replicas with different settings stay equal. */
+export interface Retention {
+  /** The minimum lifetime of sessions and idempotency keys. */
   readonly rememberMs: number;
+  /** The maximum total size of cached replies. */
+  readonly replyBytes: number;
 }
 
-/** A stamp, and what it was put before. */
+/** A timestamp. The optional fields are present together, in the extended format. */
+export interface Stamp extends Pick<Retention, "rememberMs">, Partial<Pick<Retention, "replyBytes">> {
+  /** Unix milliseconds. */
+  readonly time: number;
+  /** How often log time has been reset. Timestamps are ordered by this first, then by `time`. */
+  readonly resets?: number;
+}
+
 export interface Stamped {
   readonly stamp: Stamp;
-  /** A view; empty if the stamp is by itself. */
+  /** A view of the rest of the entry. */
   readonly data: Bytes;
 }
 
-/** The minor version of the handshake from which on nodes can read stamps. */
+/** The first minor version of the handshake that supports timestamps. */
 export const STAMPS_SINCE_MINOR = 1;
 
-/** It follows the kinds of envelopes. */
-const KIND = 5;
+const BASIC = 5;
+const EXTENDED = 6;
 
-/** Entries are forgotten in the order in which they were made, so they may share pieces of memory. */
+/** Entries are freed in allocation order, so they can share buffers. */
 const SLAB = new Slab();
 
-/** `data` with a stamp before it. */
-export function writeStamp({ time, rememberMs }: Stamp, data: Bytes): Bytes {
+/** Returns `data` prefixed with a timestamp. */
+export function writeStamp({ rememberMs, replyBytes, resets = 0, time }: Stamp, data: Bytes): Bytes {
   const writer = new Writer();
-  writer.u8(KIND);
+  writer.u8(replyBytes === undefined ? BASIC : EXTENDED);
   writer.varint(time);
   writer.varint(rememberMs);
+  if (replyBytes !== undefined) {
+    writer.varint(resets);
+    writer.varint(replyBytes);
+  }
   const stamped = SLAB.allot(writer.length + data.length);
   stamped.set(writer.view());
   stamped.set(data, writer.length);
   return stamped;
 }
 
-/** Whether the data of an entry begins with a stamp. */
 export function isStamped(data: Bytes): boolean {
-  return data.length > 0 && data[0] === KIND;
+  return data.length > 0 && (data[0] === BASIC || data[0] === EXTENDED);
 }
 
-/** The stamp of data that has one. */
+/** Splits data for which `isStamped` is true. */
 export function readStamp(data: Bytes): Either<string, Stamped> {
   return pipe(
     decode(data, (reader): Stamped => {
-      reader.u8();
-      return { stamp: { time: reader.varint(), rememberMs: reader.varint() }, data: reader.remaining() };
+      const isExtended = reader.u8() === EXTENDED;
+      const basic = { time: reader.varint(), rememberMs: reader.varint() };
+      const stamp = isExtended ? { ...basic, resets: reader.varint(), replyBytes: reader.varint() } : basic;
+      return { stamp, data: reader.remaining() };
     }),
     E.mapLeft(({ message }) => message),
   );

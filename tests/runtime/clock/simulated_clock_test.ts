@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 
-Deno.test("timers come in the order of their times, and of their setting", async () => {
+Deno.test("timers fire by deadline, then in creation order", async () => {
   const clock = new SimulatedClock();
   const order: string[] = [];
   clock.after(20, () => order.push(`c ${clock.now()}`));
@@ -13,7 +13,7 @@ Deno.test("timers come in the order of their times, and of their setting", async
   assertEquals(order, ["a 10", "b 10", "c 20"]);
 });
 
-Deno.test("a timer that is called off does not come", async () => {
+Deno.test("a canceled timer does not fire", async () => {
   const clock = new SimulatedClock();
   const order: string[] = [];
   const cancel = clock.after(10, () => order.push("never"));
@@ -22,7 +22,7 @@ Deno.test("a timer that is called off does not come", async () => {
   assertEquals(order, []);
 });
 
-Deno.test("whatever promises have made ready is finished before the next timer", async () => {
+Deno.test("microtasks are drained before the next timer", async () => {
   const clock = new SimulatedClock();
   const order: string[] = [];
   clock.after(1, async () => {
@@ -34,7 +34,7 @@ Deno.test("whatever promises have made ready is finished before the next timer",
   assertEquals(order, ["promises", "next"]);
 });
 
-Deno.test("a random set of timers comes in order", async () => {
+Deno.test("many shuffled timers fire in order", async () => {
   const clock = new SimulatedClock();
   const times: number[] = [];
   for (let i = 0; i < 500; i++) clock.after((i * 7919) % 101, () => times.push(clock.now()));
@@ -43,7 +43,7 @@ Deno.test("a random set of timers comes in order", async () => {
   assertEquals(times, [...times].sort((a, b) => a - b));
 });
 
-Deno.test("waiting for a promise ends with it, or with the time", async () => {
+Deno.test("waitFor returns when the promise settles, and throws on timeout", async () => {
   const clock = new SimulatedClock();
   assertEquals(await clock.waitFor(new Promise((resolve) => clock.after(30, () => resolve("done")))), "done");
   assertEquals(clock.now(), 30);

@@ -1,8 +1,8 @@
-/** What the machine's clock asks of `setTimeout`, which warns of times that it does not take. */
+/** `setTimeout` warns about out-of-range delays, so the system clock must not pass any. */
 import { assertEquals } from "@std/assert";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 
-/** The times that `work` has `setTimeout` wait for; each of its timers is due at once. */
+/** The delays that `work` passes to `setTimeout`, which is stubbed to fire immediately. */
 function timesOf(work: () => void): readonly number[] {
   const original = globalThis.setTimeout;
   const times: number[] = [];
@@ -21,14 +21,14 @@ function timesOf(work: () => void): readonly number[] {
   return times;
 }
 
-Deno.test("a time that has passed, or is no number, is none", () => {
+Deno.test("negative and NaN delays count as 0", () => {
   let calls = 0;
   const times = timesOf(() => [-3, 0, NaN, -Infinity, 7].forEach((ms) => systemClock.after(ms, () => calls++)));
   assertEquals(times, [0, 0, 0, 0, 7]);
   assertEquals(calls, 5);
 });
 
-Deno.test("a time beyond what setTimeout takes is waited for in parts", () => {
+Deno.test("a delay beyond setTimeout's limit uses several timers", () => {
   let calls = 0;
   const month = 30 * 24 * 60 * 60 * 1_000;
   assertEquals(timesOf(() => systemClock.after(month, () => calls++)), [2 ** 31 - 1, month - 2 ** 31 + 1]);

@@ -1,8 +1,7 @@
-/** One look at the clock for everything that happens together. */
 import { assertEquals } from "@std/assert";
 import { turnTime } from "../../../effects/runtime/clock/turn_time.ts";
 
-Deno.test("turnTime() asks the clock once for all that is ready at the same moment, and again later", async () => {
+Deno.test("turnTime() reads the clock once per burst of microtasks", async () => {
   let time = 0;
   const turn = turnTime({ now: () => ++time });
   const ready = Array.from({ length: 3 }, () => Promise.resolve().then(() => turn.now()));

@@ -1,5 +1,5 @@
 /**
- * Bugs that clusters on simulated time have found, each as the shortest story that shows it.
+ * Minimal reproductions of bugs found by simulation.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_
 import { right } from "../../either.ts";
 import { Cluster, withCluster } from "./cluster.ts";
 
-Deno.test("a read that waits for a quorum round is answered by its deadline", () =>
+Deno.test("a read times out while waiting for a quorum", () =>
   withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     await cluster.waitFor(leader.propose(1));
@@ -28,7 +28,7 @@ Deno.test("a read that waits for a quorum round is answered by its deadline", ()
     assert(cluster.clock.now() - began <= 300, `it took ${cluster.clock.now() - began} ms`);
   }));
 
-Deno.test("a read that a follower has asked its leader for is answered by its deadline", () =>
+Deno.test("a follower read times out while waiting for the leader", () =>
   withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
     await cluster.waitFor(follower.propose(1));
@@ -39,7 +39,7 @@ Deno.test("a read that a follower has asked its leader for is answered by its de
     assert(cluster.clock.now() - began <= 300, `it took ${cluster.clock.now() - began} ms`);
   }));
 
-Deno.test("a lost request of a follower's read does not hold up the reads that come after it", () =>
+Deno.test("a lost read index request does not block later reads", () =>
   withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
     await cluster.waitFor(follower.propose(1));
@@ -53,7 +53,7 @@ Deno.test("a lost request of a follower's read does not hold up the reads that c
     assert(cluster.clock.now() - began < 2_000, `it took ${cluster.clock.now() - began} ms`);
   }));
 
-Deno.test("a read that waits for a quorum round is answered when its node closes", () =>
+Deno.test("closing a leader settles its pending reads", () =>
   withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     await cluster.waitFor(leader.propose(1));
@@ -65,7 +65,7 @@ Deno.test("a read that waits for a quorum round is answered when its node closes
     assert(E.isLeft(result) && result.left.type === "Unknown", JSON.stringify(result));
   }));
 
-Deno.test("a read that a follower has asked its leader for is answered when the follower closes", () =>
+Deno.test("closing a follower settles its forwarded reads", () =>
   withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
     await cluster.waitFor(follower.propose(1));
@@ -77,7 +77,7 @@ Deno.test("a read that a follower has asked its leader for is answered when the 
     assert(E.isLeft(result) && result.left.type === "Unknown", JSON.stringify(result));
   }));
 
-Deno.test("a peer that has the snapshot, although its leader does not know, goes on with the log", () =>
+Deno.test("replication resumes after a snapshot's acknowledgement is lost", () =>
   withCluster(3, { compaction: { entries: 8, keep: 1 } }, async (cluster) => {
     cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
     const leader = await cluster.leader();
@@ -88,15 +88,18 @@ Deno.test("a peer that has the snapshot, although its leader does not know, goes
     cluster.network.healAll();
     const { applied } = leader.status();
     await cluster.applies(away.id, applied);
-    cluster.network.cut(away.id, leader.id); // neither the transport nor the node can say that it has arrived
+    cluster.network.cut(away.id, leader.id); // drops both the transport's and the reducer's acknowledgement
     await cluster.clock.advance(500);
     cluster.network.healAll();
     assertEquals((await cluster.leader()).id, leader.id);
     for (let i = 0; i < 3; i++) await cluster.waitFor(leader.propose(1));
-    assert(await cluster.clock.runUntil(() => cluster.counter(away.id).value === 24, 5_000), "it lags behind for ever");
+    assert(
+      await cluster.clock.runUntil(() => cluster.counter(away.id).value === 24, 5_000),
+      "the follower never caught up",
+    );
   }));
 
-Deno.test("a disk that fails while a snapshot is made stops the node, and whoever waits for the snapshot goes on", async () => {
+Deno.test("a disk failure during a snapshot stops the node and settles compact()", async () => {
   for (const type of ["create", "write", "sync", "rename"] as const) {
     const cluster = new Cluster(1);
     const disk = memoryDisk();
@@ -111,7 +114,7 @@ Deno.test("a disk that fails while a snapshot is made stops the node, and whoeve
   }
 });
 
-Deno.test("a snapshot that was made to cut the log is there for peers", () =>
+Deno.test("a snapshot taken for compaction is available to peers", () =>
   withCluster(1, { compaction: { keep: 1 } }, async (cluster) => {
     const node = await cluster.leader();
     for (let i = 0; i < 20; i++) await cluster.waitFor(node.propose(1));
@@ -120,7 +123,7 @@ Deno.test("a snapshot that was made to cut the log is there for peers", () =>
     assertEquals([node.status().snapshot, index], [22, 22]);
   }));
 
-Deno.test("the log is cut again when it has grown too long while a snapshot was made, although nothing more comes", async () => {
+Deno.test("an idle log is compacted again if it outgrew the limit during a snapshot", async () => {
   const cluster = new Cluster(1);
   const onSync = (path: string): Promise<void> =>
     path.includes("making")
@@ -137,7 +140,7 @@ Deno.test("the log is cut again when it has grown too long while a snapshot was 
   await cluster.close();
 });
 
-Deno.test("no snapshot is made of a state that a received one is about to replace", async () => {
+Deno.test("no snapshot is taken while a received one is being installed", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const cluster = new Cluster(3);
     let slow = false;
@@ -168,7 +171,7 @@ Deno.test("no snapshot is made of a state that a received one is about to replac
   }
 });
 
-Deno.test("proposals that hang at a dead leader do not keep others from the next one", () =>
+Deno.test("proposals stuck at a dead leader do not block proposals to the next", () =>
   withCluster(3, { requestTimeoutMs: 60_000 }, async (cluster) => {
     const leader = await cluster.leader();
     const others = [1, 2, 3].filter((id) => id !== leader.id);
@@ -186,7 +189,7 @@ Deno.test("proposals that hang at a dead leader do not keep others from the next
     right(await cluster.waitFor(follower.propose(100, { timeoutMs: 2_000 })));
   }));
 
-Deno.test("a proposal is not made again as long as its entry may still be committed", () =>
+Deno.test("a proposal is not retried while its entry can still commit", () =>
   withCluster(5, {}, async (cluster) => {
     const { network } = cluster;
     const isAppend = (parcel: Parcel): boolean => parcel.type === "Message" && parcel.message.type === "Append";
@@ -194,7 +197,7 @@ Deno.test("a proposal is not made again as long as its entry may still be commit
     const others = [...cluster.nodes.values()].filter(({ id }) => id !== first.id);
     await cluster.waitFor(first.propose(1));
     await cluster.clock.advance(200);
-    // Two proposals of each other node but one get into the first leader's log, and no further.
+    // Three followers forward two proposals each, which the first leader appends but cannot replicate.
     network.setFilter((_from, _to, parcel) => !isAppend(parcel));
     const quiet = others[0];
     const early = others.map((node) =>
@@ -202,15 +205,15 @@ Deno.test("a proposal is not made again as long as its entry may still be commit
     );
     await cluster.clock.advance(10);
     assertEquals(first.status().last, 9);
-    // The next leader puts others of its own in their places, and those get no further either.
+    // The second leader appends other entries at the same indexes, and cannot replicate them either.
     network.setFilter((from, to, parcel) => from !== first.id && to !== first.id && !isAppend(parcel));
     const led = (): number => others.findIndex((node) => node.status().role === "leader");
     assert(await cluster.clock.runUntil(() => led() >= 0, 30_000), "nobody was elected");
     const second = others[led()];
     const late = Array.from({ length: 5 }, () => quiet.propose(100, { timeoutMs: 60_000 }));
-    await cluster.clock.advance(200); // until it has heard who leads
+    await cluster.clock.advance(200); // lets `quiet` learn the new leader
     assertEquals(second.status().last, 9);
-    // Now the first one is the only one that can win.
+    // Partition the cluster so that only the first leader can win.
     const own = early[led()];
     const apart = others.find(({ id }) => id !== second.id)?.id ?? 0;
     network.setFilter(() => true);
@@ -224,11 +227,11 @@ Deno.test("a proposal is not made again as long as its entry may still be commit
     for (const outcome of await cluster.waitFor(Promise.all([...own, ...late]))) {
       assert(E.isRight(outcome), JSON.stringify(outcome));
     }
-    // Those that were replaced were made again, once each.
+    // Each overwritten proposal was retried exactly once.
     assertEquals(cluster.counter(first.id).added.filter((by) => by === 100), late.map(() => 100));
   }));
 
-Deno.test("a log with many bytes is cut also where the state machine has a disk of its own", async () => {
+Deno.test("the byte limit triggers compaction with a durable state machine", async () => {
   const clock = new SimulatedClock();
   const node = await clock.waitFor(startNode({
     id: 1,
@@ -252,7 +255,7 @@ Deno.test("a log with many bytes is cut also where the state machine has a disk 
   await clock.waitFor(node.close());
 });
 
-Deno.test("a follower whose leader is gone asks it again with every tick, and not without a pause", () =>
+Deno.test("a follower retries a read once per tick while its leader is down", () =>
   withCluster(3, {}, async (cluster) => {
     const { clock } = cluster;
     const follower = await cluster.follower();
@@ -264,10 +267,10 @@ Deno.test("a follower whose leader is gone asks it again with every tick, and no
     const soon = clock.soon.bind(clock);
     clock.soon = (callback) => left-- > 0 ? soon(callback) : undefined;
     await Promise.race([follower.read(null), clock.advance(500)]);
-    assert(left > 0, "it asks again and again");
+    assert(left > 0, "the follower retried in a busy loop");
   }));
 
-Deno.test("a node that is closed leaves no timer behind, and nobody who waits", async () => {
+Deno.test("a closed node leaves no timers or pending requests", async () => {
   const cluster = new Cluster(3);
   const timers = new Set<object>();
   const clock: Clock = {
@@ -312,7 +315,7 @@ Deno.test("a node that is closed leaves no timer behind, and nobody who waits", 
   assertEquals([timers.size, waiting], [0, 0]);
 });
 
-Deno.test("a disk that fails while a snapshot arrives stops its own node, and no other", async () => {
+Deno.test("a disk failure while receiving a snapshot stops only the receiver", async () => {
   const compaction = { entries: 20, keep: 5 };
   const cluster = new Cluster(3);
   const disk = memoryDisk();
@@ -323,7 +326,7 @@ Deno.test("a disk that fails while a snapshot arrives stops its own node, and no
   const leader = await cluster.leader();
   for (let i = 0; i < 100; i++) await cluster.waitFor(leader.propose(1));
   const node = await cluster.start(3, { compaction });
-  disk.fail("create"); // the file of the snapshot
+  disk.fail("create"); // fails the snapshot file
   assertEquals((await cluster.waitFor(node.stopped)).type, "StorageFailed");
   cluster.nodes.delete(3);
   right(await cluster.waitFor(leader.propose(1)));
@@ -331,7 +334,7 @@ Deno.test("a disk that fails while a snapshot arrives stops its own node, and no
   await cluster.close();
 });
 
-Deno.test("a node that has started again still knows the data folders of those who were added one after the other", () =>
+Deno.test("a restarted node remembers the incarnations of members added one by one", () =>
   withCluster(3, {}, async (cluster) => {
     for (const id of [4, 5]) {
       await cluster.start(id, { join: true });
@@ -348,7 +351,7 @@ Deno.test("a node that has started again still knows the data folders of those w
     await refusesNewFolder(cluster, 1, 5);
   }));
 
-Deno.test("a node that has learned of a member by a snapshot remembers the member's data folder", () =>
+Deno.test("a node remembers the incarnation of a member that it learned from a snapshot", () =>
   withCluster(3, { compaction: { entries: 8, keep: 1 } }, async (cluster) => {
     await cluster.start(4, { join: true, compaction: { entries: 8, keep: 1 } });
     cluster.isolate(3);
@@ -366,7 +369,7 @@ Deno.test("a node that has learned of a member by a snapshot remembers the membe
     await refusesNewFolder(cluster, 3, 4);
   }));
 
-/** Node `id` does not let node `peer` in, which has lost its folder. */
+/** Asserts that node `id` refuses `peer` after the peer loses its data directory. */
 async function refusesNewFolder(cluster: Cluster, id: number, peer: number): Promise<void> {
   cluster.storages.delete(peer);
   await cluster.start(peer, { join: true });

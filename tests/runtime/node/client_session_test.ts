@@ -1,5 +1,5 @@
 /**
- * Commands of a session that wait for their turn.
+ * Commands queued behind earlier ones in a session.
  *
  * @module
  */
@@ -8,17 +8,17 @@ import * as E from "fp-ts/lib/Either.js";
 import { left, right } from "../../either.ts";
 import { type Cluster, withCluster } from "./cluster.ts";
 
-/** A session on a node that nobody hears. */
-async function lonelySession(cluster: Cluster) {
+/** Opens a session on a follower, then partitions the follower. */
+async function partitionedSession(cluster: Cluster) {
   const follower = await cluster.follower();
   const session = right(await cluster.waitFor(follower.openSession()));
   cluster.isolate(follower.id);
   return session;
 }
 
-Deno.test("a command that waits for an earlier one of its session is answered by its own deadline", () =>
+Deno.test("a queued session command times out at its own deadline", () =>
   withCluster(3, {}, async (cluster) => {
-    const session = await lonelySession(cluster);
+    const session = await partitionedSession(cluster);
     const first = session.propose(1, { timeoutMs: 3_000 });
     const began = cluster.clock.now();
     const second = await cluster.waitFor(session.propose(2, { timeoutMs: 200 }));
@@ -27,9 +27,9 @@ Deno.test("a command that waits for an earlier one of its session is answered by
     await cluster.waitFor(first);
   }));
 
-Deno.test("a command that waits for an earlier one of its session can be given up", () =>
+Deno.test("a queued session command can be aborted", () =>
   withCluster(3, {}, async (cluster) => {
-    const session = await lonelySession(cluster);
+    const session = await partitionedSession(cluster);
     const first = session.propose(1, { timeoutMs: 3_000 });
     const gaveUp = new AbortController();
     const second = session.propose(2, { signal: gaveUp.signal });
@@ -41,7 +41,7 @@ Deno.test("a command that waits for an earlier one of its session can be given u
     await cluster.waitFor(first);
   }));
 
-Deno.test("what comes behind a command that was given up still waits for those before it", () =>
+Deno.test("session commands stay in order when one in the middle times out", () =>
   withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
     const session = right(await cluster.waitFor(follower.openSession()));

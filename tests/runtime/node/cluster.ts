@@ -12,10 +12,9 @@ import type { Storage } from "../../../effects/runtime/storage/storage.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";
 import { Counter } from "./counter.ts";
 
-/** A node of a test. */
 export type CounterNode = RaftNode<number, number, null, number>;
 
-/** Settings that a test may want to be others. */
+/** Settings that override the test defaults. */
 export type Wishes = Partial<NodeSettings<number, number, null, number>>;
 
 /** A cluster of counters. */
@@ -28,7 +27,6 @@ export class Cluster {
   readonly members: ReadonlyMap<number, string>;
   #seed: number;
 
-  /** Nobody runs yet. */
   constructor(size: number, seed = 1) {
     this.#seed = seed;
     // Without a delay, a client that writes in a loop would keep the time from passing.
@@ -36,15 +34,15 @@ export class Cluster {
     this.members = new Map(Array.from({ length: size }, (_, i) => [i + 1, `node-${i + 1}`]));
   }
 
-  /** A cluster of which every node runs. */
-  static async started(size: number, wishes: Wishes = {}, seed = 1): Promise<Cluster> {
+  /** Creates a cluster and starts all its nodes. */
+  static async started(size: number, overrides: Wishes = {}, seed = 1): Promise<Cluster> {
     const cluster = new Cluster(size, seed);
-    for (const id of cluster.members.keys()) await cluster.start(id, wishes);
+    for (const id of cluster.members.keys()) await cluster.start(id, overrides);
     return cluster;
   }
 
-  /** Starts a node, or starts it again on the storage that it had. */
-  async start(id: number, wishes: Wishes = {}): Promise<CounterNode> {
+  /** Starts a node, reusing its storage if it has run before. */
+  async start(id: number, overrides: Wishes = {}): Promise<CounterNode> {
     const counter = new Counter();
     const storage = this.storages.get(id) ?? memoryStorage();
     this.storages.set(id, storage);
@@ -58,33 +56,31 @@ export class Cluster {
       clock: this.clock,
       random: seededRandom(this.#seed++ * 1_000 + id),
       logger: silentLogger, // many tests make nodes fail
-      ...wishes,
+      ...overrides,
     }));
     this.nodes.set(id, node);
     return node;
   }
 
-  /** Stops a node without handing over, as a crash does, but for what its storage makes of it. */
+  /** Stops a node without a leadership transfer. To its peers this looks like a crash. */
   async stop(id: number): Promise<void> {
     await this.clock.waitFor(this.node(id).close({ handOver: false }));
     this.nodes.delete(id);
   }
 
-  /** The node. */
   node(id: number): CounterNode {
     const node = this.nodes.get(id);
     if (node === undefined) throw new Error(`Node ${id} does not run.`);
     return node;
   }
 
-  /** The counter of a node. */
   counter(id: number): Counter {
     const counter = this.counters.get(id);
     if (counter === undefined) throw new Error(`There is no counter ${id}.`);
     return counter;
   }
 
-  /** The leader that a majority of those which run follows, once there is one. */
+  /** Waits for a leader that a majority of the nodes in `among` follow. */
   async leader(among: Iterable<number> = this.nodes.keys()): Promise<CounterNode> {
     const ids = [...among];
     const find = (): CounterNode | undefined => {
@@ -102,7 +98,7 @@ export class Cluster {
     return leader;
   }
 
-  /** Some node that does not lead. */
+  /** Waits for a leader and returns another node. */
   async follower(): Promise<CounterNode> {
     const { id } = await this.leader();
     const follower = [...this.nodes.values()].find((node) => node.id !== id);
@@ -110,7 +106,7 @@ export class Cluster {
     return follower;
   }
 
-  /** Cuts a node off from all others. */
+  /** Partitions a node from all others. */
   isolate(id: number): void {
     this.network.partition([[id], [...this.nodes.keys()].filter((other) => other !== id)]);
   }
@@ -127,12 +123,11 @@ export class Cluster {
     assertGreaterOrEqual(this.node(id).status().applied, index);
   }
 
-  /** Waits, in simulated time. */
+  /** Advances simulated time until `promise` settles. */
   waitFor<A>(promise: Promise<A>): Promise<A> {
     return this.clock.waitFor(promise);
   }
 
-  /** Stops everything. */
   async close(): Promise<void> {
     const nodes = [...this.nodes.values()];
     await this.clock.waitFor(Promise.all(nodes.map((node) => node.close({ handOver: false }))));
@@ -142,10 +137,10 @@ export class Cluster {
 /** Runs `test` with a cluster, which is closed afterwards. */
 export async function withCluster(
   size: number,
-  wishes: Wishes,
+  overrides: Wishes,
   test: (cluster: Cluster) => Promise<void>,
 ): Promise<void> {
-  const cluster = await Cluster.started(size, wishes);
+  const cluster = await Cluster.started(size, overrides);
   try {
     await test(cluster);
   } finally {

@@ -1,4 +1,4 @@
-/** A counter to replicate: what every test of the shell can count on. */
+/** The state machine used by the runtime's tests. */
 import * as t from "io-ts";
 import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
 import type { StateMachine } from "../../../effects/runtime/node/state_machine.ts";

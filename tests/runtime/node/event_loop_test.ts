@@ -1,4 +1,4 @@
-/** When the event loop runs, and when there is nothing to run for. */
+/** When the event loop schedules a turn. */
 import { assertEquals } from "@std/assert";
 import { bootstrap, type Message, options } from "../../../core/mod.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
@@ -7,7 +7,7 @@ import { right } from "../../either.ts";
 
 const TICK: Message = { type: "Tick", random: 0.5 };
 
-/** A running loop, and requests of clients, each of which becomes a message. */
+/** A running loop whose handler turns each client request into a message. */
 function running() {
   const clock = new SimulatedClock();
   const loop = new EventLoop(right(bootstrap({ id: 1, options: right(options({})) }, [1, 2, 3])), clock, null);
@@ -16,6 +16,7 @@ function running() {
   loop.begin({
     gatherRequests: () => requests.splice(0).forEach((request) => loop.deliver(request)),
     hasRequests: () => requests.length > 0,
+    accepts: () => true,
     runEffect: () => {},
     refused: () => {},
     flush: () => duringFlush.splice(0).forEach((work) => work()),
@@ -28,14 +29,14 @@ function running() {
   return { ask, clock, duringFlush, loop };
 }
 
-Deno.test("what is delivered while the loop runs takes no turn of its own", async () => {
+Deno.test("a message delivered during a turn is stepped in that turn", async () => {
   const { ask, clock, loop } = running();
   ask();
   await clock.advance(1);
   assertEquals(loop.counters, { turns: 1, messages: 1, refused: 0 });
 });
 
-Deno.test("a turn that was to come is not taken when another one has done its work", async () => {
+Deno.test("a scheduled turn is skipped if a synchronous one ran first", async () => {
   const { clock, loop } = running();
   loop.deliver(TICK);
   loop.runNow(() => loop.deliver(TICK));
@@ -43,7 +44,7 @@ Deno.test("a turn that was to come is not taken when another one has done its wo
   assertEquals(loop.counters, { turns: 1, messages: 2, refused: 0 });
 });
 
-Deno.test("a client that asks while the loop runs is heard in the next turn", async () => {
+Deno.test("a request made during a turn is submitted in the next", async () => {
   const { ask, clock, duringFlush, loop } = running();
   duringFlush.push(ask);
   loop.deliver(TICK);

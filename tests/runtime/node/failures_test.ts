@@ -1,4 +1,4 @@
-/** What a node does with what it cannot use: entries, messages and disks that contradict themselves. */
+/** How a node handles undecodable entries, invalid messages and inconsistent storage. */
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -14,12 +14,12 @@ import { persistOf } from "../storage/persists.ts";
 import { Cluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
 
-Deno.test("a committed entry that cannot be read stops the node, which would otherwise differ from the others", async () => {
+Deno.test("an undecodable committed entry stops the node", async () => {
   const machine = new Counter();
   const { command, reply } = machine.codec;
   const decode = (bytes: Uint8Array): E.Either<string, number> =>
     E.filterOrElse((by: number) => by !== 13, () => "13 is no number")(command.decode(bytes));
-  Object.assign(machine, { codec: { command: { ...command, decode, readsWhatItWrites: true }, reply } }); // it does not
+  Object.assign(machine, { codec: { command: { ...command, decode, readsWhatItWrites: true }, reply } }); // a false claim
   const cluster = new Cluster(1);
   const node = await cluster.start(1, { stateMachine: machine });
   await cluster.leader();
@@ -32,7 +32,7 @@ Deno.test("a committed entry that cannot be read stops the node, which would oth
   assertEquals(reason, { type: "StateMachineFailed", message });
 });
 
-Deno.test("a state machine that cannot say what falls due stops the node, and not the program", async () => {
+Deno.test("an exception in due() stops the node but not the process", async () => {
   const cluster = new Cluster(1);
   const due = (): number => {
     throw new Error("no calendar");
@@ -43,7 +43,7 @@ Deno.test("a state machine that cannot say what falls due stops the node, and no
   assertEquals(reason, { type: "StateMachineFailed", message: "no calendar" });
 });
 
-Deno.test("a disk that contradicts itself is not started on, and says how", async () => {
+Deno.test("a node refuses to start on inconsistent storage and names the inconsistency", async () => {
   const storage = memoryStorage();
   const before = await opened(storage);
   before.write([persistOf({ hardState: { term: 1, vote: O.none, commit: 5 } })]); // but there are no entries
@@ -59,18 +59,18 @@ Deno.test("a disk that contradicts itself is not started on, and says how", asyn
     first: 0,
     last: 0,
   });
-  await (await opened(storage)).close(); // it was closed again
+  await (await opened(storage)).close(); // the failed start released the storage
 });
 
-Deno.test("a node of which a part of the data is missing, or older, says so, and what to do", async () => {
+Deno.test("a node with a missing log or missing state refuses to start and gives the remedy", async () => {
   const durability = { index: 5, records: [], durable: () => 5, sync: () => Promise.resolve(5) };
-  const wayOut = "remove the node from the cluster, and add it under a new id with an empty folder.";
+  const remedy = "remove the node from the cluster, and add it under a new id with an empty folder.";
   const noLog = await assertRejects(
     () => new Cluster(1).start(1, { stateMachine: Object.assign(new Counter(), { durability }) }),
     StartFailure,
   );
   assertStringIncludes(noLog.message, "the log ends at 0, but the state machine has applied entries up to 5");
-  assertStringIncludes(noLog.message, wayOut);
+  assertStringIncludes(noLog.message, remedy);
 
   const cluster = new Cluster(1);
   const stateMachine = Object.assign(new Counter(), { durability: { ...durability, index: 0 } });
@@ -83,10 +83,10 @@ Deno.test("a node of which a part of the data is missing, or older, says so, and
     noState.message,
     "the state machine has nothing of what was before. Start it with the store that",
   );
-  assertStringIncludes(noState.message, wayOut);
+  assertStringIncludes(noState.message, remedy);
 });
 
-Deno.test("a message that no correct peer sends is refused, told, and closes the connection that it came on", async () => {
+Deno.test("an invalid peer message is refused and logged, and closes its connection", async () => {
   const cluster = new Cluster(3);
   const handlers: TransportHandler[] = [];
   const transport: Transport = {
@@ -95,23 +95,23 @@ Deno.test("a message that no correct peer sends is refused, told, and closes the
       return cluster.network.transport("node-1").open(local, handler);
     },
   };
-  const said: unknown[] = [];
-  const logger = { log: (_level: string, ...rest: unknown[]) => void said.push(rest) };
+  const logged: unknown[] = [];
+  const logger = { log: (_level: string, ...rest: unknown[]) => void logged.push(rest) };
   const node = await cluster.start(1, { transport, logger });
   const [handler] = handlers;
   handler.admit({ id: 2, incarnation: "0000000000000002", address: O.none });
-  await cluster.clock.advance(10); // it has to be durable that node 2 has this folder
+  await cluster.clock.advance(10); // waits for node 2's incarnation to be fsynced
   const violations: string[] = [];
   const { term } = node.status();
   const message = { type: "Heartbeat", from: 2, to: 1, term: term + 1, commit: 0.5, read: O.none } as const;
   handler.receive(2, [message], (reason) => void violations.push(reason));
   assertEquals(violations, ["Heartbeat: NotAWholeNumber"]);
-  assertEquals(said.at(-1), ["A message was refused", { message: "Heartbeat", reason: "NotAWholeNumber" }]);
+  assertEquals(logged.at(-1), ["A message was refused", { message: "Heartbeat", reason: "NotAWholeNumber" }]);
   assertEquals(node.status().counters.refused, 1);
   await cluster.close();
 });
 
-Deno.test("the meters are told in milliseconds how long a sync and a batch took", async () => {
+Deno.test("meters receive fsync and apply latencies in milliseconds", async () => {
   const cluster = new Cluster(1);
   const disk = memoryDisk({ onSync: () => wait(40, cluster.clock, new AbortController().signal) });
   const synced: number[] = [];
@@ -132,7 +132,7 @@ Deno.test("the meters are told in milliseconds how long a sync and a batch took"
   await cluster.close();
 });
 
-Deno.test("a node that has stopped because of its data says what to do with it", () => {
+Deno.test("the description of a data fault includes the remedy", () => {
   const older = describeStop({ type: "Fault", reason: { type: "CommitBeyondLog", commit: 7, last: 5 } });
   assertStringIncludes(older, "its data is older than it was: the log ends at 5");
   assertStringIncludes(older, '(Fault {"type":"CommitBeyondLog",');

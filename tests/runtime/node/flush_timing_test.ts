@@ -15,7 +15,7 @@ function response(index: number, hint = false): PeerMessage {
   return { type: "AppendResponse", from: 2, to: 1, term: 1, index, hint: hint ? O.some({ index, term: 1 }) : O.none };
 }
 
-/** How often everything has left: after each turn, of which each sends one message, and after another millisecond. */
+/** Sends one message per turn. Returns the flush count after each turn, and 1 ms later. */
 async function flushes(messages: readonly PeerMessage[], begin: (timing: FlushTiming) => void = () => {}) {
   const clock = new SimulatedClock();
   let count = 0;
@@ -31,21 +31,21 @@ async function flushes(messages: readonly PeerMessage[], begin: (timing: FlushTi
   return [...counts, count];
 }
 
-Deno.test("what is committed travels with the next entries, or a millisecond later", async () => {
+Deno.test("a commit notification is flushed with the next entries, or after 1 ms", async () => {
   assertEquals(await flushes([append([]), append([ENTRY])]), [0, 1, 1]);
   assertEquals(await flushes([append([])]), [0, 1]);
 });
 
-Deno.test("an acknowledgement of nothing new may be late, and no other response", async () => {
+Deno.test("a repeated acknowledgement is delayed, but other responses are not", async () => {
   assertEquals(await flushes([response(7), response(7), response(8)]), [1, 1, 2, 2]);
   assertEquals(await flushes([response(7), response(7, true)]), [1, 2, 2]);
 });
 
-Deno.test("what is committed leaves at once where clients of other nodes wait for it", async () => {
+Deno.test("a commit notification is flushed immediately while followers have clients", async () => {
   assertEquals(await flushes([append([])], (timing) => timing.peerAsked()), [1, 1]);
 });
 
-Deno.test("a heartbeat for reads leaves later for those whose answers were not needed the last time", async () => {
+Deno.test("read heartbeats are delayed for followers outside the previous quorum", async () => {
   const clock = new SimulatedClock();
   const rounds = new RoundPeers();
   const left: string[] = [];

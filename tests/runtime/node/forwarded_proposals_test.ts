@@ -12,7 +12,7 @@ const entry = (index: number, term: number, data: Bytes = Uint8Array.of(9)): Ent
   term,
 });
 
-function underWay() {
+function batchInFlight() {
   const forwarded = new ForwardedProposals<string>();
   const waiter = new Waiter<never>(1_000, E.right);
   const batch = [{ order: 1, proposal: proposal(DATA), waiter, trace: undefined, term: 2 }];
@@ -20,8 +20,8 @@ function underWay() {
   return { forwarded, batch };
 }
 
-Deno.test("the first entry of a later term says that an earlier leader appends nothing more", () => {
-  const { forwarded, batch } = underWay();
+Deno.test("a committed entry of a later term settles batches sent to the earlier leader", () => {
+  const { forwarded, batch } = batchInFlight();
   assertEquals(forwarded.committed([entry(5, 2)]), []);
   assertEquals([forwarded.areInDoubt(2), forwarded.areInDoubt(3)], [false, true]);
   assertEquals(forwarded.committed([entry(6, 2), entry(7, 3)]), [batch]);
@@ -29,14 +29,14 @@ Deno.test("the first entry of a later term says that an earlier leader appends n
   assertEquals([forwarded.delete(batch), forwarded.delete(batch)], [true, false]);
 });
 
-Deno.test("what may be among the entries of the earlier leader is not proposed again", () => {
+Deno.test("a batch that may be in the earlier leader's log is not retried", () => {
   for (const data of [DATA, writeStamp({ time: 1, rememberMs: 1 }, DATA), new Uint8Array(0)]) {
-    const { forwarded, batch } = underWay();
+    const { forwarded, batch } = batchInFlight();
     forwarded.committed([entry(5, 2, data)]);
     assertEquals(forwarded.committed([entry(6, 3, DATA)]), [batch]);
     assertEquals(forwarded.mayHaveLanded(batch), true, `the entry is ${data}`);
   }
-  const { forwarded, batch } = underWay();
+  const { forwarded, batch } = batchInFlight();
   assertEquals(forwarded.skipped(2), []);
   assertEquals(forwarded.committed([entry(6, 3)]), [batch]);
   assertEquals(forwarded.mayHaveLanded(batch), true, "a snapshot has hidden entries");

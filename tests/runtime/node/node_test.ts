@@ -14,17 +14,17 @@ import { Counter } from "./counter.ts";
 import type { NodeEvent, ProposeError } from "../../../effects/runtime/node/raft_node.ts";
 import { left, right } from "../../either.ts";
 
-/** A counter that applies nothing before it is told to go on. */
+/** A counter whose `apply` blocks until `release` is called. */
 class HeldCounter extends Counter {
-  goOn: () => void = () => {};
-  readonly #held = new Promise<void>((resolve) => this.goOn = resolve);
+  release: () => void = () => {};
+  readonly #held = new Promise<void>((resolve) => this.release = resolve);
 
   override apply(batch: { readonly commands: readonly number[] }): Promise<readonly number[]> {
     return this.#held.then(() => super.apply(batch));
   }
 }
 
-Deno.test("one node alone leads, applies and answers", async () => {
+Deno.test("a single node elects itself and serves writes and reads", async () => {
   await withCluster(1, {}, async (cluster) => {
     const node = await cluster.leader();
     assertEquals(right(await cluster.waitFor(node.propose(5))), 5);
@@ -32,7 +32,7 @@ Deno.test("one node alone leads, applies and answers", async () => {
   });
 });
 
-Deno.test("a command of the leader is applied on every node", async () => {
+Deno.test("a command proposed on the leader is applied on every node", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     assertEquals(right(await cluster.waitFor(leader.propose(2))), 2);
@@ -42,7 +42,7 @@ Deno.test("a command of the leader is applied on every node", async () => {
   });
 });
 
-Deno.test("a follower carries commands to the leader, and has the reply", async () => {
+Deno.test("a follower forwards commands and returns their replies", async () => {
   await withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
     const replies = await cluster.waitFor(Promise.all([1, 2, 3].map((by) => follower.propose(by))));
@@ -60,7 +60,7 @@ Deno.test("a read on any member sees what was written before", async () => {
   });
 });
 
-Deno.test("many reads share a quorum round, and many writes a sync", async () => {
+Deno.test("concurrent reads share a quorum round, and concurrent writes an fsync", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const before = leader.status().counters;
@@ -79,7 +79,7 @@ Deno.test("a stale read answers at once, even without a leader", async () => {
   await cluster.close();
 });
 
-Deno.test("without a leader a command is rejected, for certain, at its deadline", async () => {
+Deno.test("without a leader, a command is rejected at its deadline", async () => {
   const cluster = new Cluster(3);
   const node = await cluster.start(1);
   const outcome = await cluster.waitFor(node.propose(1, { timeoutMs: 700 }));
@@ -88,7 +88,7 @@ Deno.test("without a leader a command is rejected, for certain, at its deadline"
   await cluster.close();
 });
 
-Deno.test("a command whose leader is cut off times out, since it may still be applied", async () => {
+Deno.test("a command on a partitioned leader times out with an unknown outcome", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     cluster.isolate(leader.id);
@@ -112,21 +112,21 @@ Deno.test("a command that another leader's entry replaced is proposed again", as
   });
 });
 
-Deno.test("an aborted command ends at once, one that was aborted before is rejected for certain", async () => {
+Deno.test("aborting a submitted command returns Timeout, and an unsubmitted one Rejected", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     cluster.isolate(leader.id);
     const controller = new AbortController();
-    const under = leader.propose(1, { signal: controller.signal });
+    const inFlight = leader.propose(1, { signal: controller.signal });
     await cluster.clock.advance(10);
     controller.abort();
-    assertEquals(await under, E.left({ type: "Timeout" }));
+    assertEquals(await inFlight, E.left({ type: "Timeout" }));
     const never = left(await leader.propose(1, { signal: controller.signal }));
     assertObjectMatch(never, { type: "Rejected", reason: "Aborted" });
   });
 });
 
-Deno.test("more commands than may wait are rejected as overload", async () => {
+Deno.test("commands beyond mostWaiting are rejected as Overloaded", async () => {
   await withCluster(3, { mostWaiting: 10 }, async (cluster) => {
     const leader = await cluster.leader();
     const outcomes = await cluster.waitFor(Promise.all(Array.from({ length: 15 }, () => leader.propose(1))));
@@ -136,7 +136,7 @@ Deno.test("more commands than may wait are rejected as overload", async () => {
   });
 });
 
-Deno.test("more reads than may wait are rejected as overload", async () => {
+Deno.test("reads beyond mostWaiting are rejected as Overloaded", async () => {
   await withCluster(3, { mostWaiting: 10 }, async (cluster) => {
     const leader = await cluster.leader();
     const outcomes = await cluster.waitFor(Promise.all(Array.from({ length: 15 }, () => leader.read(null))));
@@ -146,7 +146,7 @@ Deno.test("more reads than may wait are rejected as overload", async () => {
   });
 });
 
-Deno.test("a read that waits for the state machine is answered by its deadline", async () => {
+Deno.test("a read times out while waiting for the state machine", async () => {
   const machine = new HeldCounter();
   await withCluster(1, { stateMachine: machine }, async (cluster) => {
     const leader = await cluster.leader();
@@ -155,7 +155,7 @@ Deno.test("a read that waits for the state machine is answered by its deadline",
     const began = cluster.clock.now();
     assertEquals(await cluster.waitFor(leader.read(null, { timeoutMs: 200 })), E.left({ type: "Timeout" }));
     assert(cluster.clock.now() - began <= 300, `it took ${cluster.clock.now() - began} ms`);
-    machine.goOn();
+    machine.release();
     assertEquals(right(await cluster.waitFor(written)), 1);
     assertEquals(right(await cluster.waitFor(leader.read(null))), 1);
   });
@@ -169,7 +169,7 @@ Deno.test("a command that is too large is rejected", async () => {
   });
 });
 
-Deno.test("a node that was stopped goes on with what it had", async () => {
+Deno.test("a restarted cluster keeps its state", async () => {
   await withCluster(3, {}, async (cluster) => {
     right(await cluster.waitFor((await cluster.leader()).propose(4)));
     for (const id of [1, 2, 3]) await cluster.stop(id);
@@ -180,7 +180,7 @@ Deno.test("a node that was stopped goes on with what it had", async () => {
   });
 });
 
-Deno.test("when the leader dies, the others elect one and lose nothing", async () => {
+Deno.test("failover loses no acknowledged write", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     right(await cluster.waitFor(leader.propose(4)));
@@ -191,7 +191,7 @@ Deno.test("when the leader dies, the others elect one and lose nothing", async (
   });
 });
 
-Deno.test("the log is cut behind a snapshot, and a node that was away is sent one", async () => {
+Deno.test("a node that falls behind the compacted log catches up from a snapshot", async () => {
   await withCluster(3, { compaction: { entries: 20, keep: 5 } }, async (cluster) => {
     const leader = await cluster.leader();
     const away = [...cluster.nodes.keys()].find((id) => id !== leader.id) ?? 0;
@@ -213,10 +213,10 @@ Deno.test("a session's command is applied once, however often it is sent", async
     const leader = await cluster.leader();
     const session = right(await cluster.waitFor(leader.openSession()));
     cluster.isolate(leader.id);
-    const under = session.propose(7, { timeoutMs: 60_000 });
+    const inFlight = session.propose(7, { timeoutMs: 60_000 });
     await cluster.clock.advance(1_500);
     cluster.network.healAll();
-    assertEquals(right(await cluster.waitFor(under)), 7);
+    assertEquals(right(await cluster.waitFor(inFlight)), 7);
     assertEquals(right(await cluster.waitFor(session.propose(1))), 8);
     await cluster.clock.advance(500);
     for (const id of [1, 2, 3]) assertEquals(cluster.counter(id).added, [7, 1]);
@@ -226,7 +226,7 @@ Deno.test("a session's command is applied once, however often it is sent", async
   });
 });
 
-Deno.test("a key makes a repeated command harmless, also after a restart and through a snapshot", async () => {
+Deno.test("idempotency keys survive snapshots and restarts", async () => {
   const compaction = { entries: 10, keep: 2 };
   await withCluster(3, { compaction }, async (cluster) => {
     let leader = await cluster.leader();
@@ -240,7 +240,7 @@ Deno.test("a key makes a repeated command harmless, also after a restart and thr
   });
 });
 
-Deno.test("of two different commands with one key at the same moment, one is applied and the other refused", async () => {
+Deno.test("of two concurrent commands with the same key, one is applied and the other rejected", async () => {
   const compaction = { entries: 10, keep: 2 };
   await withCluster(3, { compaction }, async (cluster) => {
     const leader = await cluster.leader();
@@ -259,7 +259,7 @@ Deno.test("of two different commands with one key at the same moment, one is app
   });
 });
 
-Deno.test("the leadership is handed over, from the leader and from another node", async () => {
+Deno.test("leadership transfer can be requested on the leader or a follower", async () => {
   await withCluster(3, {}, async (cluster) => {
     for (let to = 1; to <= 3; to++) {
       const leader = await cluster.leader();
@@ -272,7 +272,7 @@ Deno.test("the leadership is handed over, from the leader and from another node"
   });
 });
 
-Deno.test("a leader that closes hands over first", async () => {
+Deno.test("a leader transfers leadership before it closes", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const before = cluster.clock.now();
@@ -295,7 +295,7 @@ Deno.test("a node that joins is added as a learner, catches up, and votes", asyn
   });
 });
 
-Deno.test("many members change together through a joint configuration, asked for on any member", async () => {
+Deno.test("a follower can request a joint change of several members", async () => {
   await withCluster(3, {}, async (cluster) => {
     for (const id of [4, 5]) await cluster.start(id, { join: true });
     const follower = await cluster.follower();
@@ -308,7 +308,7 @@ Deno.test("many members change together through a joint configuration, asked for
   });
 });
 
-Deno.test("a change that is not possible is rejected", async () => {
+Deno.test("removing the last voter is rejected", async () => {
   await withCluster(1, {}, async (cluster) => {
     const leader = await cluster.leader();
     const outcome = left(await cluster.waitFor(leader.changeMembers({ remove: [1] })));
@@ -316,7 +316,7 @@ Deno.test("a change that is not possible is rejected", async () => {
   });
 });
 
-Deno.test("a node leaves, whoever is asked, and somebody leads all the time", async () => {
+Deno.test("any node can remove any member without an election timeout", async () => {
   for (const size of [2, 3]) {
     for (const [isLeader, isAsked] of [[true, true], [true, false], [false, true], [false, false]]) {
       await withCluster(size, {}, async (cluster) => {
@@ -356,12 +356,12 @@ Deno.test("a node that has lost its disk is refused until it is removed and adde
   });
 });
 
-Deno.test("a node that has lost its disk is refused by members too that have never met it", async () => {
+Deno.test("a node that lost its disk is also refused by members that never met it", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const lost = [1, 2, 3].find((id) => id !== leader.id) ?? 0;
     right(await cluster.waitFor(leader.propose(1)));
-    await cluster.clock.advance(12_000); // by then the cluster has written down who is who
+    await cluster.clock.advance(12_000); // waits for the incarnations to be replicated
     await cluster.stop(lost);
     cluster.storages.delete(lost);
     await cluster.start(4, { join: true });
@@ -375,7 +375,7 @@ Deno.test("a node that has lost its disk is refused by members too that have nev
   });
 });
 
-Deno.test("work of a leader ends before another one can be elected", async () => {
+Deno.test("leader work is aborted before another leader is elected", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     let fence = 0;
@@ -400,7 +400,7 @@ Deno.test("work of a leader ends before another one can be elected", async () =>
   });
 });
 
-Deno.test("handing over ends the work of the leader before it leaves", async () => {
+Deno.test("a transfer aborts leader work before the leader steps down", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     let endedAs = "";
@@ -419,7 +419,7 @@ Deno.test("handing over ends the work of the leader before it leaves", async () 
   });
 });
 
-Deno.test("work of a leader ends when its caller gives up", async () => {
+Deno.test("the caller's signal aborts running leader work", async () => {
   await withCluster(1, {}, async (cluster) => {
     const leader = await cluster.leader();
     const controller = new AbortController();
@@ -434,7 +434,7 @@ Deno.test("work of a leader ends when its caller gives up", async () => {
   });
 });
 
-Deno.test("whoever waits to lead can give up", async () => {
+Deno.test("the caller's signal cancels a waiting whileLeader", async () => {
   await withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
     const controller = new AbortController();
@@ -446,7 +446,7 @@ Deno.test("whoever waits to lead can give up", async () => {
   });
 });
 
-Deno.test("with a lease a leader reads without a quorum round, and after it ran out it asks again", async () => {
+Deno.test("lease reads skip the quorum round until the lease expires", async () => {
   await withCluster(3, { leaseReads: true }, async (cluster) => {
     const leader = await cluster.leader();
     right(await cluster.waitFor(leader.read(null)));
@@ -461,7 +461,7 @@ Deno.test("with a lease a leader reads without a quorum round, and after it ran 
   });
 });
 
-Deno.test("events tell what happens, and end with the node", async () => {
+Deno.test("events() reports role changes and ends when the node stops", async () => {
   const cluster = new Cluster(1);
   const node = await cluster.start(1);
   const seen: string[] = [];
@@ -475,7 +475,7 @@ Deno.test("events tell what happens, and end with the node", async () => {
   assertEquals(await node.stopped, { type: "Closed" });
 });
 
-Deno.test("whoever asks a node that has stopped is rejected", async () => {
+Deno.test("a stopped node rejects requests", async () => {
   const cluster = new Cluster(1);
   const node = await cluster.start(1);
   await cluster.leader();
@@ -485,7 +485,7 @@ Deno.test("whoever asks a node that has stopped is rejected", async () => {
   }
 });
 
-Deno.test("a state machine that throws stops its node, and whoever waits is told", async () => {
+Deno.test("an exception in apply stops the node and fails pending requests", async () => {
   const cluster = new Cluster(1);
   const node = await cluster.start(1);
   await cluster.leader();
@@ -506,7 +506,7 @@ Deno.test("a state machine that throws stops its node, and whoever waits is told
   ]);
 });
 
-Deno.test("a node that is started at another address tells the cluster, and is reached there", async () => {
+Deno.test("a node restarted at a new address announces it and is reached there", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const moved = [1, 2, 3].find((id) => id !== leader.id) ?? 0;
@@ -516,7 +516,10 @@ Deno.test("a node that is started at another address tells the cluster, and is r
       cluster.node(id).status().members.some((member) =>
         member.id === moved && O.isSome(member.address) && member.address.value === "elsewhere"
       );
-    assert(await cluster.clock.runUntil(() => [1, 2, 3].every(knows), 20_000), "not everybody was told");
+    assert(
+      await cluster.clock.runUntil(() => [1, 2, 3].every(knows), 20_000),
+      "some members did not learn the address",
+    );
     right(await cluster.waitFor(leader.propose(5)));
     await cluster.counts(moved, 5);
     assertEquals(right(await cluster.waitFor(cluster.node(moved).propose(1))), 6);
@@ -524,7 +527,7 @@ Deno.test("a node that is started at another address tells the cluster, and is r
   });
 });
 
-Deno.test("a leader that is told of the next one while a client reads is accused of nothing", async () => {
+Deno.test("a leader deposed during a read causes no protocol violation", async () => {
   const cluster = new Cluster(3);
   const handlers = new Map<number, TransportHandler>();
   for (const id of cluster.members.keys()) {
@@ -556,7 +559,7 @@ Deno.test("a leader that is told of the next one while a client reads is accused
   await cluster.close();
 });
 
-/** Whether every node that runs knows `id` at `address`. */
+/** Whether every running node is connected to all members at the expected addresses. */
 function knowEachOther(cluster: Cluster, addresses: ReadonlyMap<number, string>): boolean {
   return [...cluster.nodes.values()].every((node) =>
     node.status().members.every(({ id, address, connected }) =>
@@ -566,7 +569,7 @@ function knowEachOther(cluster: Cluster, addresses: ReadonlyMap<number, string>)
 }
 
 for (const [size, moved] of [[2, [1]], [3, [1, 2]], [5, [1, 2, 3, 4]]] as const) {
-  Deno.test(`${moved.length} of ${size} nodes that have moved at once are found again`, async () => {
+  Deno.test(`the cluster recovers after ${moved.length} of ${size} nodes change address at once`, async () => {
     await withCluster(size, {}, async (cluster) => {
       right(await cluster.waitFor((await cluster.leader()).propose(1)));
       for (const id of cluster.members.keys()) await cluster.stop(id);
@@ -584,13 +587,13 @@ for (const [size, moved] of [[2, [1]], [3, [1, 2]], [5, [1, 2, 3, 4]]] as const)
   });
 }
 
-Deno.test("nodes that have all moved are found again where an operator says that they are", async () => {
+Deno.test("the peers option reconnects a cluster in which every node has moved", async () => {
   await withCluster(3, {}, async (cluster) => {
     right(await cluster.waitFor((await cluster.leader()).propose(1)));
     for (const id of cluster.members.keys()) await cluster.stop(id);
     const addresses = new Map([[1, "new-1"], [2, "new-2"], [3, "new-3"]]);
     for (const [id, address] of addresses) {
-      const peers = id === 1 ? addresses : new Map<number, string>(); // it is enough to tell one of them
+      const peers = id === 1 ? addresses : new Map<number, string>(); // one node with the list is enough
       await cluster.start(id, { transport: cluster.network.transport(address), address, peers });
     }
     assert(
@@ -601,7 +604,7 @@ Deno.test("nodes that have all moved are found again where an operator says that
   });
 });
 
-Deno.test("a node that says that it is where it is not is reached where it was, and nobody else is told", async () => {
+Deno.test("a wrong advertised address is not replicated, and the old one stays in use", async () => {
   await withCluster(3, {}, async (cluster) => {
     const { id } = await cluster.follower();
     const other = [1, 2, 3].find((other) => other !== id);
@@ -618,7 +621,7 @@ Deno.test("a node that says that it is where it is not is reached where it was, 
   });
 });
 
-Deno.test("nodes with different first members do not talk to each other", async () => {
+Deno.test("nodes with different initial members do not connect", async () => {
   const cluster = new Cluster(3);
   await cluster.start(1);
   await cluster.start(2);
@@ -638,12 +641,12 @@ Deno.test("a node that has never answered does not become a voter", async () => 
       E.left({ type: "Timeout" }),
     );
     assertEquals(leader.status().configuration.learners, [4]);
-    assertEquals(right(await cluster.waitFor(leader.propose(1))), 1); // nobody else is needed
+    assertEquals(right(await cluster.waitFor(leader.propose(1))), 1); // the quorum is still one node
     assertEquals(right(await cluster.waitFor(leader.changeMembers({ remove: [4] }))).learners, []);
   });
 });
 
-Deno.test("compact() resolves when the log is cut", async () => {
+Deno.test("compact() resolves after the log is compacted", async () => {
   await withCluster(1, { compaction: { keep: 1 } }, async (cluster) => {
     const leader = await cluster.leader();
     for (let i = 0; i < 20; i++) right(await cluster.waitFor(leader.propose(1)));
@@ -652,25 +655,25 @@ Deno.test("compact() resolves when the log is cut", async () => {
   });
 });
 
-Deno.test("a new member that caught up too late for whoever had asked is promoted all the same", async () => {
+Deno.test("a new member that catches up after the request timed out is still promoted", async () => {
   await withCluster(1, {}, async (cluster) => {
     const leader = await cluster.leader();
     const add = new Map([[2, "node-2"], [3, "node-3"], [4, "node-4"]]);
     const outcome = await cluster.waitFor(leader.changeMembers({ add }, { timeoutMs: 500 }));
     assertEquals(outcome, E.left({ type: "Timeout" }));
-    right(await cluster.waitFor(leader.changeMembers({ remove: [3] }, {}))); // somebody has changed his mind
+    right(await cluster.waitFor(leader.changeMembers({ remove: [3] }, {}))); // cancels the addition of node 3
     await cluster.start(2, { join: true });
     await cluster.clock.advance(5_000);
     assertEquals(leader.status().configuration.voters, [1, 2]);
     right(await cluster.waitFor(leader.changeMembers({ learners: new Map([[4, "node-4"]]) })));
     await cluster.start(4, { join: true });
     await cluster.clock.advance(5_000);
-    assertEquals(leader.status().configuration.voters, [1, 2]); // 4 is to learn only, by now
+    assertEquals(leader.status().configuration.voters, [1, 2]); // node 4's promotion was withdrawn
     assertEquals(leader.status().configuration.learners, [4]);
   });
 });
 
-Deno.test("a new member gets its vote from whoever leads when it has caught up", async () => {
+Deno.test("the next leader promotes a new member once it has caught up", async () => {
   await withCluster(3, {}, async (cluster) => {
     const first = await cluster.leader();
     const add = new Map([[4, "node-4"]]);
@@ -685,7 +688,7 @@ Deno.test("a new member gets its vote from whoever leads when it has caught up",
   });
 });
 
-Deno.test("PROMOTE of a learner that is far behind is remembered by the next leader too", async () => {
+Deno.test("a pending promotion of a learner survives a leader change", async () => {
   await withCluster(3, {}, async (cluster) => {
     const first = await cluster.leader();
     right(await cluster.waitFor(first.changeMembers({ learners: new Map([[4, "node-4"]]) })));

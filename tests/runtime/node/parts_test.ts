@@ -1,8 +1,9 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { type EntryId, proposal } from "../../../core/entry.ts";
+import { type Bytes, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
+import { ProposalQueue } from "../../../effects/runtime/node/clients/proposal_queue.ts";
 import { Proposals } from "../../../effects/runtime/node/clients/proposals.ts";
 import { Waiter } from "../../../effects/runtime/node/clients/waiter.ts";
 import { Events } from "../../../effects/runtime/node/events.ts";
@@ -11,66 +12,14 @@ import {
   decodeResponse,
   encodeRequest,
   encodeResponse,
+  type LeaderResponse,
 } from "../../../effects/runtime/node/leader/leader_requests.ts";
-import { Lease } from "../../../effects/runtime/node/leader/lease.ts";
 import { SeenRequests } from "../../../effects/runtime/node/leader/seen_requests.ts";
-import type { NodeEvent, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
+import type { NodeEvent, ProposalRejected, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
 import { left } from "../../either.ts";
 import { leader } from "../../testing/invariants/history.ts";
 
-Deno.test("a lease counts from the beginning of the round, and is shorter than an election timeout", async () => {
-  const clock = new SimulatedClock();
-  const lease = new Lease(clock, 10, 100);
-  assertEquals(lease.holds(3), false);
-  await clock.advance(500);
-  lease.renew(400, 3);
-  assertEquals(lease.holds(3), true);
-  assertEquals(lease.holds(4), false);
-  await clock.advance(619);
-  assertEquals(lease.holds(3), true); // 400 + 0.9 × 800 = 1,120
-  await clock.advance(1);
-  assertEquals(lease.holds(3), false);
-});
-
-Deno.test("after a transfer was begun, the lease of that term never holds again", () => {
-  const clock = new SimulatedClock();
-  const lease = new Lease(clock, 10, 100);
-  lease.renew(0, 3);
-  lease.giveUp(3);
-  assertEquals(lease.holds(3), false);
-  lease.renew(0, 3);
-  assertEquals(lease.holds(3), false);
-  lease.renew(0, 5);
-  assertEquals(lease.holds(5), true);
-});
-
-Deno.test("a lease ends while the machine sleeps, although its clock stands still", async () => {
-  const clock = new SimulatedClock();
-  let sleptMs = 0;
-  const asleep = { now: () => clock.now(), after: clock.after, soon: clock.soon, date: () => clock.now() + sleptMs };
-  const lease = new Lease(asleep, 10, 100);
-  lease.renew(lease.now(), 3);
-  await clock.advance(100);
-  assertEquals(lease.remaining(3), 620);
-  const began = lease.now();
-  sleptMs = 3_600_000;
-  assertEquals([lease.holds(3), lease.remaining(3)], [false, 0]);
-  lease.renew(began, 3); // a round that was answered before the machine slept
-  assertEquals(lease.holds(3), false);
-  lease.renew(lease.now(), 3);
-  assertEquals(lease.holds(3), true);
-});
-
-Deno.test("a late answer of an earlier round does not shorten the lease", async () => {
-  const clock = new SimulatedClock();
-  const lease = new Lease(clock, 10, 100);
-  await clock.advance(100);
-  lease.renew(100, 1);
-  lease.renew(50, 1);
-  assertEquals(lease.remaining(1), 720);
-});
-
-Deno.test("a waiter is answered once", async () => {
+Deno.test("a waiter settles only once", async () => {
   const waiter = new Waiter<number>(10, E.right);
   waiter.resolve(1);
   waiter.resolve(2);
@@ -78,7 +27,7 @@ Deno.test("a waiter is answered once", async () => {
   assertEquals(await waiter.answered, E.right(1));
 });
 
-Deno.test("a waiter ends with its caller's signal, also if that was aborted before", async () => {
+Deno.test("a waiter fails when its signal aborts or is already aborted", async () => {
   const controller = new AbortController();
   const waiter = new Waiter<number>(10, E.right).abortWith({ signal: controller.signal }, () => ({ type: "Timeout" }));
   controller.abort();
@@ -87,7 +36,7 @@ Deno.test("a waiter ends with its caller's signal, also if that was aborted befo
   assertEquals([late.waits, await late.answered], [false, E.left({ type: "Timeout" })]);
 });
 
-Deno.test("a slow listener loses events in the middle, never the last one of a kind", async () => {
+Deno.test("a slow listener loses older events, but never the latest of a type", async () => {
   const events = new Events();
   const listener = events.listen()[Symbol.asyncIterator]();
   events.emit({ type: "SnapshotRestored", index: 1 });
@@ -100,7 +49,7 @@ Deno.test("a slow listener loses events in the middle, never the last one of a k
   assertEquals(seen.at(-1), { type: "Compacted", index: 1_000 });
 });
 
-Deno.test("a listener that waits hears an event at once, and one that has left hears nothing", async () => {
+Deno.test("a waiting listener receives events until it returns", async () => {
   const events = new Events();
   const listener = events.listen()[Symbol.asyncIterator]();
   const next = listener.next();
@@ -112,7 +61,7 @@ Deno.test("a listener that waits hears an event at once, and one that has left h
   assertEquals((await events.listen()[Symbol.asyncIterator]().next()).done, true);
 });
 
-Deno.test("a request is carried out once, whatever comes twice or late", () => {
+Deno.test("duplicated and reordered peer requests are executed once", () => {
   const seen = new SeenRequests();
   const id = { run: "r", counter: 1 };
   assertEquals([seen.isFirst(1, id), seen.isFirst(1, id), seen.isFirst(2, id)], [true, false, true]);
@@ -123,7 +72,7 @@ Deno.test("a request is carried out once, whatever comes twice or late", () => {
   assertEquals(seen.isFirst(1, { run: "r", counter: 5 }), false); // too old to know
 });
 
-Deno.test("proposals that arrive behind later ones of their node are left out", () => {
+Deno.test("a forwarded batch that arrives after a later one is dropped", () => {
   const seen = new SeenRequests();
   const overtaken = (run: string, counter: number) => seen.isOvertaken(1, { run, counter });
   assertEquals([overtaken("r", 2), overtaken("r", 5), overtaken("r", 3), overtaken("s", 3)], [
@@ -134,20 +83,24 @@ Deno.test("proposals that arrive behind later ones of their node are left out", 
   ]);
 });
 
-Deno.test("a proposal that a later one has overtaken is rejected, not proposed again behind it", async () => {
+Deno.test("a proposal that a later one has overtaken is rejected, not retried out of order", async () => {
   let tickets = 0;
+  const rejected = (reason: WhyRejected): ProposalRejected => ({ type: "Rejected", reason, leader: O.none });
+  const limits = { maxPending: 10, maxBytes: 1_000, timeoutMs: () => 1_000 };
   const proposals = new Proposals<string>({
     engine: { node: leader(1), deliver: () => {}, step: () => {}, wake: () => {}, runNow: () => {}, stop: () => {} },
-    clock: new SimulatedClock(),
+    queue: new ProposalQueue<Bytes, string>({
+      clock: new SimulatedClock(),
+      wake: () => {},
+      encode: E.right,
+      rejected,
+      ...limits,
+    }),
     forward: () => Promise.resolve(O.none),
     ticket: () => ++tickets,
-    stamp: (entries) => entries,
-    rejected: (reason) => ({ type: "Rejected", reason, leader: O.none }),
+    stamping: { stamp: (entries) => entries, rejected: () => {} },
+    rejected,
     holdBack: () => false,
-    gathering: { isComplete: () => true, lacks: () => false },
-    mostWaiting: 10,
-    mostBytes: 1_000,
-    timeoutMs: 1_000,
   });
   const settled: string[] = [];
   for (const name of ["first", "second"]) {
@@ -162,11 +115,13 @@ Deno.test("a proposal that a later one has overtaken is rejected, not proposed a
   assertEquals(settled, ["first: Rejected"]);
 });
 
-Deno.test("requests and answers are read as they were written, and damaged ones refused", () => {
+Deno.test("peer requests and responses round-trip, and corrupt ones are rejected", () => {
   const id = { run: "00ff", counter: 9 };
   const requests = [
     { type: "Propose", term: 3, proposals: [proposal(Uint8Array.of(1, 2)), proposal(new Uint8Array(0))] },
     { type: "Read" },
+    { type: "Probe" },
+    { type: "ResetTime" },
     { type: "Transfer", to: O.none },
     { type: "Transfer", to: O.some(2) },
     {
@@ -181,7 +136,12 @@ Deno.test("requests and answers are read as they were written, and damaged ones 
     left(decodeRequest(bytes.subarray(0, -1)));
     left(decodeRequest(Uint8Array.of(...bytes, 0)));
   }
-  const answers: E.Either<WhyRejected, EntryId>[] = [
+  const answers: E.Either<WhyRejected, LeaderResponse>[] = [
+    E.right({
+      index: 3,
+      term: 2,
+      report: { promiseMs: 0.5, priority: 2, isEligible: false, stalled: "disk", applied: 9 },
+    }),
     E.right({ index: 3, term: 2 }),
     E.left("NoLeader"),
     E.left("InvalidChange"),

@@ -1,75 +1,52 @@
 import { assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
-import { Log } from "../../../core/log.ts";
-import { Reads } from "../../../effects/runtime/node/clients/reads.ts";
-import { Lease } from "../../../effects/runtime/node/leader/lease.ts";
-import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
-import { entry, leader } from "../../testing/invariants/history.ts";
+import { right } from "../../either.ts";
+import { applyValve, ledByNode1 } from "./faults.ts";
 
-/** The reads of a leader whose only entry is committed, and which has applied the log up to `applied`. */
-function setUp(applied: number): Reads {
-  const clock = new SimulatedClock();
-  const node = leader(1, { term: 1, commit: 1, log: Log.after().append([entry(1, 1)]) });
-  let tickets = 0;
-  return new Reads({
-    engine: { node, deliver: () => {}, step: () => {}, wake: () => {}, runNow: () => {}, stop: () => {} },
-    clock,
-    gathering: { expect: () => {}, isComplete: () => true, lacks: () => false },
-    random: seededRandom(1),
-    ask: () => Promise.resolve(O.none),
-    ticket: () => ++tickets,
-    rejected: (reason) => ({ type: "Rejected", reason, leader: O.none }),
-    applied: () => applied,
-    lease: new Lease(clock, 10, 10),
-    leaseReads: false,
-    mostWaiting: 10,
-    timeoutMs: 1_000,
+describe("a read on the leader", () => {
+  it("queries during the quorum round and answers after it", async () => {
+    const cluster = await ledByNode1();
+    cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+    let [queries, isAnswered] = [0, false];
+    cluster.counter(1).query = () => ++queries;
+    const read = cluster.node(1).read(null).finally(() => isAnswered = true);
+    await cluster.clock.advance(5);
+    assertEquals([queries, isAnswered], [1, false]);
+    assertEquals(await cluster.waitFor(read), E.right(1));
+    await cluster.close();
   });
-}
 
-/** Reads how often something was read. */
-function counting(): { readonly count: () => number; readonly read: () => E.Either<never, number> } {
-  let count = 0;
-  return { count: () => count, read: () => E.right(++count) };
-}
+  it("discards the result prepared for a failed round", async () => {
+    const cluster = await ledByNode1();
+    cluster.isolate(1);
+    const read = cluster.node(1).read(null, { timeoutMs: 30_000 });
+    right(await cluster.waitFor((await cluster.leader([2, 3])).propose(5)));
+    cluster.network.healAll();
+    assertEquals(await cluster.waitFor(read), E.right(5));
+    await cluster.close();
+  });
 
-Deno.test("what is read is looked up while the others confirm the leader, and answered when they have", async () => {
-  const reads = setUp(1);
-  const { count, read } = counting();
-  const answers: unknown[] = [];
-  const answered = reads.whenReady({}, read).then((answer) => answers.push(answer));
-  reads.flush();
-  reads.prepare();
-  reads.prepare();
-  await Promise.resolve();
-  assertEquals([count(), answers], [1, []]);
-  reads.confirmed({ type: "ReadReady", ticket: 1, index: 1 });
-  await answered;
-  assertEquals([count(), answers], [1, [E.right(1)]]);
+  it("does not query before every committed entry is applied", async () => {
+    const cluster = await ledByNode1();
+    const valve = applyValve(cluster, 1);
+    valve.close();
+    right(await cluster.waitFor(cluster.node(2).propose(5)));
+    const read = cluster.node(1).read(null);
+    await cluster.clock.advance(100);
+    valve.open();
+    assertEquals(await cluster.waitFor(read), E.right(5));
+    await cluster.close();
+  });
 });
 
-Deno.test("what was looked up for a round that failed is no answer", async () => {
-  const reads = setUp(1);
-  const { read } = counting();
-  const answered = reads.whenReady({}, read);
-  reads.flush();
-  reads.prepare();
-  reads.reject({ type: "Rejected", ticket: O.some(1), reason: "SteppedDown" });
-  reads.flush();
-  reads.confirmed({ type: "ReadReady", ticket: 2, index: 1 });
-  assertEquals(await answered, E.right(2));
-});
-
-Deno.test("nothing is looked up before all is applied that is committed", async () => {
-  const reads = setUp(0);
-  const { count, read } = counting();
-  const answered = reads.whenReady({}, read);
-  reads.flush();
-  reads.prepare();
-  reads.confirmed({ type: "ReadReady", ticket: 1, index: 1 });
-  assertEquals(count(), 0);
-  reads.applied(1);
-  assertEquals(await answered, E.right(1));
+describe("barrier", () => {
+  it("returns the applied index, and times out without a quorum", async () => {
+    const cluster = await ledByNode1();
+    right(await cluster.waitFor(cluster.node(1).propose(1)));
+    assertEquals(await cluster.waitFor(cluster.node(3).barrier()), E.right(cluster.node(1).status().commit));
+    cluster.isolate(3);
+    assertEquals(await cluster.waitFor(cluster.node(3).barrier({ timeoutMs: 200 })), E.left({ type: "Timeout" }));
+    await cluster.close();
+  });
 });

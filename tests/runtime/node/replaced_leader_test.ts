@@ -4,7 +4,7 @@ import { type Cluster, withCluster } from "./cluster.ts";
 
 const ELECTION_MS = 1_000;
 
-/** Cuts off the leader while it has a write of a follower. Resolves with the answer, and how long it took. */
+/** Partitions the leader while a forwarded write is in flight. Returns the result and its latency. */
 async function writeAsLeaderVanishes(cluster: Cluster, cut: (leader: number, follower: number) => Promise<void>) {
   const { id: leader } = await cluster.leader();
   const follower = await cluster.follower();
@@ -17,7 +17,7 @@ async function writeAsLeaderVanishes(cluster: Cluster, cut: (leader: number, fol
   return { answer, ms: cluster.clock.now() - began, follower };
 }
 
-Deno.test("a write that a vanished leader has not passed on is made by the next one, as soon as there is one", () =>
+Deno.test("a forwarded write that a lost leader never replicated is retried with the next leader", () =>
   withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
     const later: Promise<unknown>[] = [];
     const { answer, ms, follower } = await writeAsLeaderVanishes(cluster, async (leader, follower) => {
@@ -33,10 +33,10 @@ Deno.test("a write that a vanished leader has not passed on is made by the next 
     assertEquals(await cluster.waitFor(follower.propose(1)), E.right(112), "the write was made more than once");
   }));
 
-Deno.test("a write that a vanished leader may have passed on is not made again, and the client hears of it", () =>
+Deno.test("a forwarded write that a lost leader may have replicated fails as Unknown", () =>
   withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
     const { answer, ms, follower } = await writeAsLeaderVanishes(cluster, async (leader, follower) => {
-      cluster.network.cut(leader, follower); // so it never hears where its write stands
+      cluster.network.cut(leader, follower); // drops the response to the forwarded write
       await cluster.clock.advance(20);
       cluster.isolate(leader);
     });
@@ -45,7 +45,7 @@ Deno.test("a write that a vanished leader may have passed on is not made again, 
     assertEquals(await cluster.waitFor(follower.propose(1)), E.right(12), "the write was made more than once");
   }));
 
-Deno.test("a read that a vanished leader was asked for goes to the next one, as soon as there is one", () =>
+Deno.test("a read forwarded to a lost leader is retried with the next leader", () =>
   withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
     const { id: leader } = await cluster.leader();
     const others = [1, 2, 3].filter((id) => id !== leader);

@@ -1,4 +1,4 @@
-/** Whatever a node is asked, it answers, and goes on. */
+/** Invalid and unlucky requests get an answer and leave the node running. */
 import { assert, assertEquals, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
@@ -14,7 +14,7 @@ import { left, right } from "../../either.ts";
 import { Cluster, withCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
 
-/** What a program without types may pass for an `A`. */
+/** Passes any value as an `A`, as a JavaScript caller could. */
 function untyped<A>(value: unknown): A {
   const passed: { readonly value: A } = JSON.parse("{}");
   return Object.assign(passed, { value }).value;
@@ -26,11 +26,11 @@ function rejection(answer: Either<ProposeError, unknown>): readonly (string | un
   return [answer.left.reason, answer.left.message];
 }
 
-async function everybodyCounts(cluster: Cluster, sum: number): Promise<void> {
+async function expectSumEverywhere(cluster: Cluster, sum: number): Promise<void> {
   for (const node of cluster.nodes.values()) assertEquals(await cluster.waitFor(node.read(null)), E.right(sum));
 }
 
-Deno.test("a command that its codec would not take back is rejected with the codec's sentence, on every node", async () => {
+Deno.test("every node rejects an undecodable command with the codec's message", async () => {
   await withCluster(3, {}, async (cluster) => {
     await cluster.leader();
     for (const node of cluster.nodes.values()) {
@@ -39,11 +39,11 @@ Deno.test("a command that its codec would not take back is rejected with the cod
       assertStringIncludes(message, "Invalid value null supplied to : number");
     }
     assertEquals(await cluster.waitFor(cluster.node(1).propose(3)), E.right(3));
-    await everybodyCounts(cluster, 3);
+    await expectSumEverywhere(cluster, 3);
   });
 });
 
-Deno.test("a value is nested at most 500 deep, whatever brackets its texts have", () => {
+Deno.test("jsonCodec limits nesting to 500 levels and ignores brackets in strings", () => {
   const codec = jsonCodec(t.unknown);
   const nested = (depth: number): unknown => JSON.parse("[".repeat(depth) + "]".repeat(depth));
   const text = `${"[{".repeat(1_000)}"\\`;
@@ -55,7 +55,7 @@ Deno.test("a value is nested at most 500 deep, whatever brackets its texts have"
   }
 });
 
-Deno.test("propose() and read() answer whatever they are given", async () => {
+Deno.test("propose() and read() reject invalid arguments without throwing", async () => {
   await withCluster(1, {}, async (cluster) => {
     const node = await cluster.leader();
     for (const command of [10n, undefined, null, "1", Symbol("1"), { toJSON: () => 10n }, () => 1]) {
@@ -78,7 +78,7 @@ Deno.test("propose() and read() answer whatever they are given", async () => {
   });
 });
 
-Deno.test("a read whose query throws is rejected, and the node goes on", async () => {
+Deno.test("a query that throws fails only its own read", async () => {
   await withCluster(1, {}, async (cluster) => {
     const node = await cluster.leader();
     const counter = cluster.counter(1);
@@ -95,7 +95,7 @@ Deno.test("a read whose query throws is rejected, and the node goes on", async (
   });
 });
 
-Deno.test("a change of the members that is none is rejected", async () => {
+Deno.test("a malformed membership change is rejected", async () => {
   await withCluster(3, {}, async (cluster) => {
     await cluster.leader();
     const nowhere = [undefined, "", 4].map((address) => ({ add: new Map([[4, address]]) }));
@@ -110,7 +110,7 @@ Deno.test("a change of the members that is none is rejected", async () => {
   });
 });
 
-Deno.test("a new member is not added at the address where another one answers", async () => {
+Deno.test("a new member cannot take a live member's address", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const { id } = await cluster.follower();
@@ -120,7 +120,7 @@ Deno.test("a new member is not added at the address where another one answers", 
       "InvalidRequest",
       `Node 4 cannot be reached at node-${id}: node ${id} answers there.`,
     ]);
-    const add = new Map([[id, `node-${id}`]]); // who is a member already can be added again
+    const add = new Map([[id, `node-${id}`]]); // adding an existing member is idempotent
     assertEquals(right(await cluster.waitFor(leader.changeMembers({ add }))).voters, [1, 2, 3]);
     await cluster.stop(id);
     await cluster.clock.advance(100);
@@ -128,7 +128,7 @@ Deno.test("a new member is not added at the address where another one answers", 
   });
 });
 
-Deno.test("a session's command that cannot be read does not hinder the next one", async () => {
+Deno.test("an invalid session command does not block the next", async () => {
   await withCluster(1, {}, async (cluster) => {
     const session = right(await cluster.waitFor((await cluster.leader()).openSession()));
     assertEquals(rejection(await cluster.waitFor(session.propose(NaN)))[0], "InvalidRequest");
@@ -138,7 +138,7 @@ Deno.test("a session's command that cannot be read does not hinder the next one"
   });
 });
 
-Deno.test("a reply that has no bytes, or none that can be read, is still an answer, and a retry is told", async () => {
+Deno.test("a reply that cannot be cached is returned once, and a retry gets Unknown", async () => {
   const { encode } = jsonCodec(t.number);
   const faults: readonly Codec<number>["encode"][] = [(reply) => encode(reply / 0), () => {
     throw new Error("no bytes");
@@ -157,8 +157,8 @@ Deno.test("a reply that has no bytes, or none that can be read, is still an answ
   }
 });
 
-Deno.test("a leader appends nothing in the place of a forwarded command that it cannot read", async () => {
-  // Node 1 is of a version that knows larger numbers than the others.
+Deno.test("a leader replaces an undecodable forwarded command with an empty entry", async () => {
+  // Simulates a newer application version on node 1, which accepts larger numbers.
   await withCluster(3, {}, async (cluster) => {
     await cluster.waitFor(cluster.node(2).transferLeadership(2));
     for (const id of [2, 3]) {
@@ -172,11 +172,11 @@ Deno.test("a leader appends nothing in the place of a forwarded command that it 
     const answers = await cluster.waitFor(Promise.all([node.propose(1), node.propose(100), node.propose(2)]));
     assertEquals([answers[0], answers[2]], [E.right(1), E.right(3)]);
     assertEquals(rejection(answers[1]), ["InvalidRequest", "The leader cannot read the command."]);
-    await everybodyCounts(cluster, 3);
+    await expectSumEverywhere(cluster, 3);
   });
 });
 
-Deno.test("an entry at which every node fails can be left out, and nothing else is lost", async () => {
+Deno.test("skipEntries skips an entry that stops every node, and keeps the others", async () => {
   await withCluster(3, {}, async (cluster) => {
     const fail = (id: number): void => {
       const counter = cluster.counter(id);
@@ -204,24 +204,24 @@ Deno.test("an entry at which every node fails can be left out, and nothing else 
     assert(index > 0, JSON.stringify(reason));
     await restart([index]);
     await cluster.leader();
-    await everybodyCounts(cluster, 3);
+    await expectSumEverywhere(cluster, 3);
     assertEquals(await cluster.waitFor(cluster.node(1).propose(4)), E.right(7));
   });
 });
 
-Deno.test("writes that cannot reach a leader that is gone wait for the next one", async () => {
+Deno.test("writes wait for the next leader while the old one is unreachable", async () => {
   await withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     await cluster.stop(leader.id);
-    await cluster.clock.advance(50); // the connections to it are gone, and the others still follow it
+    await cluster.clock.advance(50); // the followers are disconnected but have not timed out
     const answers = [...cluster.nodes.values()].flatMap((node) => [node.propose(1), node.propose(1)]);
     const replies = await cluster.waitFor(Promise.all(answers));
     assertEquals(replies.every(E.isRight), true, JSON.stringify(replies));
-    await everybodyCounts(cluster, 4);
+    await expectSumEverywhere(cluster, 4);
   });
 });
 
-Deno.test("a write for which no leader is reached until its deadline certainly has no effect", async () => {
+Deno.test("a write that reaches no leader by its deadline is rejected", async () => {
   await withCluster(3, {}, async (cluster) => {
     const { id } = await cluster.leader();
     await cluster.stop(id);
@@ -235,7 +235,7 @@ Deno.test("a write for which no leader is reached until its deadline certainly h
   });
 });
 
-Deno.test("what a follower forwards together fits into messages", async () => {
+Deno.test("forwarded batches stay within the message size limit", async () => {
   const sizes: number[] = [];
   const cluster = new Cluster(3);
   const watched = (id: number): Transport => ({
@@ -262,9 +262,9 @@ Deno.test("what a follower forwards together fits into messages", async () => {
   await cluster.close();
 });
 
-Deno.test("a new member's address is of the kind that the cluster uses", async () => {
+Deno.test("a cluster with host:port addresses validates a new member's address", async () => {
   const cluster = new Cluster(1);
-  const at = "node-1:7001"; // a name on the network in memory
+  const at = "node-1:7001"; // only a name on the in-memory network
   const node = await cluster.start(1, { cluster: { 1: at }, transport: cluster.network.transport(at) });
   const wrong = {
     "node-2": '"node-2" is not host:port',
@@ -280,10 +280,10 @@ Deno.test("a new member's address is of the kind that the cluster uses", async (
   await cluster.close();
 });
 
-Deno.test("a node that stops says why on standard error, unless somebody wants to hear nothing", async () => {
-  const said: unknown[] = [];
+Deno.test("a failing node logs the cause to stderr, unless given silentLogger", async () => {
+  const logged: unknown[] = [];
   const { error } = console;
-  console.error = (line) => void said.push(line);
+  console.error = (line) => void logged.push(line);
   try {
     for (const logger of [undefined, silentLogger]) {
       await withCluster(1, { logger }, async (cluster) => {
@@ -298,12 +298,12 @@ Deno.test("a node that stops says why on standard error, unless somebody wants t
   } finally {
     console.error = error;
   }
-  assertEquals(said.length, 1);
-  assertStringIncludes(String(said[0]), "The node stopped reason=StateMachineFailed");
-  assertStringIncludes(String(said[0]), "broken");
+  assertEquals(logged.length, 1);
+  assertStringIncludes(String(logged[0]), "The node stopped reason=StateMachineFailed");
+  assertStringIncludes(String(logged[0]), "broken");
 });
 
-Deno.test("a state machine that forgets its replies is told what is missing", async () => {
+Deno.test("an apply that returns no replies fails with an explanation", async () => {
   await withCluster(1, {}, async (cluster) => {
     const node = await cluster.leader();
     cluster.counter(1).apply = () => untyped(undefined);
@@ -314,7 +314,7 @@ Deno.test("a state machine that forgets its replies is told what is missing", as
   });
 });
 
-Deno.test("after a long time without a leader requests are refused sooner, unless they say for how long they wait", () =>
+Deno.test("the default timeout shrinks after a long time without a leader", () =>
   withCluster(3, {}, async (cluster) => {
     const { id } = await cluster.leader();
     const node = cluster.node(id);
@@ -331,13 +331,13 @@ Deno.test("after a long time without a leader requests are refused sooner, unles
     assertEquals(await waited(() => node.propose(1, { timeoutMs: 7_000 })), 7);
   }));
 
-Deno.test("a node that was removed, and knows it, follows no leader: what it is asked has no effect", () =>
+Deno.test("a removed node has no leader and rejects writes", () =>
   withCluster(3, {}, async (cluster) => {
     const leader = await cluster.leader();
     const removed = await cluster.follower();
     const counter = cluster.counter(leader.id);
     const apply = counter.apply.bind(counter);
-    counter.apply = async (batch) => { // meanwhile the other one hears that its removal is committed
+    counter.apply = async (batch) => { // gives the follower time to learn that its removal committed
       await wait(300, cluster.clock);
       return apply(batch);
     };

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { RoundPeers } from "../../../effects/runtime/node/leader/round_peers.ts";
 
-/** Those of the peers 2 to 5 that a round which ends with the read `read` may wait for. */
+/** Which of peers 2 to 5 get an urgent heartbeat in the round at position `read`. */
 function asked(rounds: RoundPeers, read: number): readonly NodeId[] {
   return [2, 3, 4, 5].filter((to) =>
     rounds.isAsked({ type: "Heartbeat", from: 1, to, term: 1, commit: 0, read: O.some(read) })
@@ -14,7 +14,7 @@ function answer(rounds: RoundPeers, read: number, ...peers: readonly NodeId[]): 
   for (const from of peers) rounds.answered({ type: "HeartbeatResponse", from, to: 1, term: 1, read: O.some(read) });
 }
 
-Deno.test("reads wait for those whose answers were enough the last time", () => {
+Deno.test("a round prefers the followers of the previous quorum", () => {
   const rounds = new RoundPeers();
   assertEquals(asked(rounds, 1), [2, 3, 4, 5]);
   answer(rounds, 1, 5, 3);
@@ -23,7 +23,7 @@ Deno.test("reads wait for those whose answers were enough the last time", () => 
   assertEquals(asked(rounds, 2), [3, 5]);
 });
 
-Deno.test("where one of them does not answer, another one takes its place", () => {
+Deno.test("a preferred follower that does not respond is replaced", () => {
   const rounds = new RoundPeers();
   asked(rounds, 1);
   answer(rounds, 1, 2, 3);
@@ -31,11 +31,11 @@ Deno.test("where one of them does not answer, another one takes its place", () =
   asked(rounds, 2);
   answer(rounds, 2, 3, 4);
   rounds.confirmed();
-  answer(rounds, 2, 2); // it is only slow
+  answer(rounds, 2, 2); // a late response does not restore it
   assertEquals(asked(rounds, 3), [3, 4]);
 });
 
-Deno.test("an answer to an earlier round does not count, and a heartbeat without a read is for everybody", () => {
+Deno.test("responses to earlier rounds are ignored, and plain heartbeats are always urgent", () => {
   const rounds = new RoundPeers();
   asked(rounds, 1);
   asked(rounds, 2);

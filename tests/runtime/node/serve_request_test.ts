@@ -10,11 +10,11 @@ import { right } from "../../either.ts";
 import * as t from "io-ts";
 import { Cluster } from "./cluster.ts";
 
-Deno.test("a proposal that comes in another term than the one in which it was sent is rejected for certain", async () => {
+Deno.test("a forwarded proposal from another term is rejected", async () => {
   const cluster = await Cluster.started(1);
   const leader = await cluster.leader();
   const { address, cluster: name, term } = leader.status();
-  // A peer that was held up: it speaks the protocol of the requests by hand.
+  // A hand-written peer, so that the test can send a delayed request.
   const local = { cluster: name, id: 2, incarnation: "00000000000000aa", address: O.none, clock: cluster.clock };
   const handler = {
     admit: () => E.right(undefined),

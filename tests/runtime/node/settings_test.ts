@@ -1,4 +1,4 @@
-/** Settings are refused by the names under which they were given. */
+/** Errors about settings use the public option names. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { StartFailure } from "../../../effects/runtime/node/start_node.ts";
@@ -8,6 +8,7 @@ const REFUSED: readonly (readonly [Wishes, string])[] = [
   [{ cluster: ["node-1"] }, "`cluster` must have positive integer ids"],
   [{ cluster: { 1: "" } }, "`cluster` must give an address for node 1"],
   [{ cluster: {} }, "name its first members"],
+  [{ leaderPriority: -1 }, "`leaderPriority` must be a non-negative integer, got -1"],
   [{ id: 0 }, "`id` must be a positive integer, got 0"],
   [{ id: NaN }, "`id` must be a positive integer, got NaN"],
   [{ electionMs: 100, heartbeatMs: 200 }, "`heartbeatMs` must be at most half of `electionMs` (100)"],
@@ -24,9 +25,9 @@ const REFUSED: readonly (readonly [Wishes, string])[] = [
   [{ mostCommandBytes: 2 ** 30 }, "`mostCommandBytes` must be at most"],
 ];
 
-for (const [wishes, message] of REFUSED) {
-  Deno.test(`startNode() refuses ${Deno.inspect(wishes)}`, async () => {
-    const failure = await assertRejects(() => new Cluster(1).start(1, wishes), StartFailure);
+for (const [overrides, message] of REFUSED) {
+  Deno.test(`startNode() refuses ${Deno.inspect(overrides)}`, async () => {
+    const failure = await assertRejects(() => new Cluster(1).start(1, overrides), StartFailure);
     assertStringIncludes(failure.message, message);
     assert(!failure.message.includes("Tick"), failure.message);
   });
@@ -37,12 +38,12 @@ const UNUSUAL: readonly Wishes[] = [
   { requestTimeoutMs: Infinity },
   { sessions: { entries: 10, sessions: 10, rememberMs: 60_000.5 } },
   { electionMs: 1_000 / 3, heartbeatMs: 100 / 3 },
-  { peers: { 2: "node-2", 3: "node-3" } }, // as `cluster`
+  { peers: { 2: "node-2", 3: "node-3" } }, // a plain object, like `cluster`
 ];
 
-for (const wishes of UNUSUAL) {
-  Deno.test(`a cluster works with ${Deno.inspect(wishes)}`, () =>
-    withCluster(3, wishes, async (cluster) => {
+for (const overrides of UNUSUAL) {
+  Deno.test(`a cluster works with ${Deno.inspect(overrides)}`, () =>
+    withCluster(3, overrides, async (cluster) => {
       for (const node of cluster.nodes.values()) {
         assertEquals(E.isRight(await cluster.waitFor(node.propose(1, { timeoutMs: 5_000 }))), true, `node ${node.id}`);
       }

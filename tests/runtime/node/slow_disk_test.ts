@@ -1,4 +1,3 @@
-/** A follower whose disk is slow is sent what it lacks, not again and again what it is writing. */
 import { assert } from "@std/assert";
 import { wait } from "../../../effects/runtime/clock/wait.ts";
 import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";

@@ -4,14 +4,14 @@ import { bootstrap, type Message, type Node, options, step } from "../../../core
 import { SplitVote } from "../../../effects/runtime/node/split_vote.ts";
 import { right } from "../../either.ts";
 
-/** Node `id` of three: it has heard of leader 3 in term 1, and is a candidate in term 2 now. */
+/** A candidate in term 2 that followed leader 3 in term 1. */
 function candidate(id: number): Node {
   const started = right(bootstrap({ id, options: right(options({ preVote: false })) }, [1, 2, 3]));
   const heartbeat = { type: "Heartbeat", from: 3, to: id, term: 1, commit: 0, read: O.none } as const;
   return step(step(started, heartbeat)[0], { type: "Campaign" })[0];
 }
 
-/** In which tick a candidate campaigns again, in 20. */
+/** The ticks, out of 20, at which a candidate campaigns again. */
 function campaigns(id: number, vote: { readonly granted: boolean } | null, led = 1): readonly number[] {
   const other = id === 1 ? 2 : 1;
   const asked = candidate(id);
@@ -28,10 +28,10 @@ function campaigns(id: number, vote: { readonly granted: boolean } | null, led =
   return delivered;
 }
 
-Deno.test("two candidates that have refused each other campaign again soon, but not together", () => {
+Deno.test("candidates in a split vote retry at different ticks", () => {
   assertEquals([campaigns(1, { granted: false }), campaigns(2, { granted: false })], [[2], [3]]);
 });
 
-Deno.test("a candidate that nobody has refused waits for its votes, and so does one in a later election", () => {
+Deno.test("a candidate does not retry early without a rejection, or after the first election", () => {
   assertEquals([campaigns(1, null), campaigns(1, { granted: false }, 0)], [[], []]);
 });

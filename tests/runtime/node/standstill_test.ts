@@ -1,4 +1,4 @@
-/** What the log of a node says of its own troubles: a line for each incident, with its times. */
+/** A node logs one warning per incident, with its start and end. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { wait } from "../../../effects/runtime/clock/wait.ts";
@@ -16,7 +16,7 @@ class JumpingClock extends SimulatedClock {
   }
 }
 
-/** Keeps the warnings. */
+/** A logger that collects warnings. */
 class Warnings implements Logger {
   readonly lines: string[] = [];
   readonly fields: (LogFields | undefined)[] = [];
@@ -28,7 +28,10 @@ class Warnings implements Logger {
   }
 }
 
-/** What a node warns of while each of `writes` syncs takes `syncMs`, and the process stands still for `pausedMs` in the first. */
+/**
+ * The warnings logged when each of `writes` fsyncs takes `syncMs`, and the process pauses for `pausedMs` during the
+ * first.
+ */
 async function warnings(
   { pausedMs = 0, syncMs, writes = 1 }: {
     readonly syncMs: number;
@@ -56,27 +59,27 @@ async function warnings(
   return logger;
 }
 
-Deno.test("a node that stood still during a sync says when, and does not blame its disk", async () => {
+Deno.test("a process pause during an fsync is not blamed on the disk", async () => {
   const { fields: [fields], lines: [first, ...others] } = await warnings({ syncMs: 50, pausedMs: 4_000 });
   assertMatch(first, /^Leader 1 stalled from [\d:]+\.\d to [\d:]+\.\d \(4\.\d s\)\.$/);
   assertEquals([fields?.finding, others], ["StoodStill", []]);
 });
 
-Deno.test("a slow disk is one line, however many syncs were slow", async () => {
+Deno.test("consecutive slow fsyncs are logged as one incident", async () => {
   const { fields: [fields], lines: [first, ...others] } = await warnings({ syncMs: 900, writes: 7 });
-  assertMatch(first, /^The disk of leader 1 was slow from .* \(6\.\d s\): a write took up to 900 ms\.$/);
+  assertMatch(first, /^The disk of leader 1 was slow from .* \(6\.\d s\): an fsync took up to 900 ms\.$/);
   assertEquals([fields?.finding, fields?.slowestMs, others], ["SlowDisk", 900, []]);
 });
 
-Deno.test("a disk that does not come back is told while the node waits for it", async () => {
+Deno.test("a hung fsync is logged while it is still pending", async () => {
   const { lines } = await warnings({ syncMs: 100_000 });
   assertMatch(
-    `${lines.find((line) => line.includes("disk"))}`,
-    /^The disk of leader 1 was slow since [\d:]+\.\d: a write took up to 60\.\d s\.$/,
+    `${lines.find((line) => line.includes("disk of"))}`,
+    /^The disk of leader 1 was slow since [\d:]+\.\d: an fsync took up to 60\.\d s\.$/,
   );
 });
 
-Deno.test("requests that fail are one line, with how many, why, and where the last one is in the log", async () => {
+Deno.test("failed requests are logged as one incident, with counts, reasons and the last index", async () => {
   const cluster = new Cluster(3);
   const logger = new Warnings();
   for (const id of [1, 2, 3]) await cluster.start(id, { logger: id === 1 ? logger : silentLogger });
@@ -87,15 +90,15 @@ Deno.test("requests that fail are one line, with how many, why, and where the la
   const timeoutMs = 400;
   const undecided = [node.propose(1, { timeoutMs }), node.propose(2, { timeoutMs })];
   await cluster.waitFor(Promise.all(undecided));
-  await cluster.clock.advance(2_000); // it leads no more
+  await cluster.clock.advance(2_000); // check-quorum deposes it
   for (let i = 0; i < 5; i++) await cluster.waitFor(node.propose(3, { timeoutMs }));
-  await cluster.waitFor(node.propose(4, { signal: AbortSignal.abort() })); // its client has given up
+  await cluster.waitFor(node.propose(4, { signal: AbortSignal.abort() })); // aborted requests are not counted
   await cluster.clock.advance(15_000);
   const lines = logger.lines.filter((line) => line.startsWith("Requests"));
   assertEquals(lines.length, 1, logger.lines.join("\n"));
   assertMatch(
     lines[0],
-    /^Requests to node 1 failed from .*: 5 were not executed \(NoLeader\), 2 perhaps \(the last at index \d+\)\.$/,
+    /^Requests to node 1 failed from .*: 5 rejected \(NoLeader\), 2 with unknown outcome \(last at index \d+\)\.$/,
   );
   await cluster.close();
 });

@@ -20,7 +20,7 @@ function nodeOf(role: "follower" | "leader"): Node {
   return current;
 }
 
-/** An engine that only counts what it is told, and when. */
+/** A stub engine that records the time of each tick. */
 function counting(clock: SimulatedClock, node: Node): { readonly engine: Engine; readonly ticks: number[] } {
   const ticks: number[] = [];
   const deliver = (message: Message): void => {
@@ -38,7 +38,7 @@ class JumpingClock extends SimulatedClock {
   }
 }
 
-Deno.test("ticks come at a steady pace", async () => {
+Deno.test("ticks are delivered at a steady rate", async () => {
   const clock = new SimulatedClock();
   const { engine, ticks } = counting(clock, nodeOf("follower"));
   const ticker = new Ticker({ engine, clock, random: seededRandom(1), tickMs: 100, onTick: () => {} });
@@ -48,7 +48,7 @@ Deno.test("ticks come at a steady pace", async () => {
   assertEquals(ticks, [100, 200, 300, 400, 500, 600, 700, 800, 900, 1_000]);
 });
 
-Deno.test("fractions of a millisecond keep nobody from ticking", async () => {
+Deno.test("a fractional tick interval causes no missed ticks or extra wake-ups", async () => {
   const clock = new SimulatedClock();
   await clock.advance(1_254.9516842059786);
   const { engine, ticks } = counting(clock, nodeOf("follower"));
@@ -59,7 +59,7 @@ Deno.test("fractions of a millisecond keep nobody from ticking", async () => {
   assertEquals([ticks.length, wakes], [300, 300]);
 });
 
-Deno.test("after a long pause one of the missed ticks is made up for, also by a leader", async () => {
+Deno.test("after a long pause, leaders and followers get only one missed tick", async () => {
   for (const role of ["follower", "leader"] as const) {
     const clock = new JumpingClock();
     const { engine, ticks } = counting(clock, nodeOf(role));
@@ -68,12 +68,12 @@ Deno.test("after a long pause one of the missed ticks is made up for, also by a 
     await clock.advance(100);
     assertEquals(ticks.length, 1, role);
     await clock.advance(500);
-    assertEquals(ticks.length, 6, role); // and goes on at its pace
+    assertEquals(ticks.length, 6, role); // the normal rate resumes
     ticker.stop();
   }
 });
 
-Deno.test("after a short pause all missed ticks are made up for", async () => {
+Deno.test("after a short pause, all missed ticks are delivered", async () => {
   const clock = new JumpingClock();
   const { engine, ticks } = counting(clock, nodeOf("follower"));
   const ticker = new Ticker({ engine, clock, random: seededRandom(1), tickMs: 100, onTick: () => {} });

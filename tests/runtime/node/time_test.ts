@@ -1,13 +1,13 @@
-/** Time in the log: the same on every node, from whatever clocks. */
+/** Log time is the same on every replica. */
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
-import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import type { Batch } from "../../../effects/runtime/node/state_machine.ts";
 import { left, right } from "../../either.ts";
 import { Cluster, withCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
+import { skewedClock } from "./faults.ts";
 import { among } from "./older_peers.ts";
 
-/** Remembers when commands were applied, and when it was asked. */
+/** Records the log time of commands and queries. */
 class TimedCounter extends Counter {
   /** The time of each command, and of each batch without any. */
   readonly times: number[] = [];
@@ -33,16 +33,6 @@ class TimedCounter extends Counter {
   }
 }
 
-/** A clock whose date is wrong by `error()` milliseconds. */
-function wrong(clock: Required<Clock>, error: () => number): Clock {
-  return {
-    now: () => clock.now(),
-    after: (ms, callback) => clock.after(ms, callback),
-    soon: (callback) => clock.soon(callback),
-    date: () => clock.date() + error(),
-  };
-}
-
 async function timedCluster(
   errors: readonly (() => number)[],
   old = new Set<number>(),
@@ -51,7 +41,7 @@ async function timedCluster(
   const counters = errors.map(() => new TimedCounter());
   for (const [i, error] of errors.entries()) {
     const transport = among(cluster.network.transport(`node-${i + 1}`), old);
-    await cluster.start(i + 1, { stateMachine: counters[i], clock: wrong(cluster.clock, error), transport });
+    await cluster.start(i + 1, { stateMachine: counters[i], clock: skewedClock(cluster.clock, error), transport });
   }
   return [cluster, counters];
 }
@@ -64,7 +54,7 @@ async function add(cluster: Cluster, by: number, idempotencyKey?: string): Promi
   await cluster.clock.advance(110);
 }
 
-Deno.test("every machine has the same time at a command, and it never goes back, whatever the clocks say", async () => {
+Deno.test("replicas agree on each command's time, which increases despite wrong clocks", async () => {
   let jump = 0;
   const [cluster, counters] = await timedCluster([() => -3_600_000, () => jump, () => 60_000]);
   for (let round = 0; round < 12; round++) {
@@ -82,14 +72,14 @@ Deno.test("every machine has the same time at a command, and it never goes back,
   await cluster.close();
 });
 
-Deno.test("a leader whose clock tells no date goes on", async () => {
+Deno.test("a leader whose date is NaN keeps working", async () => {
   const [cluster, [{ times }]] = await timedCluster([() => NaN]);
   for (let by = 1; by <= 3; by++) await add(cluster, by);
   assert(times[0] >= 0 && times[2] > times[1], times.join());
   await cluster.close();
 });
 
-Deno.test("a log has no time before every member can read it; afterwards nobody joins who cannot", async () => {
+Deno.test("timestamps start once every member supports them, and older nodes are then refused", async () => {
   const old = new Set([3]);
   const [cluster, counters] = await timedCluster([() => 0, () => 0, () => 0], old);
   if ((await cluster.leader()).id === 3) await cluster.waitFor(cluster.node(3).transferLeadership(1));
@@ -102,7 +92,7 @@ Deno.test("a log has no time before every member can read it; afterwards nobody 
   await cluster.start(3, { stateMachine: counters[2] });
   await cluster.clock.advance(1_000);
   await add(cluster, 2);
-  await add(cluster, 1, "key"); // it was used before there was time
+  await add(cluster, 1, "key"); // first used before the log had time
   await cluster.clock.advance(1_000);
   const [{ times }] = counters;
   assertEquals(times[0], 0);
@@ -125,7 +115,7 @@ Deno.test("a log has no time before every member can read it; afterwards nobody 
   await cluster.close();
 });
 
-Deno.test("a new cluster has time from its first command on, though a member was never there", async () => {
+Deno.test("a new cluster has log time from its first command, even with an absent member", async () => {
   const cluster = new Cluster(3);
   const counters = [new TimedCounter(), new TimedCounter(), new TimedCounter()];
   for (const id of [1, 2]) await cluster.start(id, { stateMachine: counters[id - 1] });
@@ -137,7 +127,7 @@ Deno.test("a new cluster has time from its first command on, though a member was
   await cluster.close();
 });
 
-Deno.test("where something falls due and nobody writes, time passes by itself, once", async () => {
+Deno.test("an idle leader appends one timestamp when something expires", async () => {
   const [cluster, counters] = await timedCluster([() => 0, () => 0, () => 0]);
   await cluster.clock.advance(1_000);
   await add(cluster, 1);
@@ -152,7 +142,7 @@ Deno.test("where something falls due and nobody writes, time passes by itself, o
   await cluster.close();
 });
 
-Deno.test("a key is remembered for ten request timeouts, however many others there are, and then makes room", async () => {
+Deno.test("a key is kept for the retention period regardless of other keys, then evicted", async () => {
   const sessions = { entries: 1_000_000, sessions: 5, most: 50 };
   await withCluster(1, { requestTimeoutMs: 200, sessions }, async (cluster) => {
     await add(cluster, 1, "key");
@@ -163,9 +153,9 @@ Deno.test("a key is remembered for ten request timeouts, however many others the
     const refused = left(await cluster.waitFor(cluster.node(1).propose(1, { idempotencyKey: "one too many" })));
     assert(refused.type === "Rejected", refused.type);
     assertEquals(refused.reason, "TooManyKeys");
-    await cluster.clock.advance(12_000); // the oldest are forgotten although nobody writes, and who is who is written down
+    await cluster.clock.advance(60_000); // eviction needs no writes
     const { last } = cluster.node(1).status();
-    await cluster.clock.advance(10_000); // and then nothing is due any more
+    await cluster.clock.advance(10_000); // no further timestamps are needed
     assertEquals(cluster.node(1).status().last, last);
     await add(cluster, 1, "one too many");
     await add(cluster, 1, "other 1");
@@ -173,7 +163,7 @@ Deno.test("a key is remembered for ten request timeouts, however many others the
   });
 });
 
-Deno.test("a node knows by how much the clocks of the others differ from its own", async () => {
+Deno.test("status reports each member's clock offset", async () => {
   const [cluster] = await timedCluster([() => 0, () => -3_600_000, () => 250]);
   await cluster.clock.advance(5_000);
   const ahead = [1, 2].map((id) => cluster.node(id).status().members.map(({ clockAheadMs }) => clockAheadMs));

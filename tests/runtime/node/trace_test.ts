@@ -3,8 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import type { NodeTracer, ProposalTrace } from "../../../effects/runtime/telemetry/trace.ts";
 import { withCluster } from "./cluster.ts";
 
-/** A tracer that writes down what it is told. */
-function noting(lines: string[]): NodeTracer {
+/** A tracer that appends each event to `lines`. */
+function recordingTracer(lines: string[]): NodeTracer {
   const trace = (name: string): ProposalTrace => ({
     forwarded: (leader) => void lines.push(`${name} forwarded to ${leader}`),
     appended: (index, term) => void lines.push(`${name} appended at ${index} in term ${term}`),
@@ -16,9 +16,9 @@ function noting(lines: string[]): NodeTracer {
   return { proposal: () => trace(`proposal ${++count}`) };
 }
 
-Deno.test("a trace shows a proposal from the client to the state machine, and the way to another node", async () => {
+Deno.test("traces cover local, forwarded and failed proposals", async () => {
   const lines: string[] = [];
-  await withCluster(3, { tracer: noting(lines) }, async (cluster) => {
+  await withCluster(3, { tracer: recordingTracer(lines) }, async (cluster) => {
     const leader = await cluster.leader();
     assertEquals(await cluster.waitFor(leader.propose(1)), E.right(1));
     const { term } = leader.status();

@@ -23,7 +23,7 @@ function kept(verdict: Verdict): string {
   return verdict.type === "Repeat" ? new TextDecoder().decode(verdict.kept.reply) : verdict.type;
 }
 
-Deno.test("an envelope is read as it was written", () => {
+Deno.test("envelopes round-trip", () => {
   const envelopes: Envelope[] = [
     { type: "Plain", command: bytes("set") },
     { type: "Plain", command: bytes("") },
@@ -35,13 +35,13 @@ Deno.test("an envelope is read as it was written", () => {
   for (const envelope of envelopes) assertEquals(decodeEnvelope(encodeEnvelope(envelope)), E.right(envelope));
 });
 
-Deno.test("what is no envelope is refused", () => {
+Deno.test("malformed envelopes are rejected", () => {
   for (const data of [[], [9], [2], [4, 200], [3, 0x80]]) {
     assertEquals(E.isLeft(decodeEnvelope(Uint8Array.from(data))), true, `${data}`);
   }
 });
 
-Deno.test("a command of a session is applied once, and its reply is given again", () => {
+Deno.test("a repeated session command returns the cached reply", () => {
   const sessions = new Sessions();
   assertEquals(sessions.judge(open, 5), { type: "Opened", session: 5 });
   const first = sessions.judge(inSession(5, 1, "a"), 6);
@@ -60,7 +60,7 @@ Deno.test("a command that is repeated within one batch has the reply of the firs
   assertEquals(kept(second), "later");
 });
 
-Deno.test("a key belongs to the command that came first with it, also where it was restored", () => {
+Deno.test("a key is bound to its first command, also after a restore", () => {
   const sessions = new Sessions();
   reply(sessions.judge(keyed("a", "set"), 1), "one");
   const restored = new Sessions();
@@ -71,9 +71,9 @@ Deno.test("a key belongs to the command that came first with it, also where it w
   }
 });
 
-Deno.test("where an earlier version has noted a key, it is not known which command it belongs to", () => {
+Deno.test("a key stored without a digest matches any command", () => {
   const sessions = new Sessions();
-  // Last used by entry 1, nothing acknowledged, one reply: number 1, of 3 bytes.
+  // used = 1, acknowledged = 0, and one reply with sequence 1 and length 3.
   sessions.restore([{ key: "session/ka", value: Uint8Array.of(1, 0, 1, 1, 3, ...bytes("one")) }]);
   assertEquals(kept(sessions.judge(keyed("a", "set"), 2)), "one");
   assertEquals(kept(sessions.judge(keyed("a", "other"), 3)), "one");
@@ -87,7 +87,7 @@ Deno.test("a reply is kept until it is acknowledged", () => {
   assertEquals(sessions.judge(inSession(1, 1, "a"), 4).type, "AlreadyAcknowledged");
 });
 
-Deno.test("a session that is not known has expired, and so has one that was closed", () => {
+Deno.test("unknown and closed sessions are reported as expired", () => {
   const sessions = new Sessions();
   assertEquals(sessions.judge(inSession(3, 1, "a"), 4).type, "SessionExpired");
   sessions.judge(open, 5);
@@ -95,7 +95,7 @@ Deno.test("a session that is not known has expired, and so has one that was clos
   assertEquals(sessions.judge(inSession(5, 1, "a"), 7).type, "SessionExpired");
 });
 
-Deno.test("a session expires when the log has gone on without it", () => {
+Deno.test("a session expires when unused for too many entries", () => {
   const sessions = new Sessions({ ...SESSION_LIMITS, entries: 10 });
   sessions.judge(open, 1);
   sessions.judge(inSession(1, 1, "a"), 9);
@@ -103,7 +103,7 @@ Deno.test("a session expires when the log has gone on without it", () => {
   assertEquals(sessions.judge(inSession(1, 3, "c"), 30).type, "SessionExpired");
 });
 
-Deno.test("beyond the limit, the session that was not used for the longest expires", () => {
+Deno.test("the least recently used session is evicted first", () => {
   const sessions = new Sessions({ ...SESSION_LIMITS, sessions: 2 });
   sessions.judge(open, 1);
   sessions.judge(open, 2);
@@ -114,7 +114,7 @@ Deno.test("beyond the limit, the session that was not used for the longest expir
   assertEquals(sessions.judge(inSession(1, 2, "b"), 6).type, "Apply");
 });
 
-Deno.test("a key makes a command harmless to repeat", () => {
+Deno.test("an idempotency key deduplicates its command", () => {
   const sessions = new Sessions();
   reply(sessions.judge(keyed("k", "a"), 1), "done");
   assertEquals(kept(sessions.judge(keyed("k", "a"), 2)), "done");
@@ -134,7 +134,7 @@ Deno.test("a reply that is acknowledged is not stored any more", () => {
   assertEquals([stored().includes("reply 1"), stored().includes("reply 2")], [false, true]);
 });
 
-Deno.test("a session that acknowledges nothing keeps a thousand replies at the most", () => {
+Deno.test("a session caches at most 1,000 unacknowledged replies", () => {
   const sessions = new Sessions();
   sessions.judge(open, 1);
   for (let sequence = 1; sequence <= 1_001; sequence++) sessions.judge(inSession(1, sequence, "a"), sequence + 1);
@@ -142,7 +142,7 @@ Deno.test("a session that acknowledges nothing keeps a thousand replies at the m
   assertEquals(sessions.judge(inSession(1, 2, "a"), 2_001).type, "Repeat");
 });
 
-Deno.test("the table comes back from its records, in the order of use", () => {
+Deno.test("restoring the table preserves its LRU order", () => {
   const limits = { ...SESSION_LIMITS, sessions: 2 };
   const sessions = new Sessions(limits);
   sessions.judge(open, 1);
@@ -155,7 +155,7 @@ Deno.test("the table comes back from its records, in the order of use", () => {
   assertEquals(copy.judge(inSession(2, 1, "a"), 6).type, "SessionExpired");
 });
 
-Deno.test("only what has changed is recorded, and what is gone is removed", () => {
+Deno.test("changes() returns only updated and deleted sessions", () => {
   const sessions = new Sessions();
   sessions.judge(open, 1);
   sessions.judge(open, 2);
@@ -165,7 +165,7 @@ Deno.test("only what has changed is recorded, and what is gone is removed", () =
   assertEquals(sessions.changes(), [{ key: "session/s1", value: null }]);
 });
 
-/** Keys are remembered for a second; the log has a first stamp, and `pass` has it go on. */
+/** A table with log time and a retention period of one second. `pass` advances log time. */
 function timed(limits: Partial<typeof SESSION_LIMITS> = {}) {
   const time = new LogTime();
   let now = 10_000;
@@ -176,7 +176,7 @@ function timed(limits: Partial<typeof SESSION_LIMITS> = {}) {
   return { sessions: new Sessions({ ...SESSION_LIMITS, ...limits }, time), time, pass };
 }
 
-Deno.test("in a log with time no number of others has a key forgotten that is young", () => {
+Deno.test("a key is never evicted within the retention period", () => {
   const { sessions, pass } = timed({ entries: 10, sessions: 2 });
   reply(sessions.judge(keyed("k", "a"), 1), "done");
   for (let index = 2; index <= 100; index++) sessions.judge(keyed(`other ${index}`, "a"), index);
@@ -184,21 +184,21 @@ Deno.test("in a log with time no number of others has a key forgotten that is yo
   assertEquals(kept(sessions.judge(keyed("k", "a"), 101)), "done");
   pass(1);
   sessions.expire(102);
-  assertEquals(sessions.size, 2); // the key was used again just now, and so many may stay
+  assertEquals(sessions.size, 2); // the limit, including the key that was just reused
   pass(1_000);
   assertEquals(sessions.judge(keyed("k", "a"), 200).type, "Apply");
 });
 
-Deno.test("a clock that jumps makes nothing old", () => {
+Deno.test("a clock jump expires no key", () => {
   const { sessions, time, pass } = timed({ sessions: 0 });
   reply(sessions.judge(keyed("k", "a"), 1), "done");
   time.advance({ time: 1_700_000_000_000, rememberMs: 1_000 });
   assertEquals(kept(sessions.judge(keyed("k", "a"), 2)), "done");
-  pass(10_000); // of a clock that is behind
+  pass(10_000); // these timestamps are behind log time
   assertEquals(kept(sessions.judge(keyed("k", "a"), 3)), "done");
 });
 
-Deno.test("where there is no room a new key is refused, and those that are known are not", () => {
+Deno.test("a full table rejects new keys and still serves known ones", () => {
   const { sessions, pass } = timed({ sessions: 1, most: 3 });
   sessions.judge(open, 1);
   for (const key of ["a", "b"]) reply(sessions.judge(keyed(key, "set"), 2), key);
@@ -213,7 +213,7 @@ Deno.test("where there is no room a new key is refused, and those that are known
   assertEquals(sessions.judge(keyed("c", "set"), 7).type, "Apply");
 });
 
-Deno.test("after a rush, no entry waits until all of it is forgotten", () => {
+Deno.test("evictions after a burst are spread over several entries", () => {
   const { sessions, pass } = timed({ sessions: 10 });
   for (let index = 1; index <= 2_500; index++) sessions.judge(keyed(`${index}`, "a"), index);
   pass(2_000);
@@ -225,13 +225,13 @@ Deno.test("after a rush, no entry waits until all of it is forgotten", () => {
   assertEquals(sessions.due(), null);
 });
 
-Deno.test("what was used before the log had time counts as used when that began", () => {
+Deno.test("a key used before the first timestamp ages from that timestamp", () => {
   const time = new LogTime();
   const sessions = new Sessions({ ...SESSION_LIMITS, sessions: 1 }, time);
   reply(sessions.judge(keyed("k", "a"), 1), "done");
   const before = sessions.records();
   time.advance({ time: 1_700_000_000_000, rememberMs: 1_000 });
-  sessions.restore(before); // as a version without time has stored it
+  sessions.restore(before); // records without a time field
   sessions.judge(keyed("other", "a"), 2);
   assertEquals(kept(sessions.judge(keyed("k", "a"), 3)), "done");
 });
@@ -254,7 +254,7 @@ Deno.test("the time at which a session was used is stored with it", () => {
   assertEquals([copy.size, copy.due()], [0, null]);
 });
 
-Deno.test("a copy of the table stays as it was", () => {
+Deno.test("a copy of the table is unaffected by later commands", () => {
   const { sessions, pass } = timed();
   sessions.judge(open, 1);
   for (const envelope of [keyed("k", "a"), inSession(1, 1, "a")]) reply(sessions.judge(envelope, 2), "done");
@@ -264,4 +264,13 @@ Deno.test("a copy of the table stays as it was", () => {
   for (const envelope of [keyed("k", "a"), keyed("new", "a"), inSession(1, 2, "b", 1)]) sessions.judge(envelope, 3);
   assertEquals([...copy], before);
   assertEquals(sessions.records().length, 3);
+});
+
+Deno.test("using a session restarts its retention period", () => {
+  const { sessions, pass } = timed({ sessions: 0 });
+  sessions.judge(open, 1);
+  for (const sequence of [1, 2, 3]) {
+    pass(900);
+    assertEquals(sessions.judge(inSession(1, sequence, "a"), 1 + sequence).type, "Apply");
+  }
 });

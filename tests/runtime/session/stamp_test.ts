@@ -9,7 +9,7 @@ import { left } from "../../either.ts";
 const NOVEMBER_2023 = 1_700_000_000_000;
 const SET = encodeEnvelope({ type: "Plain", command: new Uint8Array([1, 2, 3]) });
 
-Deno.test("a stamp is read as it was written, with what is behind it", () => {
+Deno.test("a timestamp and its data round-trip", () => {
   const stamp = { time: NOVEMBER_2023, rememberMs: 50_000 };
   for (const data of [SET, new Uint8Array()]) {
     const stamped = writeStamp(stamp, data);
@@ -20,7 +20,7 @@ Deno.test("a stamp is read as it was written, with what is behind it", () => {
   left(readStamp(new Uint8Array([5, 200])));
 });
 
-Deno.test("what a client proposes is no stamp, and neither is what is behind one", () => {
+Deno.test("a timestamp is not a valid envelope, so clients cannot forge or nest one", () => {
   left(decodeEnvelope(writeStamp({ time: 1, rememberMs: 1 }, SET)));
 });
 
@@ -34,7 +34,7 @@ Deno.test("the time of a log is the highest stamp so far", () => {
   assertEquals(seen, [5_000, 5_000, 5_001]);
 });
 
-Deno.test("the time comes back from its record, which versions without time pass over", () => {
+Deno.test("log time is restored from its record, which is absent before the first timestamp", () => {
   const state = new SystemState();
   assertEquals(state.records().map(({ key }) => key), ["members"]);
   state.time.advance({ time: 5_000, rememberMs: 10 });

@@ -51,8 +51,12 @@ export class ClientReplies<Reply> {
       case "SessionExpired":
       case "TooManyKeys":
       case "KeyReused":
-      case "AlreadyAcknowledged":
         return E.left(this.rejected(outcome.type));
+      case "AlreadyAcknowledged":
+        return E.left({
+          type: "Unknown",
+          message: "An earlier attempt was applied, but its reply is no longer cached.",
+        });
       case "ReplyUnreadable":
         return E.left({
           type: "Unknown",

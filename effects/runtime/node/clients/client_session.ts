@@ -1,5 +1,5 @@
 /**
- * The client's side of a session (thesis §6.3): numbers its commands, and sends a command again until its reply is known.
+ * The client side of a session (thesis §6.3): numbers commands and retries each until its reply is known.
  *
  * @module
  */
@@ -7,38 +7,34 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Clock } from "../../clock/clock.ts";
-import { encodeEnvelope } from "../../session/envelope.ts";
 import { wait } from "../../clock/wait.ts";
-import { deadlineOf, wrongOptions } from "./waiter.ts";
+import { encodeEnvelope } from "../../session/envelope.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, Session, WhyRejected } from "../raft_node.ts";
+import { deadlineOf, wrongOptions } from "./waiter.ts";
 
-/** What a session needs of its node. */
 export interface ClientSessionParts<Command, Reply> {
   readonly clock: Clock;
-  /** Aborts when the node stops: nothing is tried again. */
+  /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
-  /** Milliseconds between two tries. */
   readonly retryMs: number;
-  /** Milliseconds until a command is answered at the latest. */
   readonly timeoutMs: number;
-  /** A rejection, with the leader as far as it is known. */
   readonly rejected: (reason: WhyRejected, message?: string) => ProposalRejected;
-  /** The bytes of a command; on the left why it has none that can be read. */
   readonly encode: (command: Command) => Either<ProposeError, Bytes>;
-  /** Proposes the data of an entry. */
+  /** Opens a new session in the replicated table and returns its id. */
+  readonly open: (options: RequestOptions) => Promise<Either<ProposeError, number>>;
   readonly propose: (data: Bytes, options: RequestOptions) => Promise<Either<ProposeError, Reply>>;
 }
 
-/** A session that is open. Its commands go one after the other. */
+/** An open session, which submits one command at a time. */
 export class ClientSession<Command, Reply> implements Session<Command, Reply> {
-  readonly id: number;
+  id: number;
   readonly #parts: ClientSessionParts<Command, Reply>;
   #sequence = 0;
   #acknowledged = 0;
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
+  #isClosed = false;
 
-  /** The session that the entry at index `id` has opened. */
   constructor(id: number, parts: ClientSessionParts<Command, Reply>) {
     this.id = id;
     this.#parts = parts;
@@ -48,23 +44,24 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
     const { clock, encode, rejected, timeoutMs } = this.#parts;
     const encoded = encode(command);
     if (E.isLeft(encoded)) return Promise.resolve(encoded);
-    const wrong = wrongOptions(options); // before the command has a number: the next one waits for it
+    const wrong = wrongOptions(options); // checked first, because a failure in the queue would block later commands
     if (wrong !== null) return Promise.resolve(E.left(rejected("InvalidRequest", wrong)));
     const sequence = ++this.#sequence;
     const deadline = deadlineOf(clock, options, timeoutMs);
     const before = this.#last;
-    const once = () => this.#once(sequence, encoded.right, options, deadline);
-    const result = this.#afterOthers(before, options, deadline, once);
+    const submit = () => this.#submit(sequence, encoded.right, options, deadline);
+    const result = this.#afterOthers(before, options, deadline, submit);
     this.#last = before.then(() => result);
     return result;
   }
 
   async close(): Promise<void> {
     await this.#last;
+    this.#isClosed = true;
     await this.#parts.propose(encodeEnvelope({ type: "Close", session: this.id }), {});
   }
 
-  /** Proposes when the commands before are done; what does not come that far in time certainly has no effect. */
+  /** Proposes after the earlier commands have settled. A command that times out before that is rejected. */
   async #afterOthers(
     before: Promise<unknown>,
     { signal }: RequestOptions,
@@ -82,7 +79,7 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
     }
   }
 
-  /** Whether the commands before are done before the deadline, and before the caller gives up. */
+  /** Waits for the earlier commands. Returns false on timeout or abort. */
   async #othersDone(before: Promise<unknown>, signal: AbortSignal | undefined, deadline: number): Promise<boolean> {
     const { clock } = this.#parts;
     const previousDone = new AbortController();
@@ -92,14 +89,14 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
     return previousDone.signal.aborted;
   }
 
-  async #once(
+  async #submit(
     sequence: number,
     command: Bytes,
     options: RequestOptions,
     deadline: number,
   ): Promise<Either<ProposeError, Reply>> {
-    const { clock, propose, retryMs, stopping } = this.#parts;
-    let perhaps = false; // whether an attempt may have had an effect
+    const { clock, open, propose, rejected, retryMs, stopping } = this.#parts;
+    let mayBeApplied = false;
     for (;;) {
       const acknowledged = this.#acknowledged;
       const data = encodeEnvelope({ type: "InSession", session: this.id, sequence, acknowledged, command });
@@ -110,16 +107,28 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
         return result;
       }
       const error = result.left;
-      const final = error.type === "Rejected" && FINAL.has(error.reason);
-      if (error.type !== "Rejected") perhaps = true;
-      if (final && !perhaps) return result;
-      if (final || clock.now() + retryMs >= deadline || options.signal?.aborted || stopping.aborted) {
-        return perhaps && error.type === "Rejected" ? E.left({ type: "Timeout" }) : result;
+      if (error.type === "Rejected" && error.reason === "SessionExpired" && !mayBeApplied && !this.#isClosed) {
+        // The session expired while idle. No attempt of this command was applied, so a new session can take over.
+        const opened = await open({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
+        if (E.isLeft(opened)) return opened.left.type === "Rejected" ? opened : E.left(rejected("Aborted"));
+        this.id = opened.right;
+        if (clock.now() < deadline) continue;
+      }
+      const isPermanent = error.type === "Rejected" && PERMANENT_REJECTIONS.has(error.reason);
+      if (error.type !== "Rejected") mayBeApplied = true;
+      if (isPermanent && !mayBeApplied) return result;
+      if (isPermanent || clock.now() + retryMs >= deadline || options.signal?.aborted || stopping.aborted) {
+        return mayBeApplied && error.type === "Rejected" ? E.left({ type: "Timeout" }) : result;
       }
       await wait(retryMs, clock, stopping);
     }
   }
 }
 
-/** Trying again would change nothing. */
-const FINAL: ReadonlySet<string> = new Set(["SessionExpired", "AlreadyAcknowledged", "TooLarge", "InvalidRequest"]);
+/** Rejections that a retry cannot fix. */
+const PERMANENT_REJECTIONS: ReadonlySet<string> = new Set([
+  "SessionExpired",
+  "AlreadyAcknowledged",
+  "TooLarge",
+  "InvalidRequest",
+]);

@@ -9,14 +9,14 @@ import { type Entry, type EntryId, ORIGIN, type Proposal } from "../../../../cor
 import type { ProposalTrace } from "../../telemetry/trace.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { ProposeError } from "../raft_node.ts";
-import type { Waiting } from "./waiter.ts";
+import type { OutcomeWaiter } from "./merging.ts";
 
 /** A proposal that a client waits for. */
 export interface PendingProposal<Reply> {
   /** The sequence number among this node's proposals. */
   readonly order: number;
   readonly proposal: Proposal;
-  readonly waiter: Waiting<EntryOutcome<Reply>>;
+  readonly waiter: OutcomeWaiter<Reply>;
   readonly trace: ProposalTrace | undefined;
   /** The term in which the proposal was submitted, or 0 while it is queued and can still be rejected safely. */
   term: number;

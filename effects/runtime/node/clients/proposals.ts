@@ -1,5 +1,5 @@
 /**
- * The proposal queue, which is the only place where writes are batched. While one batch is in flight (being fsynced on
+ * Submits queued proposals. This is the only place where writes are batched. While one batch is in flight (being fsynced on
  * a leader, or forwarded by a follower) the next one accumulates, so batches grow with the load and no timer delays
  * them.
  *
@@ -15,62 +15,51 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, type EntryId, type NodeId, type Proposal, proposal } from "../../../../core/entry.ts";
 import type { Ticket } from "../../../../core/message.ts";
 import type { Appended, Rejected } from "../../../../core/outbox.ts";
-import type { Clock } from "../../clock/clock.ts";
-import type { NodeTracer, ProposalTrace } from "../../telemetry/trace.ts";
+import type { NodeTracer } from "../../telemetry/trace.ts";
 import type { Engine } from "../engine.ts";
 import { leaderOf } from "../leader/leader_of.ts";
+import type { Stamping } from "../leader/stamping.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../raft_node.ts";
 import { type Batch, ForwardedProposals } from "./forwarded_proposals.ts";
-import type { Gathering } from "./gathering.ts";
 import { LandedProposals, type PendingProposal } from "./landed_proposals.ts";
-import { deadlineOf, Waiter } from "./waiter.ts";
+import type { ProposalQueue, ReplyOf } from "./proposal_queue.ts";
 
 /** The position of a batch's first entry, or why the batch was not appended. */
 export type Landing = Either<WhyRejected, EntryId>;
 
-/** Derives a client's result from an entry's outcome. */
-export type ReplyOf<Reply, A> = (outcome: EntryOutcome<Reply>) => Either<ProposeError, A>;
-
-export interface ProposalParts {
+export interface ProposalParts<Reply> {
   readonly engine: Engine;
-  readonly clock: Pick<Clock, "now">;
+  readonly queue: Omit<ProposalQueue<never, Reply>, "addCommand">;
   /** Sends proposals to a remote leader. None means no response: they may have been appended. */
   readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<Landing>>;
   readonly ticket: () => Ticket;
-  /** Adds a timestamp to entries that this leader is about to append. */
-  readonly stamp: (entries: readonly Proposal[]) => readonly Proposal[];
+  readonly stamping: Pick<Stamping, "stamp" | "rejected">;
   readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  /** Called with every error returned to a client. */
-  readonly failed?: (error: ProposeError) => void;
+
   /** Whether this leader should keep accumulating proposals for now. */
   readonly holdBack: () => boolean;
-  readonly gathering: Pick<Gathering, "isComplete" | "lacks">;
+
   readonly tracer?: NodeTracer;
-  readonly mostWaiting: number;
-  /** The maximum total size of queued proposals. */
-  readonly mostBytes: number;
-  readonly timeoutMs: number;
 }
 
 /** The proposals of this node's clients. */
 export class Proposals<Reply> {
-  readonly #parts: ProposalParts;
+  readonly #parts: ProposalParts<Reply>;
   readonly #landed: LandedProposals<Reply>;
-  #gathered: PendingProposal<Reply>[] = [];
-  #gatheredBytes = 0;
+
   /** Proposals rejected for a transient reason, to be retried on the next tick. */
   #retrying: PendingProposal<Reply>[] = [];
   /** Callbacks for batches that the reducer has yet to append or reject. */
   readonly #landings = new Map<Ticket, (landing: Landing) => void>();
   readonly #forwarded = new ForwardedProposals<Reply>();
-  #made = 0;
+
   /** The latest proposal that may be in the newest leader's log. */
   #lastLanded = { term: 0, order: 0 };
-  #waiting = 0;
+
   #closed = false;
 
-  constructor(parts: ProposalParts) {
+  constructor(parts: ProposalParts<Reply>) {
     this.#parts = parts;
     this.#landed = new LandedProposals((replaced) => {
       this.#tryLater(replaced, "Replaced");
@@ -79,11 +68,7 @@ export class Proposals<Reply> {
   }
 
   get size(): number {
-    return this.#waiting;
-  }
-
-  get hasGathered(): boolean {
-    return this.#gathered.length > 0;
+    return this.#parts.queue.pendingCount;
   }
 
   /** Proposes one normal entry. */
@@ -92,27 +77,7 @@ export class Proposals<Reply> {
   }
 
   enqueue<A>(entry: Proposal, options: RequestOptions, replyOf: ReplyOf<Reply, A>): Promise<Either<ProposeError, A>> {
-    const { clock, engine, mostWaiting, mostBytes, rejected, timeoutMs } = this.#parts;
-    const failed = entry.type === "normal" ? this.#parts.failed : undefined; // configuration changes are not client writes
-    if (this.#closed) return Promise.resolve(E.left(rejected("Aborted")));
-    if (this.#waiting >= mostWaiting || this.#gatheredBytes + entry.data.length > mostBytes) {
-      const overloaded = rejected("Overloaded");
-      failed?.(overloaded);
-      return Promise.resolve(E.left(overloaded));
-    }
-    const waiter = new Waiter<EntryOutcome<Reply>, A>(deadlineOf(clock, options, timeoutMs), replyOf, failed);
-    let pending: PendingProposal<Reply> | null = null;
-    waiter.abortWith(options, () => pending !== null && pending.term > 0 ? { type: "Timeout" } : rejected("Aborted"));
-    if (!waiter.waits) return waiter.answered;
-    const trace = this.#parts.tracer?.proposal();
-    pending = { order: ++this.#made, proposal: entry, waiter, trace, term: 0 };
-    this.#waiting++;
-    waiter.whenSettled(() => this.#waiting--);
-    if (trace !== undefined) void waiter.answered.then((answer) => conclude(trace, answer));
-    this.#gathered.push(pending);
-    this.#gatheredBytes += entry.data.length;
-    if (!this.#parts.gathering.lacks(this.#gathered.length)) engine.wake();
-    return waiter.answered;
+    return this.#parts.queue.add(entry, options, replyOf);
   }
 
   /** Appends entries that a follower forwarded to this leader. */
@@ -122,14 +87,15 @@ export class Proposals<Reply> {
 
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
+    const { engine: { node }, holdBack, queue } = this.#parts;
     // Retries go first, to keep each client's writes in order.
-    if (this.#gathered.length === 0 || this.#retrying.length > 0) return;
-    const { node } = this.#parts.engine;
+    if (queue.isEmpty || this.#retrying.length > 0) return;
+
     // Proposals sent to an earlier leader may still need a retry, so wait for their outcome.
     if (this.#landed.areInDoubt(node.term) || this.#forwarded.areInDoubt(node.term)) return;
     if (node.role === "leader") {
-      if (this.#parts.holdBack() || !this.#parts.gathering.isComplete(this.#gathered.length)) return;
-      const batch = this.#take();
+      if (holdBack()) return;
+      const batch = queue.take(node.term);
       if (batch.length > 0) {
         this.#appendHere(batch.map((pending) => pending.proposal), (landing) => this.#settle(batch, O.some(landing)));
       }
@@ -137,8 +103,7 @@ export class Proposals<Reply> {
       const leader = leaderOf(node);
       // Only one batch is in flight, so that batches cannot be reordered.
       if (O.isNone(leader) || leader.value === node.id || this.#forwarded.isAsked(leader.value)) return;
-      if (!this.#parts.gathering.isComplete(this.#gathered.length)) return;
-      void this.#forward(leader.value, this.#take(MOST_FORWARDED_BYTES));
+      void this.#forward(leader.value, queue.take(node.term, MOST_FORWARDED_BYTES));
     }
   }
 
@@ -177,8 +142,7 @@ export class Proposals<Reply> {
   /** Moves proposals that await a retry to the front of the queue. */
   tryAgain(): void {
     if (this.#retrying.length === 0) return;
-    this.#gathered = [...this.#retrying, ...this.#gathered];
-    this.#gatheredBytes += bytesOf(this.#retrying);
+    this.#parts.queue.putBack(this.#retrying);
     this.#retrying = [];
     this.#parts.engine.wake();
   }
@@ -186,16 +150,13 @@ export class Proposals<Reply> {
   /** Fails overdue proposals. */
   expire(now: number): void {
     this.tryAgain();
-    const { engine, rejected } = this.#parts;
+    const { engine, queue } = this.#parts;
     const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
-    if (this.#gathered.some(late)) {
+    if (!queue.isEmpty) {
       const lead = leaderOf(engine.node);
       // Report `NoLeader` only if the proposals were not simply queued behind another batch.
       const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.isAsked(lead.value));
-      const reason = isReached ? "Aborted" : "NoLeader";
-      for (const { waiter } of this.#gathered.filter(late)) waiter.reject(rejected(reason));
-      this.#gathered = this.#gathered.filter(({ waiter }) => waiter.waits);
-      this.#gatheredBytes = bytesOf(this.#gathered);
+      queue.expire(now, isReached ? "Aborted" : "NoLeader");
     }
     this.#landed.expire(now);
     for (const batch of this.#forwarded.batches) {
@@ -206,36 +167,24 @@ export class Proposals<Reply> {
   /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
   close(message: string): void {
     this.#closed = true;
-    const gathered = [...this.#retrying, ...this.#gathered];
-    this.#gathered = [];
-    this.#retrying = [];
-    for (const { waiter } of gathered) waiter.reject(this.#parts.rejected("Aborted"));
+    this.tryAgain();
+    this.#parts.queue.close();
     for (const { waiter } of this.#forwarded.batches.flat()) waiter.reject({ type: "Unknown", message });
     this.#landed.close(message);
     for (const land of [...this.#landings.values()]) land(E.left("Aborted"));
   }
 
-  /** Dequeues up to `maxBytes` of proposals, but at least one. */
-  #take(mostBytes = Infinity): readonly PendingProposal<Reply>[] {
-    const waiting = this.#gathered.filter(({ waiter }) => waiter.waits);
-    const count = this.#gatheredBytes <= mostBytes ? waiting.length : countWithin(waiting, mostBytes);
-    const batch = waiting.splice(0, count);
-    this.#gathered = waiting;
-    this.#gatheredBytes = bytesOf(waiting);
-    for (const pending of batch) pending.term = this.#parts.engine.node.term;
-    return batch;
-  }
-
   #appendHere(entries: readonly Proposal[], land: (landing: Landing) => void): void {
     const ticket = this.#parts.ticket();
     this.#landings.set(ticket, land);
-    this.#parts.engine.deliver({ type: "Propose", ticket, entries: this.#parts.stamp(entries) });
+    this.#parts.engine.deliver({ type: "Propose", ticket, entries: this.#parts.stamping.stamp(entries) });
   }
 
   #land(ticket: Ticket, landing: Landing): boolean {
     const land = this.#landings.get(ticket);
     if (land === undefined) return false;
     this.#landings.delete(ticket);
+    if (E.isLeft(landing)) this.#parts.stamping.rejected();
     land(landing);
     return true;
   }
@@ -302,17 +251,6 @@ export class Proposals<Reply> {
 /** Keeps a forwarded batch well below the transport's message and queue limits. */
 const MOST_FORWARDED_BYTES = 4 * 1024 * 1024;
 
-function bytesOf(pending: readonly PendingProposal<unknown>[]): number {
-  return pending.reduce((sum, { proposal }) => sum + proposal.data.length, 0);
-}
-
-/** The length of the longest prefix within `maxBytes`, but at least 1. */
-function countWithin(waiting: readonly PendingProposal<unknown>[], mostBytes: number): number {
-  let bytes = 0;
-  const end = waiting.findIndex(({ proposal }, i) => (bytes += proposal.data.length) > mostBytes && i > 0);
-  return end < 0 ? waiting.length : end;
-}
-
 /** Rejections that end with the current election or leadership transfer. */
 const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
   "NoLeader",
@@ -322,8 +260,3 @@ const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
   "NotAMember",
   "Replaced",
 ]);
-
-function conclude(trace: ProposalTrace, answer: Either<ProposeError, unknown>): void {
-  if (E.isRight(answer)) trace.applied();
-  else trace.failed(answer.left.type === "Rejected" ? answer.left.reason : answer.left.type);
-}

@@ -5,7 +5,7 @@
  * ```text
  * request    run, counter, kind, …            propose: term, proposals; read: nothing; transfer: to; members: changes;
  *                                             moved: id, address; clients: id, number, names and addresses
- * response   kind, …                          appended: index, term; index; done: number; rejected: reason
+ * response   kind, …                          0: reason of the rejection; 1: index, term, and a probe's report
  * ```
  *
  * @module
@@ -18,14 +18,15 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
 import type { Tagged } from "../../../../core/message.ts";
 import type { Address } from "../../storage/storage.ts";
+import { readAddresses, writeAddresses } from "../../wire/addresses.ts";
 import { readProposal, writeProposal } from "../../wire/entry.ts";
 import { Enumeration } from "../../wire/enumeration.ts";
 import { REJECT_REASON_CODES } from "../../wire/names.ts";
 import { decode, type Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import type { MemberChanges, WhyRejected } from "../raft_node.ts";
-import { readAddresses, writeAddresses } from "../../wire/addresses.ts";
 import type { ClientAddresses } from "../members/client_addresses.ts";
+import type { MemberChanges, WhyRejected } from "../raft_node.ts";
+import { type ProbeReport, readProbeReport, writeProbeReport } from "./probe_report.ts";
 
 /** Asks to append entries to the log. */
 export interface ProposeRequest extends Tagged<"Propose"> {
@@ -56,6 +57,12 @@ export interface MovedRequest extends Tagged<"Moved"> {
 /** Asks any node for its date and its last committed, durable index. Older releases use it in place of `Probe`. */
 export type DateRequest = Tagged<"Date">;
 
+/** Like `Date`, but the response also carries a {@linkcode ProbeReport}. */
+export type ProbeRequest = Tagged<"Probe">;
+
+/** Asks to set the log time back to the majority's date. */
+export type ResetTimeRequest = Tagged<"ResetTime">;
+
 /** Announces the sender's client addresses to any node. */
 export interface ClientsRequest extends Tagged<"Clients"> {
   readonly id: NodeId;
@@ -74,14 +81,15 @@ export type LeaderRequest =
   | MembersRequest
   | MovedRequest
   | DateRequest
-  | ProfileRequest
+  | ProfileRequest | ProbeRequest
+  | ResetTimeRequest
   | ClientsRequest;
 
 /**
  * A successful response. For `Propose` it is the position of the first entry. Otherwise `index` holds the result: a
  * read index, the new leader, or a date. For `Date`, `term` holds the last committed, durable index.
  */
-export type LeaderResponse = EntryId;
+export type LeaderResponse = EntryId & { readonly report?: ProbeReport };
 
 /** Identifies a request, even across restarts of its sender. */
 export interface RequestId {
@@ -144,6 +152,12 @@ export function encodeRequest({ run, counter }: RequestId, request: LeaderReques
       writer.varint(request.id);
       writeClients(writer, request.addresses);
       break;
+    case "Probe":
+      writer.u8(7);
+      break;
+    case "ResetTime":
+      writer.u8(8);
+      break;
   }
   return writer.copy();
 }
@@ -165,14 +179,16 @@ export function encodeResponse(response: Either<WhyRejected, LeaderResponse>): B
     writer.u8(1);
     writer.varint(response.right.index);
     writer.varint(response.right.term);
+    if (response.right.report !== undefined) writeProbeReport(writer, response.right.report);
   }
   return writer.copy();
 }
 
 export function decodeResponse(bytes: Bytes): Either<string, Either<WhyRejected, LeaderResponse>> {
   return read(bytes, (reader) => {
-    if (reader.u8() === 1) return E.right({ index: reader.varint(), term: reader.varint() });
-    return E.left(REASONS.read(reader));
+    if (reader.u8() !== 1) return E.left(REASONS.read(reader));
+    const result = { index: reader.varint(), term: reader.varint() };
+    return E.right(reader.rest > 0 ? { ...result, report: readProbeReport(reader) } : result);
   });
 }
 
@@ -206,6 +222,10 @@ function readRequest(reader: Reader): LeaderRequest {
       return { type: "Profile", profile: reader.string() };
     case 6:
       return { type: "Clients", id: reader.varint(), addresses: readClients(reader) };
+    case 7:
+      return { type: "Probe" };
+    case 8:
+      return { type: "ResetTime" };
     default:
       throw reader.failure(`an unknown request ${kind}`);
   }

@@ -1,76 +1,103 @@
 /**
- * The time in which no other node can be elected (thesis §6.4.1), measured by this node's own clock.
- *
- * A quorum that has answered this leader refuses to vote for an election timeout after it heard from the leader, which was
- * not before the round began. So the lease counts from the beginning of a round, is shorter than an election timeout by
- * what ticks may be coarse and clocks may differ, and a voter that was started anew keeps silent for an election timeout.
+ * The leader's side of a lease (`policy/lease.ts`). The heartbeats of read rounds renew it, because their responses
+ * identify the round.
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
+import { isSingleton } from "../../../../core/configuration.ts";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { HeartbeatResponse, PeerMessage } from "../../../../core/message.ts";
 import type { Clock } from "../../clock/clock.ts";
+import type { Engine } from "../engine.ts";
+import { type Grant, leaseExpiry } from "../policy/lease.ts";
 
-/** How far the rates of two clocks may differ. */
-const DRIFT = 0.1;
+/** If the date jumps this far ahead of the monotonic clock, the machine may have been suspended. */
+const SUSPEND_THRESHOLD_MS = 20;
 
-/** If the date runs ahead of the clock by more than this at once, in milliseconds, the machine has slept, or the date was set. */
-const ASLEEP_MS = 20;
+/** Acknowledgements of rounds older than this many are ignored. */
+const MAX_ROUNDS = 64;
 
+export interface LeaseParts {
+  readonly engine: Pick<Engine, "node">;
+  readonly clock: Pick<Clock, "now" | "date">;
+  /** The length of a peer's promise, or 0 while it is unknown. */
+  readonly promiseMs: (peer: NodeId) => number;
+}
+
+/** The period in which no other node can be elected. */
 export class Lease {
-  readonly #clock: Clock;
-  /** Milliseconds that it lasts after it was renewed. */
-  readonly lengthMs: number;
-  /** Milliseconds of a tick. */
-  readonly tickMs: number;
-  #until = -Infinity;
+  readonly #parts: LeaseParts;
   #term = 0;
-  #givenUp = 0;
-  #sleptMs = 0;
-  /** By how much the date was ahead of the clock when they were last compared. */
-  #ahead = Infinity;
+  /** When each recent round's first heartbeat was sent, as a ring indexed by read position. */
+  #rounds: ({ readonly position: number; readonly sentAt: number } | undefined)[] = [];
+  readonly #grants = new Map<NodeId, Grant>();
+  #revokedTerm = 0;
+  #suspendedMs = 0;
+  /** The date minus the monotonic time, at the last reading. */
+  #dateOffset = Infinity;
 
-  /** No lease yet. `electionTick` ticks of `tickMs` are an election timeout. */
-  constructor(clock: Clock, electionTick: number, tickMs: number) {
-    this.#clock = clock;
-    this.tickMs = tickMs;
-    // The last tick may come at once, and after a pause one more may be made up for.
-    this.lengthMs = Math.max(0, (electionTick - 2) * tickMs) * (1 - DRIFT);
+  constructor(parts: LeaseParts) {
+    this.#parts = parts;
   }
 
   /**
-   * The time by which leases are measured. Monotonic clocks stand still while a machine sleeps, and its peers do not: what the
-   * date says of that time counts too. Where the date was only set, a lease ends early.
+   * Whether this term can have no more leases. Once `TimeoutNow` is sent, its receiver can be elected at any moment, even
+   * after the transfer has timed out, because the message may only be delayed.
    */
-  now(): number {
-    const now = this.#clock.now();
-    const ahead = (this.#clock.date?.() ?? now) - now;
-    if (ahead - this.#ahead > ASLEEP_MS) this.#sleptMs += ahead - this.#ahead;
-    this.#ahead = ahead;
-    return now + this.#sleptMs;
+  get isRevoked(): boolean {
+    const { configuration, term } = this.#parts.engine.node;
+    return term === this.#revokedTerm && !isSingleton(configuration);
   }
 
-  /** A round that began at `began`, by {@linkcode now}, has confirmed the leader of `term`. */
-  renew(began: number, term: number): void {
-    if (term === this.#givenUp) return;
-    this.#until = term === this.#term ? Math.max(this.#until, began + this.lengthMs) : began + this.lengthMs;
+  /** Call with each outgoing message, before it is sent. */
+  sent(message: PeerMessage): void {
+    if (message.type === "TimeoutNow") this.#revokedTerm = message.term;
+    if (message.type !== "Heartbeat" || O.isNone(message.read)) return;
+    this.#enterTerm(message.term);
+    const position = message.read.value;
+    if (this.#rounds[position % MAX_ROUNDS]?.position === position) return;
+    this.#rounds[position % MAX_ROUNDS] = { position, sentAt: this.#now() };
+  }
+
+  acknowledged({ from, read, term }: HeartbeatResponse): void {
+    if (term !== this.#term || O.isNone(read)) return;
+    const round = this.#rounds[read.value % MAX_ROUNDS];
+    if (round?.position !== read.value || round.sentAt < (this.#grants.get(from)?.sentAt ?? -Infinity)) return;
+    const promiseMs = this.#parts.promiseMs(from);
+    if (promiseMs > 0) this.#grants.set(from, { sentAt: round.sentAt, promiseMs });
+  }
+
+  /** The time left in the first `share` of the lease, or 0 if this node holds none. */
+  remainingMs(share = 1): number {
+    const { node } = this.#parts.engine;
+    if (node.role !== "leader" || O.isSome(node.own.transfer) || this.isRevoked) return 0;
+    this.#enterTerm(node.term);
+    return Math.max(0, leaseExpiry(node, this.#grants, share) - this.#now());
+  }
+
+  /** How often the lease must be renewed to stay ahead of the shortest promise. */
+  get renewalMs(): number {
+    return Math.min(...Array.from(this.#grants.values(), ({ promiseMs }) => promiseMs / 4));
+  }
+
+  #enterTerm(term: number): void {
+    if (term === this.#term) return;
     this.#term = term;
+    this.#rounds = [];
+    this.#grants.clear();
   }
 
   /**
-   * The leader of `term` hands over: another node may be elected at any time, also after the transfer has failed, since
-   * the message that asks for the election may still be on its way.
+   * Monotonic clocks stop while a machine is suspended, so forward jumps of the date count as elapsed time. If the date
+   * was merely adjusted, the lease ends early, which is safe.
    */
-  giveUp(term: number): void {
-    this.#givenUp = term;
-    this.#until = -Infinity;
-  }
-
-  /** Whether nobody but the leader of `term` can lead now. */
-  holds(term: number): boolean {
-    return this.#term === term && this.now() < this.#until;
-  }
-
-  /** Milliseconds until it ends; 0 if it does not hold. */
-  remaining(term: number): number {
-    return this.#term === term ? Math.max(0, this.#until - this.now()) : 0;
+  #now(): number {
+    const { clock } = this.#parts;
+    const now = clock.now();
+    const offset = (clock.date?.() ?? now) - now;
+    if (offset - this.#dateOffset > SUSPEND_THRESHOLD_MS) this.#suspendedMs += offset - this.#dateOffset;
+    this.#dateOffset = offset;
+    return now + this.#suspendedMs;
   }
 }

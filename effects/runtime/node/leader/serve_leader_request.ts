@@ -6,28 +6,32 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { dateOf } from "../../clock/clock.ts";
+import type { Node } from "../../../../core/node.ts";
+import { type Clock, dateOf } from "../../clock/clock.ts";
 import { readableProposal } from "../clients/readable.ts";
+import { promiseMsOf } from "../policy/lease.ts";
 import type { ProposeError, WhyRejected } from "../raft_node.ts";
 import type { NodeParts } from "../wiring/parts.ts";
 import type { LeaderRequest, LeaderResponse } from "./leader_requests.ts";
+import type { ReadIndexResult } from "./read_rounds.ts";
 
 /** Resolves with the response. Rejects if the outcome is unknown, so that the peer receives none. */
 export async function serveLeaderRequest<Command, Reply, Query, Answer>(
   parts: NodeParts<Command, Reply, Query, Answer>,
   request: Exclude<LeaderRequest, { type: "Profile" }>,
 ): Promise<Either<WhyRejected, LeaderResponse>> {
-  const { applier, clients, engine, leadership, membership, network: { timing }, proposals, reads } = parts;
+  const { applier, clients, engine, leadership, membership, network: { timing }, proposals, readRounds } = parts;
   const { clock, stateMachine: { codec } } = parts.settings;
   switch (request.type) {
     case "Propose":
       // A delayed request must not be appended after writes that its client has since sent to another leader.
       if (request.term !== engine.node.term) return E.left("SteppedDown");
+      if (!parts.stamping.knowsTime) return E.left("NoLeader");
       timing.peerAsked();
       return await proposals.append(request.proposals.map((entry) => readableProposal(codec.command, entry)));
     case "Read":
       timing.peerAsked();
-      return pipe(await reads.indexForPeer(), E.map(at));
+      return pipe(await new Promise<ReadIndexResult>((settle) => readRounds.request({ settle })), E.map(at));
     case "Transfer":
       return pipe(await leadership.transfer(request.to, {}), E.map(at), E.mapLeft(whyRejected));
     case "Members":
@@ -39,11 +43,23 @@ export async function serveLeaderRequest<Command, Reply, Query, Answer>(
         E.mapLeft(whyRejected),
       );
     case "Date":
-      return E.right({ index: dateOf(clock), term: Math.min(engine.node.stable, engine.node.commit) });
+      return E.right(dateResponse(clock, engine.node));
+    case "Probe": {
+      const { isEligible, priority, stalled } = parts.health;
+      const report = { promiseMs: promiseMsOf(parts.settings), priority, isEligible, stalled, applied: applier.index };
+      return E.right({ ...dateResponse(clock, engine.node), report });
+    }
+    case "ResetTime":
+      return await parts.stamping.reset();
     case "Clients":
       clients.learn(request.id, request.addresses);
       return E.right(at(0));
   }
+}
+
+/** Only committed entries are claimed, since a later leader may truncate the others. */
+function dateResponse(clock: Clock, { commit, stable }: Node): LeaderResponse {
+  return { index: dateOf(clock), term: Math.min(stable, commit) };
 }
 
 function at(index: number): LeaderResponse {

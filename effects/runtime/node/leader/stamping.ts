@@ -1,112 +1,113 @@
 /**
- * Puts time into the log (`effects/runtime/session/log_time.ts`): while this node leads, the first of the entries that it
- * appends together carries its clock, and where something falls due and nobody writes it appends a stamp by itself.
+ * Writes time into the log (`session/log_time.ts`). A leader prefixes the first entry of a batch with a timestamp, and
+ * appends a bare timestamp when something expires while nobody writes.
  *
- * A member that runs an older version would stop at a stamp. So a log has none before every member has said in its handshake
- * that it can read them, and from then on nodes that cannot are not let in (`peer_admission.ts`).
+ * A release that cannot decode a timestamp would stop, so each format is used only once every member supports it.
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, isConfChange, NO_BYTES, type Proposal, proposal } from "../../../../core/entry.ts";
-import { type Clock, dateOf } from "../../clock/clock.ts";
-import { isStamped, writeStamp } from "../../session/stamp.ts";
+import type { LogTime } from "../../session/log_time.ts";
+import { isStamped, type Retention, writeStamp } from "../../session/stamp.ts";
+import type { Landing } from "../clients/proposals.ts";
 import type { Engine } from "../engine.ts";
-
-/** What stamping is made of. */
+import type { ClusterClock } from "./cluster_clock.ts";
 export interface StampingParts {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  /** The time of the log, as of the last entry that was applied; 0 if it has none. */
-  readonly time: () => number;
-  /** Whether every member can read stamps. */
+  readonly engine: Pick<Engine, "node">;
+  readonly time: Pick<ClusterClock, "date" | "isKnown" | "now">;
+  readonly logTime: Pick<LogTime, "now" | "resets">;
+  /** Whether every member can decode basic timestamps. */
   readonly isUnderstood: () => boolean;
-  /** When something falls due; null if nothing does. */
+  /** Whether every member can decode extended timestamps. */
+  readonly mayExtend: () => boolean;
+  /** The log time at which something next expires, or null. */
   readonly due: () => number | null;
-  /** Appends an entry to the log of this leader. */
-  readonly append: (entry: Proposal) => void;
-  /** For how many milliseconds sessions and keys are remembered at the least. */
-  readonly rememberMs: number;
-  /** Milliseconds of an election timeout. */
-  readonly electionMs: number;
+  readonly append: (entry: Proposal) => Promise<Landing>;
+  readonly retention: Retention;
 }
 
-/**
- * The time of the log is exact to so many milliseconds. A machine is given commands of one time together, so more stamps
- * would cost more transactions where a node catches up.
- */
+/** The minimum distance between the timestamps of commands. Each starts a new apply batch, so more would slow catch-up. */
 const RESOLUTION_MS = 10;
 
-/** The clock of this node, as the log has it while the node leads. */
 export class Stamping {
   readonly #parts: StampingParts;
-  /** The highest stamp that is known here, and when it was new by the monotonic clock. */
-  #highest = 0;
-  #since = 0;
-  /** Whether this node has appended one. */
-  #hasBegun = false;
-  /** While not every member can read stamps, this is asked again then. */
-  #askAgainAt = 0;
-  /** The last stamp by itself, and when it was appended. */
-  #alone = { time: 0, at: 0 };
+  /** The last timestamp that this node submitted. */
+  #last = { time: 0, term: 0, resets: 0 };
 
-  /** The log has no time yet, or the one that was found. */
   constructor(parts: StampingParts) {
     this.#parts = parts;
   }
 
-  /** Whether there are stamps in the log, or may be. */
+  /** Whether the log may contain timestamps. */
   get hasBegun(): boolean {
-    return this.#hasBegun || this.#parts.time() > 0;
+    return this.#last.term > 0 || this.#parts.logTime.now > 0;
   }
 
-  /** What to append in the place of `entries`: the same with a stamp, if it is time for one. */
+  /** Until the time is known a leader must not append commands, whose TTLs would count from a stale timestamp. */
+  get knowsTime(): boolean {
+    return this.#parts.time.isKnown;
+  }
+
+  get canReset(): boolean {
+    return this.#parts.mayExtend();
+  }
+
+  /** Returns `entries` with a timestamp on the first command, unless the previous timestamp is recent enough. */
   stamp(entries: readonly Proposal[]): readonly Proposal[] {
-    const now = this.#now();
-    if (now < this.#highest + RESOLUTION_MS) return entries;
+    const now = this.#parts.time.now();
+    if (now < this.#submitted() + RESOLUTION_MS) return entries;
     const at = entries.findIndex((entry) => !isConfChange(entry) && entry.data.length > 0);
-    if (at < 0 || isStamped(entries[at].data) || !this.#mayStamp()) return entries;
+    if (at < 0 || isStamped(entries[at].data) || !(this.hasBegun || this.#parts.isUnderstood())) return entries;
     return entries.with(at, this.#stamped(now, entries[at].data));
   }
 
-  /** To be called now and then: if something is due, the log has to say so. */
+  /** Call when the reducer rejects a batch, whose timestamp is lost with it. */
+  rejected(): void {
+    this.#last.time = 0;
+  }
+
+  /** Makes log time reach `target`, which must not be in the future, unless a timestamp in flight already will. */
+  advanceTo(target: number): void {
+    if (this.#submitted() < target) this.#appendBare();
+  }
+
   tick(): void {
-    const { append, clock, due, electionMs, engine, time } = this.#parts;
-    const now = this.#now(); // also where another node leads: it has to be known how long ago the last stamp was
-    if (engine.node.role !== "leader" || !this.hasBegun) return;
-    const isUnderWay = time() < this.#alone.time && clock.now() < this.#alone.at + electionMs;
-    const at = isUnderWay ? null : due();
-    if (at === null || !(now >= at)) return; // a machine without types may say anything
-    this.#alone = { time: now, at: clock.now() };
-    append(this.#stamped(now, NO_BYTES));
+    const { due, engine, logTime, time } = this.#parts;
+    if (engine.node.role !== "leader" || !this.hasBegun || logTime.now < this.#submitted()) return;
+    const dueAt = due();
+    if (dueAt !== null && time.now() >= dueAt) this.#appendBare();
   }
 
-  /**
-   * The clock of this node. Where it is behind the log, because another leader's was ahead or it was turned back, the time of
-   * the log goes on at half the speed until the clock has caught up: what is to fall due must not wait for that.
-   */
-  #now(): number {
-    const { clock, time } = this.#parts;
-    const known = time();
-    if (known > this.#highest) this.#reached(known);
-    return Math.max(dateOf(clock) || 0, this.#highest + Math.floor((clock.now() - this.#since) / 2));
+  /** Appends a timestamp that sets log time to the majority's date, even if that is earlier. */
+  reset(): Promise<Landing> {
+    const { append, engine, logTime, mayExtend, retention, time } = this.#parts;
+    const date = time.date();
+    if (engine.node.role !== "leader" || date === null) return Promise.resolve(E.left("NoLeader"));
+    if (!mayExtend()) return Promise.resolve(E.left("InvalidRequest"));
+    return append(proposal(writeStamp({ time: date, resets: logTime.resets + 1, ...retention }, NO_BYTES)));
   }
 
-  #reached(time: number): void {
-    this.#highest = time;
-    this.#since = this.#parts.clock.now();
+  /** The last timestamp submitted by this leader that will take effect, or 0. */
+  #submitted(): number {
+    const { resets, term, time } = this.#last;
+    return term === this.#parts.engine.node.term && resets === this.#parts.logTime.resets ? time : 0;
   }
 
-  #mayStamp(): boolean {
-    if (this.hasBegun) return true;
-    const { clock, isUnderstood } = this.#parts;
-    if (clock.now() < this.#askAgainAt) return false;
-    this.#askAgainAt = clock.now() + RESOLUTION_MS;
-    return isUnderstood();
+  #appendBare(): void {
+    const { append, engine: { node }, time } = this.#parts;
+    if (node.role === "leader" && O.isNone(node.own.transfer)) void append(this.#stamped(time.now(), NO_BYTES));
   }
 
   #stamped(time: number, data: Bytes): Proposal {
-    this.#reached(time);
-    this.#hasBegun = true;
-    return proposal(writeStamp({ time, rememberMs: this.#parts.rememberMs }, data));
+    const { engine, logTime: { resets }, mayExtend, retention } = this.#parts;
+    this.#last = { time, term: engine.node.term, resets };
+    return proposal(
+      writeStamp(
+        resets > 0 || mayExtend() ? { time, resets, ...retention } : { time, rememberMs: retention.rememberMs },
+        data,
+      ),
+    );
   }
 }

@@ -5,6 +5,7 @@
  */
 import { Journal } from "../../diagnosis/journal.ts";
 import { logObservation } from "../../diagnosis/log_observation.ts";
+import { THRESHOLDS } from "../../diagnosis/thresholds.ts";
 import { randomName } from "../../random/random.ts";
 import { ClientReplies } from "../clients/client_replies.ts";
 import { Events } from "../events.ts";
@@ -27,7 +28,7 @@ export function baseParts<Command, Reply, Query, Answer>(
   const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
   if (count > 1) journal.add({ type: "Started", start: count, crashes }, downMs);
   const leads = (): boolean => engine.node.role === "leader";
-  const standstill = new Standstill({ clock, journal, leads, limitMs: electionMs / 2 });
+  const standstill = new Standstill({ clock, journal, leads, limitMs: Math.max(electionMs / 2, 2 * tickMs) });
   const persistence = new Persistence({
     engine,
     storage,
@@ -36,7 +37,7 @@ export function baseParts<Command, Reply, Query, Answer>(
     journal,
     meters,
     slowMs: tickMs,
-    notedMs: electionMs / 4,
+    notedMs: THRESHOLDS.slowSyncMs,
   });
   const transport = () => network.transport;
   let tickets = 0;

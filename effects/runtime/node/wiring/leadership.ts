@@ -1,57 +1,66 @@
 /**
- * Builds the components for leases, leader work, leadership transfers and log time.
+ * Builds the components for leases, leader work and leadership transfers.
  *
  * @module
  */
-import { ClockDifferences } from "../leader/clock_differences.ts";
+import * as O from "fp-ts/lib/Option.js";
+import { Health } from "../leader/health.ts";
+import { LeaderWork } from "../leader/leader_work.ts";
 import { Leadership } from "../leader/leadership.ts";
 import { Lease } from "../leader/lease.ts";
-import { Stamping } from "../leader/stamping.ts";
+import { Succession } from "../leader/succession.ts";
+import { VoteGuard } from "../leader/vote_guard.ts";
+import { promiseMsOf } from "../policy/lease.ts";
 import { SplitVote } from "../split_vote.ts";
-import type { BaseParts, LeadershipParts, NodeParts } from "./parts.ts";
-import { STAMPS_SINCE_MINOR } from "../../session/stamp.ts";
+import type { BaseParts, LeadershipParts, MachineParts, NodeParts, TimeParts } from "./parts.ts";
 
 export function leadershipParts<Command, Reply, Query, Answer>(
-  parts: BaseParts<Command, Reply, Query, Answer>,
+  parts: BaseParts<Command, Reply, Query, Answer> & MachineParts<Command, Reply, Query, Answer> & TimeParts,
   node: () => NodeParts<Command, Reply, Query, Answer>,
 ): LeadershipParts {
-  const { engine, leaderClient, replies, settings, system, ticket } = parts;
-  const { clock, electionMs, electionTick, requestTimeoutMs: timeoutMs, stateMachine: machine, tickMs } = settings;
-  const lease = new Lease(clock, electionTick, tickMs);
-  const leadership = new Leadership({
+  const { applier, clocks, engine, persistence, replies: { rejected }, settings, standstill, stopping, ticket } = parts;
+  const { clock, electionMs, leaderPriority, logger, requestTimeoutMs: timeoutMs, tickMs } = settings;
+  const mayLead = (): boolean => true;
+  const promiseMs = promiseMsOf(settings);
+  const voteGuard = new VoteGuard({ engine, clock, promiseMs, 
+inheritedPromiseMs: parts.start.metadata.electionMs,
+inheritedPromiseEnded(): void {
+const { local } = node().cluster;
+if (local.metadata.electionMs > electionMs) local.save({ ...local.metadata, electionMs });
+}, mayLead });
+  const lease = new Lease({ engine, clock, promiseMs: (peer) => clocks.promiseMs(peer) });
+  const renewLease = (): void => node().readRounds.renewLease();
+  const leaderWork = new LeaderWork({
     engine,
     clock,
-    timeoutMs,
-    rejected: replies.rejected,
-    ticket,
     lease,
-    renewLease: () => node().reads.renewLease(),
+    renewLease,
+    mayLead,
+    rejected,
+    stopping: stopping.signal,
+    tickMs,
   });
-  const stamping = new Stamping({
+  const health = new Health({
+    engine,
+    clock: { now: () => standstill.awakeMs() },
+    syncingMs: () => persistence.syncingMs,
+    applied: () => applier.index,
+    mayLead,
+    journal: parts.journal,
+    logger,
+    electionMs,
+    leaderPriority,
+  });
+  const succession: Succession = new Succession({
     engine,
     clock,
-    time: () => system.time.now,
-    isUnderstood: (): boolean => node().cluster.mayStamp(),
-    due: () => earliest(system.sessions.due(), machine.due?.() ?? null),
-    append: (entry) => void node().proposals.append([entry]),
-    rememberMs: wholeMs(Math.max(settings.sessions?.rememberMs ?? 0, 10 * timeoutMs)),
+    health,
+    probes: clocks,
+    needsNewTerm: () => lease.isRevoked && leaderWork.needsLease,
+    transfer: (to) => void leadership.transfer(O.some(to), {}),
+    logger,
     electionMs,
   });
-  const clocks = new ClockDifferences({
-    engine,
-    clock,
-    client: leaderClient,
-    answers: (id) => node().cluster.speaks(id, STAMPS_SINCE_MINOR),
-    holds: (id, index) => node().cluster.holds(id, index),
-  });
-  return { lease, leadership, stamping, clocks, splitVote: new SplitVote(engine) };
-}
-
-function earliest(a: number | null, b: number | null): number | null {
-  return a === null || b === null ? a ?? b : Math.min(a, b);
-}
-
-/** A duration as the log can have it: in whole milliseconds. */
-function wholeMs(ms: number): number {
-  return Math.min(Math.ceil(ms), Number.MAX_SAFE_INTEGER);
+  const leadership = new Leadership({ engine, clock, successor: () => succession.best(), ticket, rejected, timeoutMs });
+  return { lease, voteGuard, leaderWork, leadership, health, succession, splitVote: new SplitVote(engine) };
 }

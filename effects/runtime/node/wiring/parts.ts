@@ -3,22 +3,34 @@
  *
  * @module
  */
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../../../core/entry.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import type { Journal } from "../../diagnosis/journal.ts";
 import type { Identity, OpenStorage } from "../../storage/storage.ts";
 import type { ClientReplies } from "../clients/client_replies.ts";
 import type { FailedRequestCounter } from "../clients/failed_requests.ts";
 import type { Patience } from "../clients/patience.ts";
+import type { ProposalQueue } from "../clients/proposal_queue.ts";
 import type { Proposals } from "../clients/proposals.ts";
 import type { Reads } from "../clients/reads.ts";
+import type { ClusterGuard } from "../cluster/cluster_guard.ts";
+import type { Joins } from "../cluster/joins.ts";
+import type { Start } from "../cluster/local_state.ts";
 import type { EventLoop } from "../event_loop.ts";
 import type { Events } from "../events.ts";
-import type { Start } from "../cluster/local_state.ts";
-import type { ClockDifferences } from "../leader/clock_differences.ts";
+import type { ClusterClock } from "../leader/cluster_clock.ts";
+import type { ExpiryBarrier } from "../leader/expiry_barrier.ts";
+import type { Health } from "../leader/health.ts";
 import type { LeaderClient } from "../leader/leader_client.ts";
+import type { LeaderWork } from "../leader/leader_work.ts";
 import type { Leadership } from "../leader/leadership.ts";
 import type { Lease } from "../leader/lease.ts";
+import type { PeerProbes } from "../leader/peer_probes.ts";
+import type { ReadRounds } from "../leader/read_rounds.ts";
 import type { Stamping } from "../leader/stamping.ts";
+import type { Succession } from "../leader/succession.ts";
+import type { VoteGuard } from "../leader/vote_guard.ts";
 import type { Applier } from "../machine/applier.ts";
 import type { Compaction } from "../machine/compaction.ts";
 import type { MachineSnapshots } from "../machine/machine_snapshots.ts";
@@ -26,11 +38,10 @@ import type { SystemState } from "../machine/system_state.ts";
 import type { AddressChanges } from "../members/address_changes.ts";
 import type { ClientDirectory } from "../members/client_directory.ts";
 import type { Membership } from "../members/membership.ts";
-import type { ClusterGuard } from "../cluster/cluster_guard.ts";
-import type { Joins } from "../cluster/joins.ts";
 import type { PeerHandler } from "../peer_handler.ts";
 import type { PeerNetwork } from "../peer_network.ts";
 import type { Persistence } from "../persistence.ts";
+import type { ProposeError } from "../raft_node.ts";
 import type { SelfWatch } from "../self_watch.ts";
 import type { CompleteSettings } from "../settings.ts";
 import type { SplitVote } from "../split_vote.ts";
@@ -68,20 +79,34 @@ export interface BaseParts<Command, Reply, Query, Answer> extends StartedNode<Co
 }
 
 /** The queues of client requests. */
-export interface RequestParts<Reply> {
+export interface RequestParts<Command, Reply> {
+  /** Encodes a command, checking that it decodes again and fits the size limit. */
+  readonly encode: (command: Command) => Either<ProposeError, Bytes>;
+  readonly proposalQueue: ProposalQueue<Command, Reply>;
+  readonly readRounds: ReadRounds;
   readonly proposals: Proposals<Reply>;
   readonly reads: Reads;
   readonly patience: Patience;
   readonly failedRequests: FailedRequestCounter;
 }
 
-/** Leases, leader work, leadership transfers and log time. */
+/** The peers' clocks, and the log time derived from them. */
+export interface TimeParts {
+  readonly clocks: PeerProbes;
+  readonly time: ClusterClock;
+  readonly stamping: Stamping;
+  readonly expiry: ExpiryBarrier;
+}
+
+/** Leases, leader work and leadership transfers. */
 export interface LeadershipParts {
   readonly lease: Lease;
+  readonly voteGuard: VoteGuard;
+  readonly leaderWork: LeaderWork;
   readonly leadership: Leadership;
+  readonly health: Health;
+  readonly succession: Succession;
   readonly splitVote: SplitVote;
-  readonly stamping: Stamping;
-  readonly clocks: ClockDifferences;
 }
 
 /** The components that drive the state machine. */
@@ -107,7 +132,8 @@ export interface MemberParts<Reply> {
 export interface NodeParts<Command, Reply, Query, Answer>
   extends
     BaseParts<Command, Reply, Query, Answer>,
-    RequestParts<Reply>,
+    RequestParts<Command, Reply>,
+    TimeParts,
     LeadershipParts,
     MachineParts<Command, Reply, Query, Answer>,
     MemberParts<Reply> {}

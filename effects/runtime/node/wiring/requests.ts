@@ -4,64 +4,80 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../../core/entry.ts";
 import { turnTime } from "../../clock/turn_time.ts";
 import { FailedRequestCounter } from "../clients/failed_requests.ts";
-import { Gathering, type GatheringRules, READS, WRITES } from "../clients/gathering.ts";
 import { Patience } from "../clients/patience.ts";
+import { ProposalQueue } from "../clients/proposal_queue.ts";
 import { Proposals } from "../clients/proposals.ts";
+import { encodeReadably } from "../clients/readable.ts";
 import { Reads } from "../clients/reads.ts";
-import type { BaseParts, LeadershipParts, NodeParts, RequestParts } from "./parts.ts";
+import { ReadRounds } from "../leader/read_rounds.ts";
+import type { ProposeError } from "../raft_node.ts";
+import type { BaseParts, LeadershipParts, MachineParts, RequestParts, TimeParts } from "./parts.ts";
 
 export function requestParts<Command, Reply, Query, Answer>(
-  parts: BaseParts<Command, Reply, Query, Answer> & LeadershipParts,
-  node: () => NodeParts<Command, Reply, Query, Answer>,
-): RequestParts<Reply> {
-  const { engine, journal, leaderClient, lease, persistence, replies, settings, stamping, ticket } = parts;
-  const { clock, electionMs, mostWaiting, random, requestTimeoutMs: timeoutMs } = settings;
+  parts:
+    & BaseParts<Command, Reply, Query, Answer>
+    & MachineParts<Command, Reply, Query, Answer>
+    & TimeParts
+    & LeadershipParts,
+): RequestParts<Command, Reply> {
+  const { applier, engine, expiry, journal, leaderClient, lease, persistence, settings, stamping, ticket } = parts;
+  const { clock, electionMs, random, stateMachine: machine, tracer } = settings;
+  const { rejected } = parts.replies;
   const failedRequests = new FailedRequestCounter(journal);
-  const patience = new Patience({ engine, clock, timeoutMs, electionMs });
-  const time = turnTime(clock);
-  const gathering = (rules: GatheringRules): Gathering => new Gathering(rules, clock, () => engine.wake());
+  const patience = new Patience({ engine, clock, timeoutMs: settings.requestTimeoutMs, electionMs });
+  const queueParts = {
+    clock: turnTime(clock),
+    rejected,
+    maxPending: settings.mostWaiting,
+    timeoutMs: () => patience.ms,
+  };
+
+  const encode = (command: Command): Either<ProposeError, Bytes> => {
+    const encoded = encodeReadably(machine.codec.command, command);
+    if (E.isLeft(encoded)) return E.left(rejected("InvalidRequest", encoded.left));
+    return encoded.right.length > settings.mostCommandBytes ? E.left(rejected("TooLarge")) : encoded;
+  };
+  const proposalQueue = new ProposalQueue<Command, Reply>({
+    ...queueParts,
+    wake: () => engine.wake(),
+    encode,
+    merging: machine.merging,
+    failed: (error) => failedRequests.write(error),
+    tracer,
+    maxBytes: settings.mostWaitingBytes,
+  });
   const proposals = new Proposals<Reply>({
     engine,
-    rejected: replies.rejected,
-    ticket,
-    clock: time,
-    get timeoutMs() {
-      return patience.ms;
-    },
+    queue: proposalQueue,
     forward: (leader, proposals) => leaderClient.ask(leader, { type: "Propose", term: engine.node.term, proposals }),
-    stamp: (entries) => stamping.stamp(entries),
-    failed: (error) => failedRequests.write(error),
-    holdBack: () => persistence.busy,
-    gathering: gathering(WRITES),
-    tracer: settings.tracer,
-    mostWaiting,
-    mostBytes: settings.mostWaitingBytes,
-  });
-  const reads = new Reads({
-    engine,
-    rejected: replies.rejected,
+    holdBack: () => persistence.busy || !stamping.knowsTime,
+    stamping,
     ticket,
-    clock: time,
-    get timeoutMs() {
-      return patience.ms;
-    },
-    gathering: gathering(READS),
-    random,
-    // Whoever leads by then can be asked again, and reads that come meanwhile wait for this response.
-    ask: async (leader) =>
-      pipe(
-        await leaderClient.ask(leader, { type: "Read" }, { timeoutMs: electionMs }),
-        O.map(E.map(({ index }) => index)),
-      ),
-    failed: (error) => failedRequests.read(error),
-    applied: () => node().applier.index,
-    lease,
-    leaseReads: settings.leaseReads,
-    mostWaiting,
+    rejected,
+    tracer,
   });
-  return { proposals, reads, patience, failedRequests };
+
+  const applied = (): number => applier.index;
+  const mayUseLease = (): boolean => settings.leaseReads && lease.remainingMs() > 0;
+  const readRounds = new ReadRounds({ engine, random, ticket, applied, mayUseLease, expiry });
+  const reads = new Reads({
+    ...queueParts,
+    engine,
+    rounds: readRounds,
+    expiry,
+    ask: async (leader) => {
+      // The timeout is short because later reads queue behind this request, and a retry is harmless.
+      const response = await leaderClient.ask(leader, { type: "Read" }, { timeoutMs: electionMs });
+      return O.isNone(response) ? E.left("NoLeader") : pipe(response.value, E.map(({ index }) => index));
+    },
+    failed: (error) => failedRequests.read(error),
+    applied,
+  });
+  return { encode, proposalQueue, proposals, readRounds, reads, patience, failedRequests };
 }

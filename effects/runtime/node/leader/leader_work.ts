@@ -1,0 +1,109 @@
+/**
+ * Runs the callbacks of `RaftNode.whileLeader` under a lease.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Node } from "../../../../core/node.ts";
+import type { Cancel, Clock } from "../../clock/clock.ts";
+import type { Engine } from "../engine.ts";
+import { WORK_SHARE } from "../policy/lease.ts";
+import type { ProposalRejected, WhyRejected } from "../raft_node.ts";
+import type { Lease } from "./lease.ts";
+
+export interface LeaderWorkParts {
+  readonly engine: Pick<Engine, "node">;
+  readonly clock: Clock;
+  readonly lease: Lease;
+  readonly renewLease: () => void;
+  readonly mayLead: () => boolean;
+  readonly rejected: (reason: WhyRejected) => ProposalRejected;
+  /** Aborts when the node stops. */
+  readonly stopping: AbortSignal;
+  readonly tickMs: number;
+}
+
+/** One call of `whileLeader`. */
+interface Task {
+  readonly controller: AbortController;
+  readonly start: () => void;
+  /** The term in which the task started, or null while it waits. */
+  term: number | null;
+}
+
+export class LeaderWork {
+  readonly #parts: LeaderWorkParts;
+  /** The tasks that are waiting or running, and not aborted. */
+  readonly #tasks = new Set<Task>();
+  #cancelTimer: Cancel | null = null;
+
+  constructor(parts: LeaderWorkParts) {
+    this.#parts = parts;
+    parts.stopping.addEventListener("abort", () => {
+      this.#cancelTimer?.();
+      for (const task of this.#tasks) this.#abort(task);
+    });
+  }
+
+  get needsLease(): boolean {
+    return this.#tasks.size > 0;
+  }
+
+  async run<A>(
+    work: (signal: AbortSignal, fence: number) => Promise<A>,
+    signal?: AbortSignal,
+  ): Promise<Either<ProposalRejected, A>> {
+    const { rejected, stopping } = this.#parts;
+    while (!stopping.aborted && !signal?.aborted) {
+      let start = (): void => {};
+      const started = new Promise<void>((resolve) => start = resolve);
+      const task: Task = { controller: new AbortController(), start, term: null };
+      const abort = (): void => this.#abort(task);
+      signal?.addEventListener("abort", abort);
+      this.#tasks.add(task);
+      try {
+        await started;
+        // Work that only listens for the abort event would never end if it were given an aborted signal.
+        if (task.term !== null && this.#tasks.has(task)) return E.right(await work(task.controller.signal, task.term));
+      } finally {
+        this.#tasks.delete(task);
+        signal?.removeEventListener("abort", abort);
+      }
+    }
+    return E.left(rejected("Aborted"));
+  }
+
+  /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
+  update(): void {
+    if (this.#tasks.size === 0) return;
+    const { clock, engine: { node }, lease, mayLead, renewLease, tickMs } = this.#parts;
+    const remainingMs = mayLead() ? lease.remainingMs(WORK_SHARE) : 0;
+    for (const task of [...this.#tasks]) {
+      if (task.term !== null) {
+        if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
+      } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
+        task.term = node.term;
+        task.start();
+        this.#cancelTimer?.(); // it was set before the lease's length was known
+        this.#cancelTimer = null;
+      }
+    }
+    if (node.role !== "leader" || this.#tasks.size === 0) return;
+    this.#cancelTimer ??= clock.after(Math.min(tickMs, lease.renewalMs, Math.ceil(remainingMs) || Infinity), () => {
+      this.#cancelTimer = null;
+      renewLease();
+      this.update();
+    });
+  }
+
+  #abort(task: Task): void {
+    this.#tasks.delete(task);
+    task.controller.abort();
+    task.start();
+  }
+}
+
+function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {
+  return log.knows(applied) && log.termAt(applied) === term;
+}

@@ -1,0 +1,61 @@
+/**
+ * A row of the session table and its encoding.
+ *
+ * @module
+ */
+import type { Bytes } from "../../../core/entry.ts";
+import { Reader } from "../wire/reader.ts";
+import { Slab } from "../wire/slab.ts";
+import { Writer } from "../wire/writer.ts";
+
+/** A cached reply. */
+export interface KeptReply {
+  readonly name: string;
+  readonly sequence: number;
+  /** The encoded reply, once there is one. */
+  reply: Bytes;
+}
+
+export interface StoredSession {
+  /** The index of the last entry that used the session. */
+  used: number;
+  /** `LogTime.age` at that entry. */
+  time: number;
+  /** A hash of a key's command. It is 0 for sessions, and for keys stored by older releases. */
+  readonly digest: number;
+  acknowledged: number;
+  readonly replies: Map<number, KeptReply>;
+}
+
+/** Shared, to avoid an allocation per session. */
+const WRITER = new Writer();
+const SLAB = new Slab();
+
+/** `time` and `digest` are optional trailing fields, which older releases ignore. */
+export function encodeSession({ used, time, digest, acknowledged, replies }: StoredSession): Bytes {
+  const writer = WRITER;
+  writer.reset();
+  writer.varint(used);
+  writer.varint(acknowledged);
+  writer.varint(replies.size);
+  for (const { sequence, reply } of replies.values()) {
+    writer.varint(sequence);
+    writer.bytes(reply);
+  }
+  if (time > 0 || digest > 0) writer.varint(time);
+  if (digest > 0) writer.varint(digest);
+  return SLAB.copy(writer.view());
+}
+
+export function decodeSession(name: string, value: Bytes): StoredSession {
+  const reader = new Reader(value);
+  const [used, acknowledged, count] = [reader.varint(), reader.varint(), reader.varint()];
+  const replies = new Map<number, KeptReply>();
+  for (let i = 0; i < count; i++) {
+    const sequence = reader.varint();
+    replies.set(sequence, { name, sequence, reply: reader.bytes().slice() });
+  }
+  const time = reader.rest > 0 ? reader.varint() : 0;
+  const digest = reader.rest > 0 ? reader.varint() : 0;
+  return { used, time, digest, acknowledged, replies };
+}

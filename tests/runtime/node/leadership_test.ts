@@ -1,0 +1,168 @@
+import { assertEquals, assertGreater, assertNotEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
+import { planTransfer, type Successor } from "../../../effects/runtime/node/policy/succession.ts";
+import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
+import { left, right } from "../../either.ts";
+import { Cluster, type CounterNode } from "./cluster.ts";
+import { applyValve, ledByNode1, Valve } from "./faults.ts";
+
+/** Loops over `whileLeader` on nodes and records who is working. */
+class Workers {
+  readonly active = new Set<number>();
+  readonly fences: number[] = [];
+  maxActive = 0;
+
+  constructor(cluster: Cluster) {
+    for (const node of cluster.nodes.values()) void this.loop(node);
+  }
+
+  async loop(node: CounterNode): Promise<void> {
+    const work = (signal: AbortSignal, fence: number) =>
+      new Promise<void>((resolve) => {
+        this.fences.push(fence);
+        this.maxActive = Math.max(this.maxActive, this.active.add(node.id).size);
+        signal.onabort = () => resolve(void this.active.delete(node.id));
+      });
+    while (E.isRight(await node.whileLeader(work)));
+  }
+}
+
+describe("whileLeader", () => {
+  for (const [electionMs, heartbeatMs] of [[200, 100], [300, 100], [40, 20]]) {
+    it(`runs without interruption with electionMs ${electionMs} and heartbeatMs ${heartbeatMs}`, async () => {
+      const cluster = await ledByNode1(() => ({ electionMs, heartbeatMs }));
+      const workers = new Workers(cluster);
+      await cluster.clock.advance(10 * electionMs);
+      assertEquals([[...workers.active], workers.fences.length], [[1], 1]);
+      await cluster.close();
+    });
+  }
+
+  it("resumes with a higher fence after a failed transfer", async () => {
+    const cluster = await ledByNode1();
+    const workers = new Workers(cluster);
+    await cluster.clock.advance(500);
+    await cluster.stop(3);
+    left(await cluster.waitFor(cluster.node(1).transferLeadership(3)));
+    await cluster.clock.advance(1_000);
+    assertEquals([workers.active.size, workers.maxActive], [1, 1]);
+    assertGreater(workers.fences[1], workers.fences[0]);
+    await cluster.close();
+  });
+
+  it("is exclusive when the leader has a longer election timeout", async () => {
+    const cluster = await ledByNode1((id) => ({ electionMs: id === 1 ? 5_000 : 400 }));
+    const workers = new Workers(cluster);
+    await cluster.clock.advance(500);
+    assertEquals([...workers.active], [1]);
+    cluster.isolate(1);
+    await cluster.clock.advance(3_000);
+    assertEquals([workers.fences.length, workers.maxActive], [2, 1]);
+    await cluster.close();
+  });
+
+  for (const connectedMs of [0, 6_000]) {
+    it(`is exclusive when followers restart with a shorter timeout ${connectedMs} ms before a partition`, async () => {
+      const cluster = await ledByNode1(() => ({ electionMs: 5_000 }));
+      const workers = new Workers(cluster);
+      await cluster.clock.advance(500);
+      for (const id of [2, 3, 2, 3]) {
+        await cluster.stop(id);
+        void workers.loop(await cluster.start(id, { electionMs: 400 }));
+      }
+      await cluster.clock.advance(connectedMs);
+      assertEquals([...workers.active], [1]);
+      cluster.isolate(1);
+      await cluster.clock.advance(8_000);
+      assertEquals([workers.active.size, workers.active.has(1), workers.maxActive], [1, false, 1]);
+      await cluster.close();
+    });
+  }
+
+  it("starts only after the entries of earlier terms are applied", async () => {
+    const cluster = await ledByNode1();
+    const valve = applyValve(cluster, 2);
+    valve.close();
+    right(await cluster.waitFor(cluster.node(1).propose(7)));
+    const seen = cluster.node(2).whileLeader(() => Promise.resolve(cluster.counter(2).value));
+    right(await cluster.waitFor(cluster.node(1).transferLeadership(2)));
+    await cluster.clock.advance(1_000);
+    valve.open();
+    assertEquals(await cluster.waitFor(seen), E.right(7));
+    await cluster.close();
+  });
+});
+
+describe("a stalled leader", () => {
+  for (const component of ["disk", "stateMachine"] as const) {
+    it(`reports a hung ${component} and transfers leadership`, async () => {
+      const sync = new Valve();
+      const disk = memoryDisk({ onSync: sync.passed });
+      const cluster = await ledByNode1((id, { clock }) =>
+        id === 1 ? { storage: fileStorage("data", { disk, clock }) } : {}
+      );
+      const valve = component === "disk" ? sync : applyValve(cluster, 1);
+      const workers = new Workers(cluster);
+      valve.close();
+      void cluster.node(1).propose(1);
+      await cluster.clock.advance(5_000);
+      const next = await cluster.leader();
+      assertNotEquals(next.id, 1);
+      assertEquals([[...workers.active], workers.maxActive], [[next.id], 1]);
+      assertEquals([cluster.node(1).status().stalled, next.status().members[0].stalled], [component, component]);
+      assertEquals(await cluster.waitFor(next.propose(1)), E.right(2));
+      valve.open();
+      await cluster.clock.advance(500);
+      assertEquals(cluster.node(1).status().stalled, undefined);
+      await cluster.close();
+    });
+  }
+
+  it("keeps leading if the same command stalls every node", async () => {
+    const cluster = await ledByNode1();
+    const { term } = cluster.node(1).status();
+    const valves = [1, 2, 3].map((id) => applyValve(cluster, id));
+    for (const valve of valves) valve.close();
+    void cluster.node(1).propose(1);
+    await cluster.clock.advance(6_000);
+    assertEquals(cluster.node(1).status().term, term);
+    for (const valve of valves) valve.open();
+    await cluster.close();
+  });
+});
+
+describe("leaderPriority", () => {
+  it("moves leadership to the highest healthy priority, and back after a restart", async () => {
+    const cluster = await ledByNode1((id) => ({ leaderPriority: id, electionMs: 400 }));
+    const settledLeader = async (): Promise<number> => {
+      await cluster.clock.advance(5_000);
+      return (await cluster.leader()).id;
+    };
+    assertEquals(await settledLeader(), 3);
+    await cluster.stop(3);
+    assertEquals(await settledLeader(), 2);
+    await cluster.start(3, { leaderPriority: 3, electionMs: 400 });
+    assertEquals(await settledLeader(), 3);
+    assertEquals(cluster.node(1).status().members.map(({ leaderPriority }) => leaderPriority), [1, 2, 3]);
+    await cluster.close();
+  });
+});
+
+describe("planTransfer", () => {
+  const healthy = { electionMs: 1_000, priority: 1, isImpaired: false, needsNewTerm: false, sinceAttemptMs: 5_000 };
+  const voter: Successor = { id: 2, priority: 2, match: 9, healthyMs: 5_000, attempts: 0 };
+
+  it("requires a higher priority, a stable voter and an elapsed backoff", () => {
+    assertEquals(planTransfer(healthy, [voter]), { to: 2, reason: "HigherPriority" });
+    for (const change of [{ priority: 1 }, { healthyMs: 4_999 }, { healthyMs: null }, { attempts: 1 }]) {
+      assertEquals(planTransfer(healthy, [{ ...voter, ...change }]), null);
+    }
+  });
+
+  it("lets an impaired leader try another voter after a failed attempt", () => {
+    const voters = [{ ...voter, attempts: 1 }, { ...voter, id: 3, priority: 0, healthyMs: 0 }];
+    assertEquals(planTransfer({ ...healthy, isImpaired: true }, voters), { to: 3, reason: "LeaderImpaired" });
+  });
+});
