@@ -16,7 +16,7 @@ interface Timer {
 }
 
 /** The date at which every simulation starts, in Unix milliseconds. */
-const BEGINNING = 1_700_000_000_000;
+const START_DATE = 1_700_000_000_000;
 
 /** A clock for tests and simulations. */
 export class SimulatedClock implements Clock {
@@ -30,7 +30,7 @@ export class SimulatedClock implements Clock {
 
   /** The simulated date in Unix milliseconds, starting in November 2023. */
   date(): number {
-    return BEGINNING + this.#now;
+    return START_DATE + this.#now;
   }
 
   after(ms: number, callback: () => void): Cancel {

@@ -10,17 +10,17 @@ export function now(): number {
 }
 
 /** `setTimeout` fires immediately for longer delays. */
-const LONGEST_MS = 2 ** 31 - 1;
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** Calls `callback` after `ms` milliseconds. Negative delays count as 0, and very long ones use several timers. */
 export function after(ms: number, callback: () => void): () => void {
   let left = ms > 0 ? ms : 0;
   let timer: ReturnType<typeof setTimeout>;
-  const goOn = (): void => {
-    const part = Math.min(left, LONGEST_MS);
+  const schedule = (): void => {
+    const part = Math.min(left, MAX_TIMEOUT_MS);
     left -= part;
-    timer = setTimeout(left > 0 ? goOn : callback, part);
+    timer = setTimeout(left > 0 ? schedule : callback, part);
   };
-  goOn();
+  schedule();
   return () => clearTimeout(timer);
 }

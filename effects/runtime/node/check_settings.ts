@@ -9,35 +9,39 @@ import { isNodeId } from "./members/member_change.ts";
 import type { CompleteSettings } from "./settings.ts";
 
 /** The largest command that fits into a peer message, leaving room for headers. */
-const MOST_COMMAND_BYTES = 60 * 1024 * 1024;
+const MAX_COMMAND_BYTES = 60 * 1024 * 1024;
 
 /** Returns a message about the first invalid setting, if any. */
 export function checkSettings<Command, Reply, Query, Answer>(
   settings: CompleteSettings<Command, Reply, Query, Answer>,
 ): Either<string, void> {
-  const wrong = wrongNode(settings) ?? wrongTime(settings) ?? wrongLimit(settings);
+  const wrong = findNodeError(settings) ?? findTimingError(settings) ?? findLimitError(settings);
   return wrong === null ? E.right(undefined) : E.left(`Cannot start: ${wrong}`);
 }
 
 type Checked = CompleteSettings<never, never, never, never>;
 
-function wrongNode({ cluster, id, leaderPriority }: Pick<Checked, "cluster" | "id" | "leaderPriority">): string | null {
-  if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${shown(id)}.`;
+function findNodeError(
+  { cluster, id, leaderPriority }: Pick<Checked, "cluster" | "id" | "leaderPriority">,
+): string | null {
+  if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
   if (!Number.isSafeInteger(leaderPriority) || leaderPriority < 0) {
-    return `\`leaderPriority\` must be a non-negative integer, got ${shown(leaderPriority)}.`;
+    return `\`leaderPriority\` must be a non-negative integer, got ${formatValue(leaderPriority)}.`;
   }
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {
-      return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${shown(member)}.`;
+      return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${
+        formatValue(member)
+      }.`;
     }
     if (typeof address !== "string" || address === "") {
-      return `\`cluster\` must give an address for node ${member}, got ${shown(address)}.`;
+      return `\`cluster\` must give an address for node ${member}, got ${formatValue(address)}.`;
     }
   }
   return null;
 }
 
-function wrongTime(
+function findTimingError(
   { electionMs, electionTick, heartbeatMs, requestTimeoutMs }: Pick<
     Checked,
     "electionMs" | "electionTick" | "heartbeatMs" | "requestTimeoutMs"
@@ -45,14 +49,14 @@ function wrongTime(
 ): string | null {
   for (const [name, ms] of Object.entries({ electionMs, heartbeatMs, requestTimeoutMs })) {
     if (typeof ms !== "number" || !(ms > 0)) {
-      return `\`${name}\` must be a positive number of milliseconds, got ${shown(ms)}.`;
+      return `\`${name}\` must be a positive number of milliseconds, got ${formatValue(ms)}.`;
     }
   }
   if (electionTick >= 2 && electionTick < Infinity) return null;
   return `\`heartbeatMs\` must be at most half of \`electionMs\` (${electionMs}), got ${heartbeatMs}. A tenth is typical.`;
 }
 
-function wrongLimit({ compaction, mostCommandBytes, mostWaiting, sessions, skipEntries }: Pick<
+function findLimitError({ compaction, mostCommandBytes, mostWaiting, sessions, skipEntries }: Pick<
   Checked,
   "compaction" | "mostCommandBytes" | "mostWaiting" | "sessions" | "skipEntries"
 >): string | null {
@@ -65,16 +69,18 @@ function wrongLimit({ compaction, mostCommandBytes, mostWaiting, sessions, skipE
   for (const [name, limit] of limits) {
     if (limit === undefined) continue;
     if (typeof limit !== "number" || !(limit >= 0)) {
-      return `\`${name}\` must be a non-negative number, got ${shown(limit)}.`;
+      return `\`${name}\` must be a non-negative number, got ${formatValue(limit)}.`;
     }
   }
   const skipped: unknown = skipEntries ?? [];
   const wrong = Array.isArray(skipped) ? skipped.find((index) => !Number.isSafeInteger(index)) : skipped;
-  if (wrong !== undefined) return `\`skipEntries\` must be an array of log indexes, as in [17], got ${shown(wrong)}.`;
-  if (mostCommandBytes <= MOST_COMMAND_BYTES) return null;
-  return `\`mostCommandBytes\` must be at most ${MOST_COMMAND_BYTES} to fit into a peer message, got ${mostCommandBytes}.`;
+  if (wrong !== undefined) {
+    return `\`skipEntries\` must be an array of log indexes, as in [17], got ${formatValue(wrong)}.`;
+  }
+  if (mostCommandBytes <= MAX_COMMAND_BYTES) return null;
+  return `\`mostCommandBytes\` must be at most ${MAX_COMMAND_BYTES} to fit into a peer message, got ${mostCommandBytes}.`;
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }

@@ -17,7 +17,7 @@ import { stopReason } from "./stop_reason.ts";
 /** Runs the effects that the reducer returns. */
 export interface EffectHandler {
   /** Starts a turn by converting queued client requests into messages. */
-  gatherRequests(): void;
+  submitRequests(): void;
   /** Whether any client requests are still queued. */
   hasRequests(): boolean;
   /** Sees each peer message first. Returns false to drop it. */
@@ -39,7 +39,7 @@ type Received = { readonly message: PeerMessage; readonly closeConnection: Close
 };
 
 /** How often one turn drains the inbox before it yields to other work. */
-const MOST_ROUNDS = 8;
+const MAX_ROUNDS = 8;
 
 /** Steps the messages of one node. */
 export class EventLoop implements Engine {
@@ -104,9 +104,9 @@ export class EventLoop implements Engine {
     this.counters.turns++;
     try {
       begin();
-      handler.gatherRequests();
+      handler.submitRequests();
       // Effects can deliver further messages, which are stepped in the same turn.
-      for (let round = 0; round === 0 || (this.#inbox.length > 0 && round < MOST_ROUNDS); round++) {
+      for (let round = 0; round === 0 || (this.#inbox.length > 0 && round < MAX_ROUNDS); round++) {
         const inbox = this.#inbox;
         this.#inbox = [];
         for (let i = 0; i < inbox.length && !this.#isStopped; i++) {

@@ -6,7 +6,7 @@
  */
 import type { NodeEvent } from "./raft_node.ts";
 
-const MOST = 256;
+const MAX_BUFFERED_EVENTS = 256;
 
 export class Events {
   readonly #listeners = new Set<Listener>();
@@ -50,7 +50,7 @@ class Listener implements AsyncIterator<NodeEvent> {
       return;
     }
     this.#waiting.push(event);
-    if (this.#waiting.length > MOST) this.#drop();
+    if (this.#waiting.length > MAX_BUFFERED_EVENTS) this.#drop();
   }
 
   end(): void {

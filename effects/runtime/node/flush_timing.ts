@@ -16,17 +16,17 @@ import type { Cancel, Clock } from "../clock/clock.ts";
 import type { RoundPeers } from "./leader/round_peers.ts";
 
 /** The maximum delay of a non-urgent message. This is the shortest possible timer. */
-const LATE_MS = 1;
+const MAX_DELAY_MS = 1;
 
 /** The maximum delay of a read heartbeat. If a preferred follower fails, one read round takes this much longer. */
-const LATE_HEARTBEAT_MS = 5;
+const MAX_HEARTBEAT_DELAY_MS = 5;
 
 /** How long after a forwarded request followers are assumed to have waiting clients. */
 const RECENT_MS = 100;
 
 export class FlushTiming {
   readonly #clock: Pick<Clock, "after" | "now">;
-  readonly #rounds: Pick<RoundPeers, "isAsked">;
+  readonly #rounds: Pick<RoundPeers, "isUrgent">;
   readonly #flush: (peers: ReadonlySet<NodeId>) => void;
   /** Peers to flush at the end of this turn. */
   readonly #urgent = new Set<NodeId>();
@@ -40,7 +40,7 @@ export class FlushTiming {
   /** `flush` writes the buffered messages of the given peers. */
   constructor(
     clock: Pick<Clock, "after" | "now">,
-    rounds: Pick<RoundPeers, "isAsked">,
+    rounds: Pick<RoundPeers, "isUrgent">,
     flush: (peers: ReadonlySet<NodeId>) => void,
   ) {
     this.#clock = clock;
@@ -50,19 +50,19 @@ export class FlushTiming {
 
   /** Schedules the flush of a message that was just buffered. */
   sent(message: PeerMessage): void {
-    if (message.type === "Heartbeat" && !this.#rounds.isAsked(message)) {
-      this.#flushWithin(LATE_HEARTBEAT_MS, message.to);
-    } else if (this.#mayBeLate(message)) this.#flushWithin(LATE_MS, message.to);
+    if (message.type === "Heartbeat" && !this.#rounds.isUrgent(message)) {
+      this.#flushWithin(MAX_HEARTBEAT_DELAY_MS, message.to);
+    } else if (this.#mayDelay(message)) this.#flushWithin(MAX_DELAY_MS, message.to);
     else this.#urgent.add(message.to);
   }
 
   /** Records that a follower forwarded a client request. */
-  peerAsked(): void {
+  requestForwarded(): void {
     this.#askedAt = this.#clock.now();
   }
 
   /** Flushes the peers that have urgent messages. */
-  turnEnds(): void {
+  endTurn(): void {
     if (this.#urgent.size === 0) return;
     for (const id of this.#urgent) this.#late.delete(id);
     this.#flush(this.#urgent);
@@ -86,7 +86,7 @@ export class FlushTiming {
     );
   }
 
-  #mayBeLate(message: PeerMessage): boolean {
+  #mayDelay(message: PeerMessage): boolean {
     if (message.type === "Append") {
       return message.entries.length === 0 && this.#clock.now() - this.#askedAt >= RECENT_MS;
     }

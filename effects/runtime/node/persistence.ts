@@ -27,17 +27,17 @@ export interface PersistenceParts {
   /** An fsync that takes longer counts toward `slowSyncs`. */
   readonly slowMs: number;
   /** An fsync that takes longer is recorded in the journal. */
-  readonly notedMs: number;
+  readonly journalMs: number;
 }
 
 export class Persistence {
   readonly #parts: PersistenceParts;
-  #gathered: Persist[] = [];
+  #queued: Persist[] = [];
   #written: Persist[] = [];
   #callbacks: (() => void)[] = [];
   #wantsSync = false;
   #syncing: Promise<void> | null = null;
-  #syncsSince = 0;
+  #syncStartedAt = 0;
   #failed = false;
   readonly counters = { syncs: 0, groups: 0, slowSyncs: 0 };
 
@@ -52,12 +52,12 @@ export class Persistence {
 
   /** How long the current fsync has been in flight, or 0. */
   get syncingMs(): number {
-    return this.#syncing === null ? 0 : this.#parts.clock.now() - this.#syncsSince;
+    return this.#syncing === null ? 0 : this.#parts.clock.now() - this.#syncStartedAt;
   }
 
   /** Queues an effect for the next `flush`. */
   add(persist: Persist): void {
-    this.#gathered.push(persist);
+    this.#queued.push(persist);
   }
 
   /** Requests an fsync for data written directly to the storage, and calls `durable` when it completes. */
@@ -69,10 +69,10 @@ export class Persistence {
 
   /** Writes the queued effects, and starts an fsync if one is needed and none is in flight. */
   flush(): void {
-    if (this.#gathered.length > 0) {
-      const group = this.#gathered;
-      this.#gathered = [];
-      const toWrite = group.filter(holdsSomething);
+    if (this.#queued.length > 0) {
+      const group = this.#queued;
+      this.#queued = [];
+      const toWrite = group.filter(hasData);
       if (toWrite.length > 0) this.#parts.storage.write(toWrite);
       this.counters.groups++;
       for (const persist of group) {
@@ -111,7 +111,7 @@ export class Persistence {
 
   async #sync(group: readonly Persist[], callbacks: readonly (() => void)[]): Promise<void> {
     const { storage, clock, engine, meters, slowMs } = this.#parts;
-    this.#syncsSince = clock.now();
+    this.#syncStartedAt = clock.now();
     try {
       await storage.sync();
     } catch (error) {
@@ -121,7 +121,7 @@ export class Persistence {
       return;
     }
     this.#syncing = null;
-    const ms = clock.now() - this.#syncsSince;
+    const ms = clock.now() - this.#syncStartedAt;
     meters?.sync(ms);
     if (ms > slowMs) this.counters.slowSyncs++;
     this.#note(ms);
@@ -132,8 +132,8 @@ export class Persistence {
   }
 
   #note(ms: number): void {
-    const { engine, journal, notedMs } = this.#parts;
-    if (ms <= notedMs) return;
+    const { engine, journal, journalMs } = this.#parts;
+    if (ms <= journalMs) return;
     journal.goesOn({ type: "SlowDisk", leader: engine.node.role === "leader", slowestMs: ms }, ms);
   }
 
@@ -158,6 +158,6 @@ function lastOf(before: Persisted | null, message: Persisted, engine: Engine): P
   return message;
 }
 
-function holdsSomething({ hardState, entries, snapshot }: Persist): boolean {
+function hasData({ hardState, entries, snapshot }: Persist): boolean {
   return entries.length > 0 || O.isSome(hardState) || O.isSome(snapshot);
 }

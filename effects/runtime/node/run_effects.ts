@@ -22,7 +22,7 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
     this.#compacted = parts.engine.node.log.snapshot.index;
   }
 
-  gatherRequests(): void {
+  submitRequests(): void {
     this.#parts.proposals.flush();
     this.#parts.reads.flush();
     this.#parts.readRounds.flush();
@@ -81,11 +81,11 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
     const { applier, leadership, leaderWork, network, persistence, readRounds } = this.#parts;
     leadership.observe();
     leaderWork.update();
-    network.timing.turnEnds();
+    network.timing.endTurn();
     persistence.flush();
     this.#compactStorage();
     applier.flush();
-    network.timing.turnEnds();
+    network.timing.endTurn();
     readRounds.prepare();
   }
 
@@ -107,7 +107,7 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
     selfWatch.roleChanged(changed);
     events.emit(changed);
     this.#parts.cluster.updateRecord();
-    proposals.tryAgain();
+    proposals.requeueRetries();
     engine.wake(); // submits requests that were waiting for a leader
   }
 

@@ -22,7 +22,19 @@ import { ClientSession } from "./clients/client_session.ts";
 import { askLeader, findLeader } from "./leader/find_leader.ts";
 import { resetTime } from "./leader/reset_time.ts";
 import { changeMembers } from "./members/change_members.ts";
-import type { MemberChanges, NodeEvent, ProposalRejected, ProposeError, RaftNode, ReadError, ReadOptions, RequestOptions, Session, Status, StopReason } from "./raft_node.ts";
+import type {
+  MemberChanges,
+  NodeEvent,
+  ProposalRejected,
+  ProposeError,
+  RaftNode,
+  ReadError,
+  ReadOptions,
+  RequestOptions,
+  Session,
+  Status,
+  StopReason,
+} from "./raft_node.ts";
 import { EffectRunner } from "./run_effects.ts";
 import { statusOf } from "./status.ts";
 import { stopNode } from "./stop_node.ts";
@@ -193,8 +205,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     const { node } = engine;
     if (handOver && !stopping.signal.aborted && node.role === "leader" && node.configuration.voters.length > 1) {
       await leadership.transfer(O.none, { timeoutMs: settings.electionMs });
-// Requests forwarded during the transfer need an answer, or their outcome would be unknown.
-await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, stopping.signal);
+      // Requests forwarded during the transfer need an answer, or their outcome would be unknown.
+      await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, stopping.signal);
     }
     engine.stop({ type: "Closed" });
     await this.stopped;
@@ -226,10 +238,10 @@ await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, stopping.sig
     const { addressChanges, compaction, engine, leaderClient, leadership, membership, proposals, reads, settings } =
       this.#parts;
     const now = settings.clock.now();
-    this.#parts.standstill.awakeMs();
+    this.#parts.pauseDetector.awakeMs();
     this.#parts.persistence.tick();
     this.#parts.splitVote.tick();
-    this.#parts.patience.tick();
+    this.#parts.defaultTimeout.tick();
     proposals.expire(now);
     reads.expire(now);
     leadership.tick(now);
@@ -240,7 +252,7 @@ await wait(Math.min(settings.tickMs, MAX_DRAIN_MS), settings.clock, stopping.sig
     this.#parts.stamping.tick();
     this.#parts.expiry.poll();
     this.#parts.voteGuard.tick();
-this.#parts.health.tick();
+    this.#parts.health.tick();
     this.#parts.succession.tick();
     this.#parts.clients.tick();
     this.#parts.selfWatch.tick();

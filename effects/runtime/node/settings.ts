@@ -115,7 +115,7 @@ export interface CompleteSettings<Command, Reply, Query, Answer> extends
   /** The election timeout in ticks. */
   readonly electionTick: number;
   /** The maximum total size of queued commands. */
-  readonly mostWaitingBytes: number;
+  readonly maxQueuedBytes: number;
 }
 
 const NO_CLIENTS: ClientAddresses = {};
@@ -126,7 +126,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
 ): CompleteSettings<Command, Reply, Query, Answer> {
   const { electionMs = 1_000, heartbeatMs = 100 } = settings;
   return {
-    mostWaitingBytes: 256 * 1024 * 1024,
+    maxQueuedBytes: 256 * 1024 * 1024,
 
     ...settings,
     // An explicit `undefined` also selects the default.

@@ -13,9 +13,9 @@ import type { Engine } from "./engine.ts";
 export class SplitVote {
   readonly #engine: Pick<Engine, "node" | "deliver">;
   /** The term of the last known leader. */
-  #led = 0;
+  #lastLeaderTerm = 0;
   /** Ticks since this candidate was first denied a vote. */
-  #waited = 0;
+  #ticksSinceRejection = 0;
 
   constructor(engine: Pick<Engine, "node" | "deliver">) {
     this.#engine = engine;
@@ -23,11 +23,11 @@ export class SplitVote {
 
   tick(): void {
     const { node } = this.#engine;
-    if (O.isSome(node.lead)) this.#led = node.term;
-    const isSplit = node.role === "candidate" && node.term === this.#led + 1 &&
+    if (O.isSome(node.lead)) this.#lastLeaderTerm = node.term;
+    const isSplit = node.role === "candidate" && node.term === this.#lastLeaderTerm + 1 &&
       node.own.some(({ granted }) => !granted);
-    this.#waited = isSplit ? this.#waited + 1 : 0;
-    if (isSplit && this.#waited === 2 + positionOf(node.configuration, node.id)) {
+    this.#ticksSinceRejection = isSplit ? this.#ticksSinceRejection + 1 : 0;
+    if (isSplit && this.#ticksSinceRejection === 2 + positionOf(node.configuration, node.id)) {
       this.#engine.deliver({ type: "Campaign" });
     }
   }

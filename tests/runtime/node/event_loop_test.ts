@@ -14,7 +14,7 @@ function running() {
   const requests: Message[] = [];
   const duringFlush: (() => void)[] = [];
   loop.begin({
-    gatherRequests: () => requests.splice(0).forEach((request) => loop.deliver(request)),
+    submitRequests: () => requests.splice(0).forEach((request) => loop.deliver(request)),
     hasRequests: () => requests.length > 0,
     accepts: () => true,
     runEffect: () => {},

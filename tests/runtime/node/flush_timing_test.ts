@@ -24,7 +24,7 @@ async function flushes(messages: readonly PeerMessage[], begin: (timing: FlushTi
   const counts: number[] = [];
   for (const message of messages) {
     timing.sent(message);
-    timing.turnEnds();
+    timing.endTurn();
     counts.push(count);
   }
   await clock.advance(1);
@@ -42,7 +42,7 @@ Deno.test("a repeated acknowledgement is delayed, but other responses are not", 
 });
 
 Deno.test("a commit notification is flushed immediately while followers have clients", async () => {
-  assertEquals(await flushes([append([])], (timing) => timing.peerAsked()), [1, 1]);
+  assertEquals(await flushes([append([])], (timing) => timing.requestForwarded()), [1, 1]);
 });
 
 Deno.test("read heartbeats are delayed for followers outside the previous quorum", async () => {
@@ -52,7 +52,7 @@ Deno.test("read heartbeats are delayed for followers outside the previous quorum
   const timing = new FlushTiming(clock, rounds, (peers) => left.push([...peers].join()));
   const ask = (read: number): void => {
     for (const to of [2, 3]) timing.sent({ type: "Heartbeat", from: 1, to, term: 1, commit: 7, read: O.some(read) });
-    timing.turnEnds();
+    timing.endTurn();
   };
   ask(1);
   rounds.answered({ type: "HeartbeatResponse", from: 3, to: 1, term: 1, read: O.some(1) });

@@ -23,9 +23,9 @@ function batchInFlight() {
 Deno.test("a committed entry of a later term settles batches sent to the earlier leader", () => {
   const { forwarded, batch } = batchInFlight();
   assertEquals(forwarded.committed([entry(5, 2)]), []);
-  assertEquals([forwarded.areInDoubt(2), forwarded.areInDoubt(3)], [false, true]);
+  assertEquals([forwarded.hasUnresolvedBefore(2), forwarded.hasUnresolvedBefore(3)], [false, true]);
   assertEquals(forwarded.committed([entry(6, 2), entry(7, 3)]), [batch]);
-  assertEquals(forwarded.mayHaveLanded(batch), false);
+  assertEquals(forwarded.mayBeAppended(batch), false);
   assertEquals([forwarded.delete(batch), forwarded.delete(batch)], [true, false]);
 });
 
@@ -34,10 +34,10 @@ Deno.test("a batch that may be in the earlier leader's log is not retried", () =
     const { forwarded, batch } = batchInFlight();
     forwarded.committed([entry(5, 2, data)]);
     assertEquals(forwarded.committed([entry(6, 3, DATA)]), [batch]);
-    assertEquals(forwarded.mayHaveLanded(batch), true, `the entry is ${data}`);
+    assertEquals(forwarded.mayBeAppended(batch), true, `the entry is ${data}`);
   }
   const { forwarded, batch } = batchInFlight();
   assertEquals(forwarded.skipped(2), []);
   assertEquals(forwarded.committed([entry(6, 3)]), [batch]);
-  assertEquals(forwarded.mayHaveLanded(batch), true, "a snapshot has hidden entries");
+  assertEquals(forwarded.mayBeAppended(batch), true, "a snapshot has hidden entries");
 });

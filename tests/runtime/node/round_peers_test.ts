@@ -6,7 +6,7 @@ import { RoundPeers } from "../../../effects/runtime/node/leader/round_peers.ts"
 /** Which of peers 2 to 5 get an urgent heartbeat in the round at position `read`. */
 function asked(rounds: RoundPeers, read: number): readonly NodeId[] {
   return [2, 3, 4, 5].filter((to) =>
-    rounds.isAsked({ type: "Heartbeat", from: 1, to, term: 1, commit: 0, read: O.some(read) })
+    rounds.isUrgent({ type: "Heartbeat", from: 1, to, term: 1, commit: 0, read: O.some(read) })
   );
 }
 
@@ -43,5 +43,5 @@ Deno.test("responses to earlier rounds are ignored, and plain heartbeats are alw
   answer(rounds, 2, 5);
   rounds.confirmed();
   assertEquals(asked(rounds, 3), [5]);
-  assertEquals(rounds.isAsked({ type: "Heartbeat", from: 1, to: 2, term: 1, commit: 0, read: O.none }), true);
+  assertEquals(rounds.isUrgent({ type: "Heartbeat", from: 1, to: 2, term: 1, commit: 0, read: O.none }), true);
 });

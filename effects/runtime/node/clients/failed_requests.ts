@@ -7,7 +7,7 @@ import type { Journal } from "../../diagnosis/journal.ts";
 import type { ProposeError, WhyRejected } from "../raft_node.ts";
 
 /** Rejections caused by the cluster's state and not by the request. */
-const NOT_TO_BLAME: ReadonlySet<WhyRejected> = new Set([
+const CLUSTER_FAILURES: ReadonlySet<WhyRejected> = new Set([
   "NoLeader",
   "ForwardingDisabled",
   "NotAMember",
@@ -43,7 +43,7 @@ export class FailedRequestCounter {
   /** Counts a failed read. Reads have no effect, so none counts as undecided. */
   read(error: ProposeError): void {
     const why = error.type === "Rejected" ? error.reason : error.type;
-    if (error.type === "Rejected" && !NOT_TO_BLAME.has(error.reason)) return;
+    if (error.type === "Rejected" && !CLUSTER_FAILURES.has(error.reason)) return;
     this.#hasAny = true;
     this.#refused[why] = (this.#refused[why] ?? 0) + 1;
   }

@@ -8,7 +8,7 @@
  */
 import type { Bytes, Entry, NodeId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../bytes.ts";
-import type { PendingProposal } from "./landed_proposals.ts";
+import type { PendingProposal } from "./appended_proposals.ts";
 
 /** Proposals submitted together, in one term. */
 export type Batch<Reply> = readonly PendingProposal<Reply>[];
@@ -45,13 +45,13 @@ export class ForwardedProposals<Reply> {
   }
 
   /** Whether a client still waits for a batch sent to `leader`. */
-  isAsked(leader: NodeId): boolean {
+  hasBatchFor(leader: NodeId): boolean {
     for (const [batch, to] of this.#leaders) if (to === leader && isAwaited(batch)) return true;
     return false;
   }
 
   /** Whether a client still waits for a batch sent before `term`. */
-  areInDoubt(term: number): boolean {
+  hasUnresolvedBefore(term: number): boolean {
     for (const batch of this.#leaders.keys()) if (batch[0].term < term && isAwaited(batch)) return true;
     return false;
   }
@@ -70,7 +70,7 @@ export class ForwardedProposals<Reply> {
   }
 
   /** Whether part of a batch may be in the log. A match is not proof: another client may have sent the same bytes. */
-  mayHaveLanded(batch: Batch<Reply>): boolean {
+  mayBeAppended(batch: Batch<Reply>): boolean {
     const { term } = batch[0];
     return this.#isIncomplete ||
       this.#committed.some((entries) =>

@@ -1,5 +1,5 @@
 /**
- * When the requests that have gathered go on together. Clients that were answered together ask again within moments of each
+ * When the requests that have queued go on together. Clients that were answered together ask again within moments of each
  * other. Those that miss the others cost every node messages of their own, and a write also a sync; and they miss them again and
  * again. So a batch that lacks many of the clients that are expected waits for them, but not for long.
  *
@@ -23,7 +23,7 @@ export interface GatheringRules {
 }
 
 /**
- * Writes wait for the disks of a majority anyway. With half of the patience, half of the gain is left. As many are expected as
+ * Writes wait for the disks of a majority anyway. With half of the defaultTimeout, half of the gain is left. As many are expected as
  * went on last, and nobody knows whether those come again.
  */
 export const WRITES: GatheringRules = { tooFew: 0.5, enough: 0.95, patienceMs: 4, least: 0 };

@@ -11,7 +11,7 @@ import { encodeEnvelope } from "../../session/envelope.ts";
 import type { NodeTracer, ProposalTrace } from "../../telemetry/trace.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../raft_node.ts";
-import type { PendingProposal } from "./landed_proposals.ts";
+import type { PendingProposal } from "./appended_proposals.ts";
 import { type CommandMerging, Merger, type OutcomeWaiter } from "./merging.ts";
 import { deadlineOf, Waiter } from "./waiter.ts";
 

@@ -22,17 +22,17 @@ import type { Stamping } from "../leader/stamping.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../raft_node.ts";
 import { type Batch, ForwardedProposals } from "./forwarded_proposals.ts";
-import { LandedProposals, type PendingProposal } from "./landed_proposals.ts";
+import { AppendedProposals, type PendingProposal } from "./appended_proposals.ts";
 import type { ProposalQueue, ReplyOf } from "./proposal_queue.ts";
 
 /** The position of a batch's first entry, or why the batch was not appended. */
-export type Landing = Either<WhyRejected, EntryId>;
+export type AppendResult = Either<WhyRejected, EntryId>;
 
 export interface ProposalParts<Reply> {
   readonly engine: Engine;
   readonly queue: Omit<ProposalQueue<never, Reply>, "addCommand">;
   /** Sends proposals to a remote leader. None means no response: they may have been appended. */
-  readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<Landing>>;
+  readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<AppendResult>>;
   readonly ticket: () => Ticket;
   readonly stamping: Pick<Stamping, "stamp" | "rejected">;
   readonly rejected: (reason: WhyRejected) => ProposalRejected;
@@ -46,24 +46,24 @@ export interface ProposalParts<Reply> {
 /** The proposals of this node's clients. */
 export class Proposals<Reply> {
   readonly #parts: ProposalParts<Reply>;
-  readonly #landed: LandedProposals<Reply>;
+  readonly #appended: AppendedProposals<Reply>;
 
   /** Proposals rejected for a transient reason, to be retried on the next tick. */
   #retrying: PendingProposal<Reply>[] = [];
   /** Callbacks for batches that the reducer has yet to append or reject. */
-  readonly #landings = new Map<Ticket, (landing: Landing) => void>();
+  readonly #appendCallbacks = new Map<Ticket, (result: AppendResult) => void>();
   readonly #forwarded = new ForwardedProposals<Reply>();
 
   /** The latest proposal that may be in the newest leader's log. */
-  #lastLanded = { term: 0, order: 0 };
+  #lastAppended = { term: 0, order: 0 };
 
   #closed = false;
 
   constructor(parts: ProposalParts<Reply>) {
     this.#parts = parts;
-    this.#landed = new LandedProposals((replaced) => {
-      this.#tryLater(replaced, "Replaced");
-      this.tryAgain();
+    this.#appended = new AppendedProposals((replaced) => {
+      this.#scheduleRetry(replaced, "Replaced");
+      this.requeueRetries();
     });
   }
 
@@ -81,7 +81,7 @@ export class Proposals<Reply> {
   }
 
   /** Appends entries that a follower forwarded to this leader. */
-  append(entries: readonly Proposal[]): Promise<Landing> {
+  append(entries: readonly Proposal[]): Promise<AppendResult> {
     return new Promise((resolve) => this.#appendHere(entries, resolve));
   }
 
@@ -92,34 +92,34 @@ export class Proposals<Reply> {
     if (queue.isEmpty || this.#retrying.length > 0) return;
 
     // Proposals sent to an earlier leader may still need a retry, so wait for their outcome.
-    if (this.#landed.areInDoubt(node.term) || this.#forwarded.areInDoubt(node.term)) return;
+    if (this.#appended.hasUnresolvedBefore(node.term) || this.#forwarded.hasUnresolvedBefore(node.term)) return;
     if (node.role === "leader") {
       if (holdBack()) return;
       const batch = queue.take(node.term);
       if (batch.length > 0) {
-        this.#appendHere(batch.map((pending) => pending.proposal), (landing) => this.#settle(batch, O.some(landing)));
+        this.#appendHere(batch.map((pending) => pending.proposal), (result) => this.#settle(batch, O.some(result)));
       }
     } else {
       const leader = leaderOf(node);
       // Only one batch is in flight, so that batches cannot be reordered.
-      if (O.isNone(leader) || leader.value === node.id || this.#forwarded.isAsked(leader.value)) return;
-      void this.#forward(leader.value, queue.take(node.term, MOST_FORWARDED_BYTES));
+      if (O.isNone(leader) || leader.value === node.id || this.#forwarded.hasBatchFor(leader.value)) return;
+      void this.#forward(leader.value, queue.take(node.term, MAX_FORWARDED_BYTES));
     }
   }
 
   /** Handles the reducer's `Appended` effect. */
   appended({ ticket, first }: Appended): void {
-    this.#land(ticket, E.right({ index: first, term: this.#parts.engine.node.term }));
+    this.#report(ticket, E.right({ index: first, term: this.#parts.engine.node.term }));
   }
 
   /** Handles a `Rejected` effect. Returns whether its ticket belongs to a proposal. */
   reject({ ticket, reason }: Rejected): boolean {
-    return O.isSome(ticket) && this.#land(ticket.value, E.left(reason));
+    return O.isSome(ticket) && this.#report(ticket.value, E.left(reason));
   }
 
   /** Call with newly committed entries, before they are applied. */
   committed(entries: readonly Entry[]): void {
-    if (this.#parts.tracer !== undefined) this.#landed.committed(entries);
+    if (this.#parts.tracer !== undefined) this.#appended.committed(entries);
     this.#leadersReplaced(this.#forwarded.committed(entries));
   }
 
@@ -130,17 +130,17 @@ export class Proposals<Reply> {
 
   /** Call after each entry is applied. */
   applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
-    if (this.#forwarded.size > 0) this.#landed.remember(id, outcome);
-    this.#landed.applied(id, outcome);
+    if (this.#forwarded.size > 0) this.#appended.remember(id, outcome);
+    this.#appended.applied(id, outcome);
   }
 
   /** Call after a snapshot that ends at `last` has been restored. */
   passedOver(last: EntryId): void {
-    this.#landed.passedOver(last);
+    this.#appended.passedOver(last);
   }
 
   /** Moves proposals that await a retry to the front of the queue. */
-  tryAgain(): void {
+  requeueRetries(): void {
     if (this.#retrying.length === 0) return;
     this.#parts.queue.putBack(this.#retrying);
     this.#retrying = [];
@@ -149,16 +149,16 @@ export class Proposals<Reply> {
 
   /** Fails overdue proposals. */
   expire(now: number): void {
-    this.tryAgain();
+    this.requeueRetries();
     const { engine, queue } = this.#parts;
     const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
     if (!queue.isEmpty) {
       const lead = leaderOf(engine.node);
       // Report `NoLeader` only if the proposals were not simply queued behind another batch.
-      const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.isAsked(lead.value));
+      const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.hasBatchFor(lead.value));
       queue.expire(now, isReached ? "Aborted" : "NoLeader");
     }
-    this.#landed.expire(now);
+    this.#appended.expire(now);
     for (const batch of this.#forwarded.batches) {
       for (const pending of batch) if (late(pending)) pending.waiter.reject({ type: "Timeout" });
     }
@@ -167,25 +167,25 @@ export class Proposals<Reply> {
   /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
   close(message: string): void {
     this.#closed = true;
-    this.tryAgain();
+    this.requeueRetries();
     this.#parts.queue.close();
     for (const { waiter } of this.#forwarded.batches.flat()) waiter.reject({ type: "Unknown", message });
-    this.#landed.close(message);
-    for (const land of [...this.#landings.values()]) land(E.left("Aborted"));
+    this.#appended.close(message);
+    for (const report of [...this.#appendCallbacks.values()]) report(E.left("Aborted"));
   }
 
-  #appendHere(entries: readonly Proposal[], land: (landing: Landing) => void): void {
+  #appendHere(entries: readonly Proposal[], report: (result: AppendResult) => void): void {
     const ticket = this.#parts.ticket();
-    this.#landings.set(ticket, land);
+    this.#appendCallbacks.set(ticket, report);
     this.#parts.engine.deliver({ type: "Propose", ticket, entries: this.#parts.stamping.stamp(entries) });
   }
 
-  #land(ticket: Ticket, landing: Landing): boolean {
-    const land = this.#landings.get(ticket);
-    if (land === undefined) return false;
-    this.#landings.delete(ticket);
-    if (E.isLeft(landing)) this.#parts.stamping.rejected();
-    land(landing);
+  #report(ticket: Ticket, result: AppendResult): boolean {
+    const report = this.#appendCallbacks.get(ticket);
+    if (report === undefined) return false;
+    this.#appendCallbacks.delete(ticket);
+    if (E.isLeft(result)) this.#parts.stamping.rejected();
+    report(result);
     return true;
   }
 
@@ -193,52 +193,52 @@ export class Proposals<Reply> {
     if (batch.length === 0) return;
     this.#forwarded.add(batch, leader);
     if (this.#parts.tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
-    const landing = await this.#parts.forward(leader, batch.map((pending) => pending.proposal));
+    const result = await this.#parts.forward(leader, batch.map((pending) => pending.proposal));
     if (!this.#forwarded.delete(batch)) return; // already settled from the log
-    this.#settle(batch, landing);
+    this.#settle(batch, result);
     this.#parts.engine.wake();
   }
 
   /** Settles batches whose leader was deposed and may never respond. */
   #leadersReplaced(batches: readonly Batch<Reply>[]): void {
     for (const batch of batches) {
-      const landing: Option<Landing> = this.#forwarded.mayHaveLanded(batch) ? O.none : O.some(E.left("Replaced"));
+      const result: Option<AppendResult> = this.#forwarded.mayBeAppended(batch) ? O.none : O.some(E.left("Replaced"));
       this.#forwarded.delete(batch);
-      this.#settle(batch, landing);
+      this.#settle(batch, result);
     }
-    if (batches.length > 0) this.tryAgain();
+    if (batches.length > 0) this.requeueRetries();
   }
 
   /** Handles the leader's response to a batch, or the lack of one. */
-  #settle(batch: Batch<Reply>, landing: Option<Landing>): void {
-    if (O.isNone(landing) || E.isRight(landing.value)) this.#mayHaveLanded(batch[batch.length - 1]);
-    if (O.isNone(landing)) {
+  #settle(batch: Batch<Reply>, result: Option<AppendResult>): void {
+    if (O.isNone(result) || E.isRight(result.value)) this.#mayBeAppended(batch[batch.length - 1]);
+    if (O.isNone(result)) {
       const error: ProposeError = { type: "Unknown", message: "The leader did not answer." };
       for (const { waiter } of batch) waiter.reject(error);
-    } else if (E.isLeft(landing.value)) {
-      this.#tryLater(batch, landing.value.left);
+    } else if (E.isLeft(result.value)) {
+      this.#scheduleRetry(batch, result.value.left);
     } else {
-      const { index, term } = landing.value.right;
-      for (let i = 0; i < batch.length; i++) this.#landed.add(batch[i], index + i, term);
+      const { index, term } = result.value.right;
+      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);
     }
-    if (this.#forwarded.size === 0) this.#landed.forgetRecent();
+    if (this.#forwarded.size === 0) this.#appended.forgetRecent();
   }
 
-  #mayHaveLanded({ order, term }: PendingProposal<Reply>): void {
-    const last = this.#lastLanded;
-    if (term > last.term) this.#lastLanded = { term, order };
+  #mayBeAppended({ order, term }: PendingProposal<Reply>): void {
+    const last = this.#lastAppended;
+    if (term > last.term) this.#lastAppended = { term, order };
     else if (term === last.term && order > last.order) last.order = order;
   }
 
   /** Schedules a retry if the rejection is transient and no later proposal has overtaken the batch. */
-  #tryLater(batch: readonly PendingProposal<Reply>[], reason: WhyRejected): void {
+  #scheduleRetry(batch: readonly PendingProposal<Reply>[], reason: WhyRejected): void {
     const isRetryable = RETRYABLE.has(reason) && !this.#closed;
     // Later entries of the same term were overwritten too, so they have not overtaken anything.
     const since = (batch[0]?.term ?? 0) + (reason === "Replaced" ? 1 : 0);
-    const others = [this.#lastLanded, ...this.#forwarded.batches.map(([first]) => first)];
-    const underWay = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
+    const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
+    const latestInFlight = Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
     for (const pending of batch) {
-      if (!isRetryable || pending.order < underWay) pending.waiter.reject(this.#parts.rejected(reason));
+      if (!isRetryable || pending.order < latestInFlight) pending.waiter.reject(this.#parts.rejected(reason));
       else if (pending.waiter.waits) {
         pending.term = 0;
         this.#retrying.push(pending);
@@ -249,7 +249,7 @@ export class Proposals<Reply> {
 }
 
 /** Keeps a forwarded batch well below the transport's message and queue limits. */
-const MOST_FORWARDED_BYTES = 4 * 1024 * 1024;
+const MAX_FORWARDED_BYTES = 4 * 1024 * 1024;
 
 /** Rejections that end with the current election or leadership transfer. */
 const RETRYABLE: ReadonlySet<WhyRejected> = new Set([

@@ -158,7 +158,7 @@ export class Reads {
       this.#serveUpTo(this.#parts.applied());
     } else {
       this.#batches.delete(batch);
-      for (const waiter of batch.waiters) waiter.startAgain();
+      for (const waiter of batch.waiters) waiter.discardPrepared();
       this.#queue = [...batch.waiters.filter(({ waits }) => waits), ...this.#queue];
     }
     if (this.#queue.length > 0) this.#parts.engine.wake();

@@ -17,7 +17,7 @@ export interface Waiting<A> {
   /** Computes the result ahead of time, for `resolve` to deliver. */
   prepare(answer: A): void;
   /** Discards the prepared result. */
-  startAgain(): void;
+  discardPrepared(): void;
   resolve(answer: A): void;
   reject(error: ProposeError): void;
 }
@@ -67,7 +67,7 @@ export class Waiter<A, B = A> implements Waiting<A> {
     if (this.#resolve !== null) this.#prepared = this.#view(answer);
   }
 
-  startAgain(): void {
+  discardPrepared(): void {
     this.#prepared = null;
   }
 
@@ -95,8 +95,8 @@ export class Waiter<A, B = A> implements Waiting<A> {
 /**
  * The deadline of a request that starts now. An invalid `timeoutMs` selects the default, so that every request ends.
  */
-export function deadlineOf(clock: Pick<Clock, "now">, { timeoutMs }: RequestOptions, usualMs: number): number {
-  return clock.now() + (typeof timeoutMs !== "number" || Number.isNaN(timeoutMs) ? usualMs : timeoutMs);
+export function deadlineOf(clock: Pick<Clock, "now">, { timeoutMs }: RequestOptions, defaultMs: number): number {
+  return clock.now() + (typeof timeoutMs !== "number" || Number.isNaN(timeoutMs) ? defaultMs : timeoutMs);
 }
 
 /** Describes what is invalid about `options`, or returns null. */

@@ -43,8 +43,8 @@ export function askLeader<Command, Reply, Query, Answer>(
     const isLeaving = request.type === "Members" && request.changes.remove?.includes(identity.id);
     for (;;) {
       const response = await leaderClient.ask(leader, request, options);
-      const isThere = O.isNone(response) ? !isLeaving : E.isRight(response.value) || response.value.left !== "NoLeader";
-      if (isThere || clock.now() + tickMs >= deadline || options.signal?.aborted || signal.aborted) {
+      const isFinal = O.isNone(response) ? !isLeaving : E.isRight(response.value) || response.value.left !== "NoLeader";
+      if (isFinal || clock.now() + tickMs >= deadline || options.signal?.aborted || signal.aborted) {
         return replies.ofLeader(response);
       }
       await wait(tickMs, clock, signal);

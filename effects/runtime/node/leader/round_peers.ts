@@ -14,16 +14,16 @@ export class RoundPeers {
   #round = 0;
   #answered: NodeId[] = [];
   /** The followers in the previous quorum. Empty before the first round completes. */
-  #enough: readonly NodeId[] = [];
+  #lastQuorum: readonly NodeId[] = [];
 
   /** Records an outgoing heartbeat and returns whether it is urgent. */
-  isAsked({ read, to }: Heartbeat): boolean {
+  isUrgent({ read, to }: Heartbeat): boolean {
     if (O.isNone(read)) return true;
     if (read.value !== this.#round) {
       this.#round = read.value;
       this.#answered = [];
     }
-    return this.#enough.length === 0 || this.#enough.includes(to);
+    return this.#lastQuorum.length === 0 || this.#lastQuorum.includes(to);
   }
 
   answered({ from, read }: HeartbeatResponse): void {
@@ -32,7 +32,7 @@ export class RoundPeers {
 
   /** Call when the current round has reached a quorum. */
   confirmed(): void {
-    this.#enough = this.#answered;
+    this.#lastQuorum = this.#answered;
     this.#answered = [];
   }
 }

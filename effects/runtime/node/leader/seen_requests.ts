@@ -10,7 +10,7 @@ import type { RequestId } from "./leader_requests.ts";
 const WINDOW = 4096;
 
 /** The maximum number of peer processes tracked. */
-const MOST_RUNS = 1024;
+const MAX_RUNS = 1024;
 
 /** The request counters seen from one peer process. */
 interface Run {
@@ -52,7 +52,7 @@ export class SeenRequests {
       window = { highest: 0, lastProposals: 0, seen: new Set() };
       this.#runs.set(run, window);
       for (const oldest of this.#runs.keys()) {
-        if (this.#runs.size <= MOST_RUNS) break;
+        if (this.#runs.size <= MAX_RUNS) break;
         this.#runs.delete(oldest);
       }
     }

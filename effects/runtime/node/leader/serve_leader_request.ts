@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Node } from "../../../../core/node.ts";
 import { type Clock, dateOf } from "../../clock/clock.ts";
-import { readableProposal } from "../clients/readable.ts";
+import { emptyIfUndecodable } from "../clients/decodable.ts";
 import { promiseMsOf } from "../policy/lease.ts";
 import type { ProposeError, WhyRejected } from "../raft_node.ts";
 import type { NodeParts } from "../wiring/parts.ts";
@@ -27,10 +27,10 @@ export async function serveLeaderRequest<Command, Reply, Query, Answer>(
       // A delayed request must not be appended after writes that its client has since sent to another leader.
       if (request.term !== engine.node.term) return E.left("SteppedDown");
       if (!parts.stamping.knowsTime) return E.left("NoLeader");
-      timing.peerAsked();
-      return await proposals.append(request.proposals.map((entry) => readableProposal(codec.command, entry)));
+      timing.requestForwarded();
+      return await proposals.append(request.proposals.map((entry) => emptyIfUndecodable(codec.command, entry)));
     case "Read":
-      timing.peerAsked();
+      timing.requestForwarded();
       return pipe(await new Promise<ReadIndexResult>((settle) => readRounds.request({ settle })), E.map(at));
     case "Transfer":
       return pipe(await leadership.transfer(request.to, {}), E.map(at), E.mapLeft(whyRejected));

@@ -11,7 +11,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, isConfChange, NO_BYTES, type Proposal, proposal } from "../../../../core/entry.ts";
 import type { LogTime } from "../../session/log_time.ts";
 import { isStamped, type Retention, writeStamp } from "../../session/stamp.ts";
-import type { Landing } from "../clients/proposals.ts";
+import type { AppendResult } from "../clients/proposals.ts";
 import type { Engine } from "../engine.ts";
 import type { ClusterClock } from "./cluster_clock.ts";
 export interface StampingParts {
@@ -24,7 +24,7 @@ export interface StampingParts {
   readonly mayExtend: () => boolean;
   /** The log time at which something next expires, or null. */
   readonly due: () => number | null;
-  readonly append: (entry: Proposal) => Promise<Landing>;
+  readonly append: (entry: Proposal) => Promise<AppendResult>;
   readonly retention: Retention;
 }
 
@@ -81,7 +81,7 @@ export class Stamping {
   }
 
   /** Appends a timestamp that sets log time to the majority's date, even if that is earlier. */
-  reset(): Promise<Landing> {
+  reset(): Promise<AppendResult> {
     const { append, engine, logTime, mayExtend, retention, time } = this.#parts;
     const date = time.date();
     if (engine.node.role !== "leader" || date === null) return Promise.resolve(E.left("NoLeader"));

@@ -12,7 +12,7 @@ import { Events } from "../events.ts";
 import { LeaderClient } from "../leader/leader_client.ts";
 import { PeerNetwork } from "../peer_network.ts";
 import { Persistence } from "../persistence.ts";
-import { Standstill } from "../standstill.ts";
+import { PauseDetector } from "../pause_detector.ts";
 import type { BaseParts, NodeParts, StartedNode } from "./parts.ts";
 
 export function baseParts<Command, Reply, Query, Answer>(
@@ -28,16 +28,16 @@ export function baseParts<Command, Reply, Query, Answer>(
   const downMs = stoppedAt === null ? 0 : Math.max(0, journal.now - stoppedAt);
   if (count > 1) journal.add({ type: "Started", start: count, crashes }, downMs);
   const leads = (): boolean => engine.node.role === "leader";
-  const standstill = new Standstill({ clock, journal, leads, limitMs: Math.max(electionMs / 2, 2 * tickMs) });
+  const pauseDetector = new PauseDetector({ clock, journal, leads, limitMs: Math.max(electionMs / 2, 2 * tickMs) });
   const persistence = new Persistence({
     engine,
     storage,
     send: (message) => network.send(message),
-    clock: { now: () => standstill.awakeMs() },
+    clock: { now: () => pauseDetector.awakeMs() },
     journal,
     meters,
     slowMs: tickMs,
-    notedMs: THRESHOLDS.slowSyncMs,
+    journalMs: THRESHOLDS.slowSyncMs,
   });
   const transport = () => network.transport;
   let tickets = 0;
@@ -46,7 +46,7 @@ export function baseParts<Command, Reply, Query, Answer>(
     events: new Events(),
     journal,
     stopping,
-    standstill,
+    pauseDetector,
     persistence,
     network,
     leaderClient: new LeaderClient({ run: randomName(random), clock, timeoutMs, transport, signal: stopping.signal }),

@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { Health } from "../leader/health.ts";
 import { LeaderWork } from "../leader/leader_work.ts";
-import { Leadership } from "../leader/leadership.ts";
+import { Transfers } from "../leader/transfers.ts";
 import { Lease } from "../leader/lease.ts";
 import { Succession } from "../leader/succession.ts";
 import { VoteGuard } from "../leader/vote_guard.ts";
@@ -18,16 +18,22 @@ export function leadershipParts<Command, Reply, Query, Answer>(
   parts: BaseParts<Command, Reply, Query, Answer> & MachineParts<Command, Reply, Query, Answer> & TimeParts,
   node: () => NodeParts<Command, Reply, Query, Answer>,
 ): LeadershipParts {
-  const { applier, clocks, engine, persistence, replies: { rejected }, settings, standstill, stopping, ticket } = parts;
+  const { applier, clocks, engine, persistence, replies: { rejected }, settings, pauseDetector, stopping, ticket } =
+    parts;
   const { clock, electionMs, leaderPriority, logger, requestTimeoutMs: timeoutMs, tickMs } = settings;
   const mayLead = (): boolean => true;
   const promiseMs = promiseMsOf(settings);
-  const voteGuard = new VoteGuard({ engine, clock, promiseMs, 
-inheritedPromiseMs: parts.start.metadata.electionMs,
-inheritedPromiseEnded(): void {
-const { local } = node().cluster;
-if (local.metadata.electionMs > electionMs) local.save({ ...local.metadata, electionMs });
-}, mayLead });
+  const voteGuard = new VoteGuard({
+    engine,
+    clock,
+    promiseMs,
+    inheritedPromiseMs: parts.start.metadata.electionMs,
+    inheritedPromiseEnded(): void {
+      const { local } = node().cluster;
+      if (local.metadata.electionMs > electionMs) local.save({ ...local.metadata, electionMs });
+    },
+    mayLead,
+  });
   const lease = new Lease({ engine, clock, promiseMs: (peer) => clocks.promiseMs(peer) });
   const renewLease = (): void => node().readRounds.renewLease();
   const leaderWork = new LeaderWork({
@@ -42,7 +48,7 @@ if (local.metadata.electionMs > electionMs) local.save({ ...local.metadata, elec
   });
   const health = new Health({
     engine,
-    clock: { now: () => standstill.awakeMs() },
+    clock: { now: () => pauseDetector.awakeMs() },
     syncingMs: () => persistence.syncingMs,
     applied: () => applier.index,
     mayLead,
@@ -61,6 +67,6 @@ if (local.metadata.electionMs > electionMs) local.save({ ...local.metadata, elec
     logger,
     electionMs,
   });
-  const leadership = new Leadership({ engine, clock, successor: () => succession.best(), ticket, rejected, timeoutMs });
+  const leadership = new Transfers({ engine, clock, successor: () => succession.best(), ticket, rejected, timeoutMs });
   return { lease, voteGuard, leaderWork, leadership, health, succession, splitVote: new SplitVote(engine) };
 }

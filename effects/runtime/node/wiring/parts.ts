@@ -10,7 +10,7 @@ import type { Journal } from "../../diagnosis/journal.ts";
 import type { Identity, OpenStorage } from "../../storage/storage.ts";
 import type { ClientReplies } from "../clients/client_replies.ts";
 import type { FailedRequestCounter } from "../clients/failed_requests.ts";
-import type { Patience } from "../clients/patience.ts";
+import type { DefaultTimeout } from "../clients/default_timeout.ts";
 import type { ProposalQueue } from "../clients/proposal_queue.ts";
 import type { Proposals } from "../clients/proposals.ts";
 import type { Reads } from "../clients/reads.ts";
@@ -24,7 +24,7 @@ import type { ExpiryBarrier } from "../leader/expiry_barrier.ts";
 import type { Health } from "../leader/health.ts";
 import type { LeaderClient } from "../leader/leader_client.ts";
 import type { LeaderWork } from "../leader/leader_work.ts";
-import type { Leadership } from "../leader/leadership.ts";
+import type { Transfers } from "../leader/transfers.ts";
 import type { Lease } from "../leader/lease.ts";
 import type { PeerProbes } from "../leader/peer_probes.ts";
 import type { ReadRounds } from "../leader/read_rounds.ts";
@@ -45,7 +45,7 @@ import type { ProposeError } from "../raft_node.ts";
 import type { SelfWatch } from "../self_watch.ts";
 import type { CompleteSettings } from "../settings.ts";
 import type { SplitVote } from "../split_vote.ts";
-import type { Standstill } from "../standstill.ts";
+import type { PauseDetector } from "../pause_detector.ts";
 import type { ChangeHistory } from "../watch/change_history.ts";
 
 /** A node whose storage is open and whose state machine is recovered. */
@@ -69,7 +69,7 @@ export interface BaseParts<Command, Reply, Query, Answer> extends StartedNode<Co
   readonly journal: Journal;
   /** Aborts when the node stops. */
   readonly stopping: AbortController;
-  readonly standstill: Standstill;
+  readonly pauseDetector: PauseDetector;
   readonly persistence: Persistence;
   readonly network: PeerNetwork;
   readonly leaderClient: LeaderClient;
@@ -86,7 +86,7 @@ export interface RequestParts<Command, Reply> {
   readonly readRounds: ReadRounds;
   readonly proposals: Proposals<Reply>;
   readonly reads: Reads;
-  readonly patience: Patience;
+  readonly defaultTimeout: DefaultTimeout;
   readonly failedRequests: FailedRequestCounter;
 }
 
@@ -103,7 +103,7 @@ export interface LeadershipParts {
   readonly lease: Lease;
   readonly voteGuard: VoteGuard;
   readonly leaderWork: LeaderWork;
-  readonly leadership: Leadership;
+  readonly leadership: Transfers;
   readonly health: Health;
   readonly succession: Succession;
   readonly splitVote: SplitVote;

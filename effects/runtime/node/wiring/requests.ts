@@ -10,10 +10,10 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import { turnTime } from "../../clock/turn_time.ts";
 import { FailedRequestCounter } from "../clients/failed_requests.ts";
-import { Patience } from "../clients/patience.ts";
+import { DefaultTimeout } from "../clients/default_timeout.ts";
 import { ProposalQueue } from "../clients/proposal_queue.ts";
 import { Proposals } from "../clients/proposals.ts";
-import { encodeReadably } from "../clients/readable.ts";
+import { encodeAndVerify } from "../clients/decodable.ts";
 import { Reads } from "../clients/reads.ts";
 import { ReadRounds } from "../leader/read_rounds.ts";
 import type { ProposeError } from "../raft_node.ts";
@@ -30,16 +30,16 @@ export function requestParts<Command, Reply, Query, Answer>(
   const { clock, electionMs, random, stateMachine: machine, tracer } = settings;
   const { rejected } = parts.replies;
   const failedRequests = new FailedRequestCounter(journal);
-  const patience = new Patience({ engine, clock, timeoutMs: settings.requestTimeoutMs, electionMs });
+  const defaultTimeout = new DefaultTimeout({ engine, clock, timeoutMs: settings.requestTimeoutMs, electionMs });
   const queueParts = {
     clock: turnTime(clock),
     rejected,
     maxPending: settings.mostWaiting,
-    timeoutMs: () => patience.ms,
+    timeoutMs: () => defaultTimeout.ms,
   };
 
   const encode = (command: Command): Either<ProposeError, Bytes> => {
-    const encoded = encodeReadably(machine.codec.command, command);
+    const encoded = encodeAndVerify(machine.codec.command, command);
     if (E.isLeft(encoded)) return E.left(rejected("InvalidRequest", encoded.left));
     return encoded.right.length > settings.mostCommandBytes ? E.left(rejected("TooLarge")) : encoded;
   };
@@ -50,7 +50,7 @@ export function requestParts<Command, Reply, Query, Answer>(
     merging: machine.merging,
     failed: (error) => failedRequests.write(error),
     tracer,
-    maxBytes: settings.mostWaitingBytes,
+    maxBytes: settings.maxQueuedBytes,
   });
   const proposals = new Proposals<Reply>({
     engine,
@@ -79,5 +79,5 @@ export function requestParts<Command, Reply, Query, Answer>(
     failed: (error) => failedRequests.read(error),
     applied,
   });
-  return { encode, proposalQueue, proposals, readRounds, reads, patience, failedRequests };
+  return { encode, proposalQueue, proposals, readRounds, reads, defaultTimeout, failedRequests };
 }

@@ -31,7 +31,7 @@ interface Transfer {
 }
 
 /** The leadership transfers in flight. */
-export class Leadership {
+export class Transfers {
   readonly #parts: TransferParts;
   readonly #transfers = new Map<Ticket, Transfer>();
 

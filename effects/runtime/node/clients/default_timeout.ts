@@ -9,7 +9,7 @@ import type { Clock } from "../../clock/clock.ts";
 import type { Engine } from "../engine.ts";
 import { leaderOf } from "../leader/leader_of.ts";
 
-export interface PatienceParts {
+export interface DefaultTimeoutParts {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -17,25 +17,25 @@ export interface PatienceParts {
 }
 
 /** The typical length of an election in election timeouts, allowing for one failed round. */
-const ELECTION = 2;
+const TIMEOUTS_PER_ELECTION = 2;
 
-export class Patience {
-  readonly #parts: PatienceParts;
-  #ledAt: number;
+export class DefaultTimeout {
+  readonly #parts: DefaultTimeoutParts;
+  #leaderSeenAt: number;
 
-  constructor(parts: PatienceParts) {
+  constructor(parts: DefaultTimeoutParts) {
     this.#parts = parts;
-    this.#ledAt = parts.clock.now();
+    this.#leaderSeenAt = parts.clock.now();
   }
 
   /** The timeout for a request that starts now. */
   get ms(): number {
     const { clock, electionMs, engine, timeoutMs } = this.#parts;
-    const isHopeless = O.isNone(leaderOf(engine.node)) && clock.now() - this.#ledAt > timeoutMs;
-    return isHopeless ? Math.min(timeoutMs, ELECTION * electionMs) : timeoutMs;
+    const isQuorumLost = O.isNone(leaderOf(engine.node)) && clock.now() - this.#leaderSeenAt > timeoutMs;
+    return isQuorumLost ? Math.min(timeoutMs, TIMEOUTS_PER_ELECTION * electionMs) : timeoutMs;
   }
 
   tick(): void {
-    if (O.isSome(leaderOf(this.#parts.engine.node))) this.#ledAt = this.#parts.clock.now();
+    if (O.isSome(leaderOf(this.#parts.engine.node))) this.#leaderSeenAt = this.#parts.clock.now();
   }
 }

@@ -12,7 +12,7 @@ import { decodeEnvelope } from "../../session/envelope.ts";
 import type { Codec } from "../state_machine.ts";
 
 /** Encodes `command` and checks that it decodes. Returns the codec's error otherwise. */
-export function encodeReadably<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
+export function encodeAndVerify<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
   try {
     const bytes = codec.encode(command);
     if (!(bytes instanceof Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");
@@ -28,14 +28,14 @@ export function encodeReadably<Command>(codec: Codec<Command>, command: Command)
  * Replaces an undecodable forwarded command with an empty entry, so that the rest of its batch keeps the positions that
  * the follower expects.
  */
-export function readableProposal<Command>(codec: Codec<Command>, forwarded: Proposal): Proposal {
+export function emptyIfUndecodable<Command>(codec: Codec<Command>, forwarded: Proposal): Proposal {
   if (codec.readsWhatItWrites) return forwarded;
   const envelope = decodeEnvelope(forwarded.data);
   if (E.isLeft(envelope) || !("command" in envelope.right)) return forwarded;
-  return isReadable(codec, envelope.right.command) ? forwarded : EMPTY_PROPOSAL;
+  return isDecodable(codec, envelope.right.command) ? forwarded : EMPTY_PROPOSAL;
 }
 
-function isReadable<Command>(codec: Codec<Command>, command: Bytes): boolean {
+function isDecodable<Command>(codec: Codec<Command>, command: Bytes): boolean {
   try {
     return E.isRight(codec.decode(command));
   } catch {

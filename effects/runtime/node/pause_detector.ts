@@ -7,7 +7,7 @@
 import type { Clock } from "../clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 
-export interface StandstillParts {
+export interface PauseDetectorParts {
   readonly clock: Pick<Clock, "now">;
   readonly journal: Pick<Journal, "add">;
   readonly leads: () => boolean;
@@ -15,14 +15,14 @@ export interface StandstillParts {
   readonly limitMs: number;
 }
 
-export class Standstill {
-  readonly #parts: StandstillParts;
-  #lastLook = Infinity;
-  #stoodStillMs = 0;
+export class PauseDetector {
+  readonly #parts: PauseDetectorParts;
+  #lastSampleAt = Infinity;
+  #pausedMs = 0;
   /** Whether the node was leader before the pause. Afterwards, a message may depose it before the next tick. */
-  #led = false;
+  #wasLeader = false;
 
-  constructor(parts: StandstillParts) {
+  constructor(parts: PauseDetectorParts) {
     this.#parts = parts;
   }
 
@@ -30,13 +30,13 @@ export class Standstill {
   awakeMs(): number {
     const { clock, journal, leads, limitMs } = this.#parts;
     const now = clock.now();
-    const ms = now - this.#lastLook;
-    this.#lastLook = now;
+    const ms = now - this.#lastSampleAt;
+    this.#lastSampleAt = now;
     if (ms > limitMs) {
-      this.#stoodStillMs += ms;
-      journal.add({ type: "StoodStill", leader: this.#led }, ms);
+      this.#pausedMs += ms;
+      journal.add({ type: "StoodStill", leader: this.#wasLeader }, ms);
     }
-    this.#led = leads();
-    return now - this.#stoodStillMs;
+    this.#wasLeader = leads();
+    return now - this.#pausedMs;
   }
 }

@@ -22,19 +22,19 @@ export interface PendingProposal<Reply> {
   term: number;
 }
 
-interface Landed<Reply> {
+interface AppendedProposal<Reply> {
   readonly term: number;
   readonly pending: PendingProposal<Reply>;
   /** A proposal appended at the same index in another term. */
-  readonly other: Landed<Reply> | null;
+  readonly other: AppendedProposal<Reply> | null;
 }
 
 /** Appended proposals that wait to be applied. */
-export class LandedProposals<Reply> {
+export class AppendedProposals<Reply> {
   readonly #replaced: (pending: readonly PendingProposal<Reply>[]) => void;
   /** The last entry that was applied. */
   #last: EntryId = ORIGIN;
-  readonly #byIndex = new Map<number, Landed<Reply>>();
+  readonly #byIndex = new Map<number, AppendedProposal<Reply>>();
   /** Outcomes applied while a batch was being forwarded: the leader's response may arrive after the entries. */
   readonly #recent = new Map<number, { readonly term: number; readonly outcome: EntryOutcome<Reply> }>();
 
@@ -47,9 +47,9 @@ export class LandedProposals<Reply> {
    * Whether a client waits for a proposal appended before `term`. Its outcome is known once the first entry of `term`
    * is applied.
    */
-  areInDoubt(term: number): boolean {
+  hasUnresolvedBefore(term: number): boolean {
     if (this.#byIndex.size === 0 || this.#last.term === term) return false;
-    for (const landed of this.#byIndex.values()) if (landed.pending.waiter.waits) return landed.term < term;
+    for (const appended of this.#byIndex.values()) if (appended.pending.waiter.waits) return appended.term < term;
     return false;
   }
 
@@ -75,11 +75,11 @@ export class LandedProposals<Reply> {
     this.#last = id;
     if (this.#byIndex.size === 0) return;
     const replaced = isFirstOfTerm ? this.#takeReplaced(id) : [];
-    let landed = this.#byIndex.get(id.index) ?? null;
-    if (landed !== null) this.#byIndex.delete(id.index);
-    for (; landed !== null; landed = landed.other) {
-      if (landed.term === id.term) landed.pending.waiter.resolve(outcome);
-      else replaced.push(landed.pending);
+    let appended = this.#byIndex.get(id.index) ?? null;
+    if (appended !== null) this.#byIndex.delete(id.index);
+    for (; appended !== null; appended = appended.other) {
+      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);
+      else replaced.push(appended.pending);
     }
     if (replaced.length > 0) this.#replaced(replaced);
   }
@@ -111,8 +111,8 @@ export class LandedProposals<Reply> {
   expire(now: number): void {
     for (const [index, first] of this.#byIndex) {
       let waits = false;
-      for (let landed: Landed<Reply> | null = first; landed !== null; landed = landed.other) {
-        const { waiter } = landed.pending;
+      for (let appended: AppendedProposal<Reply> | null = first; appended !== null; appended = appended.other) {
+        const { waiter } = appended.pending;
         if (waiter.deadline <= now) waiter.reject({ type: "Timeout", index });
         waits ||= waiter.waits;
       }
@@ -129,8 +129,8 @@ export class LandedProposals<Reply> {
 
   #at(index: number): readonly PendingProposal<Reply>[] {
     const all: PendingProposal<Reply>[] = [];
-    for (let landed = this.#byIndex.get(index) ?? null; landed !== null; landed = landed.other) {
-      all.push(landed.pending);
+    for (let appended = this.#byIndex.get(index) ?? null; appended !== null; appended = appended.other) {
+      all.push(appended.pending);
     }
     return all;
   }
@@ -140,10 +140,10 @@ export class LandedProposals<Reply> {
     const replaced: PendingProposal<Reply>[] = [];
     for (const [index, chain] of this.#byIndex) {
       if (index < first.index) continue;
-      let left: Landed<Reply> | null = null;
-      for (let landed: Landed<Reply> | null = chain; landed !== null; landed = landed.other) {
-        if (landed.term < first.term) replaced.push(landed.pending);
-        else left = { ...landed, other: left };
+      let left: AppendedProposal<Reply> | null = null;
+      for (let appended: AppendedProposal<Reply> | null = chain; appended !== null; appended = appended.other) {
+        if (appended.term < first.term) replaced.push(appended.pending);
+        else left = { ...appended, other: left };
       }
       if (left === null) this.#byIndex.delete(index);
       else this.#byIndex.set(index, left);
