@@ -160,8 +160,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<WatchEvent<Command, Reply>> {
-    const { history, reads, settings: { clock }, snapshots, stopping } = this.#parts;
-    return watch({ history, snapshots, reads, clock, stopping: stopping.signal }, options);
+    const { cluster, history, reads, settings: { clock }, snapshots, stopping } = this.#parts;
+    const parts = { history, snapshots, reads, clock, cluster, stopping: stopping.signal };
+    return watch(parts, options);
   }
 
   transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {

@@ -81,7 +81,7 @@ Deno.test("a node with a missing log or missing state refuses to start and gives
   const noState = await assertRejects(() => cluster.start(1), StartFailure);
   assertStringIncludes(
     noState.message,
-    "the state machine has nothing of what was before. Start it with the store that",
+    "the state machine lacks those entries. Start the node with its original store",
   );
   assertStringIncludes(noState.message, remedy);
 });
