@@ -120,6 +120,7 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
   const requests = [
     { type: "Propose", term: 3, proposals: [proposal(Uint8Array.of(1, 2)), proposal(new Uint8Array(0))] },
     { type: "Read" },
+    { type: "Read", witness: { id: 2, term: 7 } },
     { type: "Probe" },
     { type: "ResetTime" },
     { type: "Transfer", to: O.none },

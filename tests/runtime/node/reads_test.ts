@@ -1,7 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
+import { confirmsLeader } from "../../../effects/runtime/node/policy/read_quorum.ts";
 import { right } from "../../either.ts";
+import { leader } from "../../testing/invariants/history.ts";
+import { withCluster } from "./cluster.ts";
 import { applyValve, ledByNode1 } from "./faults.ts";
 
 describe("a read on the leader", () => {
@@ -37,6 +40,32 @@ describe("a read on the leader", () => {
     valve.open();
     assertEquals(await cluster.waitFor(read), E.right(5));
     await cluster.close();
+  });
+});
+
+describe("a read on a follower", () => {
+  it("needs no heartbeat round among three voters", async () => {
+    const cluster = await ledByNode1();
+    right(await cluster.waitFor(cluster.node(3).propose(5)));
+    assertEquals(await cluster.waitFor(cluster.node(2).read(null)), E.right(5));
+    assertEquals(cluster.node(1).status().counters.readRounds, 0);
+    await cluster.close();
+  });
+
+  it("is not served by two of five voters", () =>
+    withCluster(5, {}, async (cluster) => {
+      const [{ id }, follower] = [await cluster.leader(), await cluster.follower()];
+      right(await cluster.waitFor(follower.propose(1)));
+      cluster.network.partition([
+        [id, follower.id],
+        [1, 2, 3, 4, 5].filter((other) => other !== id && other !== follower.id),
+      ]);
+      assertEquals(await cluster.waitFor(follower.read(null, { timeoutMs: 300 })), E.left({ type: "Timeout" }));
+    }));
+
+  it("confirms the leader only as a voter in the same term", () => {
+    const witnesses = [{ id: 2, term: 3 }, { id: 2, term: 4 }, { id: 4, term: 3 }];
+    assertEquals(witnesses.map((witness) => confirmsLeader(leader(1, { term: 3 }), witness)), [true, false, false]);
   });
 });
 

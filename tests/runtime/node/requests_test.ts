@@ -51,7 +51,7 @@ Deno.test("jsonCodec limits nesting to 500 levels and ignores brackets in string
     assertEquals(codec.decode(codec.encode(value)), E.right(value));
   }
   for (const value of [nested(501), [text, nested(500)]]) {
-    assertThrows(() => codec.encode(value), RangeError, "nested more than 500 deep");
+    assertThrows(() => codec.encode(value), RangeError, "at most 500 levels deep");
   }
 });
 

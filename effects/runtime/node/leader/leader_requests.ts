@@ -3,7 +3,7 @@
  * responses and are deduplicated (`seen_requests.ts`).
  *
  * ```text
- * request    run, counter, kind, …            propose: term, proposals; read: nothing; transfer: to; members: changes;
+ * request    run, counter, kind, …            propose: term, proposals; read: id, term; transfer: to; members: changes;
  *                                             moved: id, address; clients: id, number, names and addresses
  * response   kind, …                          0: reason of the rejection; 1: index, term, and a probe's report
  * ```
@@ -25,6 +25,7 @@ import { REJECT_REASON_CODES } from "../../wire/names.ts";
 import { decode, type Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { ClientAddresses } from "../members/client_addresses.ts";
+import type { TermWitness } from "../policy/read_quorum.ts";
 import type { MemberChanges, WhyRejected } from "../raft_node.ts";
 import { type ProbeReport, readProbeReport, writeProbeReport } from "./probe_report.ts";
 
@@ -36,7 +37,10 @@ export interface ProposeRequest extends Tagged<"Propose"> {
 }
 
 /** Asks for a read index. */
-export type ReadRequest = Tagged<"Read">;
+export interface ReadRequest extends Tagged<"Read"> {
+  /** The sender and its term. Requires cluster version 3. */
+  readonly witness?: TermWitness;
+}
 
 /** Asks for a leadership transfer, to `to` or to the best available voter. */
 export interface TransferRequest extends Tagged<"Transfer"> {
@@ -81,7 +85,8 @@ export type LeaderRequest =
   | MembersRequest
   | MovedRequest
   | DateRequest
-  | ProfileRequest | ProbeRequest
+  | ProfileRequest
+  | ProbeRequest
   | ResetTimeRequest
   | ClientsRequest;
 
@@ -125,7 +130,10 @@ export function encodeRequest({ run, counter }: RequestId, request: LeaderReques
       for (const proposal of request.proposals) writeProposal(writer, proposal);
       break;
     case "Read":
-      writer.u8(1);
+      writer.u8(request.witness === undefined ? 1 : 9);
+      if (request.witness === undefined) break;
+      writer.varint(request.witness.id);
+      writer.varint(request.witness.term);
       break;
     case "Transfer":
       writer.u8(2);
@@ -226,6 +234,8 @@ function readRequest(reader: Reader): LeaderRequest {
       return { type: "Probe" };
     case 8:
       return { type: "ResetTime" };
+    case 9:
+      return { type: "Read", witness: { id: reader.varint(), term: reader.varint() } };
     default:
       throw reader.failure(`an unknown request ${kind}`);
   }

@@ -14,6 +14,7 @@ import type { Node } from "../../../../core/node.ts";
 import type { ReadReady, Rejected } from "../../../../core/outbox.ts";
 import type { Random } from "../../random/random.ts";
 import type { Engine } from "../engine.ts";
+import { confirmsLeader, type TermWitness } from "../policy/read_quorum.ts";
 import type { WhyRejected } from "../raft_node.ts";
 import type { ExpiryBarrier } from "./expiry_barrier.ts";
 
@@ -27,6 +28,7 @@ export interface ReadIndexRequest {
   readonly prepare?: () => void;
   /** The number of reads in the batch, for metrics. Default: 1. */
   readonly count?: number;
+  readonly witness?: TermWitness;
 }
 
 export interface ReadRoundsParts {
@@ -67,8 +69,17 @@ export class ReadRounds {
   }
 
   request(request: ReadIndexRequest): void {
+    const { engine, expiry } = this.#parts;
+    const { node } = engine;
+    if (
+      request.witness !== undefined && node.role === "leader" && mayServeReads(node) &&
+      confirmsLeader(node, request.witness)
+    ) {
+      const requiredTime = expiry.requiredTime();
+      if (requiredTime !== null) return expiry.hold(node.commit, requiredTime, request.settle);
+    }
     this.#queue.push(request);
-    if (this.#round === null) this.#parts.engine.wake();
+    if (this.#round === null) engine.wake();
   }
 
   /** Requests a round even if nobody reads. */

@@ -31,7 +31,10 @@ export async function serveLeaderRequest<Command, Reply, Query, Answer>(
       return await proposals.append(request.proposals.map((entry) => emptyIfUndecodable(codec.command, entry)));
     case "Read":
       timing.requestForwarded();
-      return pipe(await new Promise<ReadIndexResult>((settle) => readRounds.request({ settle })), E.map(at));
+      return pipe(
+        await new Promise<ReadIndexResult>((settle) => readRounds.request({ settle, witness: request.witness })),
+        E.map(at),
+      );
     case "Transfer":
       return pipe(await leadership.transfer(request.to, {}), E.map(at), E.mapLeft(whyRejected));
     case "Members":

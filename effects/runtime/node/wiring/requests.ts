@@ -9,12 +9,13 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import { turnTime } from "../../clock/turn_time.ts";
-import { FailedRequestCounter } from "../clients/failed_requests.ts";
+import { encodeAndVerify } from "../clients/decodable.ts";
 import { DefaultTimeout } from "../clients/default_timeout.ts";
+import { FailedRequestCounter } from "../clients/failed_requests.ts";
 import { ProposalQueue } from "../clients/proposal_queue.ts";
 import { Proposals } from "../clients/proposals.ts";
-import { encodeAndVerify } from "../clients/decodable.ts";
 import { Reads } from "../clients/reads.ts";
+import { RECORD_VERSION } from "../cluster/version.ts";
 import { ReadRounds } from "../leader/read_rounds.ts";
 import type { ProposeError } from "../raft_node.ts";
 import type { BaseParts, LeadershipParts, MachineParts, RequestParts, TimeParts } from "./parts.ts";
@@ -72,8 +73,10 @@ export function requestParts<Command, Reply, Query, Answer>(
     rounds: readRounds,
     expiry,
     ask: async (leader) => {
+      const { id, term } = engine.node;
+      const witness = parts.system.cluster.version >= RECORD_VERSION ? { id, term } : undefined;
       // The timeout is short because later reads queue behind this request, and a retry is harmless.
-      const response = await leaderClient.ask(leader, { type: "Read" }, { timeoutMs: electionMs });
+      const response = await leaderClient.ask(leader, { type: "Read", witness }, { timeoutMs: electionMs });
       return O.isNone(response) ? E.left("NoLeader") : pipe(response.value, E.map(({ index }) => index));
     },
     failed: (error) => failedRequests.read(error),
