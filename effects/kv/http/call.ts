@@ -7,6 +7,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { HttpCall, HttpService } from "../../runtime/http/front_end.ts";
 import type { HttpProblem } from "../../runtime/http/http_problem.ts";
 import type { RaftNode, StopReason } from "../../runtime/node/raft_node.ts";
+import type { ClusterStatus } from "../../runtime/status/cluster_status.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
@@ -27,16 +28,18 @@ export type KvNode =
     | "watch"
     | "stopped"
   >
-  & Partial<Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "barrier">>;
+  & Partial<Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "barrier" | "resetTime">>;
 
 /** State shared by all requests. */
 export interface Service extends HttpService {
   readonly node: KvNode;
   readonly limits: HttpLimits;
-  readonly dataDir: string | undefined;
   /** Why the node has stopped; undefined while it runs. */
   stopped(): StopReason | undefined;
   metrics(): readonly Metric[];
+  readonly dataDir: string | undefined;
+  readonly isCaughtUp: () => Promise<boolean>;
+  readonly overview: () => Promise<ClusterStatus>;
 }
 
 export type Call = HttpCall<Service>;

@@ -23,10 +23,11 @@ export function withJson<A>(
   codec: t.Type<A>,
   most: number,
   use: (body: A, options: RequestOptions) => HttpResult,
+  extraParameters: readonly string[] = [],
 ): HttpResult {
   const { request, service: { admission } } = call;
   return pipe(
-    both(optionsOf(call), requireJson(request)),
+    both(optionsOf(call, extraParameters), requireJson(request)),
     E.match(TE.left, ([options]) =>
       admission.withBody(
         request,
@@ -36,9 +37,12 @@ export function withJson<A>(
   );
 }
 
-/** Parses the options of a write whose only query parameter is `timeoutMs`. */
-export function optionsOf(call: Call): Either<HttpProblem, RequestOptions> {
-  return pipe(parseQuery(call.query, ["timeoutMs"]), E.flatMap((parameters) => writeOptions(call, parameters)));
+/** Parses the options of a write. The caller parses `extraParameters`. */
+export function optionsOf(call: Call, extraParameters: readonly string[] = []): Either<HttpProblem, RequestOptions> {
+  return pipe(
+    parseQuery(call.query, ["timeoutMs", ...extraParameters]),
+    E.flatMap((parameters) => writeOptions(call, parameters)),
+  );
 }
 
 export function parseBody<A>(body: Bytes, codec: t.Type<A>): Either<HttpProblem, A> {

@@ -4,17 +4,19 @@
  * @module
  */
 import type { Endpoint, RouteMatch } from "../../runtime/http/front_end.ts";
+import { signInPage } from "../../runtime/status/page.ts";
 import type { Handler, Service } from "./call.ts";
 import { existing } from "./conditions.ts";
 import { getBackup } from "./endpoints/backup.ts";
+import { getCluster, getStatusPage } from "./endpoints/cluster.ts";
 import { getDiagnosis } from "./endpoints/diagnosis.ts";
 import { deleteKv, getKv, putKv } from "./endpoints/kv.ts";
 import { postRaw } from "./endpoints/long_key.ts";
-import { deleteMember, postMembers, postTransfer } from "./endpoints/members.ts";
+import { deleteMember, postMembers, postTimeReset, postTransfer } from "./endpoints/members.ts";
 import { getMetrics } from "./endpoints/metrics.ts";
 import { deleteRaw, getRaw, putRaw } from "./endpoints/raw.ts";
 import { getScan } from "./endpoints/scan.ts";
-import { getHealth, getLeader, getMembers, getStatus } from "./endpoints/status.ts";
+import { getHealth, getLeader, getMembers, getReady, getStatus } from "./endpoints/status.ts";
 import { postTransaction } from "./endpoints/transaction.ts";
 import { getWatch } from "./endpoints/watch.ts";
 
@@ -46,11 +48,15 @@ export const ENDPOINTS: readonly Endpoint<Service>[] = [
   SCAN,
   KV,
   MEMBER,
+  endpoint("/", { GET: existing(getStatusPage) }, { signInPage }),
+  endpoint("/cluster", { GET: existing(getCluster) }),
   endpoint("/status", { GET: existing(getStatus) }),
   endpoint("/health", { GET: existing(getHealth) }, { isPublic: true }),
+  endpoint("/ready", { GET: existing(getReady) }, { isPublic: true }),
   endpoint("/leader", { GET: existing(getLeader) }, { isPublic: true }),
   endpoint("/members", { GET: existing(getMembers), POST: existing(postMembers) }),
   endpoint("/transfer", { POST: existing(postTransfer) }),
+  endpoint("/time/reset", { POST: existing(postTimeReset) }),
   endpoint("/metrics", { GET: existing(getMetrics) }),
   endpoint("/diagnosis", { GET: existing(getDiagnosis) }),
   endpoint("/backup", { GET: existing(getBackup) }),

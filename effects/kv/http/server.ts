@@ -13,6 +13,7 @@ import { EventStreams } from "../../runtime/http/event_stream.ts";
 import { frontEnd } from "../../runtime/http/front_end.ts";
 import { INTERNAL } from "../../runtime/http/http_problem.ts";
 import { LargeReplies } from "../../runtime/http/large_replies.ts";
+import { isCaughtUp } from "../../runtime/http/readiness.ts";
 import { problemReply } from "../../runtime/http/reply.ts";
 import { errorLogger } from "../../runtime/logging/error_logger.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
@@ -25,6 +26,7 @@ import { noTracer, type Tracer } from "../../runtime/telemetry/tracer.ts";
 import { formatAddress, isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
 import type { KvNode, Service } from "./call.ts";
+import { collectOverview } from "./endpoints/cluster.ts";
 import { HttpMetrics } from "./http_metrics.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { nodeMetrics } from "./node_metrics.ts";
@@ -52,7 +54,7 @@ export interface HttpServerOptions {
    * only if `listen` is a loopback address, otherwise every name.
    */
   readonly hosts?: readonly string[];
-  /** A directory on the node's data volume, whose free space `/status` reports. Default: free space is not reported. */
+  /** A directory on the data volume, whose free space the cluster status shows. Default: not shown. */
   readonly dataDir?: string;
   /** Receives log events. Default: errors go to standard error. */
   readonly logger?: Logger;
@@ -133,19 +135,19 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
   }
 }
 
-function serviceOf(
-  { node, clock, dataDir, limits, tracer, metrics }: HttpServerOptions,
-  counted: HttpMetrics,
-): Service {
+function serviceOf(options: HttpServerOptions, counted: HttpMetrics): Service {
+  const { clock, dataDir, limits, metrics, node, tls, token, tracer } = options;
   const all: HttpLimits = { ...DEFAULT_LIMITS, ...limits };
   const admission = new Admission(all, clock);
   const replies = new LargeReplies(all, clock);
   const streams = new EventStreams(node, clock, all.maxWatchers);
   let reason: StopReason | undefined;
   node.stopped.then((stopped) => void (reason = stopped));
-  return {
+  const service: Service = {
     node,
     dataDir,
+    isCaughtUp: singleFlight(() => isCaughtUp(node, READY_TIMEOUT_MS)),
+    overview: singleFlight(() => collectOverview(service, token?.() ?? O.none, tls === undefined ? "http" : "https")),
     limits: all,
     admission,
     replies,
@@ -158,6 +160,16 @@ function serviceOf(
       ...(metrics?.() ?? []),
     ],
   };
+  return service;
+}
+
+/** Below the default timeout of a Kubernetes probe, which is one second. */
+const READY_TIMEOUT_MS = 800;
+
+/** Lets concurrent callers share one call, which bounds the work that probes and open status pages cause. */
+function singleFlight<A>(run: () => Promise<A>): () => Promise<A> {
+  let running: Promise<A> | undefined;
+  return () => running ??= run().finally(() => running = undefined);
 }
 
 interface RunningParts {

@@ -52,6 +52,8 @@ export interface Endpoint<Service> {
   readonly handlers: ReadonlyMap<string, HttpHandler<Service>>;
   /** Whether it is served without the token, as health probes are. */
   readonly isPublic?: boolean;
+  /** The body of a 401 for browsers, which cannot send a bearer token when they navigate. */
+  readonly signInPage?: () => Response;
 }
 
 export interface RouteMatch<Service> {
@@ -106,7 +108,7 @@ export function frontEnd<Service extends HttpService>(
     }
     const response = E.isRight(result)
       ? result.right
-      : problemReply(withClue(result.left, { clock, node: service.node }));
+      : errorResponse(request, endpoint?.signInPage, withClue(result.left, { clock, node: service.node }));
     policy.addCorsHeaders(request, authority, response);
 
     const { status } = response;
@@ -145,6 +147,13 @@ function dispatch<Service extends HttpService>(
   }
   const handler = endpoint.handlers.get(request.method === "HEAD" ? "GET" : request.method);
   return handler?.(call)() ?? E.left(methodNotAllowed(request.method, [...endpoint.handlers.keys()]));
+}
+
+function errorResponse(request: Request, signInPage: (() => Response) | undefined, error: HttpProblem): Response {
+  const wantsPage = error.status === 401 && request.headers.get("accept")?.includes("text/html");
+  if (signInPage === undefined || !wantsPage) return problemReply(error);
+  const { body, headers } = signInPage();
+  return new Response(body, { status: 401, headers: { ...Object.fromEntries(headers), ...error.headers } });
 }
 
 /** Does not use `URL`, which would normalize the dots and slashes in keys. */

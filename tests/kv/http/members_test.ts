@@ -146,3 +146,13 @@ serverTest("/members has a smaller body limit", async (subject) => {
   );
   assertEquals(error.message, "The request body must be at most 65536 bytes.");
 });
+
+serverTest("force=true is passed to the node, and only on request", async (subject) => {
+  for (const query of ["", "?force=false", "?force=true"]) {
+    await (await subject.ask("DELETE", `/members/2${query}`)).text();
+    await (await post(subject, `/members${query}`, { remove: [2] })).text();
+  }
+  await assertProblem(await subject.ask("DELETE", "/members/2?force=yes"), 400, "BadRequest");
+  const forced = subject.node.asked.map((call) => call.type === "change" && call.changes.force === true);
+  assertEquals(forced, [false, false, false, false, true, true]);
+});

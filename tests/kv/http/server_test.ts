@@ -26,7 +26,7 @@ class Kept implements Logger {
 }
 
 serverTest("a path that does not exist is a 404 in JSON", async ({ ask }) => {
-  for (const path of ["/", "/nowhere", "/raw", "/kv", "/status/", "/members/2/x", "//status", "/RAW/default/a"]) {
+  for (const path of ["/nowhere", "/raw", "/kv", "/status/", "/members/2/x", "//status", "/RAW/default/a"]) {
     const [status, type] = path.startsWith("/members")
       ? [405, "MethodNotAllowed"] as const
       : [404, "UnknownPath"] as const;

@@ -81,3 +81,10 @@ serverTest("/diagnosis returns findings and raw observations", async ({ ask, nod
   assertEquals([id, findings.length, observations.length], [1, 1, 1]);
   assertMatch(findings[0].text, /^Leader 1 stalled from .* \(4\.0 s\)\.$/);
 });
+
+serverTest("/health and /ready are 503 while the disk hangs", async ({ ask, node }) => {
+  node.current = { ...STATUS, applied: STATUS.commit, stalled: "disk" };
+  for (const path of ["/health", "/ready"]) {
+    assertMatch((await assertProblem(await ask("GET", path), 503, "Unhealthy")).message, /disk/);
+  }
+});

@@ -22,7 +22,7 @@ function tell({ node }: Subject, index: number, command: KvCommand, reply?: KvRe
 
 /** Reads a watch stream until it contains `last`. */
 async function listen({ ask }: Subject, path: string, last: string, headers: HeadersInit = {}): Promise<string> {
-  const response = await ask("GET", path, { headers });
+  const response = await ask("GET", path, { headers, signal: AbortSignal.timeout(10_000) });
   assertEquals([response.status, response.headers.get("content-type")], [200, "text/event-stream"]);
   let text = "";
   for await (const chunk of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
@@ -70,6 +70,14 @@ data: {"type":"set","time":${TIME},"key":"a4","length":70000}
   // EventSource reconnects with its original URL and sends its position in the header.
   const rest = await listen(subject, "/watch?prefix=a&after=3", "70000", { "last-event-id": "13.1" });
   assertEquals(rest, `id: 13.1${all.slice(all.indexOf("\n\nid: 14"))}`);
+});
+
+serverTest("a watch resumes in the middle of an entry, and its ids carry the epoch", async (subject) => {
+  const command = { type: "Delete", cf: "default", keys: ["a", "b", "c"].map(bytes) } as const;
+  subject.node.told.push({ type: "Applied", index: 17, epoch: 5, time: TIME, command });
+  tell(subject, 18, put("end", ""));
+  const text = await listen(subject, "/watch?after=17.1%405", "end");
+  assertEquals(text.match(/(?<=id: ).*|(?<="key":")\w+/g), ["17.1@5", "17.2@5", "b", "17@5", "c", "18", "end"]);
 });
 
 serverTest("binary keys and values are sent as base64", async (subject) => {

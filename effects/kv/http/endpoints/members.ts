@@ -1,6 +1,6 @@
 /**
- * Membership changes and leadership transfer: `POST /members`, `DELETE /members/{id}` and `POST /transfer`. Each
- * responds when the change is complete. After a timeout, the change may still complete.
+ * Administration: membership changes, leadership transfer and resetting the log time. Each responds when the change is
+ * complete. After a timeout, the change may still complete.
  *
  * @module
  */
@@ -9,8 +9,8 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import { badRequest, type HttpProblem, quote } from "../../../runtime/http/http_problem.ts";
-import { both } from "../../../runtime/http/query_string.ts";
+import { badRequest, type HttpProblem, problem, quote } from "../../../runtime/http/http_problem.ts";
+import { both, choice, parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
 import { exactly } from "../../../runtime/input/json.ts";
 import type { MemberChanges, RequestOptions } from "../../../runtime/node/raft_node.ts";
@@ -39,12 +39,12 @@ export function postMembers(call: Call): HttpResult {
   return withJson(call, ChangesBody, MAX_JSON_SIZE, (body, options) => {
     const changes = changesOf(body);
     return isEmpty(changes) ? TE.left(NO_CHANGE) : changeMembers(call, changes, options);
-  });
+  }, ["force"]);
 }
 
 export function deleteMember(call: Call): HttpResult {
   return pipe(
-    both(optionsOf(call), pipe(parseId(call.parts[0]), E.fromNullable(invalidId(call.parts[0])))),
+    both(optionsOf(call, ["force"]), pipe(parseId(call.parts[0]), E.fromNullable(invalidId(call.parts[0])))),
     E.match(TE.left, ([options, id]) => changeMembers(call, { remove: [id] }, options)),
   );
 }
@@ -59,11 +59,28 @@ export function postTransfer(call: Call): HttpResult {
     ));
 }
 
+export function postTimeReset(call: Call): HttpResult {
+  const resetTime = call.service.node.resetTime?.bind(call.service.node);
+  if (resetTime === undefined) return TE.left(problem(501, "NotUnderstood", "This node has no resetTime method."));
+  return pipe(
+    optionsOf(call),
+    E.match(
+      TE.left,
+      (options) => askNode(call, "write", () => resetTime(options), (time) => E.right(jsonReply({ time }))),
+    ),
+  );
+}
+
 function changeMembers(call: Call, changes: MemberChanges, options: RequestOptions): HttpResult {
+  const force = pipe(
+    parseQuery(call.query, ["timeoutMs", "force"]),
+    E.flatMap((parameters) => choice(parameters, "force", ["false", "true"])),
+  );
+  if (E.isLeft(force)) return TE.left(force.left);
   return askNode(
     call,
     "write",
-    (node) => node.changeMembers(changes, options),
+    (node) => node.changeMembers(force.right === "true" ? { ...changes, force: true } : changes, options),
     (configuration) => E.right(jsonReply({ configuration })),
   );
 }

@@ -1,5 +1,5 @@
 /**
- * This node's own state: `/status`, `GET /members`, and the probes `/health` and `/leader`.
+ * This node's own state: `/status`, `GET /members`, and the probes `/health`, `/ready` and `/leader`.
  *
  * @module
  */
@@ -10,30 +10,49 @@ import { type HttpProblem, problem } from "../../../runtime/http/http_problem.ts
 import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
 import type { MemberStatus, StopReason } from "../../../runtime/node/raft_node.ts";
-import type { Call, HttpResult } from "../call.ts";
+import type { Call, HttpResult, Service } from "../call.ts";
 
 /** Responds with `RaftNode.status()`, with null for absent options. */
 export function getStatus({ query, service }: Call): HttpResult {
   return pipe(
     TE.fromEither(parseQuery(query, [])),
-    TE.map(() => {
-      const status = service.node.status();
-      return jsonReply({
-        ...status,
-        vote: O.toNullable(status.vote),
-        lead: O.toNullable(status.lead),
-        members: status.members.map(memberJson),
-        running: service.stopped() === undefined,
-      });
-    }),
+    TE.map(() => jsonReply(statusJson(service))),
   );
 }
 
-/** Responds with 200 while the node is running and knows a leader. */
+export function statusJson(service: Service): object {
+  const status = service.node.status();
+  return {
+    ...status,
+    vote: O.toNullable(status.vote),
+    lead: O.toNullable(status.lead),
+    members: status.members.map(memberJson),
+    running: service.stopped() === undefined,
+  };
+}
+
+/** Responds with 200 if the node is healthy, has applied everything committed so far, and can reach a quorum. */
+export function getReady(call: Call): HttpResult {
+  return pipe(
+    getHealth(call),
+    TE.flatMapTask(() => call.service.isCaughtUp),
+    TE.flatMap((isCaughtUp) =>
+      isCaughtUp
+        ? TE.right(jsonReply({ ready: true, id: call.service.node.id }))
+        : TE.left(problem(503, "Unhealthy", "Not ready: the node is catching up or cannot reach a quorum."))
+    ),
+  );
+}
+
+/** Responds with 200 while the node is running, is not stalled and knows a leader. */
 export function getHealth({ service }: Call): HttpResult {
   const stopped = service.stopped();
   if (stopped !== undefined) return TE.left(stoppedProblem(stopped));
-  const { id, role, term, lead } = service.node.status();
+  const { id, role, term, lead, stalled } = service.node.status();
+  if (stalled !== undefined) {
+    const component = stalled === "disk" ? "disk" : "state machine";
+    return TE.left(problem(503, "Unhealthy", `Cannot serve requests: the node's ${component} is not responding.`));
+  }
   return O.isSome(lead)
     ? TE.right(jsonReply({ healthy: true, id, role, term, lead: lead.value }))
     : TE.left(problem(503, "Unhealthy", "Cannot serve requests: no leader is known."));

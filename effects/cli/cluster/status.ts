@@ -1,0 +1,85 @@
+/**
+ * `status`: prints a node's overview of its cluster.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import { systemClock } from "../../runtime/clock/clock.ts";
+import { readAtMost } from "../../runtime/http/read_at_most.ts";
+import { refused } from "../../runtime/input/bad_input.ts";
+import { type Problem, reasonOf } from "../../runtime/problem.ts";
+import { ClusterStatus } from "../../runtime/status/cluster_status.ts";
+import { statusText } from "../../runtime/status/format.ts";
+import { parseAddress } from "../../runtime/transport/address.ts";
+import type { ExitCode } from "../exit_code.ts";
+import type { Output } from "../terminal/output.ts";
+import { clientToken, headersWith, TOKEN_VARIABLE } from "./client_token.ts";
+
+export interface StatusOptions {
+  readonly nodes: readonly string[];
+  readonly tokenFile: string | undefined;
+  readonly json: boolean;
+}
+
+/** The default HTTP addresses of `start`. */
+const LOCAL_NODES = ["127.0.0.1:6480", "127.0.0.1:6481", "127.0.0.1:6482"];
+
+/** Leaves the node time to wait for unreachable members. */
+const TIMEOUT_MS = 8_000;
+const MAX_RESPONSE_BYTES = 1 << 20;
+
+const EXPLANATIONS: Readonly<Record<number, string>> = {
+  401: `missing or wrong token; use --token-file or ${TOKEN_VARIABLE}`,
+  403: "this host name is not allowed; see serve --allow-host",
+  404: "no /cluster route; for an older release, use doctor",
+};
+
+export function status({ json, nodes, tokenFile }: StatusOptions, output: Output): TaskEither<Problem, ExitCode> {
+  return async () => {
+    const urls = E.traverseArray(baseUrl)(nodes.length > 0 ? nodes : LOCAL_NODES);
+    if (E.isLeft(urls)) return urls;
+    const token = clientToken(tokenFile, { clock: systemClock, token: () => Deno.env.get(TOKEN_VARIABLE) });
+    if (E.isLeft(token)) return token;
+    const failures: string[] = [];
+    let overview: ClusterStatus | undefined;
+    for (const url of urls.right) {
+      const answer = await fetchStatus(url, headersWith(token.right));
+      if (E.isLeft(answer)) failures.push(`${url} (${answer.left})`);
+      else overview = answer.right;
+      // An unavailable node may be on the minority side of a partition, so the next one is asked too.
+      if (overview !== undefined && overview.health !== "unavailable") break;
+    }
+    if (overview === undefined) return refused(`No node returned its status: ${failures.join(", ")}.`);
+    output.out(json ? JSON.stringify(overview) : statusText(overview));
+    return E.right(overview.health === "healthy" ? 0 : 1);
+  };
+}
+
+function baseUrl(node: string): Either<Problem, string> {
+  if (/^https?:\/\//.test(node) && URL.canParse(node)) return E.right(node.replace(/\/+$/, ""));
+  return E.isRight(parseAddress(node))
+    ? E.right(`http://${node}`)
+    : refused(`A node must be host:port or an HTTP(S) URL, got "${node}".`);
+}
+
+async function fetchStatus(url: string, headers: HeadersInit): Promise<Either<string, ClusterStatus>> {
+  const notStatus = E.left("unexpected response; use the node's HTTP port");
+  try {
+    const response = await fetch(`${url}/cluster`, {
+      headers,
+      redirect: "error",
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_RESPONSE_BYTES);
+    if (!response.ok) return E.left(EXPLANATIONS[response.status] ?? `HTTP status ${response.status}`);
+    const value: unknown = JSON.parse(new TextDecoder().decode(O.toUndefined(body)));
+    return ClusterStatus.is(value) ? E.right(value) : notStatus;
+  } catch (error) {
+    if (error instanceof SyntaxError) return notStatus;
+    const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
+    return E.left(/refused/i.test(why) ? "connection refused" : why);
+  }
+}

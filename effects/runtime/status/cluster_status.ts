@@ -1,0 +1,68 @@
+/**
+ * The cluster overview that `GET /cluster`, the status page and `raftfold status` show.
+ *
+ * @module
+ */
+import * as t from "io-ts";
+
+/** Null means unknown in every field. */
+export interface MemberOverview {
+  readonly id: number;
+  /** `leader`, `follower` or `learner`. */
+  readonly role: string;
+  /** `up`, `stalled` or `unreachable`. */
+  readonly state: string;
+  readonly address: string | null;
+  readonly version: string | null;
+  /** The number of committed entries that the member has yet to receive or apply. */
+  readonly lag: number | null;
+  readonly lastContactMs: number | null;
+  /** Relative to the median of the members' clocks. */
+  readonly clockOffsetMs: number | null;
+  readonly freeDiskBytes: number | null;
+}
+
+export interface ClusterStatus {
+  /** `healthy`, `degraded` or `unavailable`. */
+  readonly health: string;
+  /** Ongoing problems, the most severe first. */
+  readonly problems: readonly string[];
+  /** Limits of this overview, such as members whose HTTP port did not answer. */
+  readonly notes: readonly string[];
+  /** How many more voters can fail without losing the quorum. Null if it is already lost. */
+  readonly failureTolerance: number | null;
+  readonly cluster: string;
+  readonly leader: number | null;
+  readonly term: number;
+  readonly commit: number;
+  /** The node from which contact is measured: the leader if it answered, otherwise the node that was asked. */
+  readonly observer: number;
+  readonly members: readonly MemberOverview[];
+}
+
+export const NumberOrNull: t.Type<number | null> = t.union([t.number, t.null]);
+export const StringOrNull: t.Type<string | null> = t.union([t.string, t.null]);
+
+/** Enumerations are plain strings, so that the CLI can show the status of a newer release. */
+export const ClusterStatus: t.Type<ClusterStatus> = t.type({
+  health: t.string,
+  problems: t.readonlyArray(t.string),
+  notes: t.readonlyArray(t.string),
+  failureTolerance: NumberOrNull,
+  cluster: t.string,
+  leader: NumberOrNull,
+  term: t.number,
+  commit: t.number,
+  observer: t.number,
+  members: t.readonlyArray(t.type({
+    id: t.number,
+    role: t.string,
+    state: t.string,
+    address: StringOrNull,
+    version: StringOrNull,
+    lag: NumberOrNull,
+    lastContactMs: NumberOrNull,
+    clockOffsetMs: NumberOrNull,
+    freeDiskBytes: NumberOrNull,
+  })),
+});

@@ -1,0 +1,68 @@
+/**
+ * The wording of the cluster overview, shared by the terminal and the page.
+ *
+ * @module
+ */
+import { durationInWords } from "../findings/describe_finding.ts";
+import { escapeControls } from "../logging/text_logger.ts";
+import { capital } from "../words.ts";
+import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
+
+export const COLUMNS: readonly (readonly [title: string, cell: (member: MemberOverview) => string])[] = [
+  ["Node", ({ id }) => `${id}`],
+  ["State", ({ state }) => state],
+  ["Role", ({ role }) => role],
+  ["Version", ({ version }) => orDash(version, String)],
+  ["Lag", ({ lag }) => orDash(lag, formatCount)],
+  ["Last contact", ({ lastContactMs }) => orDash(lastContactMs, (ms) => ms < 1 ? "now" : `${durationInWords(ms)} ago`)],
+  ["Clock offset", ({ clockOffsetMs }) => orDash(clockOffsetMs, formatOffset)],
+  ["Free disk", ({ freeDiskBytes }) => orDash(freeDiskBytes, formatBytes)],
+  ["Peer address", ({ address }) => orDash(address, String)],
+];
+
+export function describeTolerance({ failureTolerance: spare, members }: ClusterStatus): string {
+  const voters = members.filter(({ role }) => role !== "learner");
+  const up = `${voters.filter(({ state }) => state === "up").length} of ${voters.length} voters up.`;
+  if (spare === null) return up;
+  return `${up} Tolerates ${spare === 0 ? "no" : spare} more ${spare === 1 ? "failure" : "failures"}.`;
+}
+
+export function describeSource({ cluster, commit, observer, term }: ClusterStatus): string {
+  return `Cluster ${cluster}, term ${term}, commit index ${commit}, as seen by node ${observer}. Lag is in log entries.`;
+}
+
+/** Formats the overview for a terminal. */
+export function statusText(status: ClusterStatus): string {
+  const rows = [
+    COLUMNS.map(([title]) => title.toUpperCase()),
+    ...status.members.map((member) => COLUMNS.map(([, cell]) => cell(member))),
+  ];
+  const widths = COLUMNS.map((_, column) => Math.max(...rows.map((row) => row[column].length)));
+  return [
+    `${capital(status.health)}. ${describeTolerance(status)}`,
+    ...status.problems.map((problem) => `  ! ${problem}`),
+    "",
+    ...rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column])).join("  ").trimEnd()),
+    "",
+    ...status.notes,
+    describeSource(status),
+  ].map(escapeControls).join("\n");
+}
+
+function orDash<A>(value: A | null, format: (value: A) => string): string {
+  return value === null ? "-" : format(value);
+}
+
+function formatCount(count: number): string {
+  return count.toLocaleString("en-US");
+}
+
+function formatOffset(ms: number): string {
+  return Math.abs(ms) < 1 ? "0 ms" : `${ms < 0 ? "-" : "+"}${durationInWords(Math.abs(ms))}`;
+}
+
+function formatBytes(bytes: number): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.min(Math.floor(Math.log2(Math.max(1, bytes)) / 10), units.length - 1);
+  return `${(bytes / 1_024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
+}

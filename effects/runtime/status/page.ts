@@ -1,0 +1,140 @@
+/**
+ * The read-only status page. The server renders it; a small script refreshes it and supplies the token.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import { textReply } from "../http/reply.ts";
+import { capital } from "../words.ts";
+import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
+import { COLUMNS, describeSource, describeTolerance } from "./format.ts";
+
+export function statusPage(status: ClusterStatus): Response {
+  const { health, members, notes, problems } = status;
+  const items = problems.map((problem) => `<li>${escapeHtml(problem)}</li>`).join("");
+  return page(
+    capital(health),
+    `<section class="summary ${escapeHtml(health)}">
+      <h1>${escapeHtml(capital(health))}</h1><p>${escapeHtml(describeTolerance(status))}</p>
+      ${items && `<h2>Ongoing problems</h2><ul>${items}</ul>`}
+    </section>
+    <table aria-label="Members">
+      <thead><tr>${COLUMNS.map(([title]) => `<th scope="col">${title}</th>`).join("")}</tr></thead>
+      <tbody>${members.map(memberRow).join("")}</tbody>
+    </table>
+    ${[...notes, describeSource(status)].map((note) => `<p class="note">${escapeHtml(note)}</p>`).join("")}`,
+  );
+}
+
+/** The body of the 401 response. It contains nothing about the cluster. */
+export function signInPage(): Response {
+  return page(
+    "Token required",
+    `<form class="summary">
+      <h1>Token required</h1>
+      <p><label for="token">Enter the token from the node's token file. It is kept only until you leave this page.</label></p>
+      <input id="token" type="password" autocomplete="off" required autofocus> <button>Show status</button>
+    </form>`,
+  );
+}
+
+function memberRow(member: MemberOverview): string {
+  const cells = COLUMNS.map(([title, cell]) => `<td data-label="${title}">${escapeHtml(cell(member))}</td>`);
+  return `<tr class="${escapeHtml(`${member.state} ${member.role}`)}">${cells.join("")}</tr>`;
+}
+
+function page(title: string, content: string): Response {
+  const html = `<!doctype html><html lang="en"><meta charset="utf-8">
+    <meta name="viewport" content="width=device-width, initial-scale=1">
+    <title>${escapeHtml(title)} · raftfold</title><link rel="icon" href="data:,"><style>${STYLE}</style>
+    <header><b>raftfold</b> cluster status<p role="alert"></p></header>
+    <main>${content}</main><script type="module">${SCRIPT}</script></html>`;
+  const response = textReply(html, "text/html; charset=utf-8");
+  const hash = (source: string): string => `'sha256-${createHash("sha256").update(source).digest("base64")}'`;
+  response.headers.set(
+    "content-security-policy",
+    `default-src 'none'; script-src ${hash(SCRIPT)}; style-src ${hash(STYLE)}; connect-src 'self'; img-src data:; ` +
+      "form-action 'none'; frame-ancestors 'none'",
+  );
+  return response;
+}
+
+function escapeHtml(text: string): string {
+  return text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
+}
+
+const SCRIPT = `
+const [main, alert] = ["main", "[role=alert]"].map((selector) => document.querySelector(selector));
+const headers = { accept: "text/html" };
+let updated = new Date();
+let timer;
+
+function schedule() {
+  clearTimeout(timer);
+  if (!main.querySelector("form")) timer = setTimeout(() => document.hidden ? schedule() : refresh(), 2000);
+}
+
+async function refresh() {
+  try {
+    const response = await fetch(location.href, { headers, signal: AbortSignal.timeout(15000) });
+    const next = new DOMParser().parseFromString(await response.text(), "text/html");
+    main.replaceChildren(...next.querySelector("main").childNodes);
+    main.className = "";
+    main.querySelector("input")?.focus();
+    document.title = next.title;
+    alert.textContent = response.status === 401 ? "The token was not accepted." : "";
+    updated = new Date();
+  } catch {
+    main.className = "stale";
+    document.title = "No response · raftfold";
+    alert.textContent = "This node is not responding. Last updated at " + updated.toLocaleTimeString() + ".";
+  }
+  schedule();
+}
+
+main.addEventListener("submit", (event) => {
+  event.preventDefault();
+  const token = new TextEncoder().encode(main.querySelector("input").value.trim());
+  headers.authorization = "Bearer " + String.fromCharCode(...token);
+  refresh();
+});
+schedule();
+`;
+
+const STYLE = `
+:root { color-scheme: light dark; --page: #f5f6f8; --card: #fff; --text: #1c2128; --muted: #57606a; --line: #d8dde3;
+  --good: #17692f; --warn: #8a5700; --bad: #b91c28; }
+@media (prefers-color-scheme: dark) {
+  :root { --page: #101318; --card: #1a1f27; --text: #e6eaf0; --muted: #a0aab6; --line: #333b46;
+    --good: #5fd17c; --warn: #e8b24a; --bad: #ff8a85; }
+}
+body { max-width: 70rem; margin: 0 auto; padding: 1.5rem 1rem; background: var(--page); color: var(--text);
+  font: 16px/1.5 system-ui, sans-serif; overflow-wrap: break-word; }
+.healthy, .up { --tone: var(--good); }
+.degraded, .stalled { --tone: var(--warn); }
+.unavailable, .unreachable { --tone: var(--bad); }
+.summary, table { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 1rem 0; }
+.summary { padding: 1rem 1.25rem; border-left: 6px solid var(--tone, var(--line)); }
+h1 { margin: 0; font-size: 1.75rem; color: var(--tone); }
+h2 { margin: 1rem 0 0; font-size: 1rem; }
+p, ul { margin: .25rem 0; }
+ul { padding-left: 1.25rem; }
+table { width: 100%; border-spacing: 0; font-variant-numeric: tabular-nums; }
+th, td { padding: .65rem .85rem; text-align: left; white-space: nowrap; }
+td { border-top: 1px solid var(--line); }
+td:last-child { white-space: normal; overflow-wrap: anywhere; }
+th, td::before, .note { color: var(--muted); font-size: .85rem; font-weight: 400; }
+td:first-child, [data-label=State], .leader [data-label=Role] { font-weight: 600; }
+[data-label=State] { color: var(--tone); }
+[role=alert] { color: var(--bad); font-weight: 600; }
+.stale { filter: grayscale(1); opacity: .6; }
+input, button { font: inherit; padding: .4rem .75rem; margin-top: .5rem; }
+@media (max-width: 56rem) {
+  thead { display: none; }
+  tr { display: grid; grid-template-columns: repeat(3, minmax(0, 1fr)); gap: .4rem; padding: .75rem; }
+  tr + tr { border-top: 1px solid var(--line); }
+  td { padding: 0; border: 0; white-space: normal; font-size: .9rem; }
+  td:last-child { grid-column: 1 / -1; }
+  td::before { content: attr(data-label); display: block; font-size: .75rem; }
+}
+`;

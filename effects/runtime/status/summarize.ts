@@ -1,0 +1,140 @@
+/**
+ * Combines the members' own views into one cluster overview.
+ *
+ * @module
+ */
+import * as t from "io-ts";
+import { type Answers, diagnoseAnswers } from "../diagnosis/ask_reports.ts";
+import { describeFinding } from "../findings/describe_finding.ts";
+import { RECORD_VERSION } from "../node/cluster/version.ts";
+import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
+
+const MemberView = t.intersection([
+  t.type({ id: t.number, address: StringOrNull, part: t.string, match: NumberOrNull, connected: t.boolean }),
+  t.partial({ lastContactMs: t.number, clockAheadMs: t.number, stalled: t.string, version: t.number }),
+]);
+
+/** The fields that the overview needs of a report's `status`. Older releases do not send it. */
+const NodeView = t.intersection([
+  t.type({
+    id: t.number,
+    cluster: t.string,
+    release: t.string,
+    running: t.boolean,
+    role: t.string,
+    lead: NumberOrNull,
+    term: t.number,
+    commit: t.number,
+    applied: t.number,
+    configuration: t.type({ voters: t.array(t.number), votersOutgoing: t.array(t.number) }),
+    members: t.array(MemberView),
+  }),
+  t.partial({ clusterId: t.string, freeDiskBytes: t.number, stalled: t.string }),
+]);
+
+type MemberView = t.TypeOf<typeof MemberView>;
+type NodeView = t.TypeOf<typeof NodeView>;
+
+/** Members exchange reports once a second, so this is several missed ones. */
+const MAX_SILENCE_MS = 3_000;
+
+/** Builds the overview. `answers` must include the report of the node `askedId`, with its status. */
+export function summarize(askedId: number, answers: Answers): ClusterStatus {
+  const views = answers.reports.map((report): unknown => Object(report).status).filter(NodeView.is);
+  const [asked] = views.filter(({ id }) => id === askedId);
+  // A deposed leader may not know it yet, so the highest term wins.
+  const [observer = asked] = views.filter(({ role, running }) => running && role === "leader").sort((a, b) =>
+    b.term - a.term
+  );
+  const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
+  const members = observer.members.map((member) =>
+    overviewOf(member, views.find(({ id }) => id === member.id), observer, maxSilenceMs)
+  );
+  const isUp = (id: number): boolean => members.some((member) => member.id === id && member.state === "up");
+  const { voters, votersOutgoing } = observer.configuration;
+  // Joint consensus needs a majority of both voter sets.
+  const spareIn = (ids: readonly number[]): number => ids.filter(isUp).length - Math.floor(ids.length / 2) - 1;
+  const spare = Math.min(spareIn(voters), votersOutgoing.length > 0 ? spareIn(votersOutgoing) : Infinity);
+  const leader = members.find(({ role }) => role === "leader")?.id ?? null;
+  const outage = voters.length === 0
+    ? [`Node ${observer.id} has not joined a cluster yet.`]
+    : spare < 0
+    ? [`No quorum: node ${observer.id} cannot reach a majority of the voters.`]
+    : leader === null
+    ? [`Node ${observer.id} is not in contact with a leader.`]
+    : [];
+  const ongoing = diagnoseAnswers(answers).filter(({ to }) => to === null);
+  // The diagnosis waits for evidence, so it may not mention a member that has only just failed.
+  const unexplained = members.filter(({ id, state }) =>
+    state !== "up" && !ongoing.some(({ cause }) => "node" in cause && cause.node === id)
+  );
+  const problems = [
+    ...outage,
+    ...ongoing.map(describeFinding),
+    ...unexplained.map(({ id, state }) => `Node ${id} is ${state}.`),
+  ];
+  return {
+    health: outage.length > 0 ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
+    problems,
+    notes: missingReports(members, answers),
+    failureTolerance: spare < 0 ? null : spare,
+    cluster: observer.clusterId ?? observer.cluster,
+    leader,
+    term: observer.term,
+    commit: observer.commit,
+    observer: observer.id,
+    members: relativeToMedianClock(members),
+  };
+}
+
+function overviewOf(
+  member: MemberView,
+  own: NodeView | undefined,
+  observer: NodeView,
+  maxSilenceMs: number,
+): MemberOverview {
+  const { address, connected, id, match, part } = member;
+  const isObserver = id === observer.id;
+  const lastContactMs = isObserver ? 0 : member.lastContactMs ?? null;
+  // Followers of an older release send nothing to each other, so their silence means nothing.
+  const expectsContact = observer.role === "leader" || id === observer.lead || (member.version ?? 0) >= RECORD_VERSION;
+  const isSilent = expectsContact && (lastContactMs ?? 0) > maxSilenceMs;
+  const isReachable = own?.running !== false && (isObserver || (connected && !isSilent));
+  return {
+    id,
+    role: part === "learner" ? "learner" : id === observer.lead && isReachable ? "leader" : "follower",
+    state: !isReachable ? "unreachable" : (own ?? member).stalled === undefined ? "up" : "stalled",
+    address,
+    version: own?.release ?? null,
+    // Each difference is taken on one node, so that writes between the two reports do not count as lag. A new leader
+    // has a match of 0 for members that have not answered it.
+    lag: match
+      ? Math.max(0, observer.commit - match) + (own === undefined ? 0 : Math.max(0, own.commit - own.applied))
+      : own === undefined
+      ? null
+      : Math.max(0, observer.commit - own.applied),
+    lastContactMs,
+    clockOffsetMs: isObserver ? 0 : member.clockAheadMs ?? null,
+    freeDiskBytes: own?.freeDiskBytes ?? null,
+  };
+}
+
+/** Without this, a wrong clock on the observer would show up on every other member. */
+function relativeToMedianClock(members: readonly MemberOverview[]): readonly MemberOverview[] {
+  const offsets = members.flatMap(({ clockOffsetMs }) => clockOffsetMs ?? []).sort((a, b) => a - b);
+  const median = offsets[(offsets.length - 1) >> 1];
+  return members.map((member) =>
+    member.clockOffsetMs === null ? member : { ...member, clockOffsetMs: member.clockOffsetMs - median }
+  );
+}
+
+function missingReports(members: readonly MemberOverview[], { reports, unanswered }: Answers): readonly string[] {
+  const missing = members.filter(({ id, state }) =>
+    state !== "unreachable" && !reports.some((report) => report.id === id)
+  );
+  return missing.map(({ id }) => {
+    const failure = unanswered.find((other) => other.id === id);
+    const why = failure === undefined ? "it has no known HTTP address" : `${failure.address}: ${failure.why}`;
+    return `Node ${id} sent no report (${why}), so problems that only it sees are not listed.`;
+  });
+}

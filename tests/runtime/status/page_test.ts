@@ -1,0 +1,29 @@
+import { assertEquals } from "@std/assert";
+import { inBrowser } from "../../replay/viewer/browser.ts";
+import { servedKv, TOKEN } from "./served_kv.ts";
+
+for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {
+  Deno.test(inBrowser(`the status page signs in, refreshes and fits ${width} pixels`, async (page) => {
+    await using kv = await servedKv();
+    assertEquals((await page.goto(kv.url(2)))?.status(), 401);
+    for (const [token, expected] of [["wrong", "The token was not accepted."], [TOKEN, "Tolerates 1 more failure."]]) {
+      await page.getByLabel("Enter the token").fill(token);
+      await page.keyboard.press("Enter");
+      await page.getByText(expected).waitFor();
+    }
+    assertEquals(await page.locator("[data-label=Role]").allTextContents(), ["leader", "follower", "follower"]);
+
+    await kv.stop(3);
+    const markup = `<i>${"x".repeat(200)}</i>`;
+    kv.nodes[0].journal.goesOn({ type: "Alert", peer: 1, what: markup });
+    await page.getByText(markup).waitFor();
+    assertEquals(await page.locator("h1").textContent(), "Degraded");
+    assertEquals(await page.evaluate("document.documentElement.scrollWidth"), width);
+    await page.evaluate((await import("axe-core")).default.source);
+    assertEquals(await page.evaluate("axe.run().then(({ violations }) => violations.map(({ id }) => id))"), []);
+
+    await page.route("**/*", (route) => route.abort());
+    await page.getByText("This node is not responding.").waitFor();
+    await page.close();
+  }, { viewport: { width, height: 900 }, colorScheme }));
+}
