@@ -33,7 +33,9 @@ export function propose<A>(
 /**
  * Like `propose`, for a command that the earliest release cannot decode. Fails with 501 until all members support it.
  */
-export function proposeLater<A>(...[call, ...request]: Parameters<typeof propose<A>>): TaskEither<HttpProblem, A> {
+export function proposeIfSupported<A>(
+  ...[call, ...request]: Parameters<typeof propose<A>>
+): TaskEither<HttpProblem, A> {
   return async () =>
     await areUnderstood(call.service.node) ? await propose(call, ...request)() : E.left(NOT_UNDERSTOOD);
 }

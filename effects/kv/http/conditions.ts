@@ -32,7 +32,7 @@ export const CONDITION_FAILED = problem(
 );
 
 /** Evaluates the precondition for a resource that exists. Returns the 304 or 412 response, or undefined if it holds. */
-export function refusalOfExisting(request: Request): Awaited<ReturnType<HttpResult>> | undefined {
+export function checkPrecondition(request: Request): Awaited<ReturnType<HttpResult>> | undefined {
   const condition = conditionOf(request);
   if (condition === "always" || condition === "ifPresent") return undefined;
   const reads = request.method === "GET" || request.method === "HEAD";
@@ -40,9 +40,9 @@ export function refusalOfExisting(request: Request): Awaited<ReturnType<HttpResu
 }
 
 /** Adds precondition checks to the handler of a resource that always exists. */
-export function existing(handler: Handler): Handler {
+export function withPreconditions(handler: Handler): Handler {
   return (call) => {
-    const refusal = refusalOfExisting(call.request);
+    const refusal = checkPrecondition(call.request);
     return refusal === undefined ? handler(call) : TE.fromEither(refusal);
   };
 }

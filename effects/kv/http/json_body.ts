@@ -21,7 +21,7 @@ const DECODER = new TextDecoder("utf-8", { fatal: true });
 export function withJson<A>(
   call: Call,
   codec: t.Type<A>,
-  most: number,
+  max: number,
   use: (body: A, options: RequestOptions) => HttpResult,
   extraParameters: readonly string[] = [],
 ): HttpResult {
@@ -31,7 +31,7 @@ export function withJson<A>(
     E.match(TE.left, ([options]) =>
       admission.withBody(
         request,
-        most,
+        max,
         (bytes) => pipe(parseBody(bytes, codec), E.match(TE.left, (body) => use(body, options))),
       )),
   );
@@ -53,23 +53,23 @@ export function parseBody<A>(body: Bytes, codec: t.Type<A>): Either<HttpProblem,
     return E.left(badRequest("The request body must be valid JSON in UTF-8."));
   }
   const decoded = codec.decode(value);
-  return E.isRight(decoded) ? decoded : E.left(badRequest(`Invalid request body: ${complaint(decoded.left[0])}.`));
+  return E.isRight(decoded) ? decoded : E.left(badRequest(`Invalid request body: ${describeError(decoded.left[0])}.`));
 }
 
 /** Describes a validation error by its path. The value is omitted because it may be large. */
-function complaint({ context, message }: t.ValidationError): string {
+function describeError({ context, message }: t.ValidationError): string {
   // io-ts adds a context entry for each half of an intersection. Skip entries that refer to the same value.
   const steps = context.filter(({ actual }, i) => i === 0 || actual !== context[i - 1].actual);
-  const place = steps.slice(1).map(({ key }) => key).join(".").slice(0, 100);
-  if (message !== undefined) return `${place === "" ? "" : `${place}: `}${message.slice(0, 200)}`;
-  return `${place || "the body"} must be of type ${steps[steps.length - 1].type.name}`;
+  const path = steps.slice(1).map(({ key }) => key).join(".").slice(0, 100);
+  if (message !== undefined) return `${path === "" ? "" : `${path}: `}${message.slice(0, 200)}`;
+  return `${path || "the body"} must be of type ${steps[steps.length - 1].type.name}`;
 }
 
 /** Requires the JSON content type. A cross-origin page cannot send it without a preflight, which prevents CSRF. */
 function requireJson(request: Request): Either<HttpProblem, void> {
   const type = request.headers.get("content-type");
-  return type !== null && /^application\/json *(;|$)/i.test(type) ? SAID : E.left(UNSAID);
+  return type !== null && /^application\/json *(;|$)/i.test(type) ? ACCEPTED : E.left(WRONG_CONTENT_TYPE);
 }
 
-const SAID: Either<HttpProblem, void> = E.right(undefined);
-const UNSAID = problem(415, "UnsupportedMediaType", "Content-Type must be application/json.");
+const ACCEPTED: Either<HttpProblem, void> = E.right(undefined);
+const WRONG_CONTENT_TYPE = problem(415, "UnsupportedMediaType", "Content-Type must be application/json.");

@@ -11,7 +11,7 @@ import { pipeline } from "node:stream/promises";
 import type { HostAndPort } from "../../runtime/transport/address.ts";
 
 /** The subset of `Deno.HttpServer` that RaftKV uses. */
-export interface Serving {
+export interface HttpListener {
   readonly addr: HostAndPort;
   /** Resolves once the port is bound, or rejects. Absent for `Deno.serve`, which binds synchronously. */
   readonly listening?: Promise<void>;
@@ -21,7 +21,7 @@ export interface Serving {
   shutdown(): Promise<void>;
 }
 
-export interface ServingOptions extends HostAndPort {
+export interface ListenOptions extends HostAndPort {
   /** Certificate and private key as PEM, for HTTPS. */
   readonly cert?: string;
   readonly key?: string;
@@ -33,9 +33,9 @@ export interface ServingOptions extends HostAndPort {
 const HEADER_BYTES = 400_000;
 
 export function serveInNode(
-  { hostname, port, cert, key, onError }: ServingOptions,
+  { hostname, port, cert, key, onError }: ListenOptions,
   handler: (request: Request) => Promise<Response>,
-): Serving & Required<Pick<Serving, "listening">> {
+): HttpListener & Required<Pick<HttpListener, "listening">> {
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
     // Writing fails if the client has disconnected.
     answer(request, response, (request) => handler(request).catch(onError)).catch(() => response.destroy());
@@ -71,13 +71,13 @@ async function answer(
   handler: (request: Request) => Promise<Response>,
 ): Promise<void> {
   const { method = "GET", url = "/", headers } = incoming;
-  const left = new AbortController();
-  outgoing.once("close", () => left.abort());
+  const disconnected = new AbortController();
+  outgoing.once("close", () => disconnected.abort());
   const target = url.startsWith("/") ? `http://${headers.host ?? "localhost"}${url}` : url;
   const request = new Request(target, {
     method,
     headers: Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]),
-    signal: left.signal,
+    signal: disconnected.signal,
     ...method === "GET" || method === "HEAD" ? {} : { body: Readable.toWeb(incoming), duplex: "half" },
   });
   Object.defineProperty(request, "url", { value: target }); // `Request` would normalize dots in keys

@@ -10,11 +10,11 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { badRequest, type HttpProblem } from "../../runtime/http/http_problem.ts";
-import { exactly, wholeNumber } from "../../runtime/input/json.ts";
+import { exactly, integerBetween } from "../../runtime/input/json.ts";
 import type { Executed, Expectation, TransactionStep } from "../machine/command.ts";
 import { unexpected } from "./ask_node.ts";
 import { JsonBytes, jsonOf } from "./json_bytes.ts";
-import { LAST_TIME, lifetimeOf, MOST_SECONDS } from "./lifetime.ts";
+import { lifetimeOf, MAX_EXPIRY_TIME, MAX_TTL_SECONDS } from "./expiry.ts";
 
 /** A precondition: the key has this value, exists, or does not exist. */
 export interface Condition {
@@ -32,7 +32,7 @@ interface Keyed {
   readonly key: Bytes;
 }
 
-interface Lasting {
+interface Expiry {
   readonly ttl?: number;
   readonly expires?: number;
 }
@@ -40,28 +40,28 @@ interface Lasting {
 /** Exactly one field must be set. */
 export interface Operation {
   readonly get?: Keyed;
-  readonly put?: Keyed & Lasting & { readonly value: Bytes };
+  readonly put?: Keyed & Expiry & { readonly value: Bytes };
   readonly delete?: Keyed;
   readonly increment?: Keyed & { readonly by?: number };
-  readonly expire?: Keyed & Lasting;
+  readonly expire?: Keyed & Expiry;
 }
 
-const LASTING = { ttl: wholeNumber(1, MOST_SECONDS), expires: wholeNumber(1, LAST_TIME) };
+const EXPIRY_FIELDS = { ttl: integerBetween(1, MAX_TTL_SECONDS), expires: integerBetween(1, MAX_EXPIRY_TIME) };
 
 export const Operation: t.Type<Operation> = exactly("Operation", {}, {
   get: exactly("Get", { key: JsonBytes }),
-  put: exactly("Put", { key: JsonBytes, value: JsonBytes }, LASTING),
+  put: exactly("Put", { key: JsonBytes, value: JsonBytes }, EXPIRY_FIELDS),
   delete: exactly("Delete", { key: JsonBytes }),
   increment: exactly("Increment", { key: JsonBytes }, {
-    by: wholeNumber(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
+    by: integerBetween(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
   }),
-  expire: exactly("Expire", { key: JsonBytes }, LASTING),
+  expire: exactly("Expire", { key: JsonBytes }, EXPIRY_FIELDS),
 });
 
-/** Translates the condition at index `place` of the `if` array. */
-export function expectationOf(place: number, { key, value, exists }: Condition): Either<HttpProblem, Expectation> {
+/** Translates the condition at index `index` of the `if` array. */
+export function expectationOf(index: number, { key, value, exists }: Condition): Either<HttpProblem, Expectation> {
   if ((value === undefined) === (exists === undefined)) {
-    return E.left(badRequest(`Invalid request body: if.${place} must have either value or exists.`));
+    return E.left(badRequest(`Invalid request body: if.${index} must have either value or exists.`));
   }
   if (value !== undefined) return E.right({ key, value: O.some(value) });
   return E.right(exists ? { key, exists } : { key, value: O.none });
@@ -70,17 +70,17 @@ export function expectationOf(place: number, { key, value, exists }: Condition):
 type StepReply = Executed["replies"][number];
 
 /** The transaction steps that implement one operation. */
-export interface Part {
+export interface CompiledOperation {
   readonly steps: readonly TransactionStep[];
   /** Builds the operation's JSON result from the replies to its steps. */
   readonly result: (replies: readonly StepReply[]) => unknown;
 }
 
-/** Translates the operation at index `place` of the `do` array. */
-export function partOf(place: number, operation: Operation): Either<HttpProblem, Part> {
+/** Translates the operation at index `index` of the `do` array. */
+export function compileOperation(index: number, operation: Operation): Either<HttpProblem, CompiledOperation> {
   const { get, put, delete: removed, increment, expire } = operation;
   const cf = "default";
-  if (Object.keys(operation).length > 1) return E.left(notOne(place));
+  if (Object.keys(operation).length > 1) return E.left(invalidOperation(index));
   if (get !== undefined) {
     const keys = [get.key];
     return E.right({ steps: [{ type: "Get", cf, keys }, { type: "GetDeadlines", cf, keys }], result: valueIn });
@@ -89,7 +89,7 @@ export function partOf(place: number, operation: Operation): Either<HttpProblem,
     const { key, value } = put;
     return pipe(
       lifetimeOf(put),
-      E.map((lifetime): Part => ({
+      E.map((lifetime): CompiledOperation => ({
         steps: [{ type: "SetLiving", cf, key, value, lifetime, condition: "always", returnOld: false }],
         result: () => ({}),
       })),
@@ -98,7 +98,7 @@ export function partOf(place: number, operation: Operation): Either<HttpProblem,
   if (expire !== undefined) {
     return pipe(
       lifetimeOf(expire),
-      E.map((lifetime): Part => ({
+      E.map((lifetime): CompiledOperation => ({
         steps: [{ type: "Expire", cf, key: expire.key, lifetime, condition: "always" }],
         result: ([reply]) => reply.type === "Count" ? { exists: reply.count > 0 } : unexpected(reply),
       })),
@@ -117,11 +117,11 @@ export function partOf(place: number, operation: Operation): Either<HttpProblem,
       result: ([reply]) => reply.type === "Integer" ? { value: `${reply.value}` } : unexpected(reply),
     });
   }
-  return E.left(notOne(place));
+  return E.left(invalidOperation(index));
 }
 
-function notOne(place: number): HttpProblem {
-  return badRequest(`Invalid request body: do.${place} must have one of get, put, delete, increment, expire.`);
+function invalidOperation(index: number): HttpProblem {
+  return badRequest(`Invalid request body: do.${index} must have one of get, put, delete, increment, expire.`);
 }
 
 function valueIn([found, due]: readonly StepReply[]): unknown {

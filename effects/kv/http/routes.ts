@@ -6,7 +6,7 @@
 import type { Endpoint, RouteMatch } from "../../runtime/http/front_end.ts";
 import { signInPage } from "../../runtime/status/page.ts";
 import type { Handler, Service } from "./call.ts";
-import { existing } from "./conditions.ts";
+import { withPreconditions } from "./conditions.ts";
 import { getBackup } from "./endpoints/backup.ts";
 import { getCluster, getStatusPage } from "./endpoints/cluster.ts";
 import { getDiagnosis } from "./endpoints/diagnosis.ts";
@@ -39,29 +39,29 @@ function findRaw(path: string): RouteMatch<Service> {
 const NO_PARTS: readonly string[] = [];
 
 const RAW = endpoint("/raw/{cf}/{key}", { GET: getRaw, PUT: putRaw, DELETE: deleteRaw });
-const SCAN = endpoint("/raw/{cf}", { GET: existing(getScan), POST: postRaw });
+const SCAN = endpoint("/raw/{cf}", { GET: withPreconditions(getScan), POST: postRaw });
 const KV = endpoint("/kv/{key}", { GET: getKv, PUT: putKv, DELETE: deleteKv });
-const MEMBER = endpoint("/members/{id}", { DELETE: existing(deleteMember) });
+const MEMBER = endpoint("/members/{id}", { DELETE: withPreconditions(deleteMember) });
 
 export const ENDPOINTS: readonly Endpoint<Service>[] = [
   RAW,
   SCAN,
   KV,
   MEMBER,
-  endpoint("/", { GET: existing(getStatusPage) }, { signInPage }),
-  endpoint("/cluster", { GET: existing(getCluster) }),
-  endpoint("/status", { GET: existing(getStatus) }),
-  endpoint("/health", { GET: existing(getHealth) }, { isPublic: true }),
-  endpoint("/ready", { GET: existing(getReady) }, { isPublic: true }),
-  endpoint("/leader", { GET: existing(getLeader) }, { isPublic: true }),
-  endpoint("/members", { GET: existing(getMembers), POST: existing(postMembers) }),
-  endpoint("/transfer", { POST: existing(postTransfer) }),
-  endpoint("/time/reset", { POST: existing(postTimeReset) }),
-  endpoint("/metrics", { GET: existing(getMetrics) }),
-  endpoint("/diagnosis", { GET: existing(getDiagnosis) }),
-  endpoint("/backup", { GET: existing(getBackup) }),
-  endpoint("/watch", { GET: existing(getWatch) }),
-  endpoint("/transaction", { POST: existing(postTransaction) }),
+  endpoint("/", { GET: withPreconditions(getStatusPage) }, { signInPage }),
+  endpoint("/cluster", { GET: withPreconditions(getCluster) }),
+  endpoint("/status", { GET: withPreconditions(getStatus) }),
+  endpoint("/health", { GET: withPreconditions(getHealth) }, { isPublic: true }),
+  endpoint("/ready", { GET: withPreconditions(getReady) }, { isPublic: true }),
+  endpoint("/leader", { GET: withPreconditions(getLeader) }, { isPublic: true }),
+  endpoint("/members", { GET: withPreconditions(getMembers), POST: withPreconditions(postMembers) }),
+  endpoint("/transfer", { POST: withPreconditions(postTransfer) }),
+  endpoint("/time/reset", { POST: withPreconditions(postTimeReset) }),
+  endpoint("/metrics", { GET: withPreconditions(getMetrics) }),
+  endpoint("/diagnosis", { GET: withPreconditions(getDiagnosis) }),
+  endpoint("/backup", { GET: withPreconditions(getBackup) }),
+  endpoint("/watch", { GET: withPreconditions(getWatch) }),
+  endpoint("/transaction", { POST: withPreconditions(postTransaction) }),
 ];
 
 /** Endpoints without path parameters, by path. */

@@ -30,7 +30,7 @@ import { collectOverview } from "./endpoints/cluster.ts";
 import { HttpMetrics } from "./http_metrics.ts";
 import { DEFAULT_LIMITS, type HttpLimits } from "./limits.ts";
 import { nodeMetrics } from "./node_metrics.ts";
-import { serveInNode, type Serving } from "./node_server.ts";
+import { type HttpListener, serveInNode } from "./node_server.ts";
 import { ENDPOINTS, findEndpoint } from "./routes.ts";
 
 /** Options of {@linkcode httpServer}. */
@@ -117,7 +117,7 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
   });
   // The listen address already decides which machines can connect, so the client's address is not looked up.
   const handler = (request: Request): Promise<Response> => handle(request);
-  const serve = (port: number): Serving => {
+  const serve = (port: number): HttpListener => {
     const options = { ...settings, port, ...tls === undefined ? {} : { cert: tls.certificate, key: tls.key } };
     return "Deno" in globalThis ? Deno.serve(options, handler) : serveInNode(options, handler);
   };
@@ -135,7 +135,7 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
   }
 }
 
-function serviceOf(options: HttpServerOptions, counted: HttpMetrics): Service {
+function serviceOf(options: HttpServerOptions, httpMetrics: HttpMetrics): Service {
   const { clock, dataDir, limits, metrics, node, tls, token, tracer } = options;
   const all: HttpLimits = { ...DEFAULT_LIMITS, ...limits };
   const admission = new Admission(all, clock);
@@ -156,7 +156,7 @@ function serviceOf(options: HttpServerOptions, counted: HttpMetrics): Service {
     stopped: () => reason,
     metrics: () => [
       ...nodeMetrics(node.status(), reason === undefined),
-      ...counted.metrics({ admission, replies, streams }),
+      ...httpMetrics.metrics({ admission, replies, streams }),
       ...(metrics?.() ?? []),
     ],
   };
@@ -183,17 +183,17 @@ interface RunningParts {
  * A server that can restart its listener, because shutting down is the only way to make Deno close idle connections.
  */
 class RunningServer implements HttpServer {
-  readonly #serve: (port: number) => Serving;
+  readonly #serve: (port: number) => HttpListener;
   readonly #parts: RunningParts;
-  #server: Serving | null;
-  #last: Serving;
+  #server: HttpListener | null;
+  #last: HttpListener;
   /** Previous listeners that are still draining their requests. */
-  readonly #ending = new Set<Promise<void>>();
+  readonly #draining = new Set<Promise<void>>();
   #isClosed = false;
   readonly listening: Promise<Either<Problem, Address>>;
 
   /** Throws if the port cannot be bound. */
-  constructor(serve: (port: number) => Serving, port: number, parts: RunningParts) {
+  constructor(serve: (port: number) => HttpListener, port: number, parts: RunningParts) {
     this.#serve = serve;
     this.#parts = parts;
     const server = this.#server = this.#last = serve(port);
@@ -216,7 +216,7 @@ class RunningServer implements HttpServer {
     streams.close();
     return new Promise((resolve) => {
       const cancel = clock.after(graceMs, resolve);
-      void Promise.all(this.#ending).then(() => {
+      void Promise.all(this.#draining).then(() => {
         cancel();
         admission.close();
         resolve();
@@ -232,7 +232,7 @@ class RunningServer implements HttpServer {
   }
 
   /** Restarts the listener if `server` fails. */
-  #watch(server: Serving): void {
+  #watch(server: HttpListener): void {
     server.finished.catch((error) => { // accept failed, for example with EMFILE
       if (this.#isClosed) return;
       this.#parts.logger.log("error", "The HTTP server failed and is restarting.", {
@@ -248,8 +248,8 @@ class RunningServer implements HttpServer {
     if (this.#server === null) return;
     const ending = this.#server.shutdown().catch(() => {}); // `#watch` logs failures
     this.#server = null;
-    this.#ending.add(ending);
-    void ending.then(() => this.#ending.delete(ending));
+    this.#draining.add(ending);
+    void ending.then(() => this.#draining.delete(ending));
   }
 
   /** Retries until the bind succeeds: the OS takes a moment to release the port. */

@@ -19,7 +19,7 @@ import { readHints, type RoutingHints } from "./routing_hints.ts";
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 /** A request that can be sent to any node. */
-export interface Question {
+export interface NodeRequest {
   /** The last path segment. */
   readonly path: string;
   /** Query parameters other than `timeoutMs`. */
@@ -51,15 +51,15 @@ export interface AttemptParts {
 }
 
 /** Bounds the memory that one response can use. */
-const MOST_BYTES = 64 * 1024 * 1024;
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
 /** The node's deadline is this much earlier than the client's, so that its response arrives in time. */
-const MARGIN_MS = 200;
+const RESPONSE_MARGIN_MS = 200;
 
 /** Sends the request to the node at `url`. Never rejects. */
-export function attempt(url: string, question: Question, parts: AttemptParts): Promise<Attempt> {
+export function attempt(url: string, request: NodeRequest, parts: AttemptParts): Promise<Attempt> {
   const { clock, fetch, signal, timeoutMs } = parts;
-  const giveUp = new AbortController();
+  const controller = new AbortController();
   return new Promise((resolve) => {
     const settle = (attempt: Attempt): void => {
       cancel();
@@ -68,29 +68,29 @@ export function attempt(url: string, question: Question, parts: AttemptParts): P
     };
     const abandon = (message: string): void => {
       settle(failed({ reason: "Aborted", message, executed: "perhaps", retry: "elsewhere" }));
-      giveUp.abort();
+      controller.abort();
     };
     const aborted = (): void => abandon(`${url} had not answered when the request was aborted.`);
     const cancel = clock.after(timeoutMs, () => abandon(`${url} did not answer within ${Math.round(timeoutMs)} ms.`));
     signal.addEventListener("abort", aborted);
-    const { body, headers, parameters, path } = question;
+    const { body, headers, parameters, path } = request;
     // A node that times out first can report whether the request was executed. It checks deadlines once per tick.
-    const nodesMs = Math.ceil(timeoutMs - Math.min(MARGIN_MS, timeoutMs / 2));
-    const query = new URLSearchParams({ ...parameters, timeoutMs: String(nodesMs) });
+    const nodeTimeoutMs = Math.ceil(timeoutMs - Math.min(RESPONSE_MARGIN_MS, timeoutMs / 2));
+    const query = new URLSearchParams({ ...parameters, timeoutMs: String(nodeTimeoutMs) });
     const init: RequestInit = {
       method: "POST",
       body: new Uint8Array(body),
       headers,
-      signal: giveUp.signal,
+      signal: controller.signal,
       redirect: "manual", // following a redirect could leak the token
     };
     const send = async (): Promise<Attempt> => read(url, await fetch(`${url}/${path}?${query}`, init));
-    send().then(settle, (error) => settle(failed(notSent(url, error))));
+    send().then(settle, (error) => settle(failed(networkFailure(url, error))));
   });
 }
 
 /** Opens a streaming `GET` response. */
-export async function listenTo(
+export async function openEventStream(
   url: string,
   { fetch, headers, path, signal }: {
     readonly fetch: Fetch;
@@ -113,7 +113,7 @@ export async function listenTo(
     if (ok && isEventStream && body !== null) return E.right({ body, hints: readHints(response.headers) });
     return E.left(failureOf(url, response.status, O.getOrElse(() => NO_BYTES)(await bodyOf(response))));
   } catch (error) {
-    return E.left(notSent(url, error));
+    return E.left(networkFailure(url, error));
   }
 }
 
@@ -124,7 +124,7 @@ function failed(failure: Failure): Attempt {
 /**
  * Classifies a network error. Only a failure to connect proves that nothing was sent, and browsers do not report that.
  */
-function notSent(url: string, error: unknown): Failure {
+function networkFailure(url: string, error: unknown): Failure {
   const cause = error instanceof Error ? error.cause ?? error : error; // the outer message is just "fetch failed"
   const code = String(Object(cause).code ?? "");
   const why = reasonOf(cause) || code;
@@ -145,7 +145,7 @@ async function read(url: string, response: Response): Promise<Attempt> {
   const hints = readHints(response.headers);
   const body = await bodyOf(response);
   if (O.isNone(body)) {
-    const message = `The response from ${url} exceeds the limit of ${MOST_BYTES} bytes.`;
+    const message = `The response from ${url} exceeds the limit of ${MAX_RESPONSE_BYTES} bytes.`;
     return { result: E.left({ reason: "TooLarge", message, executed: "perhaps", retry: "never" }), hints };
   }
   return { result: response.ok ? E.right(body.value) : E.left(failureOf(url, response.status, body.value)), hints };
@@ -153,16 +153,16 @@ async function read(url: string, response: Response): Promise<Attempt> {
 
 /** Reads the body, or returns none if it exceeds the size limit. */
 async function bodyOf(response: Response): Promise<Option<Bytes>> {
-  const announced = response.headers.get("content-length");
-  if (announced !== null && Number(announced) <= MOST_BYTES) {
+  const contentLength = response.headers.get("content-length");
+  if (contentLength !== null && Number(contentLength) <= MAX_RESPONSE_BYTES) {
     return O.some(new Uint8Array(await response.arrayBuffer()));
   }
-  return response.body === null ? O.some(NO_BYTES) : readAtMost(response.body.getReader(), MOST_BYTES);
+  return response.body === null ? O.some(NO_BYTES) : readAtMost(response.body.getReader(), MAX_RESPONSE_BYTES);
 }
 
 /** Classifies an error response from a node or from a proxy in front of it. */
 function failureOf(url: string, status: number, body: Bytes): Failure {
-  const error = errorIn(body);
+  const error = parseError(body);
   const { executed, message, reason, type } = error;
   const retry = status === 429 ? "later" : RETRYABLE.has(status) ? "elsewhere" : "never";
   if (typeof message !== "string") {
@@ -175,7 +175,7 @@ function failureOf(url: string, status: number, body: Bytes): Failure {
   }
   return {
     reason: typeof reason === "string" ? reason as WhyNotServed : REASONS.get(String(type)) ?? "NotServed",
-    message: `${url}: ${message}${clueOf(error)}`,
+    message: `${url}: ${message}${failureLocation(error)}`,
     // Nodes report a timed-out read as not executed, but callers must still see a timeout, not a rejection.
     executed: executed === "no" && type !== "Timeout" && type !== "Unknown" ? "no" : "perhaps",
     retry,
@@ -183,7 +183,7 @@ function failureOf(url: string, status: number, body: Bytes): Failure {
 }
 
 /** Formats the node, time and log index of a server-side failure, if the response has them. */
-function clueOf({ at, index, node }: Readonly<Record<string, unknown>>): string {
+function failureLocation({ at, index, node }: Readonly<Record<string, unknown>>): string {
   const time = Date.parse(String(at));
   if (typeof node !== "number" || Number.isNaN(time)) return "";
   return ` (${clueInWords({ node, index: typeof index === "number" ? index : undefined, at: time })})`;
@@ -201,7 +201,7 @@ const REASONS: ReadonlyMap<string, WhyNotServed> = new Map<string, WhyNotServed>
   ["Unauthorized", "Unauthorized"],
 ]);
 
-function errorIn(body: Bytes): Readonly<Record<string, unknown>> {
+function parseError(body: Bytes): Readonly<Record<string, unknown>> {
   try {
     return Object(JSON.parse(new TextDecoder().decode(body)).error);
   } catch {

@@ -7,18 +7,18 @@ import * as E from "fp-ts/lib/Either.js";
 import { formatEventId } from "../http/event_id.ts";
 import { abortable } from "../node/watch/abortable.ts";
 import type { WatchEvent, WatchOptions } from "../node/watch/watch_event.ts";
-import { listenTo } from "./attempt.ts";
+import { openEventStream } from "./attempt.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import type { ClientRejected } from "./client_error.ts";
 import { NodeSelector, type NodeUrls } from "./node_urls.ts";
-import { type NodesParts, pause } from "./nodes.ts";
+import { backOff, type SenderParts } from "./retrying_sender.ts";
 import { readEvents } from "./read_events.ts";
 import { positionOf, WatchDecoder } from "./watch_codec.ts";
 
 /** An event from a client's `watch`. `Rejected` reports a permanent error and ends the watch. */
 export type ClientWatchEvent<Command, Reply> = WatchEvent<Command, Reply> | ClientRejected;
 
-export interface ClientWatchParts<Command, Reply> extends NodesParts {
+export interface ClientWatchParts<Command, Reply> extends SenderParts {
   readonly urls: NodeUrls;
   readonly codec: Pick<ClientCodec<Command, Reply>, "command" | "reply">;
   /** Called for each connection, because the token may be rotated. */
@@ -111,7 +111,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
       }
       this.#hasFailed = true;
       this.#selector.markFailed(url);
-      if (++failures % this.#parts.urls.all.length === 0) await pause(this.#parts, round, signal);
+      if (++failures % this.#parts.urls.all.length === 0) await backOff(this.#parts, round, signal);
     }
   }
 
@@ -137,7 +137,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
     const signal = AbortSignal.any([stop, timeout.signal]);
     let cancel = clock.after(Math.min(CONNECT_TIMEOUT_MS * (round + 1), IDLE_TIMEOUT_MS), () => timeout.abort());
     try {
-      const opened = await listenTo(url, { fetch, headers: headers.right, path, signal });
+      const opened = await openEventStream(url, { fetch, headers: headers.right, path, signal });
       if (E.isLeft(opened)) {
         const { message, reason, retry } = opened.left;
         if (retry === "never") yield { event: { type: "Rejected", reason, message } };

@@ -17,12 +17,12 @@ import type { Codec } from "../node/state_machine.ts";
 import type { WatchOptions } from "../node/watch/watch_event.ts";
 import { reasonOf } from "../problem.ts";
 import { type Random, randomName, systemRandom } from "../random/random.ts";
-import type { Fetch, Question } from "./attempt.ts";
+import type { Fetch, NodeRequest } from "./attempt.ts";
 import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import type { ClientError } from "./client_error.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls } from "./node_urls.ts";
-import { Nodes, type NodesParts } from "./nodes.ts";
+import { RetryingSender, type SenderParts } from "./retrying_sender.ts";
 import { wait } from "../clock/wait.ts";
 
 /** Options of {@linkcode connect}. */
@@ -75,9 +75,9 @@ const MAX_WATCH_WAIT_MS = 4_000;
 
 class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply, Query, Answer> {
   readonly #options: ClientOptions<Command, Reply, Query, Answer>;
-  readonly #parts: NodesParts & { readonly random: Random };
+  readonly #parts: SenderParts & { readonly random: Random };
   readonly #urls: NodeUrls;
-  readonly #nodes: Nodes;
+  readonly #sender: RetryingSender;
   /** Watches whose start position is not fixed yet. */
   readonly #startingWatches = new Set<ClientWatch<Command, Reply>>();
 
@@ -86,12 +86,12 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     this.#options = options;
     this.#parts = { clock, fetch, random };
     this.#urls = new NodeUrls(nodes);
-    this.#nodes = new Nodes(this.#urls, this.#parts);
+    this.#sender = new RetryingSender(this.#urls, this.#parts);
   }
 
   propose(command: Command, options: RequestOptions = {}): Promise<Either<ClientError, Reply>> {
-    return this.#ask(options, () => {
-      const { command: from, reply: to } = this.#options.codec;
+    return this.#request(options, () => {
+      const { command: requestCodec, reply: responseCodec } = this.#options.codec;
       const { idempotencyKey = randomName(this.#parts.random, 16) } = options;
       // Any object would become "[object Object]", so different commands would share a key.
       if (typeof idempotencyKey !== "string") {
@@ -101,19 +101,21 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
         path: "propose",
         parameters: {},
         headers: { "idempotency-key": idempotencyKey },
-        asked: command,
-        from,
-        to,
+        input: command,
+        requestCodec,
+        responseCodec,
       };
     });
   }
 
   read(query: Query, options: ReadOptions = {}): Promise<Either<ClientError, Answer>> {
-    return this.#ask(options, () => {
-      const { query: from, answer: to } = this.#options.codec;
-      if (from === undefined || to === undefined) throw new TypeError("The codec has no `query` and `answer`.");
+    return this.#request(options, () => {
+      const { query: requestCodec, answer: responseCodec } = this.#options.codec;
+      if (requestCodec === undefined || responseCodec === undefined) {
+        throw new TypeError("The codec has no `query` and `answer`.");
+      }
       const { consistency = "linearizable" } = options;
-      return { path: "read", parameters: { consistency }, headers: {}, asked: query, from, to };
+      return { path: "read", parameters: { consistency }, headers: {}, input: query, requestCodec, responseCodec };
     });
   }
 
@@ -124,7 +126,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       urls: this.#urls,
       codec,
       headers: () => this.#headers({}),
-      closed: this.#nodes.closed,
+      closed: this.#sender.closed,
     };
     const watch = new ClientWatch(parts, options);
     this.#startingWatches.add(watch);
@@ -133,14 +135,14 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 
   close(): void {
-    this.#nodes.close();
+    this.#sender.close();
   }
 
   /** Encodes a request, sends it and decodes the response. An exception from `exchange` becomes `InvalidRequest`. */
-  async #ask<Asked, Told>(
+  async #request<Input, Output>(
     options: RequestOptions,
-    exchange: () => Exchange<Asked, Told>,
-  ): Promise<Either<ClientError, Told>> {
+    exchange: () => Exchange<Input, Output>,
+  ): Promise<Either<ClientError, Output>> {
     const prepared = E.tryCatch(() => {
       const wrong = wrongOptions(options);
       if (wrong !== null) throw new TypeError(wrong);
@@ -148,10 +150,10 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
       if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
         throw new RangeError(`timeoutMs must be a positive number, got ${timeoutMs}.`);
       }
-      const { asked, from, headers, parameters, path, to } = exchange();
-      const all = this.#headers({ "content-type": from.mediaType ?? "application/octet-stream", ...headers });
-      const question: Question = { path, parameters, headers: all, body: from.encode(asked) };
-      return { question, signal, timeoutMs, to };
+      const { input, requestCodec, headers, parameters, path, responseCodec } = exchange();
+      const all = this.#headers({ "content-type": requestCodec.mediaType ?? "application/octet-stream", ...headers });
+      const request: NodeRequest = { path, parameters, headers: all, body: requestCodec.encode(input) };
+      return { request, signal, timeoutMs, responseCodec };
     }, reasonOf);
     if (E.isLeft(prepared)) {
       return E.left({
@@ -160,16 +162,16 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
         message: `Cannot send the request: ${prepared.left}`,
       });
     }
-    const { question, signal, timeoutMs, to } = prepared.right;
+    const { request, signal, timeoutMs, responseCodec } = prepared.right;
     const waitedMs = this.#startingWatches.size === 0 ? 0 : await this.#awaitWatches(timeoutMs / 2, signal);
-    const answer = await this.#nodes.ask(question, timeoutMs - waitedMs, signal);
+    const answer = await this.#sender.send(request, timeoutMs - waitedMs, signal);
     if (E.isLeft(answer)) return answer;
     return pipe(
-      decodeWith(to, answer.right),
+      decodeWith(responseCodec, answer.right),
       E.mapLeft((why): ClientError => ({
         type: "Unknown",
         message:
-          `Cannot decode the response to "${question.path}" (${why}). The client and the nodes must use the same codec.`,
+          `Cannot decode the response to "${request.path}" (${why}). The client and the nodes must use the same codec.`,
       })),
     );
   }
@@ -186,8 +188,8 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     return Math.min(maxMs, clock.now() - startedAt);
   }
 
-  #headers(more: Readonly<Record<string, string>>): Headers {
-    const headers = new Headers(more);
+  #headers(extra: Readonly<Record<string, string>>): Headers {
+    const headers = new Headers(extra);
     const { token } = this.#options;
     if (token !== undefined) headers.set("authorization", bearer(typeof token === "function" ? token() : token));
     return headers;
@@ -195,11 +197,11 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
 }
 
 /** A request with the codecs for its body and its response. */
-interface Exchange<Asked, Told> {
+interface Exchange<Input, Output> {
   readonly path: string;
   readonly parameters: Readonly<Record<string, string>>;
   readonly headers: Readonly<Record<string, string>>;
-  readonly asked: Asked;
-  readonly from: Codec<Asked>;
-  readonly to: Codec<Told>;
+  readonly input: Input;
+  readonly requestCodec: Codec<Input>;
+  readonly responseCodec: Codec<Output>;
 }

@@ -64,7 +64,11 @@ function propose<Command, Reply, Query, Answer>(
     E.match(
       TE.left,
       (options) =>
-        ask(call, { kind: "write", from: codec.command, to: codec.reply }, (command) => node.propose(command, options)),
+        callNode(
+          call,
+          { kind: "write", requestCodec: codec.command, responseCodec: codec.reply },
+          (command) => node.propose(command, options),
+        ),
     ),
   );
 }
@@ -79,7 +83,12 @@ function read<Command, Reply, Query, Answer>(
     E.match(E.left, (parameters) => readOptions(call, parameters)),
     E.match(
       TE.left,
-      (options) => ask(call, { kind: "read", from: query, to: answer }, (query) => node.read(query, options)),
+      (options) =>
+        callNode(
+          call,
+          { kind: "read", requestCodec: query, responseCodec: answer },
+          (query) => node.read(query, options),
+        ),
     ),
   );
 }
@@ -133,21 +142,25 @@ function acceptsEpochs({ headers }: Request): boolean {
 }
 
 /** Decodes the body, calls the node and encodes the result. Avoids `flatMap`, which adds 10 % to a small request. */
-function ask<Command, Reply, Query, Answer, Asked, Told>(
+function callNode<Command, Reply, Query, Answer, Input, Output>(
   { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { from, kind, to }: { readonly kind: RequestKind; readonly from: Codec<Asked>; readonly to: Codec<Told> },
-  node: (asked: Asked) => Promise<Either<ProposeError, Told>>,
+  { requestCodec, kind, responseCodec }: {
+    readonly kind: RequestKind;
+    readonly requestCodec: Codec<Input>;
+    readonly responseCodec: Codec<Output>;
+  },
+  node: (input: Input) => Promise<Either<ProposeError, Output>>,
 ): TaskEither<HttpProblem, Response> {
   return admission.withBody(request, limits.maxBodySize, (body) => {
-    const asked = decodeWith(from, body);
-    if (E.isLeft(asked)) return TE.left(badRequest(`Cannot read the body: ${asked.left}`));
+    const input = decodeWith(requestCodec, body);
+    if (E.isLeft(input)) return TE.left(badRequest(`Cannot read the body: ${input.left}`));
     return admission.admit(async () => {
-      const told = await node(asked.right);
-      if (E.isLeft(told)) return E.left(nodeProblem(told.left, kind));
+      const result = await node(input.right);
+      if (E.isLeft(result)) return E.left(nodeProblem(result.left, kind));
       const executed = kind === "write" ? "perhaps" : "no";
       return pipe(
-        encoded(to, told.right),
-        E.match(E.left, (bytes) => replies.bytes(request, new Uint8Array(bytes), to.mediaType)),
+        encoded(responseCodec, result.right),
+        E.match(E.left, (bytes) => replies.bytes(request, new Uint8Array(bytes), responseCodec.mediaType)),
         E.mapLeft((problem): HttpProblem => ({ ...problem, error: { ...problem.error, executed } })),
       );
     });

@@ -26,7 +26,7 @@ export async function* readEvents(
       text += decoder.decode(next.value, { stream: true });
       let begin = 0;
       for (let end = text.indexOf("\n\n", searched); end >= 0; end = text.indexOf("\n\n", begin)) {
-        yield eventIn(text.slice(begin, end));
+        yield parseEvent(text.slice(begin, end));
         begin = end + 2;
       }
       text = text.slice(begin);
@@ -37,7 +37,7 @@ export async function* readEvents(
   }
 }
 
-function eventIn(block: string): ReceivedEvent {
+function parseEvent(block: string): ReceivedEvent {
   let id: string | undefined;
   let members: string | undefined;
   const data: string[] = [];

@@ -81,28 +81,28 @@ export class WatchDecoder<Command, Reply> {
     return E.tryCatch(() => this.#read(positionOf(id), Object(JSON.parse(data))), reasonOf);
   }
 
-  #read(position: EventId, told: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {
-    const time = Number(told.time);
-    switch (told.type) {
+  #read(position: EventId, json: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {
+    const time = Number(json.time);
+    switch (json.type) {
       case "Applied": {
-        const command = valueOf(this.#codec.command, told.command);
-        const reply = told.reply === undefined ? {} : { reply: valueOf(this.#codec.reply, told.reply) };
+        const command = decodeField(this.#codec.command, json.command);
+        const reply = json.reply === undefined ? {} : { reply: decodeField(this.#codec.reply, json.reply) };
         return { type: "Applied", ...position, time, command, ...reply };
       }
       case "Chunk":
-        this.#chunks.push(fromBase64(String(told.bytes)));
+        this.#chunks.push(fromBase64(String(json.bytes)));
         return null;
       case "Snapshot": {
         const chunks = this.#chunks;
         this.#chunks = [];
-        return { type: "Snapshot", ...position, time, chunks: inTurn(chunks) };
+        return { type: "Snapshot", ...position, time, chunks: toAsyncIterable(chunks) };
       }
       case "TimePassed":
         return { type: "TimePassed", ...position, time };
       case "Missed":
         return { type: "Missed", ...position };
       case "Failed":
-        throw new Error(`the node could not encode it (${told.message})`);
+        throw new Error(`the node could not encode it (${json.message})`);
       default:
         return null;
     }
@@ -124,7 +124,7 @@ function field<A>(name: string, codec: Codec<A>, value: A): string {
   return json === "" ? "" : `,"${name}":${json}`;
 }
 
-function valueOf<A>(codec: Codec<A>, json: unknown): A {
+function decodeField<A>(codec: Codec<A>, json: unknown): A {
   const bytes = codec.mediaType === JSON_TYPE
     ? new TextEncoder().encode(JSON.stringify(json))
     : fromBase64(String(json));
@@ -133,6 +133,6 @@ function valueOf<A>(codec: Codec<A>, json: unknown): A {
   return decoded.right;
 }
 
-async function* inTurn(chunks: readonly Bytes[]): AsyncGenerator<Bytes, void, void> {
+async function* toAsyncIterable(chunks: readonly Bytes[]): AsyncGenerator<Bytes, void, void> {
   yield* chunks;
 }

@@ -38,7 +38,7 @@ export class Admission {
   /** Runs `work` as an in-flight request, or fails with 429 at the limit. */
   admit<A>(work: TaskEither<HttpProblem, A>): TaskEither<HttpProblem, A> {
     return async () => {
-      if (this.#requests >= this.#limits.maxRequests) return E.left(TOO_MANY);
+      if (this.#requests >= this.#limits.maxRequests) return E.left(TOO_MANY_REQUESTS);
       this.#requests++;
       try {
         return await work();
@@ -51,21 +51,21 @@ export class Admission {
   /** Reads a body of at most `max` bytes. Its memory stays reserved until `use` completes. */
   withBody<A>(
     request: Request,
-    most: number,
+    max: number,
     use: (body: Bytes) => TaskEither<HttpProblem, A>,
   ): TaskEither<HttpProblem, A> {
     return async () => {
-      const announced = announcedLength(request);
-      if (announced > most) return E.left(tooLarge(most));
+      const length = contentLength(request);
+      if (length > max) return E.left(tooLarge(max));
       // Without Content-Length, reserve the maximum size.
-      const held = announced >= 0 ? announced : request.body === null ? 0 : most;
-      if (this.#buffered + held > this.#limits.maxBufferedSize) return E.left(TOO_MUCH);
-      this.#buffered += held;
+      const reserved = length >= 0 ? length : request.body === null ? 0 : max;
+      if (this.#buffered + reserved > this.#limits.maxBufferedSize) return E.left(BUFFER_LIMIT_REACHED);
+      this.#buffered += reserved;
       try {
-        const body = await this.#read(request, announced, most);
+        const body = await this.#read(request, length, max);
         return E.isLeft(body) ? body : await use(body.right)();
       } finally {
-        this.#buffered -= held;
+        this.#buffered -= reserved;
       }
     };
   }
@@ -74,13 +74,13 @@ export class Admission {
     this.#deadlines.close();
   }
 
-  #read(request: Request, announced: number, most: number): Promise<Either<HttpProblem, Bytes>> {
+  #read(request: Request, length: number, max: number): Promise<Either<HttpProblem, Bytes>> {
     // If the length is known, avoid touching `request.body`: creating the stream is slow.
-    if (announced === 0 || (announced < 0 && request.body === null)) return Promise.resolve(NOTHING);
-    const stream = announced < 0 ? request.body?.getReader() : undefined;
+    if (length === 0 || (length < 0 && request.body === null)) return Promise.resolve(EMPTY_BODY);
+    const stream = length < 0 ? request.body?.getReader() : undefined;
     return new Promise((resolve) => {
       const cancel = this.#deadlines.start(() => {
-        resolve(E.left(TOO_SLOW));
+        resolve(E.left(BODY_TIMEOUT));
         // Without a stream, sending the 408 response ends the read.
         stream?.cancel().catch(() => {});
       });
@@ -90,31 +90,31 @@ export class Admission {
       };
       const reading = stream === undefined
         ? request.arrayBuffer().then((body) => E.right(new Uint8Array(body)))
-        : readAtMost(stream, most).then(E.fromOption(() => tooLarge(most)));
-      reading.then(settle, () => settle(E.left(BROKEN)));
+        : readAtMost(stream, max).then(E.fromOption(() => tooLarge(max)));
+      reading.then(settle, () => settle(E.left(BODY_INCOMPLETE)));
     });
   }
 }
 
 /** Returns Content-Length, or -1 if it is absent. The HTTP server has already validated it. */
-function announcedLength({ headers }: Request): number {
+function contentLength({ headers }: Request): number {
   const header = headers.get("content-length");
   return header === null ? -1 : Number(header);
 }
 
-const NOTHING: Either<HttpProblem, Bytes> = E.right(NO_BYTES);
-const TOO_MANY = overloaded("Too many requests are in flight. Retry later.");
-const TOO_MUCH = overloaded("The memory limit for request bodies is reached. Retry later.");
+const EMPTY_BODY: Either<HttpProblem, Bytes> = E.right(NO_BYTES);
+const TOO_MANY_REQUESTS = overloaded("Too many requests are in flight. Retry later.");
+const BUFFER_LIMIT_REACHED = overloaded("The memory limit for request bodies is reached. Retry later.");
 /** Node and Bun honor `Connection: close`; Deno waits for the client to close. */
-const TOO_SLOW = problem(408, "BodyTimeout", "Timed out waiting for the request body.", {
+const BODY_TIMEOUT = problem(408, "BodyTimeout", "Timed out waiting for the request body.", {
   headers: { connection: "close" },
 });
-const BROKEN = badRequest("The connection closed before the request body was complete.");
+const BODY_INCOMPLETE = badRequest("The connection closed before the request body was complete.");
 
 function overloaded(message: string): HttpProblem {
   return problem(429, "Overloaded", message, { headers: RETRY_AFTER });
 }
 
-function tooLarge(most: number): HttpProblem {
-  return problem(413, "BodyTooLarge", `The request body must be at most ${most} bytes.`);
+function tooLarge(max: number): HttpProblem {
+  return problem(413, "BodyTooLarge", `The request body must be at most ${max} bytes.`);
 }

@@ -15,7 +15,7 @@ import type { Span, Tracer } from "../telemetry/tracer.ts";
 import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
 import type { Admission } from "./admission.ts";
 import type { EventStreams } from "./event_stream.ts";
-import { badRequest, type HttpProblem, INTERNAL, problem, quote, withClue } from "./http_problem.ts";
+import { badRequest, type HttpProblem, INTERNAL, problem, quote, withFailureLocation } from "./http_problem.ts";
 import type { LargeReplies } from "./large_replies.ts";
 import type { RequestLimits } from "./limits.ts";
 import { splitOnce } from "./query_string.ts";
@@ -108,7 +108,7 @@ export function frontEnd<Service extends HttpService>(
     }
     const response = E.isRight(result)
       ? result.right
-      : errorResponse(request, endpoint?.signInPage, withClue(result.left, { clock, node: service.node }));
+      : errorResponse(request, endpoint?.signInPage, withFailureLocation(result.left, { clock, node: service.node }));
     policy.addCorsHeaders(request, authority, response);
 
     const { status } = response;

@@ -92,27 +92,33 @@ export function problem(
   status: number,
   type: HttpProblemType,
   message: string,
-  more: {
+  details: {
     readonly headers?: HttpProblem["headers"];
     readonly leader?: LeaderHint | null;
     readonly families?: readonly string[];
     readonly member?: string;
   } = {},
 ): HttpProblem {
-  const { headers = NO_HEADERS, ...rest } = more;
+  const { headers = NO_HEADERS, ...rest } = details;
   return { status, error: { type, message, executed: "no", ...rest }, headers };
 }
 
 /** Errors that the client did not cause. */
-const FAILURES: ReadonlySet<HttpProblemType> = new Set(["Rejected", "Unknown", "Timeout", "Overloaded", "Internal"]);
+const SERVER_FAILURES: ReadonlySet<HttpProblemType> = new Set([
+  "Rejected",
+  "Unknown",
+  "Timeout",
+  "Overloaded",
+  "Internal",
+]);
 
 /** Adds the node id and the time to a server-side failure, so that operators can look up its cause. */
-export function withClue(
+export function withFailureLocation(
   problem: HttpProblem,
   { clock, node }: { readonly clock: Pick<Clock, "now" | "date">; readonly node: { readonly id: NodeId } },
 ): HttpProblem {
   const { error } = problem;
-  if (!FAILURES.has(error.type)) return problem;
+  if (!SERVER_FAILURES.has(error.type)) return problem;
   return { ...problem, error: { ...error, node: node.id, at: new Date(dateOf(clock)).toISOString() } };
 }
 

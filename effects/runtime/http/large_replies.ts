@@ -12,10 +12,10 @@ import type { RequestLimits } from "./limits.ts";
 import { bytesReply, streamReply, textReply } from "./reply.ts";
 
 /** Responses up to this size are sent in one piece and do not count towards the limit. */
-const SMALL = 65_536;
+const MAX_SMALL_BYTES = 65_536;
 
 /** Large responses are streamed in chunks, so that other work can run in between. */
-const PIECE = 262_144;
+const CHUNK_BYTES = 262_144;
 
 /** At the memory limit, a response is aborted if its client has read nothing for this long. */
 const STALLED_MS = 30_000;
@@ -24,7 +24,7 @@ const ENCODER = new TextEncoder();
 
 /** Streams large responses with backpressure and accounts for their memory. */
 export class LargeReplies {
-  readonly #most: number;
+  readonly #maxBytes: number;
   readonly #clock: Pick<Clock, "now" | "soon">;
   /** Unfinished responses, least recently read first. */
   readonly #unread = new Set<LargeReply>();
@@ -33,7 +33,7 @@ export class LargeReplies {
   #turn: Promise<void> = Promise.resolve();
 
   constructor({ maxUnreadSize }: Pick<RequestLimits, "maxUnreadSize">, clock: Pick<Clock, "now" | "soon">) {
-    this.#most = maxUnreadSize;
+    this.#maxBytes = maxUnreadSize;
     this.#clock = clock;
   }
 
@@ -46,22 +46,22 @@ export class LargeReplies {
   json(request: Request, value: unknown): Either<HttpProblem, Response> {
     const text = JSON.stringify(value);
     // Servers send a short string faster than bytes. A UTF-16 code unit takes at most three bytes in UTF-8.
-    if (3 * text.length <= SMALL) return E.right(textReply(text, "application/json"));
+    if (3 * text.length <= MAX_SMALL_BYTES) return E.right(textReply(text, "application/json"));
     return this.bytes(request, ENCODER.encode(text), "application/json");
   }
 
   /** Responds with `bytes`, which must not be modified afterwards, or with 429 at the memory limit. */
   bytes(request: Request, bytes: Bytes, mediaType = "application/octet-stream"): Either<HttpProblem, Response> {
     // The body of a HEAD response is never read, so its memory would never be released.
-    if (bytes.length <= SMALL || request.method === "HEAD") return E.right(bytesReply(bytes, mediaType));
-    if (!this.#hasRoom(bytes.length)) return E.left(TOO_MUCH);
+    if (bytes.length <= MAX_SMALL_BYTES || request.method === "HEAD") return E.right(bytesReply(bytes, mediaType));
+    if (!this.#hasRoom(bytes.length)) return E.left(MEMORY_LIMIT_REACHED);
     const reply = new LargeReply(bytes, this.#clock.now(), {
-      moved: () => {
+      onRead: () => {
         this.#unread.delete(reply);
         this.#unread.add(reply);
-        reply.movedAt = this.#clock.now();
+        reply.lastReadAt = this.#clock.now();
       },
-      ended: () => {
+      onReleased: () => {
         if (this.#unread.delete(reply)) this.#held -= bytes.length;
       },
     });
@@ -75,8 +75,8 @@ export class LargeReplies {
    * response is encoded per event loop turn, so that heartbeats are not delayed.
    */
   encoded(size: number, make: () => Either<HttpProblem, Response>): Awaitable<Either<HttpProblem, Response>> {
-    if (size <= SMALL) return make();
-    if (!this.#hasRoom(size)) return E.left(TOO_MUCH);
+    if (size <= MAX_SMALL_BYTES) return make();
+    if (!this.#hasRoom(size)) return E.left(MEMORY_LIMIT_REACHED);
     this.#held += size;
     const turn = this.#turn;
     this.#turn = turn.then(() => new Promise((resolve) => this.#clock.soon(resolve)));
@@ -88,14 +88,14 @@ export class LargeReplies {
 
   #hasRoom(size: number): boolean {
     for (const reply of this.#unread) {
-      if (this.#held + size <= this.#most || this.#clock.now() - reply.movedAt < STALLED_MS) break;
+      if (this.#held + size <= this.#maxBytes || this.#clock.now() - reply.lastReadAt < STALLED_MS) break;
       reply.end();
     }
-    return this.#held + size <= this.#most;
+    return this.#held + size <= this.#maxBytes;
   }
 }
 
-const TOO_MUCH = problem(
+const MEMORY_LIMIT_REACHED = problem(
   429,
   "Overloaded",
   "The memory limit for unread responses is reached. Retry later.",
@@ -104,22 +104,22 @@ const TOO_MUCH = problem(
 
 interface Listener {
   /** Called when the client has read a chunk. */
-  moved(): void;
+  onRead(): void;
   /** Called when the response's memory is released. */
-  ended(): void;
+  onReleased(): void;
 }
 
 class LargeReply {
   readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
   /** When the client last read a chunk. */
-  movedAt: number;
+  lastReadAt: number;
   readonly #listener: Listener;
   #rest: Bytes | null;
   #controller: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>> | undefined;
 
   constructor(bytes: Bytes, now: number, listener: Listener) {
     this.#rest = bytes;
-    this.movedAt = now;
+    this.lastReadAt = now;
     this.#listener = listener;
     this.body = new ReadableStream({
       start: (controller) => void (this.#controller = controller),
@@ -137,9 +137,9 @@ class LargeReply {
 
   #pull(controller: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): void {
     if (this.#rest === null) return;
-    controller.enqueue(new Uint8Array(this.#rest.subarray(0, PIECE)));
-    this.#rest = this.#rest.subarray(PIECE);
-    this.#listener.moved();
+    controller.enqueue(new Uint8Array(this.#rest.subarray(0, CHUNK_BYTES)));
+    this.#rest = this.#rest.subarray(CHUNK_BYTES);
+    this.#listener.onRead();
     if (this.#rest.length > 0) return;
     this.#drop();
     controller.close();
@@ -147,6 +147,6 @@ class LargeReply {
 
   #drop(): void {
     this.#rest = null;
-    this.#listener.ended();
+    this.#listener.onReleased();
   }
 }

@@ -23,19 +23,19 @@ export function nodeProblem(error: ProposeError, kind: RequestKind): HttpProblem
     case "Rejected":
       return rejected(error);
     case "Unknown":
-      return undecided(kind, error, error.message);
+      return unknownOutcome(kind, error, error.message);
     case "Timeout":
-      return undecided(kind, error, "The request timed out.");
+      return unknownOutcome(kind, error, "The request timed out.");
   }
 }
 
-function rejected({ reason, leader, message: more }: ProposalRejected): HttpProblem {
+function rejected({ reason, leader, message: detail }: ProposalRejected): HttpProblem {
   const { status, message, executed = "no" } = REJECTED[reason];
   return {
     status,
     error: {
       type: "Rejected",
-      message: more === undefined ? message : `${message} ${more}`,
+      message: detail === undefined ? message : `${message} ${detail}`,
       executed,
       reason,
       leader: hintOf(leader),
@@ -44,7 +44,7 @@ function rejected({ reason, leader, message: more }: ProposalRejected): HttpProb
   };
 }
 
-function undecided(
+function unknownOutcome(
   kind: RequestKind,
   { index, type }: ProposalUnknown | ProposalTimeout,
   message: string,

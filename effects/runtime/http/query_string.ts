@@ -43,12 +43,12 @@ export function choice<const A extends string>(
 }
 
 /** Reads an optional parameter that must be an integer from 1 to `max`. */
-export function positive(parameters: Parameters, name: string, most: number): Either<HttpProblem, number | undefined> {
+export function positive(parameters: Parameters, name: string, max: number): Either<HttpProblem, number | undefined> {
   const given = parameters.get(name);
   if (given === undefined) return E.right(undefined);
   const value = /^\d{1,15}$/.test(given) ? Number(given) : 0;
-  return value < 1 || value > most
-    ? E.left(badRequest(`${name} must be an integer from 1 to ${most}, got ${quote(given)}.`))
+  return value < 1 || value > max
+    ? E.left(badRequest(`${name} must be an integer from 1 to ${max}, got ${quote(given)}.`))
     : E.right(value);
 }
 

@@ -9,12 +9,12 @@ import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../bytes.ts";
 
 /** Reads the whole stream. If it exceeds `max` bytes, cancels it and returns none. */
-export async function readAtMost(stream: ReadableStreamDefaultReader<Bytes>, most: number): Promise<Option<Bytes>> {
+export async function readAtMost(stream: ReadableStreamDefaultReader<Bytes>, max: number): Promise<Option<Bytes>> {
   const chunks: Bytes[] = [];
   let length = 0;
   for (let next = await stream.read(); !next.done; next = await stream.read()) {
     length += next.value.length;
-    if (length > most) {
+    if (length > max) {
       await stream.cancel();
       return O.none;
     }

@@ -9,17 +9,20 @@ import type { HttpProblem } from "./http_problem.ts";
 /**
  * Sent with every response: caches must not serve stale values, and browsers must not render a stored value as HTML.
  */
-const COMMON: Readonly<Record<string, string>> = { "cache-control": "no-store", "x-content-type-options": "nosniff" };
+const COMMON_HEADERS: Readonly<Record<string, string>> = {
+  "cache-control": "no-store",
+  "x-content-type-options": "nosniff",
+};
 
-const JSON_HEADERS = { ...COMMON, "content-type": "application/json" };
-const BYTES_HEADERS = { ...COMMON, "content-type": "application/octet-stream" };
+const JSON_HEADERS = { ...COMMON_HEADERS, "content-type": "application/json" };
+const BYTES_HEADERS = { ...COMMON_HEADERS, "content-type": "application/octet-stream" };
 
 export function jsonReply(body: unknown, status = 200): Response {
   return new Response(JSON.stringify(body), { status, headers: JSON_HEADERS });
 }
 
 export function bytesReply(bytes: Bytes, mediaType?: string): Response {
-  const headers = mediaType === undefined ? BYTES_HEADERS : { ...COMMON, "content-type": mediaType };
+  const headers = mediaType === undefined ? BYTES_HEADERS : { ...COMMON_HEADERS, "content-type": mediaType };
   return new Response(new Uint8Array(bytes), { headers });
 }
 
@@ -31,15 +34,15 @@ export function streamReply(
 }
 
 export function textReply(text: string, contentType: string): Response {
-  return new Response(text, { headers: { ...COMMON, "content-type": contentType } });
+  return new Response(text, { headers: { ...COMMON_HEADERS, "content-type": contentType } });
 }
 
 export function emptyReply(status: 201 | 204 = 204): Response {
-  return new Response(null, { status, headers: COMMON });
+  return new Response(null, { status, headers: COMMON_HEADERS });
 }
 
 export function notModifiedReply(): Response {
-  return new Response(null, { status: 304, headers: COMMON });
+  return new Response(null, { status: 304, headers: COMMON_HEADERS });
 }
 
 export function problemReply({ status, error, headers }: HttpProblem): Response {

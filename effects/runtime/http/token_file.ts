@@ -17,7 +17,7 @@ import type { Logger } from "../logging/logger.ts";
 import type { Problem } from "../problem.ts";
 
 /** How often the file is checked for changes. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 /**
  * Returns a getter for the token in the first line of `path`, or a `Left` if the first read fails. If the file later
@@ -28,13 +28,13 @@ export function tokenFile(path: string, clock: Clock, logger: Logger): Either<Pr
     readToken(path),
     E.map((first) => {
       let last = first;
-      let looked = clock.now();
+      let checkedAt = clock.now();
       return () => {
-        if (clock.now() - looked < LOOK_MS) return O.some(last.secret);
-        looked = clock.now();
+        if (clock.now() - checkedAt < POLL_MS) return O.some(last.secret);
+        checkedAt = clock.now();
         // An unchanged file is not read again, because it may be a pipe.
         const now = pipe(
-          timeOf(path),
+          modificationTime(path),
           E.flatMap((time) => time === last.time ? E.right(last) : readToken(path)),
         );
         if (E.isLeft(now)) {
@@ -66,11 +66,11 @@ function readToken(path: string): Either<BadInput, Token> {
       (secret) => secret !== "",
       () => new BadInput(`Cannot use the token file ${path}: its first line is empty.`),
     ),
-    E.flatMap((secret) => pipe(timeOf(path), E.map((time) => ({ secret, time })))),
+    E.flatMap((secret) => pipe(modificationTime(path), E.map((time) => ({ secret, time })))),
   );
 }
 
-function timeOf(path: string): Either<BadInput, number> {
+function modificationTime(path: string): Either<BadInput, number> {
   return E.tryCatch(
     () => statSync(path).mtimeMs,
     (error) => new BadInput(`Cannot read the token file ${path}: ${fileCause(error)}.`),

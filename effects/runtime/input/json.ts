@@ -27,14 +27,14 @@ export const Count: t.Type<number> = new t.Type(
 );
 
 /** An integer from `min` to `max`, inclusive. */
-export function wholeNumber(least: number, most: number): t.Type<number> {
+export function integerBetween(min: number, max: number): t.Type<number> {
   const is = (value: unknown): value is number =>
-    typeof value === "number" && Number.isSafeInteger(value) && value >= least && value <= most;
+    typeof value === "number" && Number.isSafeInteger(value) && value >= min && value <= max;
   return new t.Type(
     "WholeNumber",
     is,
     (value, context) =>
-      is(value) ? t.success(value) : t.failure(value, context, `must be an integer from ${least} to ${most}`),
+      is(value) ? t.success(value) : t.failure(value, context, `must be an integer from ${min} to ${max}`),
     t.identity,
   );
 }
@@ -54,16 +54,16 @@ export function exactly<R extends t.Props, O extends t.Props = Record<never, nev
   optional?: O,
 ): t.Type<t.TypeOf<t.ReadonlyC<t.IntersectionC<[t.TypeC<R>, t.PartialC<O>]>>>> {
   type A = t.TypeOf<t.ReadonlyC<t.IntersectionC<[t.TypeC<R>, t.PartialC<O>]>>>;
-  const members: t.Type<A> = t.intersection([t.type(required), t.partial(optional ?? {})]) as unknown as t.Type<A>;
+  const fields: t.Type<A> = t.intersection([t.type(required), t.partial(optional ?? {})]) as unknown as t.Type<A>;
   const known = new Set([...Object.keys(required), ...Object.keys(optional ?? {})]);
-  const unknownMember = (value: unknown): string | undefined =>
+  const unknownField = (value: unknown): string | undefined =>
     typeof value === "object" && value !== null ? Object.keys(value).find((key) => !known.has(key)) : undefined;
   return new t.Type<A>(
     name,
-    (value): value is A => members.is(value) && unknownMember(value) === undefined,
+    (value): value is A => fields.is(value) && unknownField(value) === undefined,
     (value, context) => {
-      const decoded = members.validate(value, context);
-      const key = unknownMember(value);
+      const decoded = fields.validate(value, context);
+      const key = unknownField(value);
       if (E.isLeft(decoded) || key === undefined) return decoded;
       return t.failure(value, context, `"${key}" is not a known field`);
     },

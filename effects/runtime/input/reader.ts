@@ -23,7 +23,7 @@ export async function* readLines(
   const compressed = isGzip(await headOf(path));
   const text = new TextLines(options);
   let line = 0;
-  const complain = (what: string): never => {
+  const fail = (what: string): never => {
     throw new BadInput(`${path}:${line + 1}: ${what}`);
   };
   let last: readonly string[] = [];
@@ -36,24 +36,24 @@ export async function* readLines(
     last = text.end();
   } catch (error) {
     if (error instanceof BadInput) throw error;
-    if (error instanceof TypeError) complain("this is not UTF-8 text. Copy the file again.");
+    if (error instanceof TypeError) fail("this is not UTF-8 text. Copy the file again.");
     const why = reasonOf(error);
-    if (compressed) complain(`the compressed data is truncated or corrupt (${why}). Copy the file again.`);
-    complain(`cannot be read (${why}). Check the file and its permissions.`);
+    if (compressed) fail(`the compressed data is truncated or corrupt (${why}). Copy the file again.`);
+    fail(`cannot be read (${why}). Check the file and its permissions.`);
   }
   if (last.length > 0) yield last;
 }
 
 async function* chunks(path: string, compressed: boolean, count: ReadCount): AsyncGenerator<Uint8Array> {
-  const file = createReadStream(path, { highWaterMark: CHUNK });
+  const file = createReadStream(path, { highWaterMark: CHUNK_BYTES });
   file.on("data", (chunk: string | Buffer) => count.bytes += chunk.length);
   if (!compressed) return yield* file;
-  const gunzip = createGunzip({ chunkSize: CHUNK });
+  const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
   file.on("error", (error: Error) => gunzip.destroy(error));
   yield* file.pipe(gunzip);
 }
 
-const CHUNK = 1 << 18;
+const CHUNK_BYTES = 1 << 18;
 
 /** Checks that `path` is a non-empty file and returns its size in bytes. */
 export async function checkFile(path: string): Promise<number> {

@@ -23,10 +23,10 @@ type JsonValue = string | number | boolean | null;
  * ```
  */
 export function jsonLogger(write: WriteLine, options: WriterOptions = {}): Logger {
-  const { level: least = "info", wall } = options;
+  const { level: min = "info", wall } = options;
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {
-      if (!isLogged(level, least)) return;
+      if (!isLogged(level, min)) return;
       const event: Record<string, JsonValue> = wall === undefined ? {} : { time: wall() };
       event.level = level;
       event.message = message;
@@ -38,8 +38,8 @@ export function jsonLogger(write: WriteLine, options: WriterOptions = {}): Logge
 
 function addFields(event: Record<string, JsonValue>, fields: LogFields): void {
   for (const [name, value] of Object.entries(fields)) {
-    const free = name === "time" || name === "level" || name === "message" ? `fields.${name}` : name;
-    event[free] = jsonValue(value);
+    const key = name === "time" || name === "level" || name === "message" ? `fields.${name}` : name;
+    event[key] = jsonValue(value);
   }
 }
 

@@ -9,15 +9,15 @@ import type { LogFields, Logger, LogLevel } from "./logger.ts";
 export const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
 
 /** Whether `level` is at least as severe as `min`. */
-export function isLogged(level: LogLevel, least: LogLevel): boolean {
-  return LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(least);
+export function isLogged(level: LogLevel, min: LogLevel): boolean {
+  return LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf(min);
 }
 
 /** Wraps a logger so that it drops events below the level `min`. */
-export function atLeast(logger: Logger, least: LogLevel): Logger {
+export function atLeast(logger: Logger, min: LogLevel): Logger {
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {
-      if (isLogged(level, least)) logger.log(level, message, fields);
+      if (isLogged(level, min)) logger.log(level, message, fields);
     },
   };
 }

@@ -17,7 +17,7 @@ export interface RepeatOptions {
 }
 
 /** The number of distinct events to track. The least recently logged one is evicted first. */
-const MOST_KEYS = 1_000;
+const MAX_KEYS = 1_000;
 
 interface Seen {
   at: number;
@@ -29,7 +29,7 @@ interface Seen {
  * field.
  */
 export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
-  const { clock, everyMs, key = sameSentence } = options;
+  const { clock, everyMs, key = levelAndMessage } = options;
   const seen = new Map<string, Seen>();
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {
@@ -41,14 +41,14 @@ export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
         return;
       }
       seen.delete(name); // reinsert, to keep the map in LRU order
-      if (seen.size >= MOST_KEYS) forgetOldest(seen);
+      if (seen.size >= MAX_KEYS) forgetOldest(seen);
       seen.set(name, { at: now, repeats: 0 });
       logger.log(level, message, before?.repeats ? { ...fields, repeats: before.repeats } : fields);
     },
   };
 }
 
-function sameSentence(level: LogLevel, message: string): string {
+function levelAndMessage(level: LogLevel, message: string): string {
   return `${level} ${message}`;
 }
 

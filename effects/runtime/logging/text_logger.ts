@@ -27,12 +27,12 @@ export interface TextOptions extends WriterOptions {
  * ```
  */
 export function textLogger(write: WriteLine, options: TextOptions = {}): Logger {
-  const { level: least = "info", wall, colors = false } = options;
+  const { level: min = "info", wall, colors = false } = options;
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {
-      if (!isLogged(level, least)) return;
+      if (!isLogged(level, min)) return;
       const time = wall === undefined ? "" : `${wall()} `;
-      writeSafely(write, `${time}${paint(level, colors)} ${escapeControls(message)}${textOf(fields)}`);
+      writeSafely(write, `${time}${formatLevel(level, colors)} ${escapeControls(message)}${formatFields(fields)}`);
     },
   };
 }
@@ -45,18 +45,18 @@ const COLORS: Readonly<Record<LogLevel, string>> = {
   error: "\x1b[31m",
 };
 
-function paint(level: LogLevel, colors: boolean): string {
+function formatLevel(level: LogLevel, colors: boolean): string {
   const padded = level.padEnd(5);
   return colors ? `${COLORS[level]}${padded}\x1b[0m` : padded;
 }
 
-function textOf(fields: LogFields | undefined): string {
+function formatFields(fields: LogFields | undefined): string {
   if (fields === undefined) return "";
-  return Object.entries(fields).map(([name, value]) => ` ${plain(name)}=${plain(value)}`).join("");
+  return Object.entries(fields).map(([name, value]) => ` ${formatValue(name)}=${formatValue(value)}`).join("");
 }
 
 /** Formats a value, quoting it if it contains spaces or special characters. */
-function plain(value: string | number | boolean | null): string {
+function formatValue(value: string | number | boolean | null): string {
   if (typeof value !== "string") return String(value);
   return /^[^\s"=]+$/.test(value) && value === escapeControls(value) ? value : escapeControls(JSON.stringify(value));
 }

@@ -27,7 +27,7 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
     mediaType: "application/json",
     encode(value) {
       const text = JSON.stringify(type.encode(value));
-      if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${DEEPEST} levels deep.`);
+      if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
       return encoder.encode(text);
     },
     decode(bytes) {
@@ -43,10 +43,10 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
  * Decoding is recursive and the available stack differs between nodes and calls. Without a fixed limit, a command that
  * one node accepted could overflow the stack on another.
  */
-const DEEPEST = 500;
+const MAX_DEPTH = 500;
 
 function isTooDeep(text: string | undefined): boolean {
-  if (text === undefined || text.length <= 2 * DEEPEST) return false;
+  if (text === undefined || text.length <= 2 * MAX_DEPTH) return false;
   let depth = 0;
   let isString = false;
   for (let i = 0; i < text.length; i++) {
@@ -55,7 +55,7 @@ function isTooDeep(text: string | undefined): boolean {
     else if (character === '"') isString = !isString;
     else if (isString) continue;
     else if (character === "]" || character === "}") depth--;
-    else if ((character === "[" || character === "{") && ++depth > DEEPEST) return true;
+    else if ((character === "[" || character === "{") && ++depth > MAX_DEPTH) return true;
   }
   return false;
 }

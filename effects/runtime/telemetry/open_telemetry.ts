@@ -82,8 +82,8 @@ class OpenTelemetryTracer implements Tracer, NodeTracer {
   }
 
   proposal(): ProposalTrace | undefined {
-    const around = this.#current ?? context.active();
-    const span = this.#tracer.startSpan("raft.propose", { attributes: { "raft.node": this.#node } }, around);
+    const outer = this.#current ?? context.active();
+    const span = this.#tracer.startSpan("raft.propose", { attributes: { "raft.node": this.#node } }, outer);
     if (span.isRecording()) return new OpenTelemetryProposal(this.#tracer, span);
     span.end();
     return undefined;
@@ -95,11 +95,11 @@ class OpenTelemetryTracer implements Tracer, NodeTracer {
  * trace: Deno ignores a `traceparent` header whose name is not lower case.
  */
 function parentOf(active: Context, traceparent: Traceparent | undefined): Context {
-  const around = trace.getSpan(active)?.spanContext();
+  const outer = trace.getSpan(active)?.spanContext();
   const header = traceparent === undefined ? O.none : parseTraceparent(traceparent);
   if (O.isNone(header)) return active;
   const { traceId, spanId, flags } = header.value;
-  if (around?.traceId === traceId) return active;
+  if (outer?.traceId === traceId) return active;
   return trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId, traceFlags: flags, isRemote: true });
 }
 

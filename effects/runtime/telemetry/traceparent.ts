@@ -20,7 +20,7 @@ export interface TraceContext {
 }
 
 /** Version 00 has 55 characters, but later versions may append fields. */
-const LONGEST = 256;
+const MAX_LENGTH = 256;
 
 const FORMAT = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
 
@@ -41,7 +41,7 @@ const FORMAT = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?
  * ```
  */
 export function parseTraceparent(header: Traceparent): Option<TraceContext> {
-  const match = header.length > LONGEST ? null : FORMAT.exec(header);
+  const match = header.length > MAX_LENGTH ? null : FORMAT.exec(header);
   if (match === null) return O.none;
   const [, version, traceId, spanId, flags, more] = match;
   if (version === "ff" || (version === "00" && more !== undefined)) return O.none;

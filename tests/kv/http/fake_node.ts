@@ -86,7 +86,7 @@ export class FakeNode implements KvNode {
   /** The file that `backup` returns. */
   file: FakeFile = new FakeFile(new Uint8Array(0));
   /** The events that `watch` yields. */
-  readonly told: WatchEvent<KvCommand, KvReply>[] = [];
+  readonly watchEvents: WatchEvent<KvCommand, KvReply>[] = [];
   /** The time of the log. */
   time = 0;
   readonly #machine = kvStateMachine(memoryStore());
@@ -143,7 +143,7 @@ export class FakeNode implements KvNode {
   }
 
   async *watch({ after = 0, signal }: WatchOptions = {}): AsyncGenerator<WatchEvent<KvCommand, KvReply>> {
-    for (const event of this.told) if (event.index > after) yield event;
+    for (const event of this.watchEvents) if (event.index > after) yield event;
     await new Promise((resolve) => signal?.addEventListener("abort", resolve));
   }
 

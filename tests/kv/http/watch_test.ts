@@ -16,8 +16,8 @@ function put(key: string, value: string): KvCommand {
   return { type: "Set", cf: "default", key: bytes(key), value: bytes(value), condition: "always", returnOld: false };
 }
 
-function tell({ node }: Subject, index: number, command: KvCommand, reply?: KvReply): void {
-  node.told.push({ type: "Applied", index, time: TIME, command, ...reply === undefined ? {} : { reply } });
+function addEvent({ node }: Subject, index: number, command: KvCommand, reply?: KvReply): void {
+  node.watchEvents.push({ type: "Applied", index, time: TIME, command, ...reply === undefined ? {} : { reply } });
 }
 
 /** Reads a watch stream until it contains `last`. */
@@ -33,18 +33,21 @@ async function listen({ ask }: Subject, path: string, last: string, headers: Hea
 }
 
 serverTest("a watch reports changes under its prefix after the given event id", async (subject) => {
-  tell(subject, 10, put("a1", "before"));
-  tell(subject, 11, put("a2", "x\ny"));
-  tell(subject, 12, put("b", "other"));
-  tell(subject, 13, { type: "Delete", cf: "default", keys: [bytes("a1"), bytes("b")] });
-  tell(subject, 14, { type: "Increment", cf: "default", key: bytes("a3"), by: 2n }, { type: "Integer", value: 42n });
-  tell(subject, 15, { type: "AppendValue", cf: "default", key: bytes("a3"), value: bytes("1") }, {
+  addEvent(subject, 10, put("a1", "before"));
+  addEvent(subject, 11, put("a2", "x\ny"));
+  addEvent(subject, 12, put("b", "other"));
+  addEvent(subject, 13, { type: "Delete", cf: "default", keys: [bytes("a1"), bytes("b")] });
+  addEvent(subject, 14, { type: "Increment", cf: "default", key: bytes("a3"), by: 2n }, {
+    type: "Integer",
+    value: 42n,
+  });
+  addEvent(subject, 15, { type: "AppendValue", cf: "default", key: bytes("a3"), value: bytes("1") }, {
     type: "Count",
     count: 3,
   });
-  tell(subject, 16, { type: "Clear", cf: "lock" });
-  tell(subject, 17, { type: "Clear", cf: "default" });
-  tell(subject, 18, put("a4", "z".repeat(70_000)));
+  addEvent(subject, 16, { type: "Clear", cf: "lock" });
+  addEvent(subject, 17, { type: "Clear", cf: "default" });
+  addEvent(subject, 18, put("a4", "z".repeat(70_000)));
   const all = `id: 10
 
 id: 11
@@ -74,14 +77,14 @@ data: {"type":"set","time":${TIME},"key":"a4","length":70000}
 
 serverTest("a watch resumes in the middle of an entry, and its ids carry the epoch", async (subject) => {
   const command = { type: "Delete", cf: "default", keys: ["a", "b", "c"].map(bytes) } as const;
-  subject.node.told.push({ type: "Applied", index: 17, epoch: 5, time: TIME, command });
-  tell(subject, 18, put("end", ""));
+  subject.node.watchEvents.push({ type: "Applied", index: 17, epoch: 5, time: TIME, command });
+  addEvent(subject, 18, put("end", ""));
   const text = await listen(subject, "/watch?after=17.1%405", "end");
   assertEquals(text.match(/(?<=id: ).*|(?<="key":")\w+/g), ["17.1@5", "17.2@5", "b", "17@5", "c", "18", "end"]);
 });
 
 serverTest("binary keys and values are sent as base64", async (subject) => {
-  tell(subject, 10, {
+  addEvent(subject, 10, {
     ...put("", "") as KvCommand & { type: "Set" },
     key: Uint8Array.of(255),
     value: Uint8Array.of(0),
@@ -92,7 +95,7 @@ serverTest("binary keys and values are sent as base64", async (subject) => {
 });
 
 serverTest("compacted changes are reported as missed", async (subject) => {
-  subject.node.told.push({ type: "Missed", index: 20 });
+  subject.node.watchEvents.push({ type: "Missed", index: 20 });
   assertEquals(await listen(subject, "/watch?after=1", "missed"), 'id: 1\n\nid: 20\ndata: {"type":"missed"}\n\n');
 });
 

@@ -19,9 +19,9 @@ const codec = {
 };
 
 type Options = Partial<ClientHandlerOptions<number, number, null, number>>;
-type Ask = (method: string, path: string, init?: RequestInit & { readonly from?: unknown }) => Promise<Told>;
+type Ask = (method: string, path: string, init?: RequestInit & { readonly from?: unknown }) => Promise<Result>;
 
-interface Told {
+interface Result {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -43,7 +43,7 @@ async function ask(
   method: string,
   path: string,
   { from, ...init }: RequestInit & { readonly from?: unknown } = {},
-): Promise<Told> {
+): Promise<Result> {
   const url = path.startsWith("http") ? path : `http://127.0.0.1:8001${path}`;
   const { headers, status, ...response } = await clock.waitFor(handler(new Request(url, { method, ...init }), from))
     .then(async (response) => ({
@@ -100,20 +100,21 @@ Deno.test("a reply beyond the memory limit is a retryable 429 with an unknown ou
 
 Deno.test("invalid requests are rejected with a message and have no effect", () =>
   withHandler({ limits: { maxBodySize: 10 } }, async (ask, cluster) => {
-    const cases: readonly [method: string, path: string, body: string | undefined, status: number, says: string][] = [
-      ["POST", "/propose", '"five"', 400, "Invalid value"],
-      ["POST", "/propose", "{", 400, "JSON"],
-      ["POST", "/propose", undefined, 400, "Cannot read the body"],
-      ["POST", "/propose", "12345678901", 413, "10 bytes"],
-      ["POST", "/propose?timeout=1", "1", 400, "timeoutMs"],
-      ["POST", "/read?consistency=none", "null", 400, "consistency"],
-      ["GET", "/propose", undefined, 405, "POST"],
-      ["POST", "/", "1", 404, "propose, read"],
-    ];
-    for (const [method, path, body, status, says] of cases) {
-      const told = await ask(method, path, { body });
-      assertEquals([told.status, told.error.executed], [status, "no"], `${path} ${body}`);
-      assertStringIncludes(told.error.message, says);
+    const cases: readonly [method: string, path: string, body: string | undefined, status: number, expected: string][] =
+      [
+        ["POST", "/propose", '"five"', 400, "Invalid value"],
+        ["POST", "/propose", "{", 400, "JSON"],
+        ["POST", "/propose", undefined, 400, "Cannot read the body"],
+        ["POST", "/propose", "12345678901", 413, "10 bytes"],
+        ["POST", "/propose?timeout=1", "1", 400, "timeoutMs"],
+        ["POST", "/read?consistency=none", "null", 400, "consistency"],
+        ["GET", "/propose", undefined, 405, "POST"],
+        ["POST", "/", "1", 404, "propose, read"],
+      ];
+    for (const [method, path, body, status, expected] of cases) {
+      const result = await ask(method, path, { body });
+      assertEquals([result.status, result.error.executed], [status, "no"], `${path} ${body}`);
+      assertStringIncludes(result.error.message, expected);
     }
     assertEquals(cluster.counter(1).added, []);
   }));
@@ -146,8 +147,8 @@ Deno.test("with a token, or `insecure`, clients from everywhere are served", asy
   const logger: Logger = { log: (level, message) => level === "warn" && warnings.push(message) };
   await withHandler({ token: "secret", logger }, async (ask) => {
     for (const [authorization, status] of [["Bearer secret", 200], ["Bearer secre", 401], ["", 401]] as const) {
-      const told = await ask("POST", url, { body: "1", headers: { authorization } });
-      assertEquals(told.status, status, authorization);
+      const result = await ask("POST", url, { body: "1", headers: { authorization } });
+      assertEquals(result.status, status, authorization);
     }
     assertEquals((await ask("POST", "/nowhere")).status, 401);
     assertEquals(warnings, ["Denied an HTTP request: missing or wrong token."]); // the warning is rate-limited

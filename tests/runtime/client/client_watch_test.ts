@@ -7,14 +7,14 @@ import { right } from "../../either.ts";
 import { Counter } from "../node/counter.ts";
 import { type CounterClient, ServedCluster } from "./served.ts";
 
-type Heard = ClientWatchEvent<number, number>;
+type Event = ClientWatchEvent<number, number>;
 
-async function heard(
+async function collectUntil(
   client: CounterClient,
   options: WatchOptions,
-  isLast: (event: Heard) => boolean,
-  events: Heard[] = [],
-): Promise<readonly Heard[]> {
+  isLast: (event: Event) => boolean,
+  events: Event[] = [],
+): Promise<readonly Event[]> {
   for await (const event of client.watch(options)) {
     events.push(event);
     if (isLast(event)) break;
@@ -26,9 +26,9 @@ async function heard(
 const FIRST = { ...seededRandom(1), next: () => 0 };
 
 const oneTo = (count: number): readonly number[] => Array.from({ length: count }, (_, i) => i + 1);
-const commands = (events: readonly Heard[]): readonly number[] =>
+const commands = (events: readonly Event[]): readonly number[] =>
   events.flatMap((event) => event.type === "Applied" ? [event.command] : []);
-const adds = (by: number) => (event: Heard): boolean => event.type === "Applied" && event.command === by;
+const adds = (by: number) => (event: Event): boolean => event.type === "Applied" && event.command === by;
 
 Deno.test("a watch delivers each command once and in order despite crashes and broken connections", async () => {
   const served = await ServedCluster.started(3);
@@ -49,7 +49,7 @@ Deno.test("a watch delivers each command once and in order despite crashes and b
     return new Response(bytes);
   };
   const client = served.client();
-  const events = heard(client, { after: 0 }, adds(30));
+  const events = collectUntil(client, { after: 0 }, adds(30));
   for (const by of oneTo(30)) {
     right(await cluster.waitFor(client.propose(by)));
     if (by % 8 !== 0) continue;
@@ -74,12 +74,12 @@ Deno.test("a watch on a compacted log starts with Snapshot or Missed", async () 
   await cluster.leader();
   right(await cluster.waitFor(client.propose(21)));
   await cluster.clock.advance(1_000);
-  const [snapshot, ...rest] = await cluster.waitFor(heard(client, { after: 0 }, adds(21)));
+  const [snapshot, ...rest] = await cluster.waitFor(collectUntil(client, { after: 0 }, adds(21)));
   assert(snapshot.type === "Snapshot", snapshot.type);
   const copy = new Counter();
   await copy.restore(snapshot.chunks);
   assertEquals([...copy.added, ...commands(rest)], oneTo(21));
-  const [missed] = await cluster.waitFor(heard(client, { after: 0, snapshot: false }, () => true));
+  const [missed] = await cluster.waitFor(collectUntil(client, { after: 0, snapshot: false }, () => true));
   assertEquals(missed, { type: "Missed", index: cluster.node(1).status().applied });
   await cluster.close();
 });
@@ -93,7 +93,7 @@ Deno.test("a watch fails over from a silent or partitioned node", async () => {
     nodes: [`http://node-${id}`, `http://node-${other}`],
     random: FIRST,
   });
-  const events = heard(lost, {}, adds(5));
+  const events = collectUntil(lost, {}, adds(5));
   await cluster.clock.advance(100);
   cluster.isolate(id);
   right(await cluster.waitFor((await cluster.leader([1, 2, 3].filter((other) => other !== id))).propose(5)));
@@ -107,7 +107,7 @@ Deno.test("a watch fails over from a silent or partitioned node", async () => {
     random: FIRST,
   });
   cluster.network.healAll();
-  const later = heard(silent, { after: 0 }, adds(5));
+  const later = collectUntil(silent, { after: 0 }, adds(5));
   await cluster.clock.advance(45_000);
   assertEquals((await later).length, 1);
   await cluster.close();
@@ -115,13 +115,15 @@ Deno.test("a watch fails over from a silent or partitioned node", async () => {
 
 Deno.test("a watch ends with Rejected on a permanent error", async () => {
   const served = await ServedCluster.started(1, { token: "secret" });
-  const [refused, ...more] = await served.cluster.waitFor(heard(served.client({ token: "other" }), {}, () => false));
+  const [refused, ...more] = await served.cluster.waitFor(
+    collectUntil(served.client({ token: "other" }), {}, () => false),
+  );
   assertEquals([refused.type, refused.type === "Rejected" && refused.reason, more], ["Rejected", "Unauthorized", []]);
   const client = served.client({ token: "secret" });
-  const [invalid] = await served.cluster.waitFor(heard(client, { after: -1 }, () => false));
+  const [invalid] = await served.cluster.waitFor(collectUntil(client, { after: -1 }, () => false));
   assert(invalid.type === "Rejected", invalid.type);
   assertStringIncludes(invalid.message, "log index");
-  const waiting = heard(client, {}, () => false);
+  const waiting = collectUntil(client, {}, () => false);
   await served.cluster.clock.advance(100);
   client.close();
   assertEquals(await served.cluster.waitFor(waiting), []);

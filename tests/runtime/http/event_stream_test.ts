@@ -43,14 +43,14 @@ Deno.test("events are written with their ids, and every line of their data", asy
 
 Deno.test("a client that does not read pauses the event source", async () => {
   const { clock, node } = subject();
-  let told = 0;
+  let produced = 0;
   async function* endless(): AsyncGenerator<ServerEvent> {
-    for (;;) yield { data: `${told++}`.padEnd(1_000) };
+    for (;;) yield { data: `${produced++}`.padEnd(1_000) };
   }
   const streams = new EventStreams(node, clock, 1);
   const response = right(streams.reply(REQUEST, "0", endless));
   await clock.advance(1_000);
-  assertLess(told, 100);
+  assertLess(produced, 100);
   assertEquals([left(streams.reply(REQUEST, "0", endless)).status, streams.size], [
     429,
     1,

@@ -5,7 +5,7 @@ import { Log } from "../../../core/log.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { ChangeHistory } from "../../../effects/runtime/node/watch/change_history.ts";
-import { Remarks } from "../../../effects/runtime/node/watch/remarks.ts";
+import { IndexRing } from "../../../effects/runtime/node/watch/index_ring.ts";
 import type { AppliedCommand, WatchEvent, WatchOptions } from "../../../effects/runtime/node/watch/watch_event.ts";
 import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
 import { writeStamp } from "../../../effects/runtime/session/stamp.ts";
@@ -206,9 +206,9 @@ Deno.test("a state machine with deadlines produces TimePassed events", async () 
 });
 
 Deno.test("the ring buffer reports the index that it evicts", () => {
-  const remarks = new Remarks<string>();
-  assertEquals([remarks.set(3, "a"), remarks.set(5, "b"), remarks.set(3 + 16_384, "c")], [0, 0, 3]);
-  assertEquals([3, 4, 5, 3 + 16_384].map((index) => remarks.get(index)), [undefined, undefined, "b", "c"]);
+  const ring = new IndexRing<string>();
+  assertEquals([ring.set(3, "a"), ring.set(5, "b"), ring.set(3 + 16_384, "c")], [0, 0, 3]);
+  assertEquals([3, 4, 5, 3 + 16_384].map((index) => ring.get(index)), [undefined, undefined, "b", "c"]);
 });
 
 Deno.test("a restart reports no gap for no-op entries", () => {

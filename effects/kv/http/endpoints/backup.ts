@@ -16,7 +16,7 @@ import type { SnapshotFile } from "../../../runtime/storage/storage.ts";
 import { askNode } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 
-const PIECE = 262_144;
+const CHUNK_BYTES = 262_144;
 
 export function getBackup(call: Call): HttpResult {
   return pipe(
@@ -43,11 +43,11 @@ function streamOf(file: SnapshotFile): ReadableStream<Uint8Array<ArrayBuffer>> {
   return new ReadableStream({
     pull(controller) {
       try {
-        const piece = new Uint8Array(Math.min(PIECE, file.size - at));
-        const length = piece.length === 0 ? 0 : file.read(piece, at);
+        const chunk = new Uint8Array(Math.min(CHUNK_BYTES, file.size - at));
+        const length = chunk.length === 0 ? 0 : file.read(chunk, at);
         if (length === 0 && at < file.size) throw new Error("Cannot send the backup: the snapshot file is truncated.");
         at += length;
-        if (length > 0) controller.enqueue(length < piece.length ? piece.subarray(0, length) : piece);
+        if (length > 0) controller.enqueue(length < chunk.length ? chunk.subarray(0, length) : chunk);
         if (at === file.size) {
           file.close();
           controller.close();

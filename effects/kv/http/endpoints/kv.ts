@@ -15,7 +15,7 @@ import { exactly } from "../../../runtime/input/json.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { bytesOf, stringOf } from "../encoding.ts";
 import { parseBody } from "../json_body.ts";
-import { LIFETIME_PARAMETERS, lifetimeIn } from "../lifetime.ts";
+import { EXPIRY_PARAMETERS, parseExpiry } from "../expiry.ts";
 import { readValue, removeValue, storeValue, type ValueKey } from "./stored_value.ts";
 
 interface ValueBody {
@@ -24,7 +24,7 @@ interface ValueBody {
 
 const ValueBody: t.Type<ValueBody> = exactly("Value", { value: t.string });
 const ENCODER = new TextEncoder();
-const NO_TEXT = badRequest("value must be well-formed Unicode, but it contains a lone surrogate.");
+const LONE_SURROGATE = badRequest("value must be well-formed Unicode, but it contains a lone surrogate.");
 
 export function getKv(call: Call): HttpResult {
   return pipe(
@@ -37,10 +37,10 @@ export function getKv(call: Call): HttpResult {
 export function putKv(call: Call): HttpResult {
   const { request, service: { admission, limits } } = call;
   return pipe(
-    parseQuery(call.query, ["timeoutMs", ...LIFETIME_PARAMETERS]),
+    parseQuery(call.query, ["timeoutMs", ...EXPIRY_PARAMETERS]),
     E.match(
       E.left,
-      (parameters) => both(both(keyOf(call), lifetimeIn(parameters, "default")), writeOptions(call, parameters)),
+      (parameters) => both(both(keyOf(call), parseExpiry(parameters, "default")), writeOptions(call, parameters)),
     ),
     E.match(
       TE.left,
@@ -53,7 +53,7 @@ export function putKv(call: Call): HttpResult {
               ({ value }) =>
                 value.isWellFormed()
                   ? storeValue(call, { ...key, value: ENCODER.encode(value), lifetime }, options)
-                  : TE.left(NO_TEXT),
+                  : TE.left(LONE_SURROGATE),
             ),
           )),
     ),

@@ -15,13 +15,15 @@ import { choice, type Parameters, parseQuery } from "../../../runtime/http/query
 import { readOptions, writeOptions } from "../../../runtime/http/request_options.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { familyOf } from "../column_family.ts";
-import { existing } from "../conditions.ts";
-import { LIST_PARAMETERS, listFrom, listingOf } from "./scan.ts";
+import { withPreconditions } from "../conditions.ts";
+import { LIST_PARAMETERS, listFrom, parseScanParameters } from "./scan.ts";
 import { readValue, removeValue } from "./stored_value.ts";
 
 export function postRaw(call: Call): HttpResult {
   const { request, service: { admission, limits } } = call;
-  if (!/^application\/octet-stream *(;|$)/i.test(request.headers.get("content-type") ?? "")) return TE.left(NO_BYTES);
+  if (!/^application\/octet-stream *(;|$)/i.test(request.headers.get("content-type") ?? "")) {
+    return TE.left(WRONG_CONTENT_TYPE);
+  }
   return pipe(
     parseQuery(call.query, ["action", ...LIST_PARAMETERS]),
     E.flatMap((parameters) =>
@@ -34,42 +36,42 @@ export function postRaw(call: Call): HttpResult {
   );
 }
 
-type Act = (key: Bytes) => HttpResult;
+type KeyHandler = (key: Bytes) => HttpResult;
 
 const ACTIONS = {
   get: (call: Call, parameters: Parameters) =>
     pipe(
       E.Do,
-      E.apSW("none", without(parameters, ["limit", "encoding"])),
+      E.apSW("none", rejectParameters(parameters, ["limit", "encoding"])),
       E.apSW("cf", familyOf(call.parts[0])),
       E.apSW("options", readOptions(call, parameters)),
-      E.map(({ cf, options }): Act => (key) =>
+      E.map(({ cf, options }): KeyHandler => (key) =>
         readValue(call, { cf, key }, options, (value) => call.service.replies.bytes(call.request, value))
       ),
     ),
   delete: (call: Call, parameters: Parameters) =>
     pipe(
       E.Do,
-      E.apSW("none", without(parameters, ["limit", "encoding", "consistency"])),
+      E.apSW("none", rejectParameters(parameters, ["limit", "encoding", "consistency"])),
       E.apSW("cf", familyOf(call.parts[0])),
       E.apSW("options", writeOptions(call, parameters)),
-      E.map(({ cf, options }): Act => (key) => removeValue(call, { cf, key }, options)),
+      E.map(({ cf, options }): KeyHandler => (key) => removeValue(call, { cf, key }, options)),
     ),
   list: (call: Call, parameters: Parameters) =>
     pipe(
-      listingOf(call, parameters),
-      E.map((listing): Act => (key) => existing((call) => listFrom(call, listing, key))(call)),
+      parseScanParameters(call, parameters),
+      E.map((listing): KeyHandler => (key) => withPreconditions((call) => listFrom(call, listing, key))(call)),
     ),
 };
 
-function without(parameters: Parameters, names: readonly string[]): ReturnType<typeof parseQuery> {
+function rejectParameters(parameters: Parameters, names: readonly string[]): ReturnType<typeof parseQuery> {
   const given = names.find((name) => parameters.has(name));
   return given === undefined
     ? E.right(parameters)
     : E.left(badRequest(`This action does not support the ${given} parameter.`));
 }
 
-const NO_BYTES = problem(
+const WRONG_CONTENT_TYPE = problem(
   415,
   "UnsupportedMediaType",
   "Content-Type must be application/octet-stream.",

@@ -17,7 +17,7 @@ import type { Lifetime } from "../../machine/command.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { familyOf } from "../column_family.ts";
 import { bytesOf } from "../encoding.ts";
-import { LIFETIME_PARAMETERS, lifetimeIn } from "../lifetime.ts";
+import { EXPIRY_PARAMETERS, parseExpiry } from "../expiry.ts";
 import { readValue, removeValue, storeValue, type ValueKey } from "./stored_value.ts";
 
 export function getRaw(call: Call): HttpResult {
@@ -32,8 +32,8 @@ export function getRaw(call: Call): HttpResult {
 export function putRaw(call: Call): HttpResult {
   const { request, service: { admission, limits } } = call;
   return pipe(
-    parseQuery(call.query, ["encoding", "timeoutMs", ...LIFETIME_PARAMETERS]),
-    E.match(E.left, (parameters) => both(livingKeyOf(call, parameters), writeOptions(call, parameters))),
+    parseQuery(call.query, ["encoding", "timeoutMs", ...EXPIRY_PARAMETERS]),
+    E.match(E.left, (parameters) => both(keyWithExpiry(call, parameters), writeOptions(call, parameters))),
     E.match(
       TE.left,
       ([key, options]) =>
@@ -50,13 +50,13 @@ export function deleteRaw(call: Call): HttpResult {
   );
 }
 
-function livingKeyOf(
+function keyWithExpiry(
   call: Call,
   parameters: Parameters,
 ): Either<HttpProblem, ValueKey & { readonly lifetime: Lifetime }> {
   const key = keyOf(call, parameters);
   if (E.isLeft(key)) return key;
-  return pipe(lifetimeIn(parameters, key.right.cf), E.map((lifetime) => ({ ...key.right, lifetime })));
+  return pipe(parseExpiry(parameters, key.right.cf), E.map((lifetime) => ({ ...key.right, lifetime })));
 }
 
 function keyOf({ parts: [family, key] }: Call, parameters: Parameters): Either<HttpProblem, ValueKey> {

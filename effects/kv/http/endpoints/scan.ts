@@ -22,15 +22,15 @@ import { read, unexpected } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { familyOf } from "../column_family.ts";
 import { bytesOf, type Encoding, stringOf } from "../encoding.ts";
-import { formatPosition, isAt, type LongPosition, parsePosition } from "../long_position.ts";
+import { formatCursor, matchesCursor, parseCursor, type ScanCursor } from "../scan_cursor.ts";
 
 export function getScan(call: Call): HttpResult {
   return pipe(
     parseQuery(call.query, ["start", ...LIST_PARAMETERS]),
-    E.flatMap((parameters) => both(listingOf(call, parameters), startOf(parameters))),
+    E.flatMap((parameters) => both(parseScanParameters(call, parameters), startOf(parameters))),
     E.match(TE.left, ([listing, start]) =>
       pipe(
-        "digest" in start ? findPosition(call, listing, start) : TE.right(start),
+        "digest" in start ? resolveCursor(call, listing, start) : TE.right(start),
         TE.flatMap((start) => listFrom(call, listing, start)),
       )),
   );
@@ -40,7 +40,7 @@ export function getScan(call: Call): HttpResult {
 export const LIST_PARAMETERS = ["limit", "encoding", "consistency", "timeoutMs"] as const;
 
 /** The validated parameters of a scan. */
-export interface Listing {
+export interface ScanParameters {
   readonly cf: ColumnFamily;
   readonly limit: number;
   readonly encoding: Encoding;
@@ -49,7 +49,7 @@ export interface Listing {
 
 const DEFAULT_SCAN = 100;
 
-export function listingOf(call: Call, parameters: Parameters): Either<HttpProblem, Listing> {
+export function parseScanParameters(call: Call, parameters: Parameters): Either<HttpProblem, ScanParameters> {
   const { maxScan } = call.service.limits;
   return pipe(
     both(familyOf(call.parts[0]), positive(parameters, "limit", maxScan)),
@@ -59,7 +59,7 @@ export function listingOf(call: Call, parameters: Parameters): Either<HttpProble
 }
 
 /** Responds with one page of pairs, beginning at `start`. */
-export function listFrom(call: Call, { cf, limit, encoding, options }: Listing, start: Bytes): HttpResult {
+export function listFrom(call: Call, { cf, limit, encoding, options }: ScanParameters, start: Bytes): HttpResult {
   return scan(call, { type: "Scan", cf, start, limit, withDeadlines: true }, options, (found) => {
     const size = found.pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     return call.service.replies.encoded(size, () => pairsReply(call, found, encoding));
@@ -70,12 +70,12 @@ function encodingOf(parameters: Parameters): Either<HttpProblem, Encoding> {
   return choice(parameters, "encoding", ["base64", "utf8"]);
 }
 
-function startOf(parameters: Parameters): Either<HttpProblem, Bytes | LongPosition> {
+function startOf(parameters: Parameters): Either<HttpProblem, Bytes | ScanCursor> {
   const start = parameters.get("start") ?? "";
   return pipe(
     both(encodingOf(parameters), bytesOf(start, "utf8")),
-    E.flatMap(([encoding, bytes]): Either<HttpProblem, Bytes | LongPosition> => {
-      const position = parsePosition(bytes, encoding);
+    E.flatMap(([encoding, bytes]): Either<HttpProblem, Bytes | ScanCursor> => {
+      const position = parseCursor(bytes, encoding);
       return position === undefined ? bytesOf(start, encoding) : E.right(position);
     }),
   );
@@ -85,24 +85,24 @@ function startOf(parameters: Parameters): Either<HttpProblem, Bytes | LongPositi
  * Finds the key that a cursor refers to. If it was deleted, the scan resumes at the cursor's prefix, which may repeat
  * pairs but never skips one.
  */
-function findPosition(call: Call, listing: Listing, position: LongPosition): TaskEither<HttpProblem, Bytes> {
+function resolveCursor(call: Call, listing: ScanParameters, position: ScanCursor): TaskEither<HttpProblem, Bytes> {
   const { cf, options } = listing;
-  const { beginning } = position;
+  const { prefix } = position;
   return async () => {
-    for (let start: Option<Bytes> = O.some(beginning); O.isSome(start) && beginsWith(start.value, beginning);) {
+    for (let start: Option<Bytes> = O.some(prefix); O.isSome(start) && beginsWith(start.value, prefix);) {
       const query: Scan = { type: "Scan", cf, start: start.value, limit: call.service.limits.maxScan };
       const page: Either<HttpProblem, Pairs> = await scan(call, query, options, E.right)();
       if (E.isLeft(page)) return page;
-      const found = page.right.pairs.find(({ key }) => isAt(position, key));
+      const found = page.right.pairs.find(({ key }) => matchesCursor(position, key));
       if (found !== undefined) return E.right(found.key);
       start = page.right.next;
     }
-    return E.right(beginning);
+    return E.right(prefix);
   };
 }
 
-function beginsWith(key: Bytes, beginning: Bytes): boolean {
-  return key.length >= beginning.length && beginning.every((byte, i) => key[i] === byte);
+function beginsWith(key: Bytes, prefix: Bytes): boolean {
+  return key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
 }
 
 function scan<A>(
@@ -133,6 +133,6 @@ function pairsReply(call: Call, found: ScannedPairs, encoding: Encoding): Either
   if (O.isNone(found.next)) return replies.json(request, { pairs, next: null });
   const { value: key } = found.next;
   // Percent-encoding takes up to three characters per byte. The last quarter is reserved for other parameters.
-  if (4 * key.length > maxUrlLength) return replies.json(request, { pairs, next: formatPosition(key, encoding) });
+  if (4 * key.length > maxUrlLength) return replies.json(request, { pairs, next: formatCursor(key, encoding) });
   return pipe(stringOf(key, encoding), E.flatMap((next) => replies.json(request, { pairs, next })));
 }

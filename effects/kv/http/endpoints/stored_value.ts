@@ -13,10 +13,10 @@ import { emptyReply, jsonReply } from "../../../runtime/http/reply.ts";
 import type { ReadOptions, RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";
-import { propose, proposeLater, read, unexpected } from "../ask_node.ts";
+import { propose, proposeIfSupported, read, unexpected } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
-import { CONDITION_FAILED, conditionOf, refusalOfExisting } from "../conditions.ts";
-import { EXPIRES_HEADER } from "../lifetime.ts";
+import { checkPrecondition, CONDITION_FAILED, conditionOf } from "../conditions.ts";
+import { EXPIRES_HEADER } from "../expiry.ts";
 
 export interface ValueKey {
   readonly cf: ColumnFamily;
@@ -34,7 +34,7 @@ export function readValue(
     if (answer.type !== "Values") return unexpected(answer);
     const { deadline, values: [value] } = answer;
     if (O.isNone(value)) return E.left(KEY_NOT_FOUND);
-    const response = refusalOfExisting(call.request) ?? reply(value.value, deadline);
+    const response = checkPrecondition(call.request) ?? reply(value.value, deadline);
     return deadline === undefined ? response : withExpiry(response, deadline);
   });
 }
@@ -66,14 +66,14 @@ export function storeValue(
   const set = { key, value, condition, returnOld: false };
   return lifetime.type === "Forever"
     ? propose(call, { type: "Set", cf, ...set }, options, use)
-    : proposeLater(call, { type: "SetLiving", cf: "default", ...set, lifetime }, options, use);
+    : proposeIfSupported(call, { type: "SetLiving", cf: "default", ...set, lifetime }, options, use);
 }
 
 /** Deletes a key and reports whether it existed, or responds with 412 if the precondition fails. */
 export function removeValue(call: Call, { cf, key }: ValueKey, options: RequestOptions): HttpResult {
   const condition = conditionOf(call.request);
   if (condition === "never") return TE.left(CONDITION_FAILED);
-  if (condition === "ifAbsent") return removeNothing(call, { cf, key }, options);
+  if (condition === "ifAbsent") return deleteIfAbsent(call, { cf, key }, options);
   return propose(call, { type: "Delete", cf, keys: [key] }, options, (reply) => {
     if (reply.type !== "Count") return unexpected(reply);
     const deleted = reply.count > 0;
@@ -82,7 +82,7 @@ export function removeValue(call: Call, { cf, key }: ValueKey, options: RequestO
 }
 
 /** A delete with `If-None-Match: *` can never remove anything, so a read is enough. */
-function removeNothing(call: Call, { cf, key }: ValueKey, { timeoutMs }: RequestOptions): HttpResult {
+function deleteIfAbsent(call: Call, { cf, key }: ValueKey, { timeoutMs }: RequestOptions): HttpResult {
   return read(call, { type: "Get", cf, keys: [key] }, { timeoutMs }, (answer) => {
     if (answer.type !== "Values") return unexpected(answer);
     return O.isSome(answer.values[0]) ? E.left(CONDITION_FAILED) : E.right(jsonReply({ deleted: false }));

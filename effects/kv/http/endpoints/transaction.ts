@@ -24,10 +24,10 @@ import { both } from "../../../runtime/http/query_string.ts";
 import { exactly } from "../../../runtime/input/json.ts";
 import type { RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { Executed, Expectation } from "../../machine/command.ts";
-import { proposeLater, unexpected } from "../ask_node.ts";
+import { proposeIfSupported, unexpected } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { withJson } from "../json_body.ts";
-import { Condition, expectationOf, Operation, type Part, partOf } from "../operations.ts";
+import { type CompiledOperation, compileOperation, Condition, expectationOf, Operation } from "../operations.ts";
 
 interface TransactionBody {
   readonly if?: readonly Condition[];
@@ -41,42 +41,42 @@ const TransactionBody: t.Type<TransactionBody> = exactly("Transaction", { do: t.
 export function postTransaction(call: Call): HttpResult {
   const { limits } = call.service;
   return withJson(call, TransactionBody, limits.maxBodySize, ({ if: conditions = [], do: operations }, options) => {
-    const most = limits.maxOperations;
-    if (Math.max(conditions.length, operations.length) > most) {
-      return TE.left(badRequest(`Invalid request body: if and do must have at most ${most} items each.`));
+    const max = limits.maxOperations;
+    if (Math.max(conditions.length, operations.length) > max) {
+      return TE.left(badRequest(`Invalid request body: if and do must have at most ${max} items each.`));
     }
     if (options.idempotencyKey !== undefined && operations.some(({ get }) => get !== undefined)) {
-      return TE.left(READ_TWICE);
+      return TE.left(GET_WITH_IDEMPOTENCY_KEY);
     }
     return pipe(
-      both(E.traverseArrayWithIndex(expectationOf)(conditions), E.traverseArrayWithIndex(partOf)(operations)),
+      both(E.traverseArrayWithIndex(expectationOf)(conditions), E.traverseArrayWithIndex(compileOperation)(operations)),
       E.match(TE.left, ([expected, parts]) => execute(call, expected, parts, options)),
     );
   });
 }
 
 /** Replies are cached with their idempotency key, and values could make them too large. */
-const READ_TWICE = badRequest(
+const GET_WITH_IDEMPOTENCY_KEY = badRequest(
   "A transaction with an Idempotency-Key must not contain get. Read in a separate request.",
 );
 
 function execute(
   call: Call,
   expected: readonly Expectation[],
-  parts: readonly Part[],
+  parts: readonly CompiledOperation[],
   options: RequestOptions,
 ): HttpResult {
   const steps = parts.flatMap(({ steps }) => steps);
   const transaction = { type: "Transaction", cf: "default", expected, steps, allOrNothing: true } as const;
-  return proposeLater(call, transaction, options, (reply) => {
+  return proposeIfSupported(call, transaction, options, (reply) => {
     if (reply.type !== "Executed") return unexpected(reply);
-    return reply.executed ? resultsReply(call, parts, reply) : E.left(refusalIn(reply, parts));
+    return reply.executed ? resultsReply(call, parts, reply) : E.left(abortReason(reply, parts));
   });
 }
 
 function resultsReply(
   { request, service }: Call,
-  parts: readonly Part[],
+  parts: readonly CompiledOperation[],
   { replies }: Executed,
 ): Awaitable<Either<HttpProblem, Response>> {
   const values = replies.flatMap((reply) => reply.type === "Values" ? reply.values : []);
@@ -88,14 +88,14 @@ function resultsReply(
   });
 }
 
-function refusalIn({ replies, unexpected: place }: Executed, parts: readonly Part[]): HttpProblem {
-  if (place !== undefined) {
-    const member = `if.${place}`;
+function abortReason({ replies, unexpected: index }: Executed, parts: readonly CompiledOperation[]): HttpProblem {
+  if (index !== undefined) {
+    const member = `if.${index}`;
     return problem(412, "PreconditionFailed", `Transaction aborted: condition ${member} does not hold.`, { member });
   }
   const failed = replies.at(-1);
-  const places = parts.flatMap(({ steps }, place) => steps.map(() => place));
-  const member = `do.${places[replies.length - 1]}`;
+  const indexes = parts.flatMap(({ steps }, index) => steps.map(() => index));
+  const member = `do.${indexes[replies.length - 1]}`;
   const reason = failed?.type === "Failed" ? failed.reason : "Failed";
   return problem(
     409,

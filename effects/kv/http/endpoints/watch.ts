@@ -26,16 +26,16 @@ export function getWatch(call: Call): HttpResult {
   const { node, streams } = call.service;
   return pipe(
     parseQuery(call.query, ["cf", "prefix", "after", "encoding"]),
-    E.flatMap((parameters) => both(wantedOf(call, parameters), positionOf(call, parameters))),
-    E.flatMap(([wanted, from]) =>
-      streams.reply(call.request, formatEventId(from), (signal) => changesAfter(node, from, wanted, signal))
+    E.flatMap((parameters) => both(parseFilter(call, parameters), positionOf(call, parameters))),
+    E.flatMap(([filter, from]) =>
+      streams.reply(call.request, formatEventId(from), (signal) => changesAfter(node, from, filter, signal))
     ),
     TE.fromEither,
   );
 }
 
 /** Selects and formats the changes for one watcher. */
-interface Wanted {
+interface WatchFilter {
   readonly cf: ColumnFamily;
   readonly prefix: Bytes;
   readonly encoding: Encoding;
@@ -43,7 +43,7 @@ interface Wanted {
   readonly maxValue: number;
 }
 
-function wantedOf({ service }: Call, parameters: Parameters): Either<HttpProblem, Wanted> {
+function parseFilter({ service }: Call, parameters: Parameters): Either<HttpProblem, WatchFilter> {
   const { maxWatchedSize: maxValue } = service.limits;
   return pipe(
     both(familyOf(parameters.get("cf") ?? "default"), choice(parameters, "encoding", ["utf8", "base64"])),
@@ -72,7 +72,7 @@ function positionOf({ request, service }: Call, parameters: Parameters): Either<
 async function* changesAfter(
   node: KvNode,
   from: EventId,
-  wanted: Wanted,
+  filter: WatchFilter,
   signal: AbortSignal,
 ): AsyncGenerator<ServerEvent, void, void> {
   const after = from.part === undefined ? from.index : Math.max(0, from.index - 1);
@@ -85,18 +85,18 @@ async function* changesAfter(
     for (let part = isResumed ? from.part ?? 0 : 0; part < changes.length;) {
       const change = changes[part++];
       const id = formatEventId({ index, epoch, part: part < changes.length ? part : undefined });
-      yield isWanted(change, wanted) ? { id, data: formatChange(change, event.time, wanted) } : { id };
+      yield matchesFilter(change, filter) ? { id, data: formatChange(change, event.time, filter) } : { id };
     }
   }
 }
 
-function isWanted(change: KeyChange | AllDeleted, { cf, prefix }: Wanted): boolean {
+function matchesFilter(change: KeyChange | AllDeleted, { cf, prefix }: WatchFilter): boolean {
   if (change.cf !== cf || change.type === "AllDeleted") return change.cf === cf;
   const { key } = change;
   return key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
 }
 
-function formatChange(change: KeyChange | AllDeleted, time: number, { encoding, maxValue }: Wanted): string {
+function formatChange(change: KeyChange | AllDeleted, time: number, { encoding, maxValue }: WatchFilter): string {
   if (change.type === "AllDeleted") return JSON.stringify({ type: "cleared", time });
   const key = jsonOf(change.key, encoding);
   if (change.type === "Deleted") return JSON.stringify({ type: "deleted", time, key });

@@ -13,18 +13,18 @@ import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { Engine } from "../engine.ts";
 import type { ApplyBatch } from "../machine/apply_batch.ts";
 import type { StateMachine } from "../state_machine.ts";
-import { Remarks } from "./remarks.ts";
+import { IndexRing } from "./index_ring.ts";
 import type { AppliedCommand, TimePassed } from "./watch_event.ts";
 
 /** The number of decoded changes to cache, since concurrent watchers read the same entries. */
-const RECENT = 1024;
+const CACHE_SIZE = 1024;
 
 /** The watch event for one log entry. */
 export type Change<Command, Reply> = AppliedCommand<Command, Reply> | TimePassed;
 
 type WatchedMachine<Command, Reply> = Pick<StateMachine<Command, Reply>, "codec" | "due" | "toWatchers">;
 
-interface Moment {
+interface TimePoint {
   readonly index: number;
   readonly time: number;
 }
@@ -37,9 +37,9 @@ export class ChangeHistory<Command, Reply> {
   #begin: number;
   #last: number;
   /** The indexes at which the log time changed, in ascending order. */
-  #times: Moment[];
+  #times: TimePoint[];
   /** Replies for watchers, by index. Null marks an entry that changed nothing. */
-  #remarks: Remarks<Reply | null> | null = null;
+  #replies: IndexRing<Reply | null> | null = null;
   readonly #recent: (Change<Command, Reply> | undefined)[] = [];
   #waiting: (() => void)[] = [];
 
@@ -47,7 +47,7 @@ export class ChangeHistory<Command, Reply> {
   constructor(
     engine: Pick<Engine, "node">,
     machine: WatchedMachine<Command, Reply>,
-    { index, time }: Moment,
+    { index, time }: TimePoint,
   ) {
     this.#engine = engine;
     this.#machine = machine;
@@ -73,14 +73,14 @@ export class ChangeHistory<Command, Reply> {
   /** Call after each batch is applied. */
   applied(batch: ApplyBatch<Command, Reply>): void {
     if (batch.time !== this.#times[this.#times.length - 1].time) {
-      this.#timePassed({ index: batch.first, time: batch.time });
+      this.#recordTime({ index: batch.first, time: batch.time });
     }
-    for (const index of batch.unchanged) this.#remark(index, null);
+    for (const index of batch.unchanged) this.#storeReply(index, null);
     const { toWatchers } = this.#machine;
     if (toWatchers === undefined) return;
     batch.replies((index, command, reply) => {
-      const remark = toWatchers.call(this.#machine, command, reply);
-      if (remark !== undefined) this.#remark(index, remark);
+      const stored = toWatchers.call(this.#machine, command, reply);
+      if (stored !== undefined) this.#storeReply(index, stored);
     });
   }
 
@@ -91,14 +91,14 @@ export class ChangeHistory<Command, Reply> {
   }
 
   /** Resets the history after a snapshot is restored. */
-  restored({ index, time }: Moment): void {
+  restored({ index, time }: TimePoint): void {
     this.#begin = index;
     this.#times = [{ index, time }];
-    this.#remarks = null;
+    this.#replies = null;
   }
 
   /** Resolves when the applied index advances or `wake` is called. */
-  more(): Promise<void> {
+  nextApplied(): Promise<void> {
     return new Promise((resolve) => void this.#waiting.push(resolve));
   }
 
@@ -111,24 +111,24 @@ export class ChangeHistory<Command, Reply> {
 
   /** Returns the change at `index`, which must be in `(first, last]`, or null if the entry changed nothing. */
   at(index: number): Change<Command, Reply> | null {
-    const recent = this.#recent[index % RECENT];
+    const recent = this.#recent[index % CACHE_SIZE];
     if (recent?.index === index) return recent;
     const change = this.#read(index);
-    if (change !== null) this.#recent[index % RECENT] = change;
+    if (change !== null) this.#recent[index % CACHE_SIZE] = change;
     return change;
   }
 
   #read(index: number): Change<Command, Reply> | null {
     const { codec, due } = this.#machine;
-    const remark = this.#remarks?.get(index);
+    const stored = this.#replies?.get(index);
     const entry = this.#engine.node.log.at(index);
     if (isConfChange(entry)) return null;
     const time = this.#timeAt(index);
-    const bytes = remark === null ? null : commandIn(entry.data);
+    const bytes = stored === null ? null : commandIn(entry.data);
     if (bytes === null) return due !== undefined && isStamped(entry.data) ? { type: "TimePassed", index, time } : null;
     const command = codec.command.decode(bytes);
     if (E.isLeft(command)) return null; // unreachable: the command was decoded when it was applied
-    const reply = remark === undefined || remark === null ? {} : { reply: remark };
+    const reply = stored === undefined || stored === null ? {} : { reply: stored };
     return { type: "Applied", index, time, command: command.right, ...reply };
   }
 
@@ -138,13 +138,13 @@ export class ChangeHistory<Command, Reply> {
     return commandIn(entry.data) === null && (this.#machine.due === undefined || !isStamped(entry.data));
   }
 
-  #remark(index: number, remark: Reply | null): void {
-    this.#remarks ??= new Remarks();
-    this.#begin = Math.max(this.#begin, this.#remarks.set(index, remark));
+  #storeReply(index: number, stored: Reply | null): void {
+    this.#replies ??= new IndexRing();
+    this.#begin = Math.max(this.#begin, this.#replies.set(index, stored));
   }
 
-  #timePassed(moment: Moment): void {
-    this.#times.push(moment);
+  #recordTime(point: TimePoint): void {
+    this.#times.push(point);
     // Splicing is linear, so wait until half of the items refer to compacted entries.
     const half = this.#times.length >> 1;
     if (this.#times[half].index <= this.first) this.#times.splice(0, half);

@@ -63,10 +63,10 @@ class Watcher<Command, Reply, Query, Answer> {
     const slice = new TimeSlice(clock);
     while (!this.#signal.aborted) {
       if (position >= history.last || history.last < history.first) {
-        await history.more();
+        await history.nextApplied();
         slice.restart();
       } else if (position < history.first) {
-        for await (const event of this.#instead()) {
+        for await (const event of this.#gapEvents()) {
           yield this.#withEpoch(event);
           position = event.index;
         }
@@ -95,16 +95,16 @@ class Watcher<Command, Reply, Query, Answer> {
   }
 
   /** Yields a snapshot or a `Missed` event in place of compacted entries. */
-  async *#instead(): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
+  async *#gapEvents(): AsyncGenerator<WatchEvent<Command, Reply>, void, void> {
     const { history, snapshots } = this.#parts;
     const file = this.#wantsSnapshot ? await snapshots.fileWith(history.first) : O.none;
     if (O.isNone(file)) yield { type: "Missed", index: history.last };
-    else yield* eventOf(file.value);
+    else yield* snapshotEvent(file.value);
   }
 }
 
 /** Closes the file when the consumer requests the next event. */
-async function* eventOf(file: SnapshotFile): AsyncGenerator<WatchEvent<never, never>, void, void> {
+async function* snapshotEvent(file: SnapshotFile): AsyncGenerator<WatchEvent<never, never>, void, void> {
   try {
     const chunks = file.chunks()[Symbol.asyncIterator]();
     const time = new LogTime();

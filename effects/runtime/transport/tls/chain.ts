@@ -14,7 +14,7 @@ import { reasonOf } from "../../problem.ts";
 import { isSignedBy } from "./signature.ts";
 
 /** Bounds the work that a peer can cause: each signature check takes milliseconds. */
-const LONGEST_CHAIN = 8;
+const MAX_CHAIN_LENGTH = 8;
 
 /** Verifies the certificate that the peer presented on this connection. */
 export function checkPeer(socket: TLSSocket, authorities: readonly X509Certificate[]): Either<string, void> {
@@ -29,7 +29,7 @@ export function checkPeer(socket: TLSSocket, authorities: readonly X509Certifica
     const now = new Date();
     if (!isValid(chain[0], now)) return E.left(`the peer's certificate is only valid from ${validFrom} to ${validTo}`);
     // The TLS library's verdict is required too, because it checks key usage.
-    if (socket.authorized && leadsTo(authorities, chain, now)) return E.right(undefined);
+    if (socket.authorized && chainsTo(authorities, chain, now)) return E.right(undefined);
     return E.left(
       "the peer's certificate is not signed by a trusted CA, or lacks the serverAuth and clientAuth usages",
     );
@@ -39,7 +39,7 @@ export function checkPeer(socket: TLSSocket, authorities: readonly X509Certifica
 }
 
 /** Whether one of `authorities` signed the first certificate of `chain`, directly or through the other certificates. */
-export function leadsTo(
+export function chainsTo(
   authorities: readonly X509Certificate[],
   chain: readonly X509Certificate[],
   now: Date,
@@ -49,7 +49,7 @@ export function leadsTo(
   if (!isValid(certificate, now)) return false;
   if (authorities.some((authority) => isSignedBy(certificate, authority))) return true;
   const next = others.findIndex((issuer) => issuer.ca && isSignedBy(certificate, issuer));
-  return next >= 0 && leadsTo(authorities, [others[next], ...others.toSpliced(next, 1)], now);
+  return next >= 0 && chainsTo(authorities, [others[next], ...others.toSpliced(next, 1)], now);
 }
 
 function isValid({ validFrom, validTo }: X509Certificate, now: Date): boolean {
@@ -57,10 +57,10 @@ function isValid({ validFrom, validTo }: X509Certificate, now: Date): boolean {
 }
 
 /** The peer's certificate chain, leaf first. A root refers to itself as its issuer. */
-function certificatesOf(shown: DetailedPeerCertificate): readonly X509Certificate[] {
+function certificatesOf(presented: DetailedPeerCertificate): readonly X509Certificate[] {
   const certificates: X509Certificate[] = [];
-  let next: DetailedPeerCertificate | undefined = shown;
-  while (next?.raw !== undefined && certificates.length < LONGEST_CHAIN) {
+  let next: DetailedPeerCertificate | undefined = presented;
+  while (next?.raw !== undefined && certificates.length < MAX_CHAIN_LENGTH) {
     certificates.push(new X509Certificate(next.raw));
     next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
   }

@@ -12,7 +12,7 @@ import type { Logger } from "../../logging/logger.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { Listener, Socket } from "../tcp/socket.ts";
 import { checkPeer } from "./chain.ts";
-import { isLost, TlsSocket } from "./tls_socket.ts";
+import { isDisconnect, TlsSocket } from "./tls_socket.ts";
 
 export interface TlsListenerOptions {
   readonly clock: Clock;
@@ -30,7 +30,7 @@ interface Trust {
   readonly authorities: () => readonly X509Certificate[];
 }
 
-interface Stranger {
+interface PendingHandshake {
   readonly socket: RawSocket;
   readonly cancel: Cancel;
 }
@@ -38,7 +38,7 @@ interface Stranger {
 export class TlsListener implements Listener {
   readonly #options: TlsListenerOptions & Trust;
   // Connections that are still in the handshake, by remote address, oldest first.
-  readonly #strangers = new Map<string, Stranger>();
+  readonly #pending = new Map<string, PendingHandshake>();
 
   /** Takes ownership of `server`, which must be listening on `address` and request client certificates. */
   constructor(readonly server: Server, readonly address: Address, options: TlsListenerOptions & Trust) {
@@ -46,7 +46,7 @@ export class TlsListener implements Listener {
 
     server.on("connection", (socket: RawSocket) => this.#begin(socket));
     server.on("tlsClientError", (error: Error, socket: TLSSocket) => {
-      if (isLost(error)) socket.destroy();
+      if (isDisconnect(error)) socket.destroy();
       else this.#refused(error.message, socket);
     });
     server.on("error", (error) => this.#failed(error));
@@ -54,7 +54,7 @@ export class TlsListener implements Listener {
 
   start(accept: (socket: Socket) => void): void {
     this.server.on("secureConnection", (socket: TLSSocket) => {
-      this.#forget(nameOf(socket));
+      this.#forget(remoteAddressOf(socket));
       const checked = checkPeer(socket, this.#options.authorities());
       if (E.isLeft(checked)) {
         socket.on("error", () => {}); // ignore errors from the refused socket
@@ -66,25 +66,25 @@ export class TlsListener implements Listener {
 
   /** Stops listening. Resolves when all connections are closed, including accepted ones. */
   close(): Promise<void> {
-    for (const { socket } of this.#strangers.values()) socket.destroy();
+    for (const { socket } of this.#pending.values()) socket.destroy();
     return new Promise((resolve) => this.server.close(() => resolve()));
   }
 
   #begin(socket: RawSocket): void {
     const { clock, handshakeMs, handshakes } = this.#options;
-    if (this.#strangers.size >= handshakes) this.#dropOldest();
-    const name = nameOf(socket);
-    this.#strangers.set(name, { socket, cancel: clock.after(handshakeMs, () => socket.destroy()) });
+    if (this.#pending.size >= handshakes) this.#dropOldest();
+    const name = remoteAddressOf(socket);
+    this.#pending.set(name, { socket, cancel: clock.after(handshakeMs, () => socket.destroy()) });
     socket.once("close", () => this.#forget(name));
   }
 
   #dropOldest(): void {
-    for (const { socket } of this.#strangers.values()) return void socket.destroy();
+    for (const { socket } of this.#pending.values()) return void socket.destroy();
   }
 
   #forget(name: string): void {
-    this.#strangers.get(name)?.cancel();
-    this.#strangers.delete(name);
+    this.#pending.get(name)?.cancel();
+    this.#pending.delete(name);
   }
 
   #refused(why: string, socket: TLSSocket): void {
@@ -98,6 +98,6 @@ export class TlsListener implements Listener {
   }
 }
 
-function nameOf(socket: RawSocket): string {
+function remoteAddressOf(socket: RawSocket): string {
   return `${socket.remoteAddress} ${socket.remotePort}`;
 }

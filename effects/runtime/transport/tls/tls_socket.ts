@@ -28,6 +28,6 @@ export class TlsSocket extends StreamSocket {
  * Whether the peer disconnected during the handshake. It may just have stopped, so this is not an authentication
  * failure.
  */
-export function isLost(error: Error): boolean {
+export function isDisconnect(error: Error): boolean {
   return "code" in error && (error.code === "ECONNRESET" || error.code === "EPIPE");
 }

@@ -16,10 +16,10 @@ import { type HostAndPort, isWildcard, parseAddress } from "../address.ts";
 import { connected, listening } from "../tcp/node_tcp.ts";
 import { HandshakeFailure, type Listener, type Network, type Socket } from "../tcp/socket.ts";
 import { certificateName, certifies } from "./certificate.ts";
-import { checkPeer, leadsTo } from "./chain.ts";
+import { chainsTo, checkPeer } from "./chain.ts";
 import { type CredentialLogs, CredentialSource, readCredentials, type TlsFiles } from "./credentials.ts";
 import { TlsListener, type TlsListenerOptions } from "./tls_listener.ts";
-import { isLost, TlsSocket } from "./tls_socket.ts";
+import { isDisconnect, TlsSocket } from "./tls_socket.ts";
 import { reasonOf } from "../../problem.ts";
 import { silentLogger } from "../../logging/logger.ts";
 
@@ -75,13 +75,13 @@ class TlsNetwork implements Network {
       checkServerIdentity: (name, { raw }) =>
         certifies(raw, id) ? undefined : new Error(`the peer's certificate must have the name DNS:${name}`),
     });
-    let isThere = false;
-    socket.once("connect", () => isThere = true);
+    let isConnected = false;
+    socket.once("connect", () => isConnected = true);
     await connected(
       socket,
       "secureConnect",
       signal,
-      (error) => isThere && !isLost(error) ? new HandshakeFailure(`TLS: ${error.message}`) : error,
+      (error) => isConnected && !isDisconnect(error) ? new HandshakeFailure(`TLS: ${error.message}`) : error,
     );
     const checked = checkPeer(socket, this.#source.current.authorities);
     if (E.isRight(checked)) return new TlsSocket(socket);
@@ -126,7 +126,7 @@ class TlsNetwork implements Network {
   async #checkOwnCertificate(hostname: string): Promise<string | undefined> {
     const { clock, handshakeMs, id, logger } = this.#options;
     const { authorities, chain } = this.#source.current;
-    const trusted = E.tryCatch(() => leadsTo(authorities, chain, new Date()), reasonOf);
+    const trusted = E.tryCatch(() => chainsTo(authorities, chain, new Date()), reasonOf);
     if (E.isLeft(trusted)) return trusted.left;
     if (!trusted.right) {
       // Not fatal: the clock may not be set yet, and peers may trust other CAs.

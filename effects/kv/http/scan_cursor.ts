@@ -14,35 +14,35 @@ import { createHash } from "node:crypto";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Encoding } from "./encoding.ts";
 
-export interface LongPosition {
-  readonly beginning: Bytes;
+export interface ScanCursor {
+  readonly prefix: Bytes;
   readonly digest: string;
 }
 
 /** The number of key bytes in a cursor. */
-const BEGINNING = 2_048;
+const PREFIX_BYTES = 2_048;
 
 const ASCII = new TextDecoder("latin1");
-const FORM = /^~([\w-]+)\.([\w-]{43})$/;
+const CURSOR_PATTERN = /^~([\w-]+)\.([\w-]{43})$/;
 
-/** Formats the cursor for a key that is longer than {@linkcode BEGINNING}. */
-export function formatPosition(key: Bytes, encoding: Encoding): string {
-  const beginning = Buffer.from(key.subarray(0, BEGINNING)).toString("base64url");
-  return `${markOf(encoding)}~${beginning}.${digestOfKey(key)}`;
+/** Formats the cursor for a key that is longer than {@linkcode PREFIX_BYTES}. */
+export function formatCursor(key: Bytes, encoding: Encoding): string {
+  const prefix = Buffer.from(key.subarray(0, PREFIX_BYTES)).toString("base64url");
+  return `${markOf(encoding)}~${prefix}.${digestOfKey(key)}`;
 }
 
 /** Parses a decoded `start` parameter as a cursor. Returns undefined for an ordinary key. */
-export function parsePosition(start: Bytes, encoding: Encoding): LongPosition | undefined {
+export function parseCursor(start: Bytes, encoding: Encoding): ScanCursor | undefined {
   const text = ASCII.decode(start);
   const mark = markOf(encoding);
-  const match = text.startsWith(mark) ? FORM.exec(text.slice(mark.length)) : null;
+  const match = text.startsWith(mark) ? CURSOR_PATTERN.exec(text.slice(mark.length)) : null;
   if (match === null || match[1].length % 4 === 1) return undefined;
-  return { beginning: Buffer.from(match[1], "base64url"), digest: match[2] };
+  return { prefix: Buffer.from(match[1], "base64url"), digest: match[2] };
 }
 
 /** Whether the cursor refers to `key`. */
-export function isAt({ digest }: LongPosition, key: Bytes): boolean {
-  return key.length > BEGINNING && digestOfKey(key) === digest;
+export function matchesCursor({ digest }: ScanCursor, key: Bytes): boolean {
+  return key.length > PREFIX_BYTES && digestOfKey(key) === digest;
 }
 
 function markOf(encoding: Encoding): string {

@@ -10,33 +10,33 @@ import { both, type Parameters, positive } from "../../runtime/http/query_string
 import type { Lifetime } from "../machine/command.ts";
 import type { ColumnFamily } from "../store/pair.ts";
 
-export const LIFETIME_PARAMETERS = ["ttl", "expires"] as const;
+export const EXPIRY_PARAMETERS = ["ttl", "expires"] as const;
 
 /** The response header with the key's expiry time. */
 export const EXPIRES_HEADER = "raftfold-expires";
 
 /** Upper bounds for `ttl` and `expires` that keep expiry times within safe integers. */
-export const MOST_SECONDS = 100_000_000_000;
-export const LAST_TIME = 999_999_999_999_999;
+export const MAX_TTL_SECONDS = 100_000_000_000;
+export const MAX_EXPIRY_TIME = 999_999_999_999_999;
 
 /** Parses the expiry parameters for a key in column family `cf`. */
-export function lifetimeIn(parameters: Parameters, cf: ColumnFamily): Either<HttpProblem, Lifetime> {
-  const given = both(positive(parameters, "ttl", MOST_SECONDS), positive(parameters, "expires", LAST_TIME));
+export function parseExpiry(parameters: Parameters, cf: ColumnFamily): Either<HttpProblem, Lifetime> {
+  const given = both(positive(parameters, "ttl", MAX_TTL_SECONDS), positive(parameters, "expires", MAX_EXPIRY_TIME));
   if (E.isLeft(given)) return given;
   const [ttl, expires] = given.right;
   if (ttl === undefined && expires === undefined) return FOREVER;
-  return cf === "default" ? lifetimeOf({ ttl, expires }) : E.left(OTHER_FAMILY);
+  return cf === "default" ? lifetimeOf({ ttl, expires }) : E.left(EXPIRY_UNSUPPORTED);
 }
 
 /** Converts `ttl` or `expires` to the state machine's representation. At most one may be set. */
 export function lifetimeOf(
   { ttl, expires }: { readonly ttl?: number; readonly expires?: number },
 ): Either<HttpProblem, Lifetime> {
-  if (ttl !== undefined && expires !== undefined) return E.left(TWO_TIMES);
+  if (ttl !== undefined && expires !== undefined) return E.left(CONFLICTING_EXPIRY);
   if (ttl !== undefined) return E.right({ type: "For", ms: ttl * 1_000 });
   return expires === undefined ? FOREVER : E.right({ type: "Until", time: expires });
 }
 
 const FOREVER: Either<HttpProblem, Lifetime> = E.right({ type: "Forever" });
-const TWO_TIMES = badRequest("Specify either ttl or expires, not both.");
-const OTHER_FAMILY = badRequest("ttl and expires are supported only in the default column family.");
+const CONFLICTING_EXPIRY = badRequest("Specify either ttl or expires, not both.");
+const EXPIRY_UNSUPPORTED = badRequest("ttl and expires are supported only in the default column family.");

@@ -7,7 +7,7 @@
 const CAPACITY = 16_384;
 
 /** Keeps values for at least the last `CAPACITY` indexes. A `Map` would slow down as its oldest keys are deleted. */
-export class Remarks<A> {
+export class IndexRing<A> {
   readonly #indexes = new Float64Array(CAPACITY);
   readonly #values = new Array<A | undefined>(CAPACITY);
 
