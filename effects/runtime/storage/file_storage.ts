@@ -50,5 +50,8 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
   const { disk, segmentBytes = 1 << 24, recordBytes = 1 << 20, clock = systemClock } = options;
   const place = disk === undefined ? new Folder(systemDisk(folder), "", folder) : new Folder(disk, folder);
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
-  return { open: openFolder(place, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause }) };
+  return {
+    open: (repair) =>
+      openFolder(place, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause, repair })(),
+  };
 }

@@ -53,6 +53,10 @@ export class Folder {
     return this.#disk.lock(this.#at(name));
   }
 
+  freeBytes(): number | null {
+    return this.#disk.freeBytes?.() ?? null;
+  }
+
   /** Returns a file's path for use in messages. */
   show(name: string): string {
     return this.#shown === "" ? name : `${this.#shown}/${name}`;

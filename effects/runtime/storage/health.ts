@@ -65,3 +65,7 @@ export function damaged(path: string, offset: number, what: string): StorageErro
     message: `Cannot open ${path}: at byte ${offset}, ${what.replace(/\.$/, "")}.`,
   };
 }
+
+export function isCorruption(error: unknown): error is StorageFailure {
+  return error instanceof StorageFailure && error.reason.type === "Damaged";
+}

@@ -92,8 +92,8 @@ export class OpenFileStorage implements OpenStorage {
     return this.#attempt(() => this.#parts.snapshots.create(snapshot));
   }
 
-  receiveSnapshot(from: NodeId, at: EntryId, size: number): SnapshotReceiver {
-    return this.#attempt(() => this.#parts.snapshots.receive(from, at, size));
+  receiveSnapshot(from: NodeId, at: EntryId, size: number, asLocal = false): SnapshotReceiver {
+    return this.#attempt(() => this.#parts.snapshots.receive(from, at, size, asLocal));
   }
 
   openSnapshot(at: EntryId): Option<SnapshotFile> {
@@ -102,6 +102,10 @@ export class OpenFileStorage implements OpenStorage {
 
   keepSnapshots(kept: readonly EntryId[]): void {
     this.#attempt(() => this.#parts.snapshots.keep(kept));
+  }
+
+  freeBytes(): number | null {
+    return this.#parts.snapshots.folder.freeBytes();
   }
 
   /** Errors from the final sync are ignored, because unsynced writes were never acknowledged. */

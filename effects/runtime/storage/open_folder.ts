@@ -16,15 +16,18 @@ import { createLog } from "./log/create_log.ts";
 import type { Folder } from "./folder.ts";
 import { damaged, Health, storageError } from "./health.ts";
 import { hasSnapshots, type LoadedSnapshots, loadSnapshots } from "./snapshots/load_snapshots.ts";
-import { type LogState, LogWriter } from "./log/log_writer.ts";
+import { LogMetadata, type LogState } from "./log/log_metadata.ts";
+import { SyncMarkWriter } from "./log/sync_mark.ts";
+import { rebuildFolder } from "./rebuild_folder.ts";
+import { LogWriter } from "./log/log_writer.ts";
 import { OpenFileStorage } from "./open_file_storage.ts";
 import { type RecoveredLog, recoverLog } from "./log/recover_log.ts";
 import { repairFolder } from "./log/repair_folder.ts";
 import { segmentName } from "./log/segment.ts";
 import { type CurrentSegment, Segments } from "./log/segments.ts";
-import type { Pause } from "./snapshots/snapshot_reader.ts";
+import { type Pause, verifySnapshot } from "./snapshots/snapshot_reader.ts";
 import { StoredSnapshots } from "./snapshots/stored_snapshots.ts";
-import type { Found, OpenStorage, StorageError } from "./storage.ts";
+import type { Found, OpenStorage, RepairOptions, StorageError } from "./storage.ts";
 
 export interface StorageSettings {
   /** The maximum size of a log segment. */
@@ -32,18 +35,12 @@ export interface StorageSettings {
   /** The size at which a buffered record is written without waiting for a sync. */
   readonly recordBytes: number;
   readonly pause: Pause;
+  readonly repair?: RepairOptions;
 }
 
 const LOCK = "lock";
 
 const NO_SNAPSHOTS: LoadedSnapshots = { complete: [], newest: O.none, obsolete: [], notices: [] };
-
-const NOTHING: LogState = {
-  owner: O.none,
-  hard: O.none,
-  peers: new Map(),
-  position: { compacted: ORIGIN, covered: ORIGIN, last: ORIGIN },
-};
 
 /** Locks `folder` and opens the storage in it. The lock is released if opening fails. */
 export function openFolder(folder: Folder, settings: StorageSettings): TaskEither<StorageError, OpenStorage> {
@@ -51,7 +48,7 @@ export function openFolder(folder: Folder, settings: StorageSettings): TaskEithe
     () => Promise.resolve(lockFolder(folder)),
     TE.flatMap((unlock) =>
       pipe(
-        TE.tryCatch(() => openLocked(folder, settings, unlock)(), storageError),
+        TE.tryCatch(() => openOrRebuild(folder, settings, unlock), storageError),
         TE.flatMapEither(identity),
         TE.orElseFirstIOK(() => unlock),
       )
@@ -75,16 +72,33 @@ function lockFolder(folder: Folder): Either<StorageError, () => void> {
   );
 }
 
+async function openOrRebuild(
+  folder: Folder,
+  settings: StorageSettings,
+  unlock: () => void,
+): Promise<Either<StorageError, OpenStorage>> {
+  const opened = await openLocked(folder, settings, unlock, [])();
+  if (E.isRight(opened) || opened.left.type !== "Damaged" || settings.repair === undefined) return opened;
+  const { message } = opened.left;
+  const rebuilt = await rebuildFolder(folder, settings.repair, settings.pause);
+  if (E.isRight(rebuilt)) return await openLocked(folder, settings, unlock, [`${message} ${rebuilt.right}`])();
+  return E.left({
+    ...opened.left,
+    message: `${message} It cannot be repaired, because ${rebuilt.left}. No file was changed.`,
+  });
+}
+
 function openLocked(
   folder: Folder,
   settings: StorageSettings,
   unlock: () => void,
+  notices: readonly string[],
 ): TaskEither<StorageError, OpenStorage> {
   return pipe(
     TE.fromEither(recoverLog(folder)),
     TE.flatMap(O.match(
       () => openNew(folder, settings, unlock),
-      (log) => openExisting(folder, settings, { log, unlock }),
+      (log) => openExisting(folder, settings, { log: { ...log, notices: [...notices, ...log.notices] }, unlock }),
     )),
   );
 }
@@ -97,7 +111,7 @@ function openNew(
   if (hasSnapshots(folder)) return TE.left(damaged(folder.show(segmentName(1)), 0, "the log is missing"));
   return async () => {
     const current = await createLog(folder, settings.segmentBytes);
-    const found = { state: NOTHING, log: Log.after(), closed: [], snapshots: NO_SNAPSHOTS, notices: [] };
+    const found = { state: new LogMetadata(), log: Log.after(), closed: [], snapshots: NO_SNAPSHOTS, notices: [] };
     return E.right(assemble(folder, settings, { ...found, current, unlock }));
   };
 }
@@ -111,6 +125,7 @@ function openExisting(
   const { log, replay: state, segments } = recovered;
   return pipe(
     TE.fromEither(loadSnapshots(folder, log, state.position.covered)),
+    TE.tap((snapshots) => () => verifyStartingState(folder, settings, log, snapshots)),
     TE.flatMap((snapshots) => async () => {
       const file = await repairFolder(folder, recovered, snapshots.obsolete);
       const current = { ...recovered.current, file };
@@ -122,6 +137,21 @@ function openExisting(
       );
     }),
   );
+}
+
+/** Verifies the snapshot that the state machine is about to restore, while the directory can still be rebuilt. */
+async function verifyStartingState(
+  folder: Folder,
+  { repair, pause }: StorageSettings,
+  log: Log,
+  { complete, newest }: LoadedSnapshots,
+): Promise<Either<StorageError, unknown>> {
+  if (repair === undefined || (repair.applied > 0 && repair.applied >= log.snapshot.index)) return E.right(null);
+  const file = complete.find(({ snapshot }) => snapshot === O.toNullable(newest));
+  if (file !== undefined) return await verifySnapshot(folder, file.name, pause);
+  if (!repair.isStateLost || log.snapshot.index === 0) return E.right(null);
+  const message = `The state machine's data is corrupt, and the log is compacted up to index ${log.snapshot.index}.`;
+  return E.left({ type: "Damaged", path: folder.show(""), offset: 0, message });
 }
 
 /** The recovered state, and the segment at which writing resumes. */
@@ -140,7 +170,7 @@ function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageS
   const { state, closed, current, snapshots: { newest, complete }, unlock } = opened;
   const health = new Health();
   const segments = new Segments(folder, health, segmentBytes, { closed, current });
-  const log = new LogWriter(segments, recordBytes, state);
+  const log = new LogWriter(segments, recordBytes, LogMetadata.of(state, opened.log), new SyncMarkWriter(folder));
   const snapshots = new StoredSnapshots({ folder, health, pause }, complete, O.isSome(newest) ? newest.value : ORIGIN);
   return new OpenFileStorage(foundIn(opened), { health, log, snapshots, unlock });
 }
@@ -152,6 +182,7 @@ function foundIn({ state, log, snapshots, notices, wasClosed }: Opened): Found {
     log,
     snapshot: snapshots.newest,
     peers: new Map(state.peers),
+    lost: state.lost ?? undefined,
     notices,
     wasClosed,
   };

@@ -43,6 +43,11 @@ export interface Found {
   readonly peers: ReadonlyMap<NodeId, Incarnation>;
   /** Whether the storage was closed cleanly last time. Undefined if it is new or does not track this. */
   readonly wasClosed?: boolean;
+  /**
+   * The log's former last entry, if entries were lost to corruption and have not been replicated again. The node may
+   * have acknowledged them, so it must vote as if it still had them.
+   */
+  readonly lost?: EntryId;
   /** Warnings for the operator about recovery, such as a truncated torn write or a removed leftover file. */
   readonly notices: readonly string[];
 }
@@ -55,10 +60,20 @@ export type StorageError =
   | { readonly type: "DiskFull"; readonly path: string; readonly message: string }
   | { readonly type: "Failed"; readonly path: string; readonly message: string };
 
+/** Allows a storage to set corrupt files aside and continue from the data that is intact. */
+export interface RepairOptions {
+  /** The index up to which the state machine has the log in its own storage, or 0. */
+  readonly applied: number;
+  /** Whether the state machine has lost its own storage to corruption. */
+  readonly isStateLost: boolean;
+  /** Whether other nodes could supply lost entries. If not, a repair that would lose entries is refused. */
+  hasPeers(found: Pick<Found, "identity" | "peers">): boolean;
+}
+
 /** Persistent storage for a node's log, hard state and snapshots. */
 export interface Storage {
-  /** Opens the storage and locks it against other processes. */
-  open(): Promise<Either<StorageError, OpenStorage>>;
+  /** Opens the storage and locks it against other processes. Without `repair`, any corruption is an error. */
+  open(repair?: RepairOptions): Promise<Either<StorageError, OpenStorage>>;
 }
 
 /**
@@ -83,12 +98,17 @@ export interface OpenStorage {
   compact(to: EntryId): void;
   /** Starts writing a local snapshot. Several may be in progress. `snapshot.data` is ignored. */
   createSnapshot(snapshot: Snapshot): SnapshotWriter;
-  /** Starts or resumes receiving a snapshot file of `size` bytes from a peer. */
-  receiveSnapshot(from: NodeId, at: EntryId, size: number): SnapshotReceiver;
+  /**
+   * Starts or resumes receiving a snapshot file of `size` bytes from a peer. With `asLocal`, the log must durably contain
+   * `at`, and the file is stored as if this node had created it, replacing its own snapshot at that index.
+   */
+  receiveSnapshot(from: NodeId, at: EntryId, size: number, asLocal?: boolean): SnapshotReceiver;
   /** Opens the complete snapshot at `at`, or returns none if it is not stored. */
   openSnapshot(at: EntryId): Option<SnapshotFile>;
   /** Deletes all snapshots except `kept` and the latest one, as well as abandoned transfers. */
   keepSnapshots(kept: readonly EntryId[]): void;
+  /** Returns the free space on the disk in bytes, or null if it is unknown. */
+  freeBytes?(): number | null;
   /** Waits for operations in flight and closes the storage. Only synced writes are guaranteed to be durable. */
   close(): Promise<void>;
 }

@@ -35,6 +35,8 @@ async function populated({ closed }: { readonly closed: boolean }): Promise<{ di
   assertGreaterOrEqual(segmentsOn(disk).length, 4);
   const [prepared] = segmentsOn(disk).slice(-1);
   assert(contentOf(disk, prepared).every((byte) => byte === 0), `something is in ${prepared}`);
+  // Usually the operating system has written the sync mark back before a crash.
+  await disk.open(`${FOLDER}/synced`).sync();
   if (!closed) return { disk: disk.crash(seededRandom(1)), texts };
   await storage.close();
   return { disk, texts };
@@ -68,7 +70,7 @@ for (const closed of [true, false]) {
         await opened.right.close();
         const { found } = opened.right;
         const held = texts.indexOf(textOf(foundModel(found)));
-        assert(held === texts.length - 1 || (!closed && held === texts.length - 2), `byte ${at} of ${name}`);
+        assert(held === texts.length - 1, `byte ${at} of ${name}`);
         if (found.notices.length > 0) outcomes.tail++;
         else outcomes.nothing++;
       }
@@ -106,7 +108,7 @@ Deno.test("a flipped bit in a snapshot is found when the storage is opened, or w
 Deno.test("a truncated file is reported as corrupt", async () => {
   const { disk } = await populated({ closed: true });
   const prepared = segmentsOn(disk).at(-1);
-  for (const name of disk.list(FOLDER).filter((name) => name !== "lock" && name !== prepared)) {
+  for (const name of disk.list(FOLDER).filter((name) => name !== "lock" && name !== "synced" && name !== prepared)) {
     const { length } = contentOf(disk, name);
     for (let size = 0; size < Math.min(length, 1024); size += 7) {
       const cut = disk.crash(seededRandom(size));

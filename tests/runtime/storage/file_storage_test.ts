@@ -173,10 +173,10 @@ Deno.test("a sync writes one record for everything since the last one, and nothi
   storage.rememberPeer(2, O.some("2"));
   assertEquals(done, []);
   await storage.sync();
-  assertEquals(done.map(({ type }) => type), ["write", "sync"]);
+  assertEquals(segmentOperations(done), ["write", "sync"]);
   storage.write([persistOf({})]);
   await storage.sync();
-  assertEquals(done.length, 2);
+  assertEquals(done.length, 5, "only the first sync creates and writes the sync mark");
   await storage.close();
 });
 
@@ -185,7 +185,7 @@ Deno.test("a large record is written before the sync", async () => {
   const storage = await open(disk, { recordBytes: 1000 });
   done.length = 0;
   storage.write([persistOf({ entries: entriesOf(1, 200, 1, "long") })]);
-  assertEquals(done.map(({ type }) => type), ["write"]);
+  assertEquals(segmentOperations(done), ["write"]);
   await storage.close();
 });
 
@@ -202,12 +202,12 @@ Deno.test("a write during a sync is covered by the next sync", async () => {
   const first = storage.sync();
   storage.write([persistOf({ entries: entriesOf(2, 2, 1) })]);
   const second = storage.sync();
-  assertEquals(done.map(({ type }) => type), ["write", "sync"]);
+  assertEquals(segmentOperations(done), ["write", "sync"]);
   slow = false;
   end();
   await first;
   await second;
-  assertEquals(done.map(({ type }) => type), ["write", "sync", "write", "sync"]);
+  assertEquals(segmentOperations(done), ["write", "sync", "write", "sync"]);
   await storage.close();
 });
 
@@ -271,7 +271,7 @@ Deno.test("unrelated files are left alone", async () => {
   await storage.close();
   const again = await open(disk);
   assertEquals(again.found.notices, []);
-  assertEquals(disk.list(FOLDER), [...names, "lock", "log-0000000001.seg"].sort());
+  assertEquals(disk.list(FOLDER), [...names, "lock", "synced", "log-0000000001.seg"].sort());
   await again.close();
 });
 
@@ -307,3 +307,7 @@ Deno.test("two directories on one disk are independent", async () => {
   assertEquals(again.found.log.last.index, 0);
   await again.close();
 });
+
+function segmentOperations(done: readonly { type: string; path: string }[]): readonly string[] {
+  return done.filter(({ path }) => path.endsWith(".seg")).map(({ type }) => type);
+}

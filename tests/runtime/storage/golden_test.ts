@@ -56,7 +56,7 @@ async function assertRead(disk: MemoryDisk): Promise<void> {
 
 withFiles("written files match the version 1.0 fixtures byte for byte", async () => {
   const [written, kept] = [await goldenDisk(), recorded()];
-  const names = written.list(FOLDER).filter((name) => name !== "lock");
+  const names = written.list(FOLDER).filter((name) => name !== "lock" && name !== "synced");
   assertEquals(names, kept.list(FOLDER));
   for (const name of names) assertEquals(contentOf(written, name), contentOf(kept, name), name);
 });

@@ -165,7 +165,7 @@ Deno.test("a corrupt received file is deleted without failing the storage", asyn
     left(await receiver.finish());
     assert(!isStored(storage, at(30, 2)), "still there");
   }
-  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg"]);
+  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "synced"]);
   await storage.sync();
   await storage.close();
 });
@@ -197,7 +197,7 @@ Deno.test("a snapshot that was received but never installed is removed at the ne
     "Removed the snapshot data/received-15-1.snap: it was received, but never installed.",
     "Removed the snapshot data/received-30-2.snap: it was received, but never installed.",
   ]);
-  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg"]);
+  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "synced"]);
   await again.close();
 });
 
@@ -218,11 +218,12 @@ Deno.test("keepSnapshots() keeps the listed, the latest and the unfinished snaps
     "making-4.part",
     "snapshot-5-1.snap",
     "snapshot-9-1.snap",
+    "synced",
   ]);
   await writer.finish();
   receiver.pause();
   storage.keepSnapshots([]);
-  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-10-1.snap"]);
+  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-10-1.snap", "synced"]);
   await storage.close();
 });
 
@@ -265,7 +266,7 @@ Deno.test("a received snapshot does not replace a local one at the same index", 
   receiver.write(file);
   assertEquals(await receiver.finish(), E.right(snapshotOf(12, 1, 1)));
   await storage.close();
-  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-12-1.snap"]);
+  assertEquals(disk.list(FOLDER), ["lock", "log-0000000001.seg", "snapshot-12-1.snap", "synced"]);
   const again = await open(disk);
   assertEquals(again.found.snapshot, O.some(snapshotOf(12, 1, 1)));
   assertEquals(await chunksOf(again, at(12)), ["a"]);
@@ -347,7 +348,7 @@ Deno.test("a directory with snapshots but no log is not treated as new", async (
   disk.remove(`${FOLDER}/log-0000000001.seg`);
   const error = await refusal(disk);
   assertEquals([error.type, error.path], ["Damaged", "data/log-0000000001.seg"]);
-  assertEquals(disk.list(FOLDER), ["lock", "snapshot-12-1.snap"]);
+  assertEquals(disk.list(FOLDER), ["lock", "snapshot-12-1.snap", "synced"]);
 });
 
 Deno.test("a corrupt chunk fails the read but not the storage", async () => {
@@ -357,6 +358,6 @@ Deno.test("a corrupt chunk fails the read but not the storage", async () => {
   disk.flip(`${FOLDER}/snapshot-12-1.snap`, 200);
   const error = await assertRejects(() => chunksOf(storage, at(12)), StorageFailure);
   assertEquals([error.reason.type, error.reason.path], ["Damaged", "data/snapshot-12-1.snap"]);
-  await assertRejects(() => storage.sync(), StorageFailure);
+  await storage.sync();
   await storage.close();
 });

@@ -13,7 +13,7 @@
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
-import { beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
+import { announcedLength, beginFrame, endFrame, FRAME_HEADER, frameAt } from "../../wire/frame.ts";
 import { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
 import { frameChecksum } from "../frame_checksum.ts";
@@ -22,6 +22,9 @@ import { frameChecksum } from "../frame_checksum.ts";
 export const ALIGNMENT = 8;
 
 const SEAL = 20;
+/** The size of a record without parts. Losing one loses no data. */
+const EMPTY_RECORD = 32;
+const SECTOR = 512;
 
 /** A record's trailer. */
 export interface Seal {
@@ -40,6 +43,7 @@ export interface FoundRecord extends Seal {
   readonly parts: Bytes;
   /** The offset of the next record. */
   readonly next: number;
+  readonly size: number;
 }
 
 /** Resets `writer` and starts a record in it. */
@@ -71,5 +75,33 @@ export function recordAt(bytes: Bytes, at: number): FoundRecord | null {
   const end = payload.length - SEAL;
   const seal = new Reader(payload, end);
   const [previous, position, synced] = [seal.u32(), seal.f64(), seal.f64()];
-  return { previous, position, synced, checksum: frameChecksum(bytes, at), parts: payload.subarray(0, end), next };
+  return {
+    previous,
+    position,
+    synced,
+    checksum: frameChecksum(bytes, at),
+    parts: payload.subarray(0, end),
+    next,
+    size: next - at,
+  };
+}
+
+/**
+ * Whether the bytes at `at` are the `expected` record, fully written but failing its checksum. Segments are zero-filled,
+ * so a torn write leaves a sector or the end of the record zeroed, and corruption usually does not.
+ */
+export function isCompleteButCorrupt(bytes: Bytes, at: number, expected: Omit<Seal, "synced">): boolean {
+  if (bytes.length - at <= EMPTY_RECORD || recordAt(bytes, at) !== null) return false;
+  const length = announcedLength(bytes.subarray(at), bytes.length);
+  const announcedEnd = typeof length === "number" ? at + FRAME_HEADER + length : null;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let end = at + ALIGNMENT; end <= Math.min(announcedEnd ?? Infinity, bytes.length); end += ALIGNMENT) {
+    if (end % SECTOR === 0 && bytes.subarray(Math.max(at, end - SECTOR), end).every((byte) => byte === 0)) return false;
+    if (end - at <= EMPTY_RECORD || bytes[end - 1] === 0) continue;
+    const hasChain = view.getUint32(end - SEAL, true) === expected.previous;
+    const hasPosition = view.getFloat64(end - SEAL + 4, true) === expected.position;
+    // The corruption may be in the length or in either field, so two of the three are enough.
+    if (Number(hasChain) + Number(hasPosition) + Number(end === announcedEnd) >= 2) return true;
+  }
+  return false;
 }

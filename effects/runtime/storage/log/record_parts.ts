@@ -25,6 +25,7 @@ const COMPACTED = 4;
 const PEER = 5;
 const IDENTITY = 6;
 const BASE = 7;
+const LOST = 8;
 
 /** The log's bounds at the start of a segment. */
 export interface Base {
@@ -49,6 +50,8 @@ export interface PartVisitor {
   identity(identity: Identity): void;
   /** Appears only in a segment's first record. */
   base(base: Base): void;
+  /** The log reached up to `last` before it was rebuilt. See `Found.lost`. */
+  lostUpTo(last: EntryId): void;
 }
 
 /** Writes an entry, delta-encoded against `before`: the record's previous entry, or `ORIGIN`. */
@@ -92,6 +95,11 @@ export function writeBasePart(writer: Writer, { compacted, covered, last }: Base
   writeEntryId(writer, last);
 }
 
+export function writeLostPart(writer: Writer, last: EntryId): void {
+  writer.u8(LOST);
+  writeEntryId(writer, last);
+}
+
 /** Decodes a record's parts and padding. Throws `WireError` if they are malformed. */
 export function readParts(reader: Reader, visitor: PartVisitor): void {
   let before = ORIGIN;
@@ -123,6 +131,8 @@ function readPart(reader: Reader, type: number, visitor: PartVisitor): void {
       return visitor.identity(readIdentity(reader));
     case BASE:
       return visitor.base({ compacted: readEntryId(reader), covered: readEntryId(reader), last: readEntryId(reader) });
+    case LOST:
+      return visitor.lostUpTo(readEntryId(reader));
     default:
       throw reader.failure(`unknown part type ${type}`);
   }

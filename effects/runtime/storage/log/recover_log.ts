@@ -16,9 +16,11 @@ import { damaged } from "../health.ts";
 import { type ReadLog, readSegments, type RecoveredSegment, type StraySegment } from "./read_segments.ts";
 import type { Replay } from "./replay_records.ts";
 import { segmentName, sequenceOf } from "./segment.ts";
-import { claimedBehind, endOfData } from "./segment_reader.ts";
+import { endOfData, intactRecords } from "./segment_reader.ts";
 import { hasSegmentFooter } from "./segment_footer.ts";
 import type { StorageError } from "../storage.ts";
+import { isCompleteButCorrupt } from "./record.ts";
+import { readSyncMark } from "./sync_mark.ts";
 
 const CORRUPT = "synced data is corrupt";
 
@@ -41,11 +43,7 @@ export interface RecoveredLog {
 
 /** Reads the log in `folder`. Returns none if no log was ever durably created. */
 export function recoverLog(folder: Folder): Either<StorageError, Option<RecoveredLog>> {
-  const found = folder.list().map(sequenceOf).filter((sequence) => sequence > 0);
-  // A crash can reorder deletions. Segments before a gap in the numbering were already due for deletion.
-  let first = found.length - 1;
-  while (first > 0 && found[first - 1] === found[first] - 1) first--;
-  const sequences = found.slice(first);
+  const { sequences, earlier } = listSegments(folder);
   const read = readSegments(folder, sequences);
   if (E.isLeft(read)) return read;
   const { replay, segments, beyond, synced } = read.right;
@@ -55,7 +53,7 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
   if (current === undefined) return sequences[0] > 1 ? E.left(headless(folder, beyond[0])) : E.right(O.none);
   const log = replay.finish();
   if (O.isNone(log)) return E.left(missing(folder, sequences[0] - 1));
-  const earlier = found.slice(0, first).map(segmentName);
+
   return E.right(O.some({
     replay,
     log: log.value,
@@ -72,16 +70,38 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
   }));
 }
 
+/** Returns the log's segment numbers, and the names of `earlier` segments that no longer belong to it. */
+export function listSegments(
+  folder: Folder,
+): { readonly sequences: readonly number[]; readonly earlier: readonly string[] } {
+  const found = folder.list().map(sequenceOf).filter((sequence) => sequence > 0);
+  // A crash can reorder deletions. Segments before a gap in the numbering were already due for deletion.
+  let first = found.length - 1;
+  while (first > 0 && found[first - 1] === found[first] - 1) first--;
+  return { sequences: found.slice(first), earlier: found.slice(0, first).map(segmentName) };
+}
+
+/** Whether a segment's valid records are followed by one that cannot be explained as a torn write. */
+export function endsInCorruptRecord({ bytes, start, end, chain }: RecoveredSegment): boolean {
+  return isCompleteButCorrupt(bytes, end, { previous: chain, position: start + end });
+}
+
 /** Returns an error if there is evidence that the log was durable beyond its last valid record. */
 function findCorruption(folder: Folder, { segments, beyond }: ReadLog): StorageError | null {
   const current = segments.at(-1);
   const position = current === undefined ? 0 : current.start + current.end;
-  const claims = beyond.map(({ bytes, head }) =>
-    claimedBehind(bytes, 0, { start: head === null ? null : head.header.start, least: position })
-  );
-  if (current !== undefined) claims.push(claimedBehind(current.bytes, current.end, { start: current.start, least: 0 }));
-  if (Math.max(0, ...claims) <= position) return null;
-  if (current === undefined) return damaged(folder.show(segmentName(beyond[0].sequence)), 0, CORRUPT);
+  const later = beyond.flatMap((
+    { bytes, head },
+  ) => [...intactRecords(bytes, 0, { start: head?.header.start ?? null, min: position })])
+    .concat(
+      current === undefined ? [] : [...intactRecords(current.bytes, current.end, { start: current.start, min: 0 })],
+    );
+  const wasSynced = (readSyncMark(folder)?.position ?? 0) > position || later.some(({ synced }) => synced > position);
+  if (!wasSynced && (current === undefined || !endsInCorruptRecord(current))) return null;
+  if (current === undefined) {
+    if (beyond[0]?.sequence > 1 && later.length === 0) return headless(folder, beyond[0]);
+    return damaged(folder.show(segmentName(beyond[0]?.sequence ?? 1)), 0, `the file is missing, or ${CORRUPT}`);
+  }
   return hasSegmentFooter(current.bytes, current)
     ? damaged(folder.show(segmentName(current.sequence + 1)), 0, `the file is missing, or ${CORRUPT}`)
     : damaged(folder.show(segmentName(current.sequence)), current.end, CORRUPT);

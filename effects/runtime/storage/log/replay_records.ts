@@ -16,6 +16,7 @@ import { WireError } from "../../wire/wire_error.ts";
 import { type Base, type PartVisitor, readParts } from "./record_parts.ts";
 import type { FoundRecord } from "./record.ts";
 import type { Identity, Incarnation } from "../storage.ts";
+import { stillLost } from "./log_metadata.ts";
 
 /** The state accumulated from the records replayed so far. */
 export class Replay implements PartVisitor {
@@ -25,6 +26,8 @@ export class Replay implements PartVisitor {
   log: Log = Log.after();
   /** The last installed snapshot. */
   replacedBy: EntryId | null = null;
+  /** See `Found.lost`. */
+  lost: EntryId | null = null;
   #compactedTo: EntryId = ORIGIN;
   #coveredBy: EntryId = ORIGIN;
   #hasBase = false;
@@ -38,6 +41,7 @@ export class Replay implements PartVisitor {
   take(record: FoundRecord): void {
     readParts(new Reader(record.parts), this);
     this.#append();
+    this.lost = stillLost(this.lost, this.log.last);
   }
 
   /** Returns the recovered log, or none if uncompacted entries are missing. */
@@ -83,6 +87,10 @@ export class Replay implements PartVisitor {
 
   identity(identity: Identity): void {
     this.owner = O.some(identity);
+  }
+
+  lostUpTo(last: EntryId): void {
+    this.lost = last;
   }
 
   /** The first base initializes the log. Later ones must match the replayed state. */

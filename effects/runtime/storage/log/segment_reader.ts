@@ -90,21 +90,19 @@ export function readSegment(bytes: Bytes, { header, version, first }: SegmentHea
  * only the lower bound `min` is known. A record whose position does not match is a copy inside user data and is
  * skipped.
  */
-export function claimedBehind(
+export function* intactRecords(
   bytes: Bytes,
   from: number,
-  { start, least }: { readonly start: number | null; readonly least: number },
-): number {
-  let claimed = 0;
+  { start, min }: { readonly start: number | null; readonly min: number },
+): Generator<FoundRecord, void> {
   const end = endOfData(bytes, from);
   for (let at = from; at < end; at += ALIGNMENT) {
     if (!mayBeRecord(bytes, at)) continue;
     const record = recordAt(bytes, at);
     if (record === null) continue;
-    const belongs = start === null ? record.position - at >= least : record.position === start + at;
-    if (belongs) claimed = Math.max(claimed, record.synced);
+    const belongs = start === null ? record.position - at >= min : record.position === start + at;
+    if (belongs) yield record;
   }
-  return claimed;
 }
 
 /** Returns the offset just past the last non-zero byte, but at least `from`. */

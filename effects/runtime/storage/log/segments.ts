@@ -102,6 +102,11 @@ export class Segments {
     return this.#start + this.#end;
   }
 
+  /** The checksum of the last record. */
+  get chain(): number {
+    return this.#chain;
+  }
+
   /** Seals the record in `writer` and writes it to the current segment. */
   append(writer: Writer): void {
     const { position, synced } = this;

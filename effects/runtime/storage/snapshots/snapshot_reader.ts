@@ -8,7 +8,8 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { DiskFile } from "../../disk/disk.ts";
-import { damaged } from "../health.ts";
+import type { Folder } from "../folder.ts";
+import { damaged, isCorruption } from "../health.ts";
 import {
   LONGEST_FRAME,
   NO_CHUNKS,
@@ -93,4 +94,24 @@ function reason(part: SnapshotPart): string {
 function readAt(file: DiskFile, at: number, length: number): Bytes {
   const bytes = new Uint8Array(length);
   return bytes.subarray(0, file.read(bytes, at));
+}
+
+/** Reads a whole snapshot file and verifies every checksum. */
+export async function verifySnapshot(
+  folder: Folder,
+  name: string,
+  pause: Pause,
+): Promise<Either<StorageError, Snapshot>> {
+  const [file, path] = [folder.open(name), folder.show(name)];
+  try {
+    const ends = readEnds(file, path);
+    if (E.isLeft(ends)) return ends;
+    for await (const _ of readChunks(file, ends.right, { path, pause }));
+    return E.right(ends.right.snapshot);
+  } catch (error) {
+    if (isCorruption(error)) return E.left(error.reason);
+    throw error;
+  } finally {
+    file.close();
+  }
 }

@@ -20,6 +20,8 @@ export interface Expected {
   readonly at: EntryId;
   /** The file size in bytes. */
   readonly size: number;
+  /** See `OpenStorage.receiveSnapshot`. */
+  readonly asLocal: boolean;
 }
 
 const TAKEN_OVER = E.left("The snapshot transfer was paused, or another connection has taken over.");
@@ -89,7 +91,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver, ActiveSnapshot {
       store.health.attempt(() => store.folder.remove(name));
       return checked;
     }
-    store.complete("Received", { name, ...checked.right });
+    store.complete(this.#expected.asLocal ? "Made" : "Received", { name, ...checked.right });
     return E.right(checked.right.snapshot);
   }
 

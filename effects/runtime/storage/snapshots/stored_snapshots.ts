@@ -12,7 +12,7 @@ import { type Bytes, type EntryId, type NodeId, ORIGIN } from "../../../../core/
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { DiskFile } from "../../disk/disk.ts";
 import type { Folder } from "../folder.ts";
-import type { Health } from "../health.ts";
+import { type Health, isCorruption } from "../health.ts";
 import { completeName, incomingName, makingName, snapshotName } from "./snapshot_names.ts";
 import { type Pause, readChunks } from "./snapshot_reader.ts";
 import { FileSnapshotReceiver } from "./snapshot_receiver.ts";
@@ -56,10 +56,10 @@ export class StoredSnapshots implements SnapshotStore {
   }
 
   /** Starts or resumes a transfer. An earlier transfer of the same file is assumed dead and is stopped. */
-  receive(from: NodeId, at: EntryId, size: number): SnapshotReceiver {
+  receive(from: NodeId, at: EntryId, size: number, asLocal: boolean): SnapshotReceiver {
     const name = incomingName(from, at, size);
     for (const other of this.active) if (other.name === name) other.relinquish();
-    return new FileSnapshotReceiver(this, { name, at, size });
+    return new FileSnapshotReceiver(this, { name, at, size, asLocal });
   }
 
   /** A local snapshot takes precedence over a received one at the same index, because it needs no installation. */
@@ -146,7 +146,8 @@ class OpenSnapshot implements SnapshotFile {
     try {
       yield* readChunks(this.#file, this.#ends, { path: folder.show(this.#ends.name), pause });
     } catch (error) {
-      throw health.fail(error);
+      // A corrupt snapshot can be replaced, so it does not fail the whole storage.
+      throw isCorruption(error) ? error : health.fail(error);
     }
   }
 

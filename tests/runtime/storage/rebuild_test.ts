@@ -1,0 +1,130 @@
+import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { type MemoryDisk, memoryDisk } from "../../../effects/runtime/disk/mod.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { fileStorage, type Found, type RepairOptions } from "../../../effects/runtime/storage/mod.ts";
+import { left, right } from "../../either.ts";
+import { times } from "../../long.ts";
+import { contentOf, FOLDER, make, open, put, segmentsOn } from "./opening.ts";
+import { entriesOf, persistOf, snapshotOf } from "./persists.ts";
+
+const SMALL = { segmentBytes: 1024 };
+const LAST = { index: 20, term: 10 };
+
+/** Writes ten records of two entries each, one per term, and kills the process. Returns the sync mark after each. */
+async function killed(snapshotAt?: number): Promise<{ disk: MemoryDisk; marks: Uint8Array[] }> {
+  const disk = memoryDisk();
+  const storage = await open(disk, SMALL);
+  const marks: Uint8Array[] = [];
+  await storage.identify({ cluster: "c", id: 1, incarnation: "i", members: new Map() });
+  for (let term = 1; term <= LAST.term; term++) {
+    const entries = entriesOf(2 * term - 1, 2 * term, term, `${"x".repeat(40)}entry`);
+    storage.write([persistOf({ entries, hardState: { term, vote: O.some(2), commit: 2 * term - 2 } })]);
+    storage.rememberPeer(2, O.some(`as of ${term}`));
+    await storage.sync();
+    marks.push(contentOf(disk, "synced"));
+    if (2 * term !== snapshotAt) continue;
+    await make(storage, snapshotOf(snapshotAt, term, 1), "state");
+    storage.compact({ index: snapshotAt, term });
+  }
+  await disk.open(`${FOLDER}/synced`).sync();
+  return { disk: disk.crash(seededRandom(1)), marks };
+}
+
+function flip(disk: MemoryDisk, text: string): void {
+  for (const name of disk.list(FOLDER)) {
+    const at = String.fromCharCode(...contentOf(disk, name)).indexOf(text);
+    if (at >= 0) disk.flip(`${FOLDER}/${name}`, at);
+  }
+}
+
+async function repair(disk: MemoryDisk, options: Partial<RepairOptions> = {}): Promise<E.Either<string, Found>> {
+  const opened = await fileStorage(FOLDER, { disk, ...SMALL }).open({
+    applied: 0,
+    isStateLost: false,
+    hasPeers: () => true,
+    ...options,
+  });
+  if (E.isLeft(opened)) return E.left(opened.left.message);
+  await opened.right.close();
+  return E.right(opened.right.found);
+}
+
+function assertNothingForgotten({ lost, log, hardState, peers }: Found): void {
+  assertEquals([lost ?? log.last, peers.get(2)], [LAST, "as of 10"]);
+  const { term, vote } = O.toNullable(hardState)!;
+  assertEquals([term, vote], lost === undefined ? [10, O.some(2)] : [11, O.none]);
+}
+
+describe("rebuilding a corrupt data directory", () => {
+  for (const age of [0, 1, 5]) {
+    it(`never forgets an entry or a vote, with a sync mark that is ${age} records old`, async () => {
+      const { disk, marks } = await killed();
+      let repairs = 0;
+      for (const name of segmentsOn(disk)) {
+        for (let at = 0; at < contentOf(disk, name).length; at += times(1, 11)) {
+          const copy = disk.crash(seededRandom(1));
+          put(copy, "synced", marks[9 - age]);
+          copy.flip(`${FOLDER}/${name}`, at, at % 8);
+          const found = await repair(copy);
+          if (E.isLeft(found) && age > 0) continue;
+          assertNothingForgotten(right(found));
+          if (right(found).lost !== undefined) repairs++;
+        }
+      }
+      assertGreater(repairs, 50);
+    });
+  }
+
+  it("remembers lost entries across restarts until they are appended again", async () => {
+    const { disk } = await killed();
+    flip(disk, "entry20");
+    assertEquals(right(await repair(disk)).log.last.index, 18);
+    for (const index of [19, 20]) {
+      const storage = await open(disk, SMALL);
+      assertEquals(storage.found.lost, LAST);
+      storage.write([persistOf({ entries: entriesOf(index, index, 10) })]);
+      await storage.close();
+    }
+    assertEquals(right(await repair(disk)).lost, undefined);
+  });
+
+  it("continues from a durable state machine that is past the corruption", async () => {
+    const { disk } = await killed();
+    flip(disk, "entry5");
+    const { log, lost } = right(await repair(disk, { applied: 15 }));
+    assertEquals([log.snapshot, lost], [{ index: 15, term: 8 }, LAST]);
+  });
+
+  it("without peers, changes nothing unless no entry would be lost", async () => {
+    const { disk } = await killed();
+    flip(disk, "entry5");
+    const files = () => disk.list(FOLDER).map((name) => [name, contentOf(disk, name)]);
+    const before = files();
+    assertStringIncludes(left(await repair(disk, { hasPeers: () => false })), "no other node has a copy");
+    assertEquals(files(), before);
+    assertEquals(right(await repair(disk, { hasPeers: () => false, applied: 20 })).log.last, LAST);
+  });
+
+  it("sets a corrupt snapshot aside, along with the log that depends on it", async () => {
+    const { disk } = await killed(8);
+    flip(disk, "state");
+    const { log, lost, snapshot } = right(await repair(disk));
+    assertEquals([log.last.index, lost, snapshot], [0, LAST, O.none]);
+    assertGreater(contentOf(disk, "snapshot-8-4.snap.corrupt").length, 0);
+  });
+
+  it("survives a crash at every step", async () => {
+    const { disk: before } = await killed(8);
+    flip(before, "entry15");
+    const random = seededRandom(2);
+    const crashes: MemoryDisk[] = [];
+    const disk: MemoryDisk = before.crash(random, {
+      onOperation: () => void crashes.push(...Array.from({ length: 6 }, () => disk.crash(random))),
+    });
+    right(await repair(disk));
+    for (const crashed of crashes) assertNothingForgotten(right(await repair(crashed)));
+  });
+});
