@@ -3,12 +3,14 @@
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../clock/clock.ts";
 import { systemDisk } from "../disk/system_disk.ts";
 import type { Disk } from "../disk/disk.ts";
 import { Folder } from "./folder.ts";
 import { openFolder } from "./open_folder.ts";
 import type { Storage } from "./storage.ts";
+import { readSyncMark } from "./log/sync_mark.ts";
 
 const MIN_SEGMENT_BYTES = 1 << 10;
 
@@ -53,5 +55,6 @@ export function fileStorage(folder: string, options: FileStorageOptions = {}): S
   return {
     open: (repair) =>
       openFolder(place, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause, repair })(),
+    peekIdentity: () => O.flatten(O.tryCatch(() => readSyncMark(place)?.metadata.owner ?? O.none)),
   };
 }

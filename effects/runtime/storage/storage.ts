@@ -74,6 +74,8 @@ export interface RepairOptions {
 export interface Storage {
   /** Opens the storage and locks it against other processes. Without `repair`, any corruption is an error. */
   open(repair?: RepairOptions): Promise<Either<StorageError, OpenStorage>>;
+  /** Returns the identity without opening the storage, even if its log is corrupt. None if only `open` can tell. */
+  peekIdentity?(): Option<Identity>;
 }
 
 /**

@@ -115,7 +115,7 @@ Deno.test("a node keeps running while snapshots fail, and compacts once they suc
     const node = await cluster.start(1, wishes);
     await cluster.leader();
     for (let i = 0; i < 100; i++) right(await cluster.waitFor(node.propose(1)));
-    assertEquals([node.status().first, log], [1, ["A snapshot could not be made: the log is not cut"]]);
+    assertEquals([node.status().first, log], [1, ["A snapshot could not be made: the log is not compacted"]]);
     const backup = await cluster.waitFor(node.backup());
     assertEquals(E.isLeft(backup) && backup.left.type, "Unknown");
     counter.snapshot = snapshot;

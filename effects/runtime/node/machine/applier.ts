@@ -1,19 +1,17 @@
 /**
- * Carries out `Apply` and `RestoreSnapshot`: the committed entries reach the state machine in order, once, in batches, and
- * whoever waits for one of them hears what became of it.
+ * Executes `Apply` and `RestoreSnapshot`: feeds committed entries to the state machine in order, once each, in batches.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../../core/conf_change.ts";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import { type Entry, type EntryId, isConfChange } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import type { Clock } from "../../clock/clock.ts";
-import { wait } from "../../clock/wait.ts";
+import { TimeSlice } from "../../clock/time_slice.ts";
 import type { Logger } from "../../logging/logger.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch } from "./apply_batch.ts";
@@ -22,82 +20,74 @@ import type { Meters } from "../meters.ts";
 import { factsIn } from "../members/member_change.ts";
 import type { EntryOutcome } from "./entry_outcome.ts";
 import { restoreMachine } from "./snapshot_stream.ts";
-import type { StateMachine } from "../state_machine.ts";
+import { QueryGate } from "./query_gate.ts";
+import { StateCorruption, type StateMachine } from "../state_machine.ts";
 import { stopReason } from "../stop_reason.ts";
 import type { SystemState } from "./system_state.ts";
 
-/** What an applier is made of. */
 export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly engine: Engine;
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
-  /** The shell's part of it. */
   readonly system: SystemState;
-  /** Where received snapshots are. */
   readonly storage: OpenStorage;
-  /** Time, to notice slow applies and to let other work go on. */
   readonly clock: Clock;
-  /** Where slow applies are reported. */
   readonly logger: Logger;
-  /** Is told how long it took. */
   readonly meters?: Meters;
-  /** An apply that takes longer, in milliseconds, is worth a warning. */
+  /** A batch that takes longer than this is logged as a warning. */
   readonly slowMs: number;
-  /** Entries that are left out. Where any are named, even none, entries are applied one by one, so that a failure names its own. */
+  /** Indexes of entries to skip. If set, even if empty, entries are applied singly so that an error names its entry. */
   readonly skip?: readonly number[];
-  /** Is told what became of each entry. */
   readonly observer: ApplyObserver<Command, Reply>;
 }
 
-/** Hears of what is applied. */
 export interface ApplyObserver<Command, Reply> {
-  /** A batch was applied; each of its entries follows. */
+  /** Called before a batch that changes log time, while the state machine is still at the previous index. */
+  timeAdvancing?(from: number, to: number): void;
+  /** Called after each batch, before `applied` is called for its entries. */
   batchApplied?(batch: ApplyBatch<Command, Reply>): void;
-  /** An entry was applied. */
   applied(id: EntryId, outcome: EntryOutcome<Reply>): void;
-  /** Everything up to `index` is applied; the last entries of it had `bytes` bytes of data. */
+  /** Called between batches. `bytes` is the size of the entries applied since the last call. */
   appliedUpTo(index: number, bytes: number): void;
-  /** A committed change of the configuration was applied. */
   reconfigured(configuration: ConfigurationIds, index: number): void;
-  /** A snapshot took the place of everything up to its index. */
-  restored(snapshot: Snapshot): void;
+  restored(snapshot: Snapshot, isRepair: boolean): void;
 }
 
-/** The most entries in a batch. */
-const BATCH = 1024;
-/** Milliseconds after which other work goes on before the next batch. */
-const MOST_MS_AT_ONCE = 8;
-/** The shortest time that a timer can take. */
-const PAUSE_MS = 1;
+const MAX_BATCH_ENTRIES = 1024;
 
-/** Feeds a state machine. */
+/** Owns access to the state machine. */
 export class Applier<Command, Reply, Query, Answer> {
   readonly #parts: ApplierParts<Command, Reply, Query, Answer>;
+  readonly #gate: QueryGate;
+  readonly #slice: TimeSlice;
   #queue: Entry[] = [];
   #head = 0;
-  #snapshot: Option<Snapshot> = O.none;
+  #snapshot: Snapshot | null = null;
   #atRest: (() => void)[] = [];
   #busy = false;
-  /** When other work went on last. */
-  #since = 0;
   #stopped = false;
   #index: number;
   #time: number;
-  /** Counted since the start. */
+  /** The last entry taken from the queue. It is ahead of `index` during a batch and after a failed one. */
+  dequeued: number;
+  /** Why the state cannot be trusted, or null. Applying and querying are suspended until a snapshot is restored. */
+  corruption: string | null = null;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
 
-  /** The state machine has applied the log up to `index`. */
+  /** `index` is the state machine's applied index. */
   constructor(parts: ApplierParts<Command, Reply, Query, Answer>, index: number) {
     this.#parts = parts;
-    this.#index = index;
+    this.#gate = new QueryGate(parts.clock);
+    this.#slice = new TimeSlice(parts.clock);
+    this.#index = this.dequeued = index;
     this.#time = parts.system.time.now;
   }
 
-  /** Up to where the state machine has applied the log. */
+  /** The applied index. */
   get index(): number {
     return this.#index;
   }
 
-  /** The time of the log there. */
+  /** The log time at the applied index. */
   get time(): number {
     return this.#time;
   }
@@ -106,71 +96,124 @@ export class Applier<Command, Reply, Query, Answer> {
     for (const entry of entries) this.#queue.push(entry);
   }
 
-  /** A durable snapshot replaces the state, and whatever was handed out and is not applied yet. */
+  /** Replaces the state and all queued entries with a snapshot that the leader has installed. */
   restore(snapshot: Snapshot): void {
     this.#queue = [];
     this.#head = 0;
-    this.#snapshot = O.some(snapshot);
+    this.#snapshot = snapshot;
+    this.dequeued = snapshot.index;
   }
 
-  /** Calls `work` when no batch is under way: between two of them, the state is that of `index`. */
+  /** Whether a snapshot is queued or being restored. */
+  get isRestoring(): boolean {
+    return this.#snapshot !== null;
+  }
+
+  /** Replaces corrupt state with a snapshot of a committed entry in the log, unless it is too old or no longer needed. */
+  repair(snapshot: Snapshot): void {
+    if (this.corruption === null || this.isRestoring || snapshot.index < this.dequeued) return;
+    this.#snapshot = snapshot;
+    this.flush();
+  }
+
+  /** Suspends the state machine if `error` reports corruption. Returns whether it does. */
+  suspendIfCorrupt(error: unknown): boolean {
+    if (!(error instanceof StateCorruption)) return false;
+    this.corruption ??= error.message;
+    this.#gate.close();
+    return true;
+  }
+
+  /**
+   * Calls `read`, which queries the state machine, between batches. A read that hits corruption is retried after the
+   * repair. Fails with `QueryTimeout` at `deadline`.
+   */
+  isolated<A>(read: () => A | Promise<A>, deadline: number): A | Promise<A> {
+    const retry = (error: unknown): A | Promise<A> => {
+      if (!this.suspendIfCorrupt(error)) throw error;
+      return this.isolated(read, deadline);
+    };
+    try {
+      const answer = this.#gate.run(read, deadline);
+      return answer instanceof Promise ? answer.catch(retry) : answer;
+    } catch (error) {
+      return retry(error);
+    }
+  }
+
+  /** The state machine's next deadline in log time, or null. */
+  due(): number | null {
+    try {
+      return this.corruption === null ? this.#parts.machine.due?.() ?? null : null;
+    } catch (error) {
+      if (this.suspendIfCorrupt(error)) return null;
+      throw error;
+    }
+  }
+
+  /** Calls `work` between batches, when the state corresponds to `index`. */
   whenAtRest(work: () => void): void {
     this.#atRest.push(work);
     this.flush();
   }
 
-  /** Nothing more is applied; resolves when what is under way is done. */
+  /** Stops applying. Resolves when the batch in progress has finished. */
   stop(): Promise<void> {
     this.#stopped = true;
+    this.#gate.stop();
     return this.#busy ? new Promise((resolve) => this.#atRest.push(resolve)) : Promise.resolve();
   }
 
-  /** Works on what has come, unless it is at work. */
+  /** Applies the queued entries, unless that is already in progress. */
   flush(): void {
     if (this.#busy) return;
-    this.#since = this.#parts.clock.now();
-    this.#goOn();
+    this.#slice.restart();
+    this.#run();
   }
 
-  #goOn(): void {
+  #run(): void {
     try {
-      this.#run();
+      for (;;) {
+        for (const work of this.#atRest.splice(0)) work();
+        const step = this.#nextStep();
+        if (step === null) return;
+        if (this.#slice.isOver) return this.#wait(this.#slice.pause());
+        this.#gate.close();
+        const pending = this.#gate.drained() ?? this.#process(step);
+        if (pending !== null) return this.#wait(pending);
+      }
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  #run(): void {
-    for (;;) {
-      for (const work of this.#atRest.splice(0)) work();
-      if (this.#stopped) return;
-      let under: Promise<void> | null = null;
-      if (O.isSome(this.#snapshot)) under = this.#restoreFrom(this.#snapshot.value);
-      else if (this.#head === this.#queue.length) return;
-      else if (this.#parts.clock.now() - this.#since > MOST_MS_AT_ONCE) under = this.#pause();
-      else if (isConfChange(this.#queue[this.#head])) under = this.#reconfigure(this.#queue[this.#head++]);
-      else under = this.#apply(this.#nextBatch());
-      if (under !== null) return this.#wait(under);
-    }
+  /** The snapshot or entry to process next, or null if there is none or the state awaits a repair. */
+  #nextStep(): Snapshot | Entry | null {
+    if (this.#stopped || (this.corruption !== null && this.#snapshot === null)) return null;
+    return this.#snapshot?.index === this.dequeued ? this.#snapshot : this.#queue.at(this.#head) ?? null;
   }
 
-  /**
-   * Lets other work go on. That takes a timer: as long as something is to be done `soon`, sockets are looked at only every 61
-   * turns. And a machine that returns a promise has not necessarily let anything go on.
-   */
-  #pause(): Promise<void> {
-    return wait(PAUSE_MS, this.#parts.clock).then(this.#othersGoOn);
+  /** Returns null if the step completed synchronously. */
+  #process(step: Snapshot | Entry): Promise<void> | null {
+    if ("configuration" in step) return this.#restoreFrom(step);
+    if (this.#snapshot === null && !isConfChange(step)) return this.#apply(this.#nextBatch());
+    this.#head++;
+    this.dequeued = step.index;
+    if (this.#snapshot === null) return this.#reconfigure(step);
+    // The repair snapshot covers this entry, but the reducer still has to see configuration changes.
+    if (isConfChange(step)) this.#stepConfChange(step);
+    this.#parts.engine.deliver({ type: "Applied", index: step.index });
+    return null;
   }
 
-  readonly #othersGoOn = (): void => void (this.#since = this.#parts.clock.now());
-
-  #wait(under: Promise<void>): void {
+  #wait(pending: Promise<void>): void {
     this.#busy = true;
-    const cancel = this.#parts.clock.after(PAUSE_MS, this.#othersGoOn);
-    under.then(() => {
+    // A promise alone does not yield to I/O, so only a timer that fires meanwhile starts a new slice.
+    const cancel = this.#parts.clock.after(1, () => this.#slice.restart());
+    pending.then(() => {
       cancel();
       this.#busy = false;
-      this.#goOn();
+      this.#run();
       this.#parts.engine.wake();
     }, (error) => {
       cancel();
@@ -182,8 +225,8 @@ export class Applier<Command, Reply, Query, Answer> {
   #nextBatch(): ApplyBatch<Command, Reply> {
     const { machine, skip, system } = this.#parts;
     const batch = new ApplyBatch<Command, Reply>(machine.codec, system, skip);
-    const most = skip === undefined ? BATCH : 1;
-    while (this.#head < this.#queue.length && batch.size < most) {
+    const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
+    while (this.#head < this.#queue.length && batch.size < maxEntries) {
       const entry = this.#queue[this.#head];
       if (isConfChange(entry) || !batch.takes(entry)) break;
       batch.add(entry);
@@ -193,15 +236,17 @@ export class Applier<Command, Reply, Query, Answer> {
       this.#queue = [];
       this.#head = 0;
     }
+    this.dequeued = batch.index;
     return batch;
   }
 
-  /** Null if it is done already. */
   #apply(batch: ApplyBatch<Command, Reply>): Promise<void> | null {
-    const { clock, machine } = this.#parts;
+    const { clock, machine, observer } = this.#parts;
+    if (batch.time !== this.#time) observer.timeAdvancing?.(this.#time, batch.time);
     const began = clock.now();
-    const isNews = machine.durability !== undefined || (machine.due !== undefined && batch.time > this.#time);
-    if (batch.commands.length === 0 && !isNews) {
+    const needsEmptyBatch = machine.durability !== undefined ||
+      (machine.due !== undefined && batch.time !== this.#time);
+    if (batch.commands.length === 0 && !needsEmptyBatch) {
       this.#applied(batch, [], began);
       return null;
     }
@@ -224,7 +269,7 @@ export class Applier<Command, Reply, Query, Answer> {
     try {
       batch.settle(replies);
       observer.batchApplied?.(batch);
-    } catch (error) { // too few replies, or `toWatchers` fails
+    } catch (error) { // The reply count is wrong, or `toWatchers` threw.
       throw batch.failure(error);
     }
     this.counters.applyBatches++;
@@ -235,27 +280,31 @@ export class Applier<Command, Reply, Query, Answer> {
       this.counters.slowApplies++;
       logger.log("warn", "Applying a batch was slow", { ms: Math.round(ms), limitMs: slowMs, entries: batch.size });
     }
-    this.#index = batch.index;
-    this.#time = batch.time;
+    this.#advance(batch.index);
     batch.outcomes((id, outcome) => observer.applied(id, outcome));
     engine.deliver({ type: "Applied", index: batch.index });
     observer.appliedUpTo(batch.index, batch.bytes);
   }
 
-  /** A change of the configuration takes effect when it is applied, before the node hears that it is. */
+  /** Passes a configuration change to the reducer. Returns `NO_CHANGE` for an invalid one, which every node rejects alike. */
+  #stepConfChange(entry: Entry): ConfChange {
+    const { engine } = this.#parts;
+    const decoded = decodeConfChange(entry);
+    const isValid = E.isRight(decoded) && E.isRight(changeConfiguration(engine.node.configuration, decoded.right));
+    const change = isValid ? decoded.right : NO_CHANGE;
+    engine.step({ type: "ApplyConfChange", change });
+    return change;
+  }
+
   #reconfigure(entry: Entry): Promise<void> | null {
     const { engine, machine, observer, system } = this.#parts;
-    const decoded = decodeConfChange(entry);
-    // Every node has the same configuration here, so all of them veto the same changes.
-    const possible = E.isRight(decoded) && E.isRight(changeConfiguration(engine.node.configuration, decoded.right));
-    const change: ConfChange = possible ? decoded.right : NO_CHANGE;
-    engine.step({ type: "ApplyConfChange", change });
+    const change = this.#stepConfChange(entry);
     const { configuration } = engine.node;
     system.setMembers(configuration, factsIn(change.context));
     const done = (): void => {
       system.forgetChanges();
-      this.#index = entry.index;
-      observer.applied(entry, { type: "Reconfigured", configuration, changed: possible });
+      this.#advance(entry.index);
+      observer.applied(entry, { type: "Reconfigured", configuration, changed: change !== NO_CHANGE });
       observer.reconfigured(configuration, entry.index);
       engine.deliver({ type: "Applied", index: entry.index });
       observer.appliedUpTo(entry.index, entry.data.length);
@@ -276,23 +325,32 @@ export class Applier<Command, Reply, Query, Answer> {
 
   async #restoreFrom(snapshot: Snapshot): Promise<void> {
     const { engine, machine, observer, storage, system } = this.#parts;
-    this.#snapshot = O.none;
+    const isRepair = this.corruption !== null;
     const file = storage.openSnapshot(snapshot);
     if (O.isNone(file)) throw new Error(`Cannot find the snapshot at index ${snapshot.index} that was received.`);
     try {
-      await restoreMachine(file.value, machine, system);
+      await restoreMachine(file.value, machine, system, isRepair);
     } finally {
       file.value.close();
+      if (this.#snapshot === snapshot) this.#snapshot = null;
     }
-    this.#index = snapshot.index;
-    this.#time = system.time.now;
+    this.corruption = null;
+    this.#advance(snapshot.index);
     const { index, term, configuration, data } = snapshot;
     engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
-    observer.restored(snapshot);
+    observer.restored(snapshot, isRepair);
     observer.appliedUpTo(snapshot.index, 0);
   }
 
+  /** Publishes the state at `index` to queries. */
+  #advance(index: number): void {
+    this.#index = index;
+    this.#time = this.#parts.system.time.now;
+    if (this.corruption === null) this.#gate.open();
+  }
+
   #fail(error: unknown): void {
+    if (this.suspendIfCorrupt(error)) return this.#run();
     this.#stopped = true;
     for (const work of this.#atRest.splice(0)) work();
     this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));

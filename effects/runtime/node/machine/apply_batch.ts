@@ -134,6 +134,13 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     );
   }
 
+  /** Returns the last command's index and encoded reply, or null if the batch has no command. */
+  lastReply(): { readonly index: number; readonly bytes: Bytes } | null {
+    const last = this.#plans.findLastIndex(({ type }) => type === "Reply");
+    if (last < 0 || this.#replies === null) return null;
+    return { index: this.#entries[last].index, bytes: this.#encoded(this.#replies[this.#commands.length - 1]) };
+  }
+
   /** Visits the outcome of each entry. */
   outcomes(visit: (id: EntryId, outcome: EntryOutcome<Reply>) => void): void {
     for (let i = 0; i < this.#entries.length; i++) visit(this.#entries[i], this.#outcome(this.#plans[i]));

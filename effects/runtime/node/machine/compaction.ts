@@ -13,7 +13,6 @@ import type { Logger } from "../../logging/logger.ts";
 import type { Engine } from "../engine.ts";
 import type { NodeEvent } from "../raft_node.ts";
 import type { StateMachine } from "../state_machine.ts";
-import { stopReason } from "../stop_reason.ts";
 import type { MachineSnapshots } from "./machine_snapshots.ts";
 
 /** Thresholds for log compaction. */
@@ -34,6 +33,8 @@ export interface CompactionParts<Command, Reply, Query, Answer> {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   /** Returns the applied index. */
   readonly applied: () => number;
+  /** Whether the state machine awaits a repair. */
+  readonly isSuspended: () => boolean;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
   readonly limits: CompactionLimits;
   readonly emit: (event: NodeEvent) => void;
@@ -79,7 +80,7 @@ export class Compaction<Command, Reply, Query, Answer> {
     const { applied, engine, limits, machine, snapshots } = this.#parts;
     const { index } = engine.node.log.snapshot;
     if (applied() - index < limits.entries && this.#bytes < limits.bytes) return;
-    if (this.#compactableIndex(applied()) <= index) return;
+    if (this.#parts.isSuspended() || this.#compactableIndex(applied()) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));
   }
@@ -90,6 +91,7 @@ export class Compaction<Command, Reply, Query, Answer> {
   async compact(): Promise<number> {
     const { clock, engine, machine, snapshots } = this.#parts;
     let covered = engine.node.log.snapshot.index;
+    if (this.#parts.isSuspended()) return covered;
     if (machine.durability !== undefined) covered = await machine.durability.sync();
     else {
       const made = await snapshots.make();
@@ -115,7 +117,7 @@ export class Compaction<Command, Reply, Query, Answer> {
       (error) => {
         this.#isSyncing = false;
         logger.log("error", "The state machine could not be made durable", { error: String(error) });
-        engine.stop(stopReason(error, "StateMachineFailed"));
+        this.#parts.snapshots.failed(error);
       },
     );
   }

@@ -21,6 +21,7 @@ import { writeSnapshot } from "./snapshot_stream.ts";
 import type { StateMachine } from "../state_machine.ts";
 import { stopReason } from "../stop_reason.ts";
 import type { SystemState } from "./system_state.ts";
+import { isCorruption } from "../../storage/health.ts";
 
 export interface SnapshotParts<Command, Reply, Query, Answer> {
   readonly engine: Engine;
@@ -61,6 +62,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     return this.#making === null && this.#parts.clock.now() >= this.#retryAt;
   }
 
+  get isMaking(): boolean {
+    return this.#making !== null;
+  }
+
   /** The snapshots that are being sent. */
   get sending(): Iterable<EntryId> {
     return this.#sending.values();
@@ -77,7 +82,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Stops the node after a state machine or disk failure, unless it is already stopping. */
   failed(error: unknown): void {
-    if (!this.#parts.signal.aborted) this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
+    if (this.#parts.signal.aborted || this.#parts.applier.suspendIfCorrupt(error)) return;
+    this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
   }
 
   async #send(message: InstallSnapshot): Promise<void> {
@@ -92,6 +98,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const arrived = await open.sendSnapshot(message, file.value, signal);
     const [ms, bytes] = [Math.round(clock.now() - began), file.value.size];
     file.value.close();
+    // The receiver verifies the file, so a failed transfer may mean that it is corrupt.
+    if (!arrived) await this.scrub();
     this.#sending.delete(peer);
     if (signal.aborted) return;
     if (arrived) this.counters.snapshotsSent++;
@@ -99,6 +107,32 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     logger.log("info", "A snapshot was sent", { to: peer, index: snapshot.index, arrived, bytes, ms });
     emit({ type: "SnapshotSent", to: peer, index: snapshot.index, arrived });
     engine.deliver({ type: "SnapshotStatus", peer, arrived });
+  }
+
+  /** Verifies the latest snapshot file, and replaces it with a new snapshot if it is corrupt. */
+  async scrub(): Promise<void> {
+    if (!await this.#verifyLatest()) await this.make();
+  }
+
+  /** Returns false after withdrawing the latest snapshot because it is corrupt. */
+  async #verifyLatest(): Promise<boolean> {
+    const { engine, logger, signal, storage } = this.#parts;
+    const latest = this.#latest;
+    const file = O.isNone(latest) || signal.aborted ? O.none : storage.openSnapshot(latest.value);
+    if (O.isNone(file)) return true;
+    try {
+      for await (const _ of file.value.chunks()) if (signal.aborted) break;
+      return true;
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      if (this.#latest !== latest) return true;
+      logger.log("error", "A snapshot file is corrupt and will be rebuilt", { error: error.message });
+      this.#latest = O.none;
+      engine.deliver({ type: "SnapshotUnavailable" });
+      return false;
+    } finally {
+      file.value.close();
+    }
   }
 
   /** Call when a leader's snapshot has replaced the log. */
@@ -129,6 +163,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Takes a snapshot at the applied index and opens it. */
   async file(): Promise<Option<SnapshotFile>> {
+    if (O.toNullable(this.#latest)?.index === this.#parts.applier.index) await this.#verifyLatest(); // It is reused.
     await this.#making; // A snapshot in progress may predate this call.
     const made = await this.make();
     return O.isSome(made) ? this.#parts.storage.openSnapshot(made.value) : O.none;
@@ -136,6 +171,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
 
   /** Opens a snapshot that includes `index`, taking a new one if necessary. */
   async fileWith(index: number): Promise<Option<SnapshotFile>> {
+    if (O.isSome(this.#latest) && this.#latest.value.index >= index) await this.#verifyLatest();
     const made = this.#latest;
     const file = O.isSome(made) && made.value.index >= index ? this.#parts.storage.openSnapshot(made.value) : O.none;
     return O.isSome(file) ? file : await this.file();
@@ -159,7 +195,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const { index } = applier;
     const { configuration, log } = engine.node;
     // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
-    if (index === 0 || index < log.snapshot.index || signal.aborted) return O.none;
+    if (index === 0 || index < log.snapshot.index || signal.aborted || applier.corruption !== null) return O.none;
     if (O.isSome(this.#latest) && this.#latest.value.index === index) return this.#offer(this.#latest.value);
     const snapshot: Snapshot = { index, term: log.termAt(index), configuration, data: NO_BYTES };
     const began = clock.now();
@@ -176,13 +212,13 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       return this.#offer(snapshot);
     } catch (error) {
       abandon(writer);
-      if (signal.aborted) return O.none;
+      if (signal.aborted || applier.suspendIfCorrupt(error)) return O.none;
       const fields = { index, error: String(error) };
       if (error instanceof StorageFailure) {
         logger.log("error", "A snapshot could not be made", fields);
         this.failed(error);
       } else { // Keep running: nothing is lost, and the same error would stop every node after every restart.
-        logger.log("error", "A snapshot could not be made: the log is not cut", fields);
+        logger.log("error", "A snapshot could not be made: the log is not compacted", fields);
         this.#retryAt = clock.now() + RETRY_DELAY_MS;
       }
       return O.none;

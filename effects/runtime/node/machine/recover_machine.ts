@@ -7,11 +7,12 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { reasonOf } from "../../problem.ts";
-import type { OpenStorage } from "../../storage/storage.ts";
+import type { OpenStorage, RepairOptions } from "../../storage/storage.ts";
 import { REPLACE_IT } from "../describe_stop.ts";
-import type { StateMachine } from "../state_machine.ts";
+import type { Durability, StateMachine } from "../state_machine.ts";
 import { restoreMachine } from "./snapshot_stream.ts";
 import type { SystemState } from "./system_state.ts";
+import { loadMetadata } from "../cluster/metadata.ts";
 
 /**
  * Restores `machine` and `system` and returns the applied index, or an error message. A durable state machine resumes
@@ -44,4 +45,16 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
   } finally {
     file.value.close();
   }
+}
+
+/** Describes the copies of the data from which a corrupt log or snapshot can be rebuilt. */
+export function repairOptions(durability: Durability | undefined): RepairOptions {
+  return {
+    applied: durability?.index ?? 0,
+    isStateLost: durability?.wasCorrupt ?? false,
+    hasPeers: (found) =>
+      [...loadMetadata({ ...found, hardState: O.none }).peers.keys()].some((id) =>
+        id !== O.toNullable(found.identity)?.id
+      ),
+  };
 }

@@ -31,7 +31,8 @@ export async function writeSnapshot(
   pause: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const iterator = chunks[Symbol.asyncIterator]();
-  const first = iterator.next();
+  const first = Promise.resolve(iterator.next());
+  first.catch(() => {}); // It may reject before it is awaited below.
   try {
     const encoded: Bytes[] = [];
     for (const chunk of chunksOf(records, CHUNK)) {
@@ -65,10 +66,15 @@ export async function restoreMachine<Command, Reply, Query, Answer>(
   file: SnapshotFile,
   machine: StateMachine<Command, Reply, Query, Answer>,
   system: SystemState,
+  isRepair = false,
 ): Promise<void> {
   const chunks = file.chunks()[Symbol.asyncIterator]();
   const records = await readRecords(chunks);
-  await machine.restore({ [Symbol.asyncIterator]: () => chunks }, { index: file.snapshot.index, records });
+  await machine.restore({ [Symbol.asyncIterator]: () => chunks }, {
+    index: file.snapshot.index,
+    records,
+    ...isRepair && { isRepair },
+  });
   system.restore(records);
 }
 

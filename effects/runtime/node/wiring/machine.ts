@@ -3,6 +3,8 @@
  *
  * @module
  */
+import { RECORD_VERSION, SUPPORTED_VERSION } from "../cluster/version.ts";
+import { Integrity } from "../integrity/integrity.ts";
 import { Applier, type ApplyObserver } from "../machine/applier.ts";
 import { Compaction } from "../machine/compaction.ts";
 import { MachineSnapshots } from "../machine/machine_snapshots.ts";
@@ -20,7 +22,11 @@ export function machineParts<Command, Reply, Query, Answer>(
   const transport = () => network.transport;
   const history = new ChangeHistory<Command, Reply>(engine, machine, { index: parts.applied, time: system.time.now });
   const observer: ApplyObserver<Command, Reply> = {
-    batchApplied: (batch) => history.applied(batch),
+    timeAdvancing: (from, to) => integrity.check.timeAdvancing(from, to),
+    batchApplied: (batch) => {
+      history.applied(batch);
+      integrity.check.batchApplied(batch);
+    },
     applied: (id, outcome) => node().proposals.applied(id, outcome),
     appliedUpTo: (index, bytes) => {
       node().reads.applied(index);
@@ -34,7 +40,8 @@ export function machineParts<Command, Reply, Query, Answer>(
       snapshots.reconfigured();
       if (system.changedMembership) emit({ type: "MembershipChanged", configuration, index });
     },
-    restored: (snapshot) => {
+    restored: (snapshot, isRepair) => {
+      integrity.restored(snapshot.index, isRepair);
       node().proposals.passedOver(snapshot);
       history.restored({ index: snapshot.index, time: applier.time });
       compaction.restored();
@@ -57,11 +64,31 @@ export function machineParts<Command, Reply, Query, Answer>(
     machine,
     applied,
     snapshots,
+    isSuspended: () => applier.corruption !== null,
     limits: settings.compaction,
     emit,
     clock,
     logger,
   });
 
-  return { applier, history, snapshots, compaction };
+  const integrity = new Integrity({
+    engine,
+    machine,
+    applier,
+    snapshots,
+    storage,
+    transport,
+    clock,
+    logger,
+    signal,
+    checkMs: settings.integrityCheckMs,
+    versions: `${SUPPORTED_VERSION}/${settings.appVersion}`,
+    isComparable: () => system.cluster.version >= RECORD_VERSION,
+    peers: () =>
+      engine.node.configuration.members.filter((id) =>
+        id !== engine.node.id && node().cluster.versionOf(id) >= RECORD_VERSION
+      ),
+    alert: (peer, what) => parts.journal.goesOn({ type: "Alert", peer, what }),
+  });
+  return { applier, integrity, history, snapshots, compaction };
 }

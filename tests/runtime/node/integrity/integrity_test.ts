@@ -1,0 +1,247 @@
+import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
+import { afterEach, describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import { wait } from "../../../../effects/runtime/clock/wait.ts";
+import { type MemoryDisk, memoryDisk } from "../../../../effects/runtime/disk/mod.ts";
+import { StateCorruption } from "../../../../effects/runtime/node/state_machine.ts";
+import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { fileStorage } from "../../../../effects/runtime/storage/mod.ts";
+import { left, right } from "../../../either.ts";
+import { contentOf, FOLDER } from "../../storage/opening.ts";
+import { Cluster } from "../cluster.ts";
+import { Counter } from "../counter.ts";
+
+/** A value that is easy to find in a file. */
+const MARKER = 7654321;
+
+class VerifyingCounter extends Counter {
+  isCorrupt = false;
+  digest(): string {
+    return String(this.query());
+  }
+  override query(): number {
+    if (this.isCorrupt) throw new StateCorruption("Bad checksum.");
+    return super.query();
+  }
+  override apply(batch: { readonly commands: readonly number[] }) {
+    this.query();
+    return super.apply(batch);
+  }
+  override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    await super.restore(chunks);
+    this.isCorrupt = false;
+  }
+}
+
+describe("integrity of a running cluster", () => {
+  let cluster: Cluster;
+  let warnings: string;
+  let machine: () => Counter;
+  const disks: MemoryDisk[] = [];
+  afterEach(() => cluster.close());
+
+  async function start(id: number, join = false): Promise<void> {
+    const stateMachine = machine();
+    await cluster.start(id, {
+      stateMachine,
+      join,
+      storage: fileStorage(FOLDER, { disk: disks[id] ??= memoryDisk(), clock: cluster.clock }),
+      compaction: { keep: 0 },
+      integrityCheckMs: 2400,
+      logger: { log: (level, message) => void (/warn|error/.test(level) && (warnings += `${id}: ${message}\n`)) },
+    });
+    cluster.counters.set(id, stateMachine);
+  }
+
+  /** Starts a cluster that node 1 leads, with a sum of 1. */
+  async function setUp(create: () => Counter = () => new VerifyingCounter(), size = 3): Promise<void> {
+    [cluster, warnings, machine, disks.length] = [new Cluster(size), "", create, 0];
+    for (const id of cluster.members.keys()) await start(id);
+    await add(1);
+    await cluster.waitFor(cluster.node(1).transferLeadership(1));
+    await cluster.clock.advance(300);
+  }
+
+  const add = async (by: number, id = 1) =>
+    right(await cluster.waitFor(cluster.node(id).propose(by, { timeoutMs: 20_000 })));
+  const read = (id: number, timeoutMs = 20_000) => cluster.waitFor(cluster.node(id).read(null, { timeoutMs }));
+  const corrupt = (id: number) => Object.assign(cluster.counter(id), { isCorrupt: true });
+
+  async function kill(id: number): Promise<void> {
+    await disks[id].open(`${FOLDER}/synced`).sync();
+    disks[id] = disks[id].crash(seededRandom(1));
+    await cluster.stop(id);
+  }
+
+  function flipMarker(id: number, extension: string): void {
+    const [name] = disks[id].list(FOLDER).filter((name) => name.endsWith(extension));
+    const at = new TextDecoder("latin1").decode(contentOf(disks[id], name)).indexOf(String(MARKER));
+    assertGreater(at, 0);
+    disks[id].flip(`${FOLDER}/${name}`, at);
+  }
+
+  for (const [role, id] of [["leader", 1], ["follower", 3]] as const) {
+    it(`a read that hits corruption on a ${role} is answered after the repair`, async () => {
+      await setUp();
+      corrupt(id).value = 99;
+      assertEquals(await read(id), E.right(1));
+      assertMatch(warnings, /state was repaired/);
+    });
+
+    it(`a ${role} that hits corruption in apply catches up, including membership changes`, async () => {
+      await setUp();
+      cluster.network.set({ snapshotBytesPerMs: 1 }, { to: id });
+      corrupt(id);
+      await add(1, 2);
+      await start(4, true);
+      await cluster.waitFor(cluster.node(2).changeMembers({ learners: new Map([[4, "node-4"]]) }));
+      await cluster.clock.advance(2000);
+      await add(1, 2);
+      assertEquals(await read(id), E.right(3));
+      assertEquals(cluster.node(id).status().configuration, cluster.node(2).status().configuration);
+    });
+  }
+
+  for (const isBusy of [false, true]) {
+    it(`a diverged replica in ${isBusy ? "a busy" : "an idle"} cluster is named and durably repaired`, async () => {
+      await setUp();
+      cluster.counter(3).apply({ commands: [1000] });
+      await cluster.waitFor(cluster.node(3).compact());
+      for (let i = 0; i < 100; i++) {
+        if (isBusy) await add(1);
+        await cluster.clock.advance(100);
+      }
+      assertMatch(warnings, /[Nn]ode 3.*state differs from that of nodes 1, 2/);
+      assertEquals(await read(3), await read(1));
+      await kill(3);
+      await start(3);
+      assertEquals(await read(3), await read(1));
+    });
+  }
+
+  it("without a digest, differing replies are reported but nothing is overwritten", async () => {
+    await setUp(() => new Counter());
+    cluster.counter(3).value = 1000;
+    await add(1);
+    await cluster.clock.advance(15_000);
+    assertMatch(warnings, /1: .*[Nn]ode 3.*reply differs/);
+    assertEquals(await read(3), E.right(1001));
+  });
+
+  it("healthy replicas raise no alarm across restarts and snapshots", async () => {
+    await setUp();
+    for (let i = 0; i < 20; i++) {
+      await add(1);
+      await cluster.clock.advance(400);
+      if (i === 5) await kill(3);
+      if (i === 8) await cluster.waitFor(cluster.node(1).compact());
+      if (i === 10) await start(3);
+    }
+    assertEquals(warnings.match(/differs|not the same|repair/), null);
+  });
+
+  it("a single node with corrupt state stops and says why", async () => {
+    await setUp(undefined, 1);
+    corrupt(1);
+    assertMatch(JSON.stringify(await cluster.waitFor(cluster.node(1).stopped)), /Bad checksum.*Restore a backup/);
+  });
+
+  it("a single node with a corrupt log refuses to start", async () => {
+    await setUp(undefined, 1);
+    await add(MARKER);
+    await kill(1);
+    flipMarker(1, ".seg");
+    await assertRejects(() => start(1), Error, "no other node has a copy");
+  });
+
+  it("a node with a corrupt log tail helps elect no leader that lacks the entry", async () => {
+    await setUp();
+    await kill(2);
+    await add(MARKER);
+    await Promise.all([kill(1), kill(3)]);
+    flipMarker(3, ".seg");
+    for (const id of [2, 3]) await start(id);
+    left(await read(2, 10_000));
+    await start(1);
+    assertEquals(await read(3), E.right(MARKER + 1));
+    await kill(1);
+    assertEquals(await read(2), E.right(MARKER + 1));
+  });
+
+  for (const extension of [".seg", ".snap"]) {
+    it(`a follower with a corrupt ${extension} file recovers while its leader keeps running`, async () => {
+      await setUp();
+      await add(MARKER, 3);
+      if (extension === ".snap") await cluster.waitFor(cluster.node(3).compact());
+      await add(1, 3);
+      await kill(3);
+      flipMarker(3, extension);
+      await start(3);
+      assertEquals(await read(3), E.right(MARKER + 2));
+    });
+  }
+
+  it("the founder of a grown cluster does not elect itself after losing its log", async () => {
+    await setUp(undefined, 1);
+    await add(MARKER);
+    for (const id of [2, 3]) {
+      await start(id, true);
+      right(await cluster.waitFor(cluster.node(1).changeMembers({ add: new Map([[id, `node-${id}`]]) })));
+    }
+    await cluster.clock.advance(500);
+    await kill(1);
+    flipMarker(1, ".seg");
+    cluster.isolate(1);
+    await start(1);
+    await cluster.clock.advance(5000);
+    assertNotEquals(cluster.node(1).status().role, "leader");
+    cluster.network.heal();
+    assertEquals(await read(1), E.right(MARKER + 1));
+  });
+
+  it("a leader rebuilds its corrupt snapshot for a backup and for a follower", async () => {
+    await setUp();
+    await kill(3);
+    await add(MARKER);
+    await cluster.waitFor(cluster.node(1).compact());
+    flipMarker(1, ".snap");
+    const backup = right(await cluster.waitFor(cluster.node(1).backup()));
+    await Array.fromAsync(backup.chunks());
+    backup.close();
+    flipMarker(1, ".snap");
+    await start(3);
+    assertEquals(await read(3), E.right(MARKER + 1));
+  });
+
+  it("asynchronous queries and applies never overlap, and neither starves", async () => {
+    await setUp(() => {
+      let [a, b] = [0, 0];
+      return Object.assign(new Counter(), {
+        async apply({ commands }: { readonly commands: readonly number[] }) {
+          a++;
+          await wait(3, cluster.clock);
+          b++;
+          return commands;
+        },
+        query: async () => a - await wait(2, cluster.clock).then(() => b),
+      });
+    });
+    const repeat = async (work: () => Promise<void>) => {
+      for (let i = 0; i < 50; i++) await work();
+    };
+    await cluster.waitFor(Promise.all(
+      [1, 2, 3].map((id) => cluster.node(id)).flatMap((node) => [
+        repeat(async () => void right(await node.propose(1))),
+        repeat(async () => assertEquals(await node.read(null), E.right(0))),
+        repeat(async () => assertEquals(await node.read(null, { consistency: "stale" }), E.right(0))),
+      ]),
+    ));
+  });
+
+  it("a query that hangs blocks writes only until it times out", async () => {
+    await setUp(() => Object.assign(new Counter(), { query: () => new Promise(() => {}) }), 1);
+    const hung = cluster.node(1).read(null, { consistency: "stale", timeoutMs: 200 });
+    assertEquals(await add(1), 2);
+    assertEquals(left(await hung).type, "Timeout");
+  });
+});

@@ -1,0 +1,42 @@
+import { assertEquals, assertNotEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { replyDigest } from "../../../../effects/runtime/node/integrity/digest.ts";
+import { checkPeriodMs, findDivergence } from "../../../../effects/runtime/node/integrity/policy.ts";
+import { decodeDigests, decodeRequest, encodeDigests } from "../../../../effects/runtime/node/integrity/protocol.ts";
+
+/** Each string is a node, each character its digest at that index, and a space is no digest. Nodes 1 to 3 vote. */
+function compare(...nodes: readonly string[]) {
+  const digests = (text: string) => new Map([...[...text].entries()].filter(([, digest]) => digest !== " "));
+  return findDivergence(new Map(nodes.map((text, i) => [i + 1, digests(text)])), [1, 2, 3]);
+}
+
+describe("replica comparison", () => {
+  it("compares only equal indexes", () => assertEquals(compare("ab", " bc", "a  d"), null));
+
+  it("prefers an index with a majority to a later one without", () => {
+    assertEquals(compare("ab", "a", "xy"), { index: 0, majority: [1, 2], differing: [3] });
+  });
+
+  it("does not let learners outvote a voter", () => {
+    assertEquals(compare("a", "x", "", "x", "x"), { index: 0, majority: [], differing: [1, 2, 4, 5] });
+  });
+
+  it("stretches the period by powers of two", () => {
+    assertEquals([0, 600, 601, 5000].map((ms) => checkPeriodMs(60_000, ms) / 60_000), [1, 1, 2, 16]);
+  });
+
+  it("ignores the order of fields in replies", () => {
+    const digest = (reply: unknown) => replyDigest(new TextEncoder().encode(JSON.stringify(reply)));
+    assertEquals(digest({ a: 1, b: 4 }), digest({ b: 4, a: 1 }));
+    assertNotEquals(digest({ a: 1, b: 4 }), digest({ a: 2, b: 3 }));
+  });
+
+  it("ignores digests from another version and malformed messages", () => {
+    const bytes = encodeDigests("v1", new Map([[300, "abc"]]));
+    assertEquals([decodeDigests("v1", bytes).get(300), decodeDigests("v2", bytes).size], ["abc", 0]);
+    for (let size = 0; size < bytes.length; size++) assertEquals(decodeDigests("v1", bytes.subarray(0, size)).size, 0);
+    for (const bad of [[], [0], [0, 1], [0, 2, 1], [0, 1, 255]]) {
+      assertEquals(decodeRequest(Uint8Array.from(bad)), null);
+    }
+  });
+});
