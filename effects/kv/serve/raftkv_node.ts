@@ -206,7 +206,7 @@ async function tracerOf({ id }: RaftKvSettings): Promise<(Tracer & NodeTracer) |
 }
 
 function openStore({ data, store }: RaftKvSettings): TaskEither<Problem, KvStore> {
-  return store === "memory" ? TE.fromIO(memoryStore) : () => sqliteStore({ folder: `${data}/kv` });
+  return store === "memory" ? TE.fromIO(memoryStore) : () => sqliteStore({ folder: `${data}/kv`, quarantine: true });
 }
 
 /** Where the system tells how many files may be open, clients do not take all of them. */

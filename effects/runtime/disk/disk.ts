@@ -24,8 +24,6 @@ export interface Disk {
   syncFolder(folder: string): void;
   /** Takes an exclusive lock on `path` and returns the unlock function, or none if the lock is already held. */
   lock(path: string): Option<() => void>;
-  /** Returns the free space in bytes, or null if it is unknown. */
-  freeBytes?(): number | null;
 }
 
 /** An open file. Every operation throws {@linkcode DiskError} on failure. */

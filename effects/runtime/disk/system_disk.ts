@@ -30,18 +30,6 @@ export function systemDisk(root: string): Disk {
     remove: (path) => attempt(at(path), fs.unlinkSync),
     syncFolder: (folder) => attempt(at(folder), fsyncDirectory),
     lock: (path) => attempt(at(path), (path) => lockFile(path, OWNER_FILE)),
-    freeBytes() {
-      // Asking must not trigger a permission prompt.
-      if ("Deno" in globalThis && Deno.permissions.querySync({ name: "sys", kind: "statfs" }).state !== "granted") {
-        return null;
-      }
-      try {
-        const { bavail, bsize } = fs.statfsSync(root);
-        return bavail * bsize;
-      } catch {
-        return null;
-      }
-    },
   };
 }
 

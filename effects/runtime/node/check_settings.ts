@@ -22,11 +22,17 @@ export function checkSettings<Command, Reply, Query, Answer>(
 type Checked = CompleteSettings<never, never, never, never>;
 
 function findNodeError(
-  { cluster, id, leaderPriority }: Pick<Checked, "cluster" | "id" | "leaderPriority">,
+  { cluster, id, integrityCheckMs, leaderPriority }: Pick<
+    Checked,
+    "cluster" | "id" | "integrityCheckMs" | "leaderPriority"
+  >,
 ): string | null {
   if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
   if (!Number.isSafeInteger(leaderPriority) || leaderPriority < 0) {
     return `\`leaderPriority\` must be a non-negative integer, got ${formatValue(leaderPriority)}.`;
+  }
+  if (!Number.isSafeInteger(integrityCheckMs) || integrityCheckMs < 0) {
+    return `\`integrityCheckMs\` must be a non-negative integer, got ${formatValue(integrityCheckMs)}.`;
   }
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {

@@ -19,11 +19,14 @@ import { stopReason } from "./stop_reason.ts";
 import { decodeRequest, encodeResponse, type LeaderRequest, type LeaderResponse } from "./leader/leader_requests.ts";
 import type { RoundPeers } from "./leader/round_peers.ts";
 import { SeenRequests } from "./leader/seen_requests.ts";
+import type { Integrity } from "./integrity/integrity.ts";
+import { isRepairSnapshot } from "./integrity/protocol.ts";
 
 /** What a handler is made of. */
 export interface PeerHandlerParts {
   readonly engine: EventLoop;
   readonly cluster: ClusterGuard;
+  readonly integrity: () => Integrity;
   /** Hears who has answered. */
   readonly rounds: Pick<RoundPeers, "answered">;
   /** Where received snapshots are kept. */
@@ -68,7 +71,8 @@ export class PeerHandler implements TransportHandler {
     for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
     const silent = this.#parts.clock.now() < this.#parts.silentUntil;
     const ignored = (message: PeerMessage): boolean =>
-      isForwarded(message) || !cluster.allows(message) || (silent && asksForVote(message));
+      isForwarded(message) || !cluster.allows(message) || !this.#parts.integrity().allows(message) ||
+      (silent && asksForVote(message));
     engine.receive(messages.some(ignored) ? messages.filter((message) => !ignored(message)) : messages, violation);
     const timeoutNow = messages.find(({ type }) => type === "TimeoutNow");
     if (timeoutNow === undefined) return;
@@ -94,6 +98,10 @@ export class PeerHandler implements TransportHandler {
 
   /** Answers a request, but a second copy of it never. */
   async request(from: NodeId, payload: Bytes): Promise<Bytes> {
+    const response = this.#parts.cluster.received(from) === null
+      ? this.#parts.integrity().respond(from, payload)
+      : null;
+    if (response !== null) return response;
     const decoded = decodeRequest(payload);
     if (E.isLeft(decoded)) throw new Error(decoded.left);
     const [id, request] = decoded.right;
@@ -116,6 +124,10 @@ export class PeerHandler implements TransportHandler {
     const { index, term } = message.snapshot;
     const refusal = this.#parts.cluster.received(from);
     if (refusal !== null) return E.left(refusal);
+    if (isRepairSnapshot(message)) {
+      const accepted = this.#failingStops(() => this.#parts.integrity().repair.offer(from, message.snapshot, size));
+      return E.isLeft(accepted) ? accepted : E.right(this.#guarded(accepted.right));
+    }
     if (message.term < node.term) return E.left(`The term is ${node.term} by now.`);
     if (index <= node.commit) {
       // The leader does not know, and would send it for ever: the reducer tells it without looking at the data.
@@ -155,7 +167,10 @@ export class PeerHandler implements TransportHandler {
 
   /** The message comes after the data that it speaks of. */
   snapshotReceived(from: NodeId, message: InstallSnapshot): void {
-    if (this.#parts.cluster.received(from) === null) this.#parts.engine.receive([message], () => {});
+    if (this.#parts.cluster.received(from) === null) {
+      if (isRepairSnapshot(message)) return this.#parts.integrity().repair.received(message.snapshot);
+    }
+    this.#parts.engine.receive([message], () => {});
   }
 
   /** Whatever was sent ahead may be lost. */

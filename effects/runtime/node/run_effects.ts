@@ -9,6 +9,7 @@ import type { Effect, RefusedReason, Rejected, RoleChanged } from "../../../core
 import type { NodeParts } from "./assemble.ts";
 import type { CloseConnection, EffectHandler } from "./event_loop.ts";
 import type { StopReason } from "./raft_node.ts";
+import { withoutOwnVotes } from "./integrity/policy.ts";
 
 export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandler {
   readonly #parts: NodeParts<Command, Reply, Query, Answer>;
@@ -43,7 +44,7 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
     const { applier, lease, network, persistence, proposals, readRounds, snapshots } = this.#parts;
     switch (effect.type) {
       case "Persist":
-        return persistence.add(effect);
+        return persistence.add(this.#parts.integrity.mayLead ? effect : withoutOwnVotes(effect));
       case "Send":
         if (effect.message.type === "InstallSnapshot") return snapshots.send(effect.message);
         lease.sent(effect.message);

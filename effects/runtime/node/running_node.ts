@@ -41,6 +41,8 @@ import { stopNode } from "./stop_node.ts";
 import { Ticker } from "./ticker.ts";
 import { watch } from "./watch/watch.ts";
 import type { WatchEvent, WatchOptions } from "./watch/watch_event.ts";
+import { QueryTimeout } from "./machine/query_gate.ts";
+import { deadlineOf } from "./clients/waiter.ts";
 
 /** How long a closing leader keeps serving after it has transferred leadership. */
 const MAX_DRAIN_MS = 100;
@@ -101,8 +103,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   read(query: Query, options: ReadOptions = {}): Promise<Either<ReadError, Answer>> {
     const { reads, replies } = this.#parts;
     try {
-      if (options?.consistency === "stale") return Promise.resolve(this.#query(query));
-      return reads.whenReady(options, () => this.#query(query));
+      if (options?.consistency === "stale") return Promise.resolve(this.#query(query, options));
+      return reads.whenReady(options, () => this.#query(query, options));
     } catch (error) {
       return Promise.resolve(E.left(replies.rejected("InvalidRequest", reasonOf(error))));
     }
@@ -214,12 +216,15 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   }
 
   /** Queries the state machine, without allocating a promise if it answers synchronously. */
-  #query(query: Query): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
-    const { applier, replies, settings: { stateMachine } } = this.#parts;
+  #query(query: Query, options: ReadOptions): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
+    const { applier, replies, settings: { clock, requestTimeoutMs, stateMachine } } = this.#parts;
     const failed = (error: unknown): Either<ReadError, never> =>
-      E.left(replies.rejected("QueryFailed", reasonOf(error)));
+      E.left(error instanceof QueryTimeout ? { type: "Timeout" } : replies.rejected("QueryFailed", reasonOf(error)));
     try {
-      const answer = stateMachine.query(query, { time: applier.time });
+      const answer = applier.isolated(
+        () => stateMachine.query(query, { time: applier.time }),
+        deadlineOf(clock, options, requestTimeoutMs),
+      );
       return answer instanceof Promise ? answer.then(E.right<ReadError, Answer>, failed) : E.right(answer);
     } catch (error) {
       return failed(error);
@@ -248,6 +253,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
     leadership.tick(now);
     leaderClient.expire(now);
     compaction.cutIfDue();
+    this.#parts.integrity.tick();
     this.#parts.clocks.tick();
     this.#parts.time.tick();
     this.#parts.stamping.tick();

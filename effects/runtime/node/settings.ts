@@ -78,6 +78,8 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly leaseReads?: boolean;
   /** A non-negative integer. A leader transfers leadership to a healthy voter with a higher priority. Default: 0. */
   readonly leaderPriority?: number;
+  /** The minimum time between replica checks in milliseconds, equal on all nodes. 0 disables them. Default: 60,000. */
+  readonly integrityCheckMs?: number;
   /** When the log is compacted. Default: at 100,000 entries or 256 MiB, keeping 10,000 entries. */
   readonly compaction?: Partial<CompactionLimits>;
   /** When sessions and idempotency keys expire. Must be the same on every node. Default: `SESSION_LIMITS`. */
@@ -139,6 +141,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
     requestTimeoutMs: settings.requestTimeoutMs ?? 5_000,
     leaseReads: settings.leaseReads ?? false,
     leaderPriority: settings.leaderPriority ?? 0,
+    integrityCheckMs: settings.integrityCheckMs ?? 60_000,
     mostWaiting: settings.mostWaiting ?? 100_000,
     mostCommandBytes: settings.mostCommandBytes ?? 8 * 1024 * 1024,
     cluster: addressesOf(settings.cluster),

@@ -22,7 +22,7 @@ import { checkSettings } from "./check_settings.ts";
 import { REPLACE_IT } from "./describe_stop.ts";
 import { EventLoop } from "./event_loop.ts";
 import { identify } from "./identity.ts";
-import { recoverMachine } from "./machine/recover_machine.ts";
+import { recoverMachine, repairOptions } from "./machine/recover_machine.ts";
 import { SystemState } from "./machine/system_state.ts";
 import type { RaftNode } from "./raft_node.ts";
 import { RunningNode } from "./running_node.ts";
@@ -31,6 +31,7 @@ import { type Random, randomName } from "../random/random.ts";
 import { loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./cluster/metadata.ts";
 import { SUPPORTED_VERSION } from "./cluster/version.ts";
 import { missingSetting } from "./required_settings.ts";
+import type { Durability } from "./state_machine.ts";
 
 /** Why a node does not start. */
 export type WhyNotStarted =
@@ -91,9 +92,11 @@ export async function startNode<Command, Reply, Query, Answer>(
   return orThrow(started);
 }
 
-function openStorage({ storage }: { readonly storage: Storage }): TaskEither<StartFailure, OpenStorage> {
+function openStorage(
+  { stateMachine, storage }: { readonly stateMachine: { readonly durability?: Durability }; readonly storage: Storage },
+): TaskEither<StartFailure, OpenStorage> {
   return pipe(
-    () => storage.open(),
+    () => storage.open(repairOptions(stateMachine.durability)),
     TE.mapLeft((error) => new StartFailure({ type: "Storage", error, message: error.message })),
   );
 }
@@ -140,7 +143,9 @@ function startOn<Command, Reply, Query, Answer>(
       ({ applied }) => TE.fromEither(startReducer(storage.found, { id: settings.id, options }, { applied, system })),
     ),
     TE.flatMap(({ applied, identity, metadata, reducer: [node, outbox] }) => {
-      const start = { metadata: withRecord(metadata, system.cluster, applied), last: node.log.last.index };
+      // Entries lost to corruption are not a rollback, because the node still votes as if it had them.
+      const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
+      const start = { metadata: withRecord(metadata, system.cluster, applied), last };
       const { clock, recorder = null } = settings;
       recorder?.begin(node, outbox);
       const engine = new EventLoop(node, clock, recorder);

@@ -53,10 +53,6 @@ export class Folder {
     return this.#disk.lock(this.#at(name));
   }
 
-  freeBytes(): number | null {
-    return this.#disk.freeBytes?.() ?? null;
-  }
-
   /** Returns a file's path for use in messages. */
   show(name: string): string {
     return this.#shown === "" ? name : `${this.#shown}/${name}`;

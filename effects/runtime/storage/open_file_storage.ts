@@ -104,10 +104,6 @@ export class OpenFileStorage implements OpenStorage {
     this.#attempt(() => this.#parts.snapshots.keep(kept));
   }
 
-  freeBytes(): number | null {
-    return this.#parts.snapshots.folder.freeBytes();
-  }
-
   /** Errors from the final sync are ignored, because unsynced writes were never acknowledged. */
   async close(): Promise<void> {
     if (this.#closed) return;

@@ -109,8 +109,6 @@ export interface OpenStorage {
   openSnapshot(at: EntryId): Option<SnapshotFile>;
   /** Deletes all snapshots except `kept` and the latest one, as well as abandoned transfers. */
   keepSnapshots(kept: readonly EntryId[]): void;
-  /** Returns the free space on the disk in bytes, or null if it is unknown. */
-  freeBytes?(): number | null;
   /** Waits for operations in flight and closes the storage. Only synced writes are guaranteed to be durable. */
   close(): Promise<void>;
 }

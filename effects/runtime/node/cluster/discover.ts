@@ -81,6 +81,11 @@ export async function discoverCluster(options: DiscoveryOptions): Promise<Discov
   const invalid = invalidOption(options);
   if (invalid !== null) throw new StartFailure({ type: "Settings", message: `Cannot start discovery: ${invalid}` });
   const { storage, transport } = options;
+  // Leave opening to `startNode` if possible, because only it can repair a corrupt log.
+  const known = O.toNullable(storage.peekIdentity?.() ?? O.none);
+  if (known !== null) {
+    return { id: known.id, cluster: known.members, address: options.address, acceptJoins: true, storage, transport };
+  }
   const opened = await storage.open();
   if (E.isLeft(opened)) throw new StartFailure({ type: "Storage", error: opened.left, message: opened.left.message });
   const open = opened.right;
@@ -102,9 +107,9 @@ export async function discoverCluster(options: DiscoveryOptions): Promise<Discov
 function reusing(open: OpenStorage, storage: Storage): Storage {
   const unused = [open];
   return {
-    open() {
+    open(repair) {
       const first = unused.pop();
-      return first === undefined ? storage.open() : Promise.resolve(E.right(first));
+      return first === undefined ? storage.open(repair) : Promise.resolve(E.right(first));
     },
   };
 }

@@ -23,6 +23,8 @@ export class Integrity {
   /** See `Found.lost`. */
   #lost: EntryId | null;
   #divergedAt = -Infinity;
+  /** The problems reported in this tick and in the previous one, so that each is logged only when it starts. */
+  #alerts: { readonly current: string[]; readonly previous: readonly string[] } = { current: [], previous: [] };
 
   constructor(parts: IntegrityParts) {
     this.#parts = parts;
@@ -56,10 +58,11 @@ export class Integrity {
   }
 
   tick(): void {
-    const { alert, applier, engine: { node }, peers } = this.#parts;
+    const { applier, engine: { node }, peers } = this.#parts;
+    this.#alerts = { current: [], previous: this.#alerts.current };
     this.#lost = stillLost(this.#lost, node.log.last);
     if (this.#lost !== null) {
-      alert(
+      this.#alert(
         node.id,
         `it lost log entries up to index ${this.#lost.index} to corruption and waits for a leader to resend them`,
       );
@@ -68,20 +71,27 @@ export class Integrity {
     const { divergence } = this.check;
     if (divergence !== null) this.#diverged(divergence);
     if (applier.corruption === null) return;
-    alert(node.id, `its state needs repair from a peer. ${applier.corruption.replace(/\.$/, "")}`);
+    this.#alert(node.id, `its state needs repair from a peer. ${applier.corruption.replace(/\.$/, "")}`);
     const outvoted = divergence !== null && divergence.majority.length > 0 ? divergence.differing : [];
     this.repair.tick(peers().filter((id) => !outvoted.includes(id)));
   }
 
+  #alert(id: NodeId, what: string): void {
+    const message = `Integrity problem on node ${id}: ${what}`;
+    if (!this.#alerts.previous.includes(message)) this.#parts.logger.log("error", message);
+    this.#alerts.current.push(message);
+    this.#parts.alert(id, what);
+  }
+
   #diverged({ differing, index, majority }: Divergence): void {
-    const { alert, applier, clock, engine: { node }, machine } = this.#parts;
+    const { applier, clock, engine: { node }, machine } = this.#parts;
     const subject = machine.digest === undefined ? "reply" : "state";
     const problem = majority.length > 0
       ? `${subject} differs from that of nodes ${majority.join(", ")}`
       : `${subject} is not the same on nodes ${
         differing.join(", ")
       }, and no majority agrees. Check that apply is deterministic`;
-    for (const id of differing) alert(id, `at index ${index}, the ${problem}`);
+    for (const id of differing) this.#alert(id, `at index ${index}, the ${problem}`);
     const isOutvoted = machine.digest !== undefined && majority.length > 0 && differing.includes(node.id);
     if (!isOutvoted || clock.now() - this.#divergedAt < REPAIR_COOLDOWN_MS) return;
     this.#divergedAt = clock.now();

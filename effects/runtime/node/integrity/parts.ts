@@ -37,7 +37,7 @@ export interface IntegrityParts {
   readonly isComparable: () => boolean;
   /** The other members that understand integrity requests. */
   readonly peers: () => readonly NodeId[];
-  /** Reports an ongoing problem of node `id` to the log, `doctor` and `status`. */
+  /** Reports an ongoing problem of node `id` to `doctor` and `status`. */
   readonly alert: (id: NodeId, what: string) => void;
 }
 

@@ -6,6 +6,7 @@
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { stillLost } from "../../storage/log/log_metadata.ts";
+import type { Persist } from "../../../../core/outbox.ts";
 
 /** A node's recent digests by log index. */
 export type Digests = ReadonlyMap<number, string>;
@@ -57,4 +58,15 @@ export function findDivergence(reports: ReadonlyMap<NodeId, Digests>, voters: re
 export function isUnsafeVoteRequest(message: PeerMessage, lost: EntryId): boolean {
   return (message.type === "RequestVote" || message.type === "RequestPreVote") &&
     stillLost(lost, message.last) !== null;
+}
+
+/**
+ * Removes the votes that a node casts for itself. After losing its log, a node may fall back to an old configuration in
+ * which it is the only voter, and would win an election without contacting any peer.
+ */
+export function withoutOwnVotes(persist: Persist): Persist {
+  const then = persist.then.filter((message) =>
+    (message.type !== "RequestVoteResponse" && message.type !== "RequestPreVoteResponse") || message.to !== message.from
+  );
+  return { ...persist, then };
 }

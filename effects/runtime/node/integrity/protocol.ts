@@ -6,7 +6,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
-import { decode, encode } from "../../wire/codec.ts";
+import { decode } from "../../wire/reader.ts";
+import { encode } from "../../wire/writer.ts";
 import type { Digests } from "./policy.ts";
 
 export type IntegrityRequest =

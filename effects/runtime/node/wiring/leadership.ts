@@ -21,7 +21,7 @@ export function leadershipParts<Command, Reply, Query, Answer>(
   const { applier, clocks, engine, persistence, replies: { rejected }, settings, pauseDetector, stopping, ticket } =
     parts;
   const { clock, electionMs, leaderPriority, logger, requestTimeoutMs: timeoutMs, tickMs } = settings;
-  const mayLead = (): boolean => true;
+  const mayLead = (): boolean => node().integrity.mayLead;
   const promiseMs = promiseMsOf(settings);
   const voteGuard = new VoteGuard({
     engine,

@@ -57,6 +57,7 @@ export function memberParts<Command, Reply, Query, Answer>(
   });
   const joins = new Joins({ cluster, engine, identity, membership, network, settings, system });
   const peerHandler = new PeerHandler({
+    integrity: () => node().integrity,
     engine,
     cluster,
     rounds: network.rounds,

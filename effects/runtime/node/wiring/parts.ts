@@ -47,6 +47,7 @@ import type { CompleteSettings } from "../settings.ts";
 import type { SplitVote } from "../split_vote.ts";
 import type { PauseDetector } from "../pause_detector.ts";
 import type { ChangeHistory } from "../watch/change_history.ts";
+import type { Integrity } from "../integrity/integrity.ts";
 
 /** A node whose storage is open and whose state machine is recovered. */
 export interface StartedNode<Command, Reply, Query, Answer> {
@@ -111,6 +112,7 @@ export interface LeadershipParts {
 
 /** The components that drive the state machine. */
 export interface MachineParts<Command, Reply, Query, Answer> {
+  readonly integrity: Integrity;
   readonly applier: Applier<Command, Reply, Query, Answer>;
   readonly history: ChangeHistory<Command, Reply>;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;

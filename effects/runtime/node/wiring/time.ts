@@ -26,7 +26,7 @@ export function timeParts<Command, Reply, Query, Answer>(
     client: leaderClient,
     speaks: (id, minor) => node().cluster.speaks(id, minor),
     holds: (id, index) => node().cluster.holds(id, index),
-heardAt: (id) => node().cluster.heardAt(id),
+    heardAt: (id) => node().cluster.heardAt(id),
     electionMs,
     promiseMs: promiseMsOf(settings),
   });
@@ -34,7 +34,7 @@ heardAt: (id) => node().cluster.heardAt(id),
   const time = new ClusterClock({ engine, clock, probes: clocks, logTime, journal: parts.journal, logger });
   const machineDue = (): number | null => {
     try {
-      return machine.due?.() ?? null;
+      return node().applier.due();
     } catch (error) {
       engine.stop(stopReason(error, "StateMachineFailed"));
       return null;

@@ -195,7 +195,7 @@ describe("integrity of a running cluster", () => {
     await start(1);
     await cluster.clock.advance(5000);
     assertNotEquals(cluster.node(1).status().role, "leader");
-    cluster.network.heal();
+    cluster.network.healAll();
     assertEquals(await read(1), E.right(MARKER + 1));
   });
 
