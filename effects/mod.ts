@@ -7,6 +7,7 @@
 // Nodes and their configuration.
 export { StartFailure, startNode, type WhyNotStarted } from "./runtime/node/start_node.ts";
 export type { NodeSettings } from "./runtime/node/settings.ts";
+export { digestOf } from "./runtime/node/integrity/digest.ts";
 export type { CommandMerging } from "./runtime/node/clients/merging.ts";
 export { discoverCluster, type DiscoveredSettings, type DiscoveryOptions } from "./runtime/node/cluster/discover.ts";
 export * from "./runtime/quickstart/mod.ts";
