@@ -1,7 +1,7 @@
 /** Publishes the package to a loopback registry and uses it through `jsr:` imports from an empty directory. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { afterAll, afterEach, beforeAll, describe, it } from "@std/testing/bdd";
-import { existsSync } from "node:fs";
+import { cpSync, existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { freeAddresses } from "../../effects/testing/processes/ports.ts";
@@ -51,7 +51,11 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
     registry = startRegistry(directory);
     await Deno.mkdir(project = `${directory}/project`);
     await run(["publish", "--token=none", "--no-provenance", "--no-check", "--allow-dirty"], fileURLToPath(ROOT));
-    const imports = { "@std/assert": import.meta.resolve("../std/assert/mod.ts") };
+    // A copy, because mapping any path inside the checkout makes Deno link the checkout instead of using the registry.
+    for (const name of ["std/assert", "guard.ts"]) {
+      cpSync(new URL(`tests/${name}`, ROOT), `${project}/${name}`, { recursive: true });
+    }
+    const imports = { "@std/assert": "./std/assert/mod.ts" };
     await Deno.writeTextFile(`${project}/deno.json`, JSON.stringify({ imports }));
     await run(["add", "jsr:@raftfold/raftfold", "npm:fp-ts@2.16.11", "npm:io-ts@2.2.22"]);
     for (const [i, { code }] of examples.entries()) {
@@ -65,6 +69,13 @@ describe("the package from JSR", { ignore: !isThorough }, () => {
   afterAll(async () => {
     await registry.shutdown();
     await Deno.remove(directory, { recursive: true });
+  });
+
+  it("loads the modules from the registry", async () => {
+    assertStringIncludes(
+      await run(["info", "jsr:@raftfold/raftfold/core"]),
+      `127.0.0.1:${registry.addr.port}/@raftfold`,
+    );
   });
 
   it("type-checks every example of the manual", async () => void await run(["check", "."]));
