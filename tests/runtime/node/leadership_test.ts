@@ -40,6 +40,16 @@ describe("whileLeader", () => {
     });
   }
 
+  it("logs why it cannot start if round trips outlast the lease", async () => {
+    const lines: string[] = [];
+    const cluster = await ledByNode1(() => ({ electionMs: 200, logger: { log: (_, line) => void lines.push(line) } }));
+    cluster.network.set({ leastDelayMs: 40, mostDelayMs: 40 });
+    const workers = new Workers(cluster);
+    await cluster.clock.advance(3_000);
+    assertEquals([workers.maxActive, lines.filter((line) => line.includes("Increase electionMs")).length], [0, 1]);
+    await cluster.close();
+  });
+
   it("resumes with a higher fence after a failed transfer", async () => {
     const cluster = await ledByNode1();
     const workers = new Workers(cluster);

@@ -7,6 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Node } from "../../../../core/node.ts";
 import type { Cancel, Clock } from "../../clock/clock.ts";
+import type { Logger } from "../../logging/logger.ts";
 import type { Engine } from "../engine.ts";
 import { WORK_SHARE } from "../policy/lease.ts";
 import type { ProposalRejected, WhyRejected } from "../raft_node.ts";
@@ -21,8 +22,13 @@ export interface LeaderWorkParts {
   readonly rejected: (reason: WhyRejected) => ProposalRejected;
   /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
+  /** Must limit repeated lines. */
+  readonly logger: Logger;
   readonly tickMs: number;
 }
+
+/** How many election timeouts a leader may go without a lease before it warns. */
+const WARNING_TIMEOUTS = 10;
 
 /** One call of `whileLeader`. */
 interface Task {
@@ -37,6 +43,8 @@ export class LeaderWork {
   /** The tasks that are waiting or running, and not aborted. */
   readonly #tasks = new Set<Task>();
   #cancelTimer: Cancel | null = null;
+  /** Since when tasks have waited on this leader without a lease. */
+  #starvedSince: number | null = null;
 
   constructor(parts: LeaderWorkParts) {
     this.#parts = parts;
@@ -76,9 +84,10 @@ export class LeaderWork {
 
   /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
   update(): void {
-    if (this.#tasks.size === 0) return;
+    if (this.#tasks.size === 0) return this.#trackStarvation(false);
     const { clock, engine: { node }, lease, mayLead, renewLease, tickMs } = this.#parts;
     const remainingMs = mayLead() ? lease.remainingMs(WORK_SHARE) : 0;
+    this.#trackStarvation(node.role === "leader" && remainingMs === 0 && mayLead() && !lease.isRevoked);
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
@@ -95,6 +104,17 @@ export class LeaderWork {
       renewLease();
       this.update();
     });
+  }
+
+  #trackStarvation(isStarved: boolean): void {
+    const { clock, engine, logger, tickMs } = this.#parts;
+    this.#starvedSince = isStarved ? this.#starvedSince ?? clock.now() : null;
+    if (this.#starvedSince === null) return;
+    if (clock.now() - this.#starvedSince < WARNING_TIMEOUTS * engine.node.options.electionTick * tickMs) return;
+    logger.log(
+      "error",
+      "whileLeader cannot start because leases expire before a quorum confirms them. Increase electionMs",
+    );
   }
 
   #abort(task: Task): void {

@@ -4,11 +4,12 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
+import { limitRepeats } from "../../logging/repeats.ts";
 import { Health } from "../leader/health.ts";
 import { LeaderWork } from "../leader/leader_work.ts";
-import { Transfers } from "../leader/transfers.ts";
 import { Lease } from "../leader/lease.ts";
 import { Succession } from "../leader/succession.ts";
+import { Transfers } from "../leader/transfers.ts";
 import { VoteGuard } from "../leader/vote_guard.ts";
 import { promiseMsOf } from "../policy/lease.ts";
 import { SplitVote } from "../split_vote.ts";
@@ -44,6 +45,7 @@ export function leadershipParts<Command, Reply, Query, Answer>(
     mayLead,
     rejected,
     stopping: stopping.signal,
+    logger: limitRepeats(logger, { clock, everyMs: 60_000 }),
     tickMs,
   });
   const health = new Health({
