@@ -7,7 +7,9 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
-import type { FoundRecording } from "../../replay/open/read_recordings.ts";
+import { linesOfSentences } from "../../replay/explain/sentence.ts";
+import { describeReport } from "../../replay/message_log/report.ts";
+import { type FoundRecording, reportsOf } from "../../replay/open/read_recordings.ts";
 import { SegmentDecoder } from "../../replay/recording/segment_decoder.ts";
 import { newestSegments } from "../../replay/viewer/recordings.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
@@ -21,7 +23,11 @@ export function checkRecordings(found: readonly FoundRecording[], output: Output
   const unfinished = new Unfinished();
   return pipe(
     openAll(found, output),
-    TE.map((recordings) => unfinished.in(recordings)),
+    TE.map((recordings) => {
+      const faulty = reportsOf(recordings).filter(({ violations }) => violations.length > 0);
+      for (const line of linesOfSentences(faulty.flatMap(describeReport))) output.err(line);
+      return unfinished.in(recordings);
+    }),
     TE.flatMap((recordings) =>
       withProgress(output, bytesOf(recordings), (bar) => attempt(() => readAll(recordings, bar)))
     ),

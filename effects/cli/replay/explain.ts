@@ -14,6 +14,7 @@ import { describeKvData } from "../../replay/explain/kv_data.ts";
 import { linesOfSentences } from "../../replay/explain/sentence.ts";
 import type { TimeRange } from "../../replay/explain/times.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
+import { reportsOf } from "../../replay/open/read_recordings.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
@@ -21,7 +22,7 @@ import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { asksForTime, chosenTime } from "./chosen_time.ts";
-import { answerTo, type Chapter, overviewOf } from "./explain_chapters.ts";
+import { answerTo, type Chapter, overviewOf, withSafety } from "./explain_chapters.ts";
 import { NotAsRecorded } from "./failures.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
 import { bytesOf, openNodes, readTimeline } from "./open_nodes.ts";
@@ -44,15 +45,20 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
   return pipe(
     TE.fromEither(checkOptions(options)),
     TE.flatMap(() => openNodes(files, output, { run })),
-    TE.flatMap((recordings) => timelineOf(recordings, options, output)),
+    TE.flatMap((recordings) =>
+      pipe(timelineOf(recordings, options, output), TE.map((built) => ({ ...built, reports: reportsOf(recordings) })))
+    ),
     TE.bindW("words", () => data === undefined ? TE.right({}) : describerIn(data)),
-    TE.flatMap(({ preface, timeline, words }) =>
+    TE.flatMap(({ preface, reports, timeline, words }) =>
       pipe(
         chaptersOf(timeline, options, words),
         TE.map((chapters): ExitCode => {
-          const all = [...preface, ...chapters];
-          if (json) output.out(JSON.stringify({ nodes: timeline.nodes, steps: timeline.length, chapters: all }));
-          else for (const line of linesOf(all)) output.out(line);
+          const isOverview = !asksForCommands(options) && options.term === undefined;
+          const all = [...preface, ...withSafety(chapters, reports, isOverview)];
+          const violations = reports.flatMap(({ file, violations }) => violations.map((one) => ({ ...one, file })));
+          if (json) {
+            output.out(JSON.stringify({ nodes: timeline.nodes, steps: timeline.length, chapters: all, violations }));
+          } else for (const line of linesOf(all)) output.out(line);
           return 0;
         }),
       )

@@ -19,6 +19,7 @@ import { explainStep } from "../../replay/explain/step.ts";
 import { explainRange } from "../../replay/explain/time_range.ts";
 import { explainTicket, stepsWithTicket } from "../../replay/explain/ticket.ts";
 import { many } from "../../replay/timeline/describe.ts";
+import { describeReport, type LogReport as SafetyReport } from "../../replay/message_log/report.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { extentOf, extentText, type TimeRange } from "../../replay/explain/times.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
@@ -105,6 +106,31 @@ export function overviewOf(
       rest,
     ];
   return chapters.filter(({ sentences }) => sentences.length > 0);
+}
+
+/**
+ * Adds the safety check of message logs to an explanation. Findings and anomalies assume that correct reducers sent the
+ * messages, so the overview omits them for a log that is foreign or violates Raft.
+ */
+export function withSafety(
+  chapters: readonly Chapter[],
+  reports: readonly SafetyReport[],
+  isOverview: boolean,
+): readonly Chapter[] {
+  const safety = { title: "Safety", sentences: reports.flatMap(describeReport) };
+  const isIllustration = reports.some((report) => report.isIllustration);
+  if (!isIllustration && reports.every(({ violations }) => violations.length === 0)) {
+    return isOverview && reports.length > 0 ? [...chapters, safety] : chapters;
+  }
+  const caveat = isIllustration
+    ? "Timeouts are inferred, and the logged nodes may have acted differently."
+    : "A message that is not in the log counts as undelivered.";
+  const text = `The rest shows what the reducer does with these messages. ${caveat}`;
+  return [
+    safety,
+    { title: "Illustration", sentences: [{ depth: 0, text, steps: [] }] },
+    ...chapters.filter(({ title }) => !isOverview || title === "Leadership" || title === "Logs"),
+  ];
 }
 
 /** The writes to a key, optionally filtered by index or time. */

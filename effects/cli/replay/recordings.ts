@@ -1,44 +1,32 @@
 /**
- * The recordings that are judged if no file is named.
+ * Finds the conformance recordings that are used when no file is named.
  *
  * @module
  */
+import { relative } from "node:path";
+import { fileURLToPath } from "node:url";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 
-/** The repository that this module is a part of. */
-const REPOSITORY = new URL("../../../", import.meta.url);
-
-/** The recordings that are shipped with the repository. */
+/** The recordings in the repository. Published packages have none. */
 export async function shippedRecordings(): Promise<readonly string[]> {
-  const files = await recordingsIn(new URL("tests/recordings/", REPOSITORY));
+  const url = new URL("../../../tests/recordings", import.meta.url);
+  const files = url.protocol === "file:" ? await recordingsIn(relative(".", fileURLToPath(url)) || ".") : [];
   if (files.length > 0) return files;
-  throw new BadInput(
-    "Which files? Name message logs or recordings: only a clone of the repository has some of its own.",
-  );
+  throw new BadInput("Which files? Name message logs or recordings: only a clone of the repository includes examples.");
 }
 
-/** The recordings in `folder`, or in the folder beside the repository that all of them usually are in, if it exists. */
+/** The recordings below `folder`, if one is given. */
 export async function allRecordings(folder: string | undefined): Promise<readonly string[]> {
-  if (folder === undefined) return await recordingsIn(new URL("../shared/conformance/", REPOSITORY));
+  if (folder === undefined) return [];
   const files = await recordingsIn(folder);
   if (files.length > 0) return files;
-  throw new BadInput(`${folder}: there are no recordings here. Name a folder that holds .jsonl or .jsonl.gz files.`);
+  throw new BadInput(`${folder}: there are no recordings here. Name a directory with .jsonl or .jsonl.gz files.`);
 }
 
-async function recordingsIn(folder: string | URL): Promise<readonly string[]> {
-  if (folder instanceof URL && folder.protocol !== "file:") return []; // a module that was loaded from elsewhere
-  const path = folder instanceof URL ? fromHere(decodeURIComponent(folder.pathname)) : folder;
+async function recordingsIn(folder: string): Promise<readonly string[]> {
   const found: string[] = [];
-  await collect(path.replace(/\/$/, ""), found);
+  await collect(folder.replace(/\/$/, ""), found);
   return found.sort();
-}
-
-/** The path from the working directory. */
-function fromHere(path: string): string {
-  const here = `${Deno.cwd()}/`;
-  if (path.startsWith(here)) return path.slice(here.length);
-  const parent = here.replace(/[^/]+\/$/, "");
-  return path.startsWith(parent) ? `../${path.slice(parent.length)}` : path;
 }
 
 async function collect(folder: string, found: string[]): Promise<void> {

@@ -95,7 +95,9 @@ export function replayNodes(
     ),
     TE.map(({ replayed, total }): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
-      if (json) output.out(JSON.stringify(replayedToJson(replayed.map(withDetails), total, seconds)));
+      if (json) {
+        output.out(JSON.stringify({ ...replayedToJson(replayed.map(withDetails), total, seconds), violations: [] }));
+      }
       for (const line of describeSummary(total, seconds)) say(line);
       const open = unfinished ? [] : unfinishedIn(replayed);
       for (const cut of open) output.err(`error: ${describeUnfinished(cut)}`);

@@ -9,9 +9,9 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { describeNode } from "../../replay/explain/step.ts";
-import { LogFold } from "../../replay/message_log/log_fold.ts";
-import { LogReader } from "../../replay/message_log/log_reader.ts";
-import { readDisk } from "../../replay/message_log/read_log.ts";
+import { linesOfSentences } from "../../replay/explain/sentence.ts";
+import { replayLog } from "../../replay/message_log/read_log.ts";
+import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
 import { type LogNews, LogStory, type Told } from "../../replay/message_log/story.ts";
 import { addSummary, emptySummary, summaryToJson } from "../../replay/recording/summary.ts";
 import type { Reducer } from "../../replay/run/run.ts";
@@ -26,10 +26,14 @@ import { describeSummary, replayedToJson } from "./replay_report.ts";
 import { figure } from "./summary_table.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
+/** A log is read once to survey it and once to replay it. */
+const FULL_PASSES = 2;
+
 /** What came of one log. */
 interface FoldedLog {
   readonly name: string;
   readonly story: LogStory;
+  readonly report: LogReport;
   /** The nodes that got a message, at the end. */
   readonly nodes: readonly Node[];
 }
@@ -40,54 +44,68 @@ export function replayLogs(
   output: Output,
   step?: Reducer,
 ): TaskEither<Problem, ExitCode> {
+  const count = { bytes: 0 };
   const began = performance.now();
   return pipe(
     attempt(async () => (await Promise.all(files.map(checkFile))).reduce((sum, size) => sum + size, 0)),
     TE.flatMap((bytes) =>
       withProgress(
         output,
-        bytes,
-        (bar) => pipe(files, TE.traverseSeqArray((file) => attempt(() => foldFile(file, step, bar)))),
+        FULL_PASSES * bytes,
+        (bar) => pipe(files, TE.traverseSeqArray((file) => attempt(() => foldFile(file, step, bar, count)))),
       )
     ),
     TE.map((logs): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
       const total = emptySummary();
       for (const { story } of logs) addSummary(total, story.summary);
-      if (json) output.out(JSON.stringify({ ...replayedToJson([], total, seconds), recordings: logs.map(toJson) }));
-      else for (const line of [...logs.flatMap(linesOf), ...describeSummary(total, seconds)]) output.out(line);
-      return logs.some(({ story }) => story.objections.count > 0) ? 1 : 0;
+      const violations = logs.flatMap(({ name, report }) => report.violations.map((one) => ({ ...one, file: name })));
+      if (json) {
+        output.out(JSON.stringify({ ...replayedToJson([], total, seconds), recordings: logs.map(toJson), violations }));
+      } else {
+        // The totals count the reducer's steps, which say nothing about another implementation.
+        const totals = logs.some(({ report }) => report.isIllustration) ? [] : describeSummary(total, seconds);
+        for (const line of [...logs.flatMap(linesOf), ...totals]) output.out(line);
+      }
+      return violations.length > 0 || logs.some(({ story }) => story.objections.count > 0) ? 1 : 0;
     }),
   );
 }
 
-async function foldFile(file: string, step: Reducer | undefined, bar: Progress): Promise<FoldedLog> {
-  const reader = new LogReader(file);
-  const fold = new LogFold(await readDisk(file, readLines(file)), step);
+async function foldFile(
+  file: string,
+  step: Reducer | undefined,
+  bar: Progress,
+  count: { bytes: number },
+): Promise<FoldedLog> {
   const story = new LogStory();
   const active = new Set<NodeId>();
-  const count = { bytes: 0 };
-  for await (const lines of readLines(file, count)) {
-    for (const event of lines.flatMap((line) => reader.take(line))) {
-      story.begin(event);
-      for (const step of fold.take(event)) {
-        active.add(event.node);
-        story.take(step);
-      }
+  const { nodes, report } = await replayLog(file, async function* (options) {
+    for await (const lines of readLines(file, count, options)) {
+      yield lines;
+      await bar.update(count.bytes, story.summary.steps);
     }
-    await bar.update(count.bytes, story.summary.steps);
-  }
-  reader.finish();
-  if (active.size === 0) throw reader.failure("the log holds no message");
-  return { name: file, story, nodes: [...fold.nodes.values()].filter(({ id }) => active.has(id)) };
+  }, {
+    step,
+    onEvent: (event, steps, isExact) => {
+      story.begin(event);
+      if (steps.length > 0) active.add(event.node);
+      for (const step of steps) story.take(step, isExact);
+    },
+  });
+  return { name: file, story, report, nodes: [...nodes.values()].filter(({ id }) => active.has(id)) };
 }
 
-function linesOf({ name, nodes, story }: FoldedLog): readonly string[] {
+function linesOf({ name, nodes, report, story }: FoldedLog): readonly string[] {
+  const verdict = linesOfSentences(describeReport(report)).map((line) => `  ${line}`);
+  if (report.isIllustration) return [`${name}: messages to ${nodesInWords(nodes.map(({ id }) => id))}`, ...verdict];
   return [
     `${name}: ${many(story.summary.steps, "step")} of ${nodesInWords(nodes.map(({ id }) => id))}`,
     ...newsOf(story.events),
+    ...newsOf(story.ignored),
     ...newsOf(story.objections),
     ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
+    ...verdict,
   ];
 }
 
@@ -97,12 +115,15 @@ function newsOf({ count, first, last }: Told): readonly string[] {
   return [...first.map(tell), ...between > 0 ? [`  … and ${figure(between)} more`] : [], ...last.map(tell)];
 }
 
-function toJson({ name, nodes, story }: FoldedLog): object {
+function toJson({ name, nodes, report, story }: FoldedLog): object {
+  const { file: _file, violations: _violations, ...details } = report;
   return {
     name,
+    ...details,
     summary: summaryToJson(story.summary),
     nodes: nodes.map(({ commit, id, log: { last }, role, term }) => ({ id, role, term, commit, last })),
     events: story.events,
+    ignored: story.ignored,
     objections: story.objections,
   };
 }

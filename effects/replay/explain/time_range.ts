@@ -42,7 +42,7 @@ export function explainRange(
   const narrator = new Narrator();
   if (findings.length + (elsewhere?.incidents.length ?? 0) > 0) {
     narrator.sentences.push(...explainFindings(timeline, findings, elsewhere));
-  } else if (hasTicks(timeline)) narrator.say(0, "Nothing was wrong then.");
+  } else if (hasTicks(timeline)) narrator.say(0, "No problem was found then.");
   narrateLeaders(timeline, range, narrator);
   narrateRejected(timeline, range, narrator);
   narrateWrites(timeline, range, narrator, options);

@@ -10,7 +10,7 @@ import { step as coreStep } from "../../../core/step.ts";
 import { isOwn } from "../run/message_origin.ts";
 import type { Reducer } from "../run/run.ts";
 import type { Disk } from "./log_line.ts";
-import type { LogEvent } from "./log_reader.ts";
+import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./message.ts";
 
 /** A message that a node got, and what came of it. */
@@ -47,6 +47,7 @@ export class LogFold {
       this.#nodes.set(id, happened.state);
       return [];
     }
+    if (!("message" in happened)) return [];
     const steps: LogStep[] = [];
     const inbox: Message[] = [happened.message];
     let node = this.#nodes.get(id);
@@ -60,11 +61,6 @@ export class LogFold {
     if (node !== undefined) this.#nodes.set(id, node);
     return steps;
   }
-}
-
-/** Whether a disk has said this: a log with such a line has what nodes tell themselves, and one without has none of it. */
-export function isOfDisk({ happened }: LogEvent): boolean {
-  return "message" in happened && isOwn(happened.message);
 }
 
 function toItself(outbox: Outbox): readonly Message[] {

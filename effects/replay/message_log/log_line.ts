@@ -13,7 +13,7 @@ import { reasonOf } from "../../runtime/problem.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 import { describeErrors } from "../recording/json_errors.ts";
 import { type JsonCodec, mapped, real, whole } from "../recording/json_values.ts";
-import { isObject, needed, optional, struct } from "./struct.ts";
+import { isObject, needed, optional, shortly, struct } from "./struct.ts";
 
 /** The version of the format that this program writes. */
 export const LOG_VERSION: Version = { major: 1, minor: 0 };
@@ -122,8 +122,10 @@ const time: JsonCodec<number> = mapped(
   t.union([t.number, t.string]),
   (value): value is number => typeof value === "number",
   (value) => {
-    const ms = typeof value === "number" ? value : Date.parse(value);
-    return Number.isFinite(ms) ? E.right(ms) : E.left(`${JSON.stringify(value)} is neither milliseconds nor a date`);
+    const ms = typeof value === "number" ? value : parseDate(value);
+    return Number.isNaN(new Date(ms).getTime())
+      ? E.left(`expected milliseconds or a date such as "2026-01-31T12:00:00Z", got ${shortly(value)}`)
+      : E.right(ms);
   },
   (value) => value,
 );
@@ -136,30 +138,23 @@ export const laterLine: JsonCodec<LaterLine> = struct<LaterLine>("a line", {
   state: optional<unknown>(t.unknown, null),
 });
 
-/** Whether a line says how the nodes of a message log began. */
+/** Whether a line is the header of a message log. */
 export function isFirstLine(text: string): boolean {
-  return pipe(parseLogLine(text.trim()), E.exists((line) => Array.isArray(line.nodes)));
-}
-
-/** The object that a line holds. On the left is why it is none, and what a log wants in its place. */
-export function parseLogLine(text: string): Either<string, Readonly<Record<string, unknown>>> {
-  if (text.startsWith("[")) {
-    return E.left(
-      "this is a JSON array, and a message log has one object a line. `jq -c '.[]'` makes such lines of it",
-    );
-  }
-  if (/[}\]],$/.test(text)) {
-    return E.left("there is a comma at the end of the line. Lines follow each other without one");
-  }
   return pipe(
     E.tryCatch((): unknown => JSON.parse(text), reasonOf),
-    E.mapLeft((why) =>
-      text.startsWith("{") && !text.endsWith("}")
-        ? "the object does not end on this line. A message log has one object a line, as `jq -c .` writes them"
-        : `the line is no JSON (${why})`
-    ),
-    E.filterOrElse(isObject, () => "the line is no object"),
+    E.exists((line) => isObject(line) && Array.isArray(line.nodes)),
   );
+}
+
+/** Parses an ISO 8601 date, as UTC unless it has an offset. `Date.parse` alone accepts "step 1" and uses local time. */
+function parseDate(text: string): number {
+  // The output of Date's toString and toUTCString is unambiguous too.
+  if (/^\w{3},? \w{2,3} \w{2,3} \d{4} \d\d:\d\d:\d\d GMT/.test(text)) return Date.parse(text);
+  const [, day, time = "00:00", zone = "Z"] =
+    /^(\d{4}[-/]\d\d[-/]\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|([+-]\d\d:?\d\d))?)?$/i.exec(text) ?? [];
+  const date = day?.replaceAll("/", "-");
+  // Date.parse would turn February 30 into a day in March.
+  return new Date(date).toJSON()?.startsWith(date) ? Date.parse(`${date}T${time}${zone}`) : NaN;
 }
 
 /** What `codec` makes of a line, or what is wrong with it. */

@@ -1,5 +1,5 @@
 /**
- * Reads a message log, line by line: what happened to which node.
+ * Reads a message log in this library's own format.
  *
  * @module
  */
@@ -7,9 +7,11 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
-import { isBlank } from "../../runtime/input/text_lines.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { type Place, RecordingError } from "../recording/record.ts";
+import { listInWords } from "../../runtime/words.ts";
+import { RecordingError } from "../recording/record.ts";
+import { type JsonObject, JsonObjects } from "./json_objects.ts";
+import { type EventReader, type LogEvent, SUPPORTED_FORMATS } from "./log_event.ts";
 import {
   decodeLine,
   type Disk,
@@ -19,147 +21,160 @@ import {
   laterLine,
   MESSAGE_LINE,
   NO_NODES,
-  parseLogLine,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
-import { type FirstStart, type Node, startedNode } from "./node.ts";
-import { isObject } from "./struct.ts";
-import { listInWords } from "../../runtime/words.ts";
+import { type FirstStart, startedNode } from "./node.ts";
+import { expandShorthand } from "./shorthand.ts";
+import { isObject, shortly } from "./struct.ts";
 
-/** Something that happened to a node. */
-export interface LogEvent {
-  readonly node: NodeId;
-  /** When, in milliseconds; null if the log does not say it. */
-  readonly at: number | null;
-  /** The line that says it. */
-  readonly line: number;
-  /** It got a message, or it began in a state. */
-  readonly happened: { readonly message: Message } | { readonly state: Node };
-}
+/** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
+const MAX_TICKS = 10_000;
 
-/** The reader of one log. */
-export class LogReader {
-  /** What the first line says of the disks; null if it does not say anything. */
+const PEER_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter(isPeerType));
+
+export class LogReader implements EventReader {
+  readonly format = "raftfold";
+  readonly skippedLines = 0;
+  messages = 0;
+  /** The header's `disk` field, if present. */
   disk: Disk | null = null;
+  /** Whether the log involves several nodes but has no header, so that their initial states are unknown. */
+  lacksHeader = false;
   readonly #file: string;
-  #line = 0;
+  readonly #objects = new JsonObjects((reason, line) => this.#failure(reason, line));
+  #linesRead = 0;
+  /** The first line of the current object. */
+  #line = 1;
   #cluster: Pick<FirstStart, "options" | "voters"> | null = null;
-  /** The only node there seems to be, in a log without a first line. */
-  #alone: NodeId | null = null;
-  readonly #begun = new Set<NodeId>();
+  /** The node that a log without a header starts with. It is a single-node cluster until another node appears. */
+  #soleNode: NodeId | null = null;
+  #hasImplicitReceiver = false;
+  readonly #started = new Set<NodeId>();
+  /** The last index of the latest append on each link, keyed by `from>to`. */
+  readonly #appended = new Map<string, number>();
 
-  /** `file` is what the log is called in errors. */
+  /** `file` is used in error messages. */
   constructor(file: string) {
     this.#file = file;
   }
 
-  /** What the next line says. Throws a {@linkcode RecordingError} that names the line. */
   take(text: string): readonly LogEvent[] {
-    this.#line++;
-    if (isBlank(text)) return [];
-    const value = this.#right(parseLogLine(text.trim()));
-    if ("nodes" in value) return this.#begin(value);
-    if ("message" in value || "state" in value) return this.#later(this.#right(decodeLine(laterLine, value)));
+    const objects = this.#objects.take(text, ++this.#linesRead);
+    return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
+  }
+
+  finish(): void {
+    this.#objects.finish();
+  }
+
+  #read({ line, value }: JsonObject): readonly LogEvent[] {
+    this.#line = line;
+    if ("nodes" in value) return this.#readHeader(value);
+    if ("message" in value || "state" in value) return this.#readEvent(this.#unwrap(decodeLine(laterLine, value)));
     if (!("type" in value)) {
-      throw this.failure(`this is neither a first line such as ${FIRST_LINE} nor a message such as ${MESSAGE_LINE}`);
+      const hint = this.#started.size === 0 ? `. ${SUPPORTED_FORMATS}` : "";
+      throw this.#failure(`expected a header such as ${FIRST_LINE} or a message such as ${MESSAGE_LINE}${hint}`);
     }
     const { at, node, ...message } = value;
-    return this.#later(this.#right(decodeLine(laterLine, { at, node, message })));
+    return this.#readEvent(this.#unwrap(decodeLine(laterLine, { at, node, message })));
   }
 
-  /** There are no more lines. */
-  finish(): void {
-    if (this.#line === 0 || this.#begun.size === 0) {
-      throw this.failure(`the log holds nothing. It begins with a line such as ${FIRST_LINE}`);
-    }
-  }
-
-  /** Something is wrong with the last line. */
-  failure(reason: string): RecordingError {
-    const place: Place = { file: this.#file, at: Math.max(this.#line, 1), unit: "line" };
-    return new RecordingError(place, reason);
-  }
-
-  #begin(value: unknown): readonly LogEvent[] {
-    if (this.#begun.size > 0) {
-      throw this.failure("another log begins here. Name logs one by one, each in a file of its own");
-    }
-    const { disk, nodes, options } = this.#right(decodeLine(firstLine, value));
+  #readHeader(value: unknown): readonly LogEvent[] {
+    if (this.#started.size > 0) throw this.#failure("another log begins here. Put each log in its own file");
+    const { disk, nodes, options } = this.#unwrap(decodeLine(firstLine, value));
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
-    if (!voters.every(isId) || voters.length === 0) throw this.failure(NO_NODES);
+    if (!voters.every(isId) || voters.length === 0) throw this.#failure(NO_NODES);
     this.#cluster = { options, voters };
-    return nodes.map((node, i) => this.#started(voters[i], isObject(node) ? node : {}, null));
+    return nodes.map((node, i) => this.#start(voters[i], isObject(node) ? node : {}, null));
   }
 
-  #later({ at, message, node, state }: LaterLine): readonly LogEvent[] {
+  #readEvent({ at, message: json, node, state }: LaterLine): readonly LogEvent[] {
     if (state !== null) {
-      const id = node ?? (isObject(state) && isId(state.id) ? state.id : this.#only());
-      return [this.#started(id, state, at)];
+      return [this.#start(node ?? (isObject(state) && isId(state.id) ? state.id : this.#implicitNode()), state, at)];
     }
-    const id = node ?? (isObject(message) && isId(message.to) ? message.to : this.#only());
-    const decoded = this.#decode(id, message);
-    if ("to" in decoded && decoded.to !== id) {
-      throw this.failure(`node ${id} cannot get this message: it is for node ${decoded.to}`);
+    const id = node ?? (isObject(json) && isId(json.to) ? json.to : this.#implicitNode());
+    const [message, count] = this.#decode(id, json);
+    if ("to" in message && message.to !== id) {
+      throw this.#failure(`"node" is ${id}, but the message is addressed to node ${message.to}`);
     }
-    const before = this.#begun.has(id) ? [] : this.#appear(id);
-    // In a log without a first line, there can be no other node than the one that it has begun with.
-    if (this.#alone !== null && "from" in decoded && decoded.from !== this.#alone) {
-      throw this.#unknownNodes(decoded.from);
+    const events = this.#started.has(id) ? [] : [this.#addNode(id)];
+    if (this.#soleNode !== null && "from" in message && message.from !== this.#soleNode) {
+      this.#noteMissingHeader(message.from);
     }
-    return [...before, { node: id, at, line: this.#line, happened: { message: decoded } }];
+    this.messages++;
+    for (let i = 0; i < count; i++) events.push({ node: id, at, line: this.#line, happened: { message } });
+    return events;
   }
 
-  /** A message of a peer is for whoever got it. */
-  #decode(id: NodeId, message: unknown): Message {
-    const isComplete = !isObject(message) || message.to !== undefined || !FOR_PEERS.has(message.type);
-    return this.#right(decodeLine(Message, isComplete ? message : { ...message, to: id }));
+  /** Returns the message and the number of times that it is delivered. */
+  #decode(id: NodeId, json: unknown): readonly [Message, number] {
+    let fields = expandShorthand(json);
+    if (isObject(fields) && fields.type === "Tick") {
+      const { ticks = 1, times = ticks, count = times, ...tick } = fields;
+      if (!isId(count) || count > MAX_TICKS) {
+        throw this.#failure(`the count of a Tick must be an integer from 1 to ${MAX_TICKS}, got ${shortly(count)}`);
+      }
+      return [this.#unwrap(decodeLine(Message, tick)), count];
+    }
+    if (isObject(fields) && fields.to === undefined && PEER_TYPES.has(fields.type)) fields = { ...fields, to: id };
+    if (isObject(fields) && isObject(json) && json.success === true && isId(fields.from)) {
+      // The paper's response has no index: it acknowledges the request that it answers.
+      fields = { index: this.#appended.get(`${id}>${fields.from}`), ...fields };
+    }
+    const message = this.#unwrap(decodeLine(Message, fields));
+    if (message.type === "Append") {
+      this.#appended.set(`${message.from}>${id}`, message.prev.index + message.entries.length);
+    }
+    return [message, 1];
   }
 
-  /** A node of which the log has said nothing before. */
-  #appear(id: NodeId): readonly LogEvent[] {
+  #addNode(id: NodeId): LogEvent {
     if (this.#cluster !== null) {
-      const known = listInWords([...this.#begun]);
-      throw this.failure(
-        `the first line names the nodes ${known}, and not ${id}. If it joined later, put {"node":${id},"state":{}} before`,
+      const known = listInWords([...this.#started]);
+      throw this.#failure(
+        `node ${id} is not in the header (${known}). If it joins later, add {"node":${id},"state":{}} before this line`,
       );
     }
-    if (this.#begun.size > 0) throw this.#unknownNodes(id);
-    this.#alone = id;
-    return [this.#started(id, {}, null)];
+    if (this.#started.size === 0) this.#soleNode = id;
+    else this.#noteMissingHeader(id);
+    return this.#start(id, {}, null);
   }
 
-  #unknownNodes(id: NodeId): RecordingError {
-    return this.failure(
-      `this is about node ${id}, and the log does not say which nodes there are. ` +
-        `Put a first line before all others that names them, such as ${FIRST_LINE} (docs/formats.md, message logs)`,
+  #noteMissingHeader(id: NodeId): void {
+    this.lacksHeader = true;
+    if (!this.#hasImplicitReceiver && isId(id)) return;
+    throw this.#failure(
+      `this line involves node ${id}, but the log does not list its nodes. Start it with a header such as ${FIRST_LINE} ` +
+        'and give each message a "node" (docs/reference/message-logs.md describes the formats)',
     );
   }
 
-  /** The only node that there is. */
-  #only(): NodeId {
-    const [id = 1, ...others] = this.#begun;
-    if (others.length === 0) return id;
-    throw this.failure(`who got this? Say it with "node", as in ${MESSAGE_LINE}`);
+  /** The node of a line that names none. */
+  #implicitNode(): NodeId {
+    const [id = 1] = this.#started;
+    this.#hasImplicitReceiver = true;
+    if (this.#started.size <= 1) return id;
+    throw this.#failure(`the receiver is missing. Add "node", as in ${MESSAGE_LINE}`);
   }
 
-  #started(id: NodeId, state: unknown, at: number | null): LogEvent {
+  #start(id: NodeId, state: unknown, at: number | null): LogEvent {
     const { options = DEFAULT_OPTIONS, voters = [id] } = this.#cluster ?? {};
-    const codec = this.#right(startedNode({ id, options, voters }));
-    const node = this.#right(decodeLine(codec, state));
-    if (node.id !== id) throw this.failure(`this is the state of node ${node.id}, and not of node ${id}`);
-    this.#begun.add(id);
+    const node = this.#unwrap(decodeLine(this.#unwrap(startedNode({ id, options, voters })), state));
+    if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
+    this.#started.add(id);
     return { node: id, at, line: this.#line, happened: { state: node } };
   }
 
-  #right<A>(result: Either<string, A>): A {
-    if (E.isLeft(result)) throw this.failure(result.left);
+  #unwrap<A>(result: Either<string, A>): A {
+    if (E.isLeft(result)) throw this.#failure(result.left);
     return result.right;
   }
-}
 
-/** The types of messages that nodes send to each other. */
-const FOR_PEERS: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter(isPeerType));
+  #failure(reason: string, line: number = this.#line): RecordingError {
+    return new RecordingError({ file: this.#file, at: line, unit: "line" }, reason);
+  }
+}
 
 function isId(value: unknown): value is NodeId {
   return typeof value === "number" && Number.isSafeInteger(value) && value > 0;

@@ -16,6 +16,7 @@ import { nodeCodec } from "../recording/json_node.ts";
 import { type JsonCodec, mapped, whole } from "../recording/json_values.ts";
 import { entries, placed, snapshot } from "./entries.ts";
 import { Message } from "./message.ts";
+import { expandEntry } from "./shorthand.ts";
 import { isObject, optional, struct } from "./struct.ts";
 
 /** The state of a node. */
@@ -83,7 +84,9 @@ type Json = Readonly<Record<string, unknown>>;
 
 function completed(value: Json, fresh: Json): unknown {
   const term = value.term ?? fresh.term;
-  const log = Array.isArray(value.log) ? { term: 0, entries: value.log.map((one) => withTerm(one, term)) } : value.log;
+  const log = Array.isArray(value.log)
+    ? { term: 0, entries: value.log.map((one) => withTerm(expandEntry(one), term)) }
+    : value.log;
   const within = (name: string): unknown =>
     isObject(value[name]) && isObject(fresh[name]) ? { ...fresh[name], ...value[name] } : value[name] ?? fresh[name];
   // What a person writes of a log is on the disk, unless they say otherwise.

@@ -5,11 +5,19 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
+import type { Node } from "../../../core/node.ts";
 import type { Effect } from "../../../core/outbox.ts";
+import { whySilent } from "../explain/elections.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../recording/summary.ts";
-import { describeMessage, describeObjection, describeRejection, describeRoleChange } from "../timeline/describe.ts";
+import {
+  describeMessage,
+  describeObjection,
+  describeRejection,
+  describeRoleChange,
+  roleInWords,
+} from "../timeline/describe.ts";
 import type { LogStep } from "./log_fold.ts";
-import type { LogEvent } from "./log_reader.ts";
+import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./message.ts";
 
 /** Something that happened, and the line in which it did. */
@@ -36,6 +44,7 @@ export class LogStory {
   readonly summary: RunSummary = emptySummary();
   readonly #events = new News();
   readonly #objections = new News();
+  readonly #ignored = new News();
   /** What nodes have committed since the last change of a role: the first and the last index, and in which lines. */
   readonly #commits = new Map<NodeId, { readonly line: number; readonly first: number; last: number; until: number }>();
 
@@ -50,17 +59,27 @@ export class LogStory {
     return this.#objections;
   }
 
+  /** Messages that had no effect, with the reason. */
+  get ignored(): Told {
+    return this.#ignored;
+  }
+
   /** A node begins. */
   begin({ happened }: LogEvent): void {
-    if (!("state" in happened)) return;
+    if (!("state" in happened) || happened.isInferred) return;
     this.summary.runs++;
     countState(this.summary, happened.state);
   }
 
   /** A node has taken a step. */
-  take({ after, before, line, message, outbox }: LogStep): void {
+  take({ after, before, line, message, outbox }: LogStep, isExact: boolean): void {
     countStep(this.summary, before, message, after, outbox);
-    for (const effect of outbox) this.#tell(effect, message, { line, node: after.id });
+    for (const effect of outbox) {
+      // In an illustration, an objection only shows that the inferred state is wrong.
+      if (isExact || effect.type === "RoleChanged") this.#tell(effect, message, { line, node: after.id });
+    }
+    const why = isExact && outbox.length === 0 ? whyIgnored(before, message, after) : null;
+    if (why !== null) this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
     if (after.commit === before.commit) return;
     const commit = this.#commits.get(after.id);
     const [first, last] = [before.commit + 1, after.commit];
@@ -94,6 +113,21 @@ export class LogStory {
     }
     this.#commits.clear();
   }
+}
+
+/** Why a message without effects was ignored. Null if it was used, or is routine like a vote after the election is won. */
+function whyIgnored(before: Node, message: Message, after: Node): string | null {
+  const { configuration, role, term } = before;
+  if ("from" in message && message.from === message.to) return null;
+  if (message.type === "RequestVote" || message.type === "RequestPreVote") return whySilent(before, message);
+  if ("from" in message && message.term > 0 && message.term < term) return `it is already in term ${term}`;
+  if ("from" in message && !configuration.members.includes(message.from)) return `node ${message.from} is not a member`;
+  const isRoutine = "from" in message
+    ? role === "leader"
+      ? message.type.endsWith("Response")
+      : role === "candidate" && message.type === "RequestPreVoteResponse"
+    : message.type !== "Campaign" && message.type !== "Beat";
+  return isRoutine || before !== after ? null : `it is a ${roleInWords(role)} in term ${term}`;
 }
 
 class News implements Told {

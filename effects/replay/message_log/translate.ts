@@ -1,98 +1,125 @@
 /**
- * Translates a message log into recordings of its nodes, so that whatever reads recordings needs to know one kind.
+ * Translates a message log into one recording per node, so that the other replay tools handle a single kind of input.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import { type PlacedRecord, RecordingError } from "../recording/record.ts";
+import type { PlacedRecord } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
-import { LogFold } from "./log_fold.ts";
+import type { OrderedPlace } from "../timeline/order.ts";
 import type { Node } from "./node.ts";
-import { type Lines, readLog } from "./read_log.ts";
+import { noMessagesIn } from "./outline.ts";
+import { type Lines, type OpenLines, replayLog } from "./read_log.ts";
+import type { LogReport } from "./report.ts";
 
 /** The recording of one node in a log. */
 export interface LoggedNode {
-  /** The file, and the node if there are several. */
+  /** The file, followed by the node if there are several. */
   readonly name: string;
-  /** The lines are in the order in which things happened. */
+  /** Line order is the order of events. */
   readonly sequenced: true;
-  /** Whether there are times. */
+  /** Whether the log has timestamps. */
   readonly timed: boolean;
+  /** The result of checking the whole log. */
+  readonly report: LogReport;
   records(): Iterable<readonly PlacedRecord[]>;
 }
 
-/** What a node did from one beginning to the end. */
-interface Life {
+/** A state of a node and the inputs that follow it. */
+interface RunPart {
   readonly node: Node;
-  /** The line that says how it began. */
   readonly line: number;
-  /** Its messages; their lines stand for the times. */
+  readonly run: number;
+  /** The number of earlier steps in the run. */
+  readonly before: number;
+  /** `ms` holds an index into the log's moments, which gives each event a record of its own. */
   readonly inputs: Input[];
-  /** The times of the messages. */
-  readonly times: number[];
 }
 
-/** The recordings of the nodes that got a message in the log `file`. Throws a {@linkcode RecordingError}. */
-export async function translateLog(file: string, lines: Lines): Promise<readonly LoggedNode[]> {
-  const { disk, events } = await readLog(file, lines);
-  const nodes = new Map<NodeId, Life[]>();
-  const fold = new LogFold(disk);
-  const began = events.find(({ at }) => at !== null)?.at ?? null;
-  let now = began ?? 0; // a line without a time has that of the line before
-  for (const event of events) {
-    now = event.at ?? now;
-    const { happened, line, node: id } = event;
-    const lives = nodes.get(id) ?? [];
-    nodes.set(id, lives);
-    if ("state" in happened) {
-      if (lives[lives.length - 1]?.inputs.length === 0) lives.pop(); // it began in this state, and in no other
-      lives.push({ node: happened.state, line, inputs: [], times: [] });
-    }
-    const { inputs, times } = lives[lives.length - 1];
-    for (const { message } of fold.take(event)) {
-      inputs.push({ message, ms: line });
-      times.push(now);
-    }
-  }
-  const active = [...nodes].filter(([, lives]) => lives.some(({ inputs }) => inputs.length > 0));
-  if (active.length === 0) {
-    const at = events[events.length - 1].line;
-    throw new RecordingError({ file, at, unit: "line" }, "the log holds no message");
-  }
-  return active.map(([id, lives]) => ({
+interface Moment {
+  readonly line: number;
+  readonly at: number | null;
+}
+
+const BATCH_SIZE = 256;
+
+/** Returns the recordings of the nodes that received a message. Throws a `RecordingError`. */
+export async function translateLog(file: string, lines: Lines | OpenLines): Promise<readonly LoggedNode[]> {
+  const nodes = new Map<NodeId, RunPart[]>();
+  const moments: Moment[] = [];
+  const { report } = await replayLog(file, typeof lines === "function" ? lines : await buffered(lines), {
+    onEvent: ({ at, happened, line, node: id }, steps) => {
+      const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
+      const parts = nodes.get(id) ?? [];
+      nodes.set(id, parts);
+      if ("state" in happened) parts.push(nextPart(parts, happened.state, line, happened.isInferred ?? false));
+      for (const { message } of steps) parts[parts.length - 1].inputs.push({ message, ms });
+    },
+  });
+  const firstTime = moments.find(({ at }) => at !== null)?.at ?? null;
+  const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
+  if (active.length === 0) throw noMessagesIn(file);
+  return active.map(([id, parts]) => ({
     name: nodes.size === 1 ? file : `${file}/node-${id}`,
     sequenced: true,
-    timed: began !== null,
-    records: () => batches(placed(file, lives)),
+    timed: firstTime !== null,
+    report,
+    records: () => batches(placedRecords(file, parts, moments, firstTime ?? 0)),
   }));
 }
 
-/** The records of one node. Each has the line as its place. */
-function* placed(file: string, lives: readonly Life[]): Generator<PlacedRecord> {
-  const runs = lives.map(({ inputs, node }, i): Run => {
-    return { ...runOf(node, [], { run: i + 1, sequence: i + 1 }), inputs, ended: false };
-  });
-  let [run, line] = [-1, 0];
+async function buffered(lines: Lines): Promise<OpenLines> {
+  const all: (readonly string[])[] = [];
+  for await (const batch of lines) all.push(batch);
+  return () => all;
+}
+
+/** Creates the part that starts in `node`. A preceding part without inputs is removed, because this one replaces it. */
+function nextPart(parts: RunPart[], node: Node, line: number, continuesRun: boolean): RunPart {
+  const unused = parts.at(-1)?.inputs.length === 0 ? parts.pop() : undefined;
+  if (unused !== undefined) return { ...unused, node, line: continuesRun ? unused.line : line };
+  const { before = 0, inputs = [], run = 0 } = parts.at(-1) ?? {};
+  return continuesRun
+    ? { node, line, run, before: before + inputs.length, inputs: [] }
+    : { node, line, run: run + 1, before: 0, inputs: [] };
+}
+
+function* placedRecords(
+  file: string,
+  parts: readonly RunPart[],
+  moments: readonly Moment[],
+  firstTime: number,
+): Generator<PlacedRecord> {
+  const runs = parts.map(({ before, inputs, node, run }): Run => ({
+    ...runOf(node, [], { run, sequence: run }),
+    before,
+    inputs,
+    ended: false,
+  }));
+  let [part, line] = [0, 0];
   for (const record of recordsOf(runs)) {
-    if (record.type === "Segment") line = lives[++run].line;
+    if (record.type === "Segment" || record.type === "Gap") line = parts[part++].line;
     if (record.type !== "Steps") yield { record, place: { file, at: line, unit: "line" } };
     else {
-      line = record.ms;
-      yield { record: { ...record, ms: lives[run].times[record.before] }, place: { file, at: line, unit: "line" } };
+      const moment = moments[record.ms];
+      line = moment.line;
+      const place: OrderedPlace = { file, at: line, unit: "line", order: record.ms };
+      yield {
+        record: { ...record, ms: moment.at ?? firstTime },
+        place,
+      };
     }
   }
 }
 
-/** Some records at a time: all of them together would take much memory. */
+/** Batching avoids holding all records in memory. */
 function* batches(records: Iterable<PlacedRecord>): Generator<readonly PlacedRecord[]> {
   let batch: PlacedRecord[] = [];
   for (const record of records) {
-    if (batch.push(record) < BATCH) continue;
+    if (batch.push(record) < BATCH_SIZE) continue;
     yield batch;
     batch = [];
   }
   yield batch;
 }
-
-const BATCH = 256;

@@ -7,28 +7,13 @@ import { open, stat } from "node:fs/promises";
 import type { Bytes } from "../../../core/entry.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { readLines } from "../../runtime/input/reader.ts";
-import { encodingOf, isBlank } from "../../runtime/input/text_lines.ts";
-import { beginsWith, FORMATS } from "../../runtime/wire/version.ts";
-import { isEtcdHeader } from "../etcd/translate.ts";
+import { isBlank } from "../../runtime/input/text_lines.ts";
 import { isFirstLine } from "../message_log/log_line.ts";
-import { HEADER_MEMBER } from "../recording/read_jsonl.ts";
+import { type FileKind, HEAD_BYTES, kindOfContent } from "./content_kind.ts";
 
-/** What there is in a file; "other" if that is no recording. */
-export type FileKind = "segment" | "lines" | "etcd" | "log" | "other";
-
-/** Enough to see what kind of file it is. */
-const HEAD = 64;
-
-/** What there is in the file at `path`. */
 export async function kindOfFile(path: string): Promise<FileKind> {
-  const head = await headOf(path);
-  if (beginsWith(head, FORMATS.recording.magic, 4)) return "segment";
-  const text = new TextDecoder(encodingOf(head)).decode(head).trimStart();
-  if (text.startsWith(`{"${HEADER_MEMBER}":{`)) return "lines";
   const info = await stat(path);
-  if (!info.isFile() || info.size === 0 || !/^([{[]|$)/.test(text)) return "other";
-  if (isEtcdHeader(await firstLineOf(path))) return "etcd";
-  return text.startsWith('{"run"') ? "other" : "log";
+  return info.isFile() && info.size > 0 ? await kindOfContent(await headOf(path), () => firstLineOf(path)) : "other";
 }
 
 /** Whether a file is certainly a message log, and not one of the many others with an object on each line. */
@@ -38,7 +23,7 @@ export async function hasFirstLine(path: string): Promise<boolean> {
 
 /** The first line that is not empty. */
 async function firstLineOf(path: string): Promise<string> {
-  for await (const lines of readLines(path)) {
+  for await (const lines of readLines(path, undefined, { fatal: false })) {
     const first = lines.find((line) => !isBlank(line));
     if (first !== undefined) return first;
   }
@@ -50,7 +35,7 @@ async function headOf(path: string): Promise<Bytes> {
   const file = await open(path).catch(() => null);
   if (file === null) return new Uint8Array(0);
   try {
-    const head = new Uint8Array(HEAD);
+    const head = new Uint8Array(HEAD_BYTES);
     const { bytesRead: read } = await file.read(head);
     if (!isGzip(head)) return head.subarray(0, read);
     const beginning = new Uint8Array(1 << 16);
@@ -65,7 +50,7 @@ async function headOf(path: string): Promise<Bytes> {
 async function inflated(bytes: Uint8Array<ArrayBuffer>): Promise<Bytes> {
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
   try {
-    for await (const chunk of stream) return chunk.subarray(0, HEAD);
+    for await (const chunk of stream) return chunk.subarray(0, HEAD_BYTES);
   } catch {
     // The end of what was read is in the middle of the file, or the file is damaged: reading all of it will show that.
   }

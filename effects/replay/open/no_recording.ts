@@ -6,7 +6,7 @@
 import { stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { checkFile } from "../../runtime/input/reader.ts";
-import { FIRST_LINE } from "../message_log/log_line.ts";
+import { SUPPORTED_FORMATS } from "../message_log/log_event.ts";
 import { clustersBelow, DEPTH, folderOf, recordingsIn } from "./search_folder.ts";
 
 /** What to tell of `path`, where no recording was found. */
@@ -16,7 +16,7 @@ export async function noRecordingAt(path: string): Promise<BadInput> {
   if (info === null) {
     const near = await nearestTo(path);
     if (near.length > 0) {
-      return new BadInput(`${path}: there is no such file or folder. There are recordings in ${some(near)}.`);
+      return new BadInput(`${path}: there is no such file or directory. There are recordings in ${some(near)}.`);
     }
   }
   try {
@@ -26,8 +26,7 @@ export async function noRecordingAt(path: string): Promise<BadInput> {
     throw error;
   }
   return new BadInput(
-    `${path}: this is no recording. Name a folder with segments, or a file that was exported from one; ` +
-      `or a message log, which begins with a line such as ${FIRST_LINE}.`,
+    `${path}: not a recording or message log. ${SUPPORTED_FORMATS}.`,
   );
 }
 

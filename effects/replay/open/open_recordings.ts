@@ -89,7 +89,7 @@ export async function sizeOf({ files, format }: FoundRecording): Promise<number>
   return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
 }
 
-const FILES: FileReader = { chunks: chunksOf, lines: readLines, nameOf: (path) => path };
+const FILES: FileReader = { canReread: true, chunks: chunksOf, lines: readLines, nameOf: (path) => path };
 
 const CHUNK = 1 << 17;
 

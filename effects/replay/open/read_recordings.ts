@@ -6,6 +6,9 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import { translateRun } from "../etcd/translate.ts";
+import type { TextLinesOptions } from "../../runtime/input/text_lines.ts";
+import type { OpenLines } from "../message_log/read_log.ts";
+import type { LogReport } from "../message_log/report.ts";
 import { translateLog } from "../message_log/translate.ts";
 import { readJsonLines } from "../recording/read_jsonl.ts";
 import { readRecording, type RecordingFile } from "../recording/reader.ts";
@@ -26,10 +29,12 @@ export interface FoundRecording {
 
 /** Reads files, wherever they are, and adds the bytes that it has read to `count`. */
 export interface FileReader {
+  /** Whether reading a file again is cheaper than buffering it. */
+  readonly canReread?: boolean;
   /** The bytes of a segment. */
   chunks(file: string, count?: ReadCount): AsyncIterable<Bytes>;
   /** The lines of a text, which may be compressed. */
-  lines(file: string, count?: ReadCount): AsyncIterable<readonly string[]>;
+  lines(file: string, count?: ReadCount, options?: TextLinesOptions): AsyncIterable<readonly string[]>;
   /** What a file is called in errors and places. */
   nameOf(file: string): string;
   /** Whether enough was read, so that the files that follow are left out; never if it is not given. */
@@ -46,6 +51,8 @@ export interface NodeRecording {
   readonly timed?: boolean;
   /** Whether another node of its file may have the same number, as in tests of etcd's library. */
   readonly sharesId?: boolean;
+  /** The result of the safety check, if the recording comes from a message log. */
+  readonly report?: LogReport;
   /** Its records; bytes that were read are added to `count`. Reading them may throw a `RecordingError`. */
   records(count?: ReadCount): Records;
 }
@@ -73,8 +80,22 @@ export async function readRecordings(
     case "etcd":
       return (await translateRun(name, reader.lines(file, count), { run, verify })).recordings;
     case "log":
-      return await translateLog(name, reader.lines(file, count));
+      return await translateLog(name, reader.canReread ? rereading(file, reader, count) : reader.lines(file, count));
   }
+}
+
+/** The reports of the message logs that `recordings` come from. */
+export function reportsOf(recordings: readonly NodeRecording[]): readonly LogReport[] {
+  return [...new Set(recordings.flatMap(({ report }) => report ?? []))];
+}
+
+/** Opens a file once per pass. Every pass restarts the byte count, so that progress never exceeds the file size. */
+function rereading(file: string, reader: FileReader, count: ReadCount = { bytes: 0 }): OpenLines {
+  const start = count.bytes;
+  return (options) => {
+    count.bytes = start;
+    return reader.lines(file, count, options);
+  };
 }
 
 function* segmentsAt(files: readonly string[], reader: FileReader, count?: ReadCount): Generator<RecordingFile> {

@@ -32,7 +32,7 @@ export class NodeUptime {
       const spans = this.#spans.get(node) ?? [];
       for (const run of runs) {
         const { afterLast, first } = run;
-        const ranBefore = inOrder && run.place.at < firstStep;
+        const ranBefore = inOrder && run.place.at <= firstStep;
         if (afterLast > first) {
           spans.push({ run, first: ranBefore ? 0 : numbers[t][first], last: numbers[t][afterLast - 1] });
         }

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import type { Place } from "../recording/record.ts";
 import { lastUpTo } from "./ascending.ts";
 import { alignToMedianClock, offsetsOf, ownTimes, type Pair } from "./clocks.ts";
 import { pushTo } from "./push_to.ts";
@@ -43,12 +44,17 @@ export function order(tracks: readonly Track[], keys: number): Ordered {
   return new Merge(tracks, sends, times, sends.matched(times, isExact ? SLACK.exact : SLACK.coarse)).run();
 }
 
+/** Several records of a message log can share a line, so they carry an explicit order. */
+export type OrderedPlace = Place & { readonly order?: number };
+
 /** Orders the steps by their position in a single file. */
 export function orderByPlaces(tracks: readonly Track[], keys: number): Ordered {
   const steps = tracks.flatMap(({ length, places, recordFirsts }, t) =>
-    places.flatMap(({ at }, i) => new Array((recordFirsts[i + 1] ?? length) - recordFirsts[i]).fill({ at, t }))
+    places.flatMap(({ at, order = at }: OrderedPlace, i) =>
+      new Array((recordFirsts[i + 1] ?? length) - recordFirsts[i]).fill({ order, t })
+    )
   );
-  const sequence = Uint16Array.from(steps.sort((a, b) => a.at - b.at), ({ t }) => t);
+  const sequence = Uint16Array.from(steps.sort((a, b) => a.order - b.order), ({ t }) => t);
   const positions: number[][] = tracks.map(() => []);
   sequence.forEach((t, position) => positions[t].push(position));
   const sends = new Sends(tracks, keys);

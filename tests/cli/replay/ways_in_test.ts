@@ -75,8 +75,8 @@ test("recordings are found wherever the nodes have put them, and if there are no
       assertStringIncludes(out, " of node 1");
     }
     const wrong: readonly (readonly [string, string])[] = [
-      ["start/recordings", `there is no such file or folder. There are recordings in ${data}/start.`],
-      ["start/recordings/1", `there is no such file or folder. There are recordings in ${data}/start.`],
+      ["start/recordings", `there is no such file or directory. There are recordings in ${data}/start.`],
+      ["start/recordings/1", `there is no such file or directory. There are recordings in ${data}/start.`],
       ["two/c", `There are recordings in ${data}/two/a, ${data}/two/b.`],
       ["two", `those of several clusters. Name one: ${data}/two/a, ${data}/two/b.`],
       ["none", "serve --record <folder>"],
@@ -231,7 +231,7 @@ test("explain --logs reads the logs of the nodes along, as people keep them", as
     await Deno.writeTextFile(`${folder}/other.log`, "hello\n");
     await Deno.mkdir(`${folder}/empty`);
     const wrong: readonly (readonly [string, ...string[]])[] = [
-      [`--logs: ${folder}/none: there is no such file or folder.`, "--logs", `${folder}/none`],
+      [`--logs: ${folder}/none: there is no such file or directory.`, "--logs", `${folder}/none`],
       [`--logs: ${folder}/empty: there is no log in this folder.`, "--logs", `${folder}/empty`],
       ["no node log lines found", "--logs", `${folder}/other.log`],
       ["--logs can only be combined with", "--key", "k41", "--logs", folder],

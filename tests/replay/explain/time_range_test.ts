@@ -26,7 +26,7 @@ Deno.test("a write is in flight from its append until its index is committed", a
 Deno.test("a time range lists its leaders and overwritten writes", async () => {
   const timeline = await timelineIn(CUT_OFF);
   assertEquals(told(timeline, 0, 60), [
-    "Nothing was wrong then.",
+    "No problem was found then.",
     "Node 1 led term 1 from 02:00:00.005 on.",
     "1 of 3 writes waited for more than 200 ms, or were not committed; the others took at most 9 ms each:",
     "  02:00:00.055 index 4: a command of 2 bytes. It has no effect: 4/2 was committed in its place.",
@@ -36,7 +36,7 @@ Deno.test("a time range lists its leaders and overwritten writes", async () => {
 Deno.test("a leader without a recording is inferred from its followers", async () => {
   const [, , third] = runsIn(CUT_OFF);
   assertEquals(told(await timelineOf(new Map([third])), 0, 60), [
-    "Nothing was wrong then.",
+    "No problem was found then.",
     "Node 1 led term 1, according to its followers. Its writes are not recorded.",
     "No writes are recorded.",
   ]);

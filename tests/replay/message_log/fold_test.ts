@@ -56,7 +56,7 @@ Deno.test("options are those of the first line, and a state may be given for eac
 Deno.test("without a first line, a log can only be about one node", () => {
   assertEquals(states('{"type":"Campaign"}', '{"type":"Propose","entries":["a","b"]}'), { 1: "leader 1 3" });
   const sentence = refusal('{"type":"Campaign"}', "", VOTE);
-  assertStringIncludes(sentence, "log:3: this is about node 2, and the log does not say which nodes there are");
+  assertStringIncludes(sentence, "log:3: this line involves node 2, but the log does not list its nodes");
   assertStringIncludes(sentence, '{"nodes":[1,2,3]}');
 });
 
@@ -64,20 +64,22 @@ Deno.test("what cannot be read is refused with its line and the cause", () => {
   const first = '{"nodes":[1,2,3]}';
   for (
     const [lines, cause] of [
-      [[], "log:1: the log holds nothing"],
-      [[first, '{"type":"Campaign"}'], 'log:2: who got this? Say it with "node"'],
-      [[first, `${CAMPAIGN},`], "log:2: there is a comma at the end of the line"],
-      [[`[${CAMPAIGN},`], "log:1: this is a JSON array"],
-      [["{", '"nodes":[1]}'], "log:1: the object does not end on this line"],
-      [[first, '{"node":4,"type":"Tick"}'], "log:2: the first line names the nodes 1, 2 and 3, and not 4"],
-      [[first, `{"node":2,"message":${VOTE}}`], "log:2: node 2 cannot get this message: it is for node 1"],
-      [[first, '{"node":1,"type":"AppendEntries"}'], 'log:2: no message is called "AppendEntries"'],
-      [[first, '{"node":1}'], "log:2: this is neither a first line such as"],
+      [[], "log: no Raft messages found. Supported formats"],
+      [[first, '{"type":"Campaign"}'], 'log:2: the receiver is missing. Add "node"'],
+      [[first, '{"node":1,', CAMPAIGN], "log:2: the object that starts here has no closing"],
+      [[first, "{node:1}"], "log:2: invalid JSON"],
+      [[first, '{"node":4,"type":"Tick"}'], "log:2: node 4 is not in the header (1, 2 and 3)"],
+      [[first, `{"node":2,"message":${VOTE}}`], 'log:2: "node" is 2, but the message is addressed to node 1'],
+      [[first, '{"node":1,"type":"Vote"}'], 'log:2: no message is called "Vote"'],
+      [[first, '{"node":1,"type":"Tick","count":1e9}'], "log:2: the count of a Tick must be an integer from 1 to"],
+      [[first, '{"node":1,"type":"Tick","at":"step 1"}'], "expected milliseconds or a date"],
+      [[first, '{"node":1,"type":"Tick","at":"2026-02-30"}'], "expected milliseconds or a date"],
+      [[first, '{"node":1}'], "log:2: expected a header such as"],
       [[first, CAMPAIGN, first], "log:3: another log begins here"],
       [['{"nodes":[1],"options":{"prevote":true}}'], '"options.prevote" is wrong: options has no such member'],
-      [['{"nodes":[1],"options":{"electionTick":1}}'], "it must be greater than heartbeatTick"],
+      [['{"nodes":[1],"options":{"electionTick":1}}'], "electionTick must be greater than heartbeatTick"],
       [['{"nodes":3}'], '"nodes" lists the numbers of the nodes'],
-      [['{"voters":[1,2,3]}'], "log:1: this is neither a first line such as"],
+      [['{"voters":[1,2,3]}'], "log:1: expected a header such as"],
       [
         [`{"nodes":[${JSON.stringify(right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1])))}]}`],
         "write Node.encode(state) instead",
@@ -120,6 +122,6 @@ Deno.test("a log may be the bytes of a file, whatever has written it", () => {
   for (const bytes of [new TextEncoder().encode(text), little]) {
     assertEquals(right(foldLog(bytes)).get(1)?.role, "leader");
   }
-  const broken = foldLog(Uint8Array.of(0x7b, 0xff));
-  assertStringIncludes(E.isLeft(broken) ? broken.left.message : "it was folded", "these bytes are no text");
+  const broken = foldLog(Uint8Array.of(0x7b, 0x22, 0xff));
+  assertStringIncludes(E.isLeft(broken) ? broken.left.message : "it was folded", "the bytes are not valid text");
 });

@@ -1,7 +1,6 @@
 /** A message log as a timeline: its lines are the order, and its times are told where it has some. */
 import { assertEquals } from "@std/assert";
 import { buildTimeline, type Timeline } from "../../../effects/replay/mod.ts";
-import { readDisk, readLog } from "../../../effects/replay/message_log/read_log.ts";
 import { translateLog } from "../../../effects/replay/message_log/translate.ts";
 import { right } from "../../either.ts";
 
@@ -28,25 +27,6 @@ Deno.test("a line without a time has that of the line before, and the first ones
   const at = "2026-01-31T12:00:00Z";
   const timeline = await timelineOf('{"nodes":[1,2]}', TICKS[0], `{"node":1,"at":"${at}","type":"Tick"}`, TICKS[2]);
   assertEquals([1, 2, 3].map((number) => timeline.step(number).at), [at, at, at].map(Date.parse));
-});
-
-Deno.test("what the disks are like is known alike from the text of a log and from its messages", async () => {
-  const vote = '"type":"RequestVoteResponse","term":1,"granted":true';
-  const persisted = '{"node":1,"type":"Persisted","term":0,"last":{"index":0,"term":0}}';
-  for (
-    const lines of [
-      ['{"nodes":[1,2]}', ...TICKS],
-      ['{"nodes":[1,2]}', `{"from":2,"to":1,${vote}}`],
-      ['{"nodes":[1,2]}', `{"from":1,"to":1,${vote}}`],
-      ['{"nodes":[1,2]}', `{ "node": 1, "from": 1, ${vote} }`],
-      ['{"nodes":[1]}', `{"from":1,${vote}}`],
-      ['{"nodes":[1]}', persisted],
-      ['{"nodes":[1],"disk":"instant"}', persisted],
-      ['{"nodes":[1]}', `{"type":"Propose","entries":[${JSON.stringify(`{"from":1,"to":1}${persisted}`)}]}`],
-    ]
-  ) {
-    assertEquals(await readDisk("log", [lines]), (await readLog("log", [lines])).disk, lines[1]);
-  }
 });
 
 Deno.test("a node that begins again has another run", async () => {

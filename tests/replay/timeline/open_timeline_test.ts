@@ -266,7 +266,7 @@ test("an etcd recording cannot be combined with others, and its errors name file
     const compressed = await Deno.readFile(etcd);
     await Deno.writeFile(copy, compressed.slice(0, compressed.length >> 1));
     const cut = await refused([copy]);
-    assert(/the compressed data is cut off or damaged/.test(cut.message), cut.message);
+    assert(/the compressed data is truncated or corrupt/.test(cut.message), cut.message);
   });
 });
 

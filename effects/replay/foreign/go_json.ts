@@ -1,0 +1,60 @@
+/**
+ * Finds a JSON object in a log line and converts it to {@linkcode Fields}.
+ *
+ * @module
+ */
+import { objectEnd } from "../message_log/json_objects.ts";
+import { isObject } from "../message_log/struct.ts";
+import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName } from "./fields.ts";
+
+/** A log prefix may contain objects of its own. */
+const MAX_OBJECTS = 4;
+
+/** Yields the JSON objects in `line`. Throws {@linkcode MALFORMED} for invalid JSON that looks like a message. */
+export function* parseGoJson(line: string): Generator<Fields> {
+  const starts = /\{\s*"/g;
+  for (let i = 0; i < MAX_OBJECTS; i++) {
+    const start = starts.exec(line)?.index;
+    if (start === undefined) return;
+    starts.lastIndex = objectEnd(line, start) ?? line.length;
+    const text = line.slice(start, starts.lastIndex);
+    const json = parse(text);
+    if (isObject(json)) yield toFields(json, 0);
+    else if (/^\{\s*"(?:msg_?)?type":\s*(?:\d|"Msg)/i.test(text)) throw MALFORMED;
+  }
+}
+
+function parse(text: string): unknown {
+  try {
+    // Node ids are 64-bit integers, which JSON.parse would round.
+    return JSON.parse(text.replace(/("(?:to|from)":\s*)(\d{16,20})\b/gi, '$1"$2"'));
+  } catch {
+    return null;
+  }
+}
+
+function toFields(json: Readonly<Record<string, unknown>>, depth: number): Fields {
+  const fields: Fields = new Map();
+  if (depth > MAX_DEPTH) return fields;
+  for (const key in json) {
+    const [name, value] = [normalizeName(key), json[key]];
+    if (value === null) continue;
+    if (name === "data" && typeof value === "string") fields.set(name, [fromBase64(value)]);
+    else fields.set(name, Array.isArray(value) ? value.map((one) => toValue(one, depth)) : [toValue(value, depth)]);
+  }
+  return fields;
+}
+
+function toValue(json: unknown, depth: number): FieldValue {
+  return isObject(json) ? toFields(json, depth + 1) : Array.isArray(json) ? "" : String(json);
+}
+
+/** Go encodes bytes as base64. Anything else was written by hand and is taken literally. */
+function fromBase64(text: string): Uint8Array {
+  try {
+    const binary = atob(text);
+    return new Uint8Array(binary.length).map((_, i) => binary.charCodeAt(i));
+  } catch {
+    return new TextEncoder().encode(text);
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * Compares a log with the reducer: runs the invariants on every step, and checks that each logged message is one that
+ * its sender's reducer produced.
+ *
+ * A log may omit inputs, so a difference is a violation only where no omission explains it. After the first difference
+ * the replayed states may be wrong, and the invariants that compare the logs of several nodes stop.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { type Check, type HostView, Violation } from "../check.ts";
+import { queuesEnd } from "../invariants/bounds.ts";
+import { CommittedEntries } from "../invariants/committed.ts";
+import { leaderCompleteness } from "../invariants/leaders.ts";
+import { logMatching } from "../invariants/log_matching.ts";
+import { committedStays } from "../invariants/monotonic.ts";
+import { nobodyObjects } from "../invariants/outboxes.ts";
+import { STEP_CHECKS } from "../invariants/step_checks.ts";
+import { checkLeader } from "../safety/elections.ts";
+import { initialEvidence } from "../safety/evidence.ts";
+import { type SafetyViolation, violation } from "../safety/rules.ts";
+import { addressed, roleInWords } from "../timeline/describe.ts";
+import { MessageKeys } from "../timeline/message_keys.ts";
+import { eachSent } from "../timeline/track.ts";
+import type { LogStep } from "./log_fold.ts";
+
+/** Refused inputs are reported separately, and queue lengths depend on the host. */
+const EXCLUDED = [nobodyObjects().name, queuesEnd().name];
+
+/** A host may rewrite or create the other message types, such as snapshots. */
+const COMPARED: ReadonlySet<string> = new Set([
+  "RequestVote",
+  "RequestVoteResponse",
+  "Append",
+  "AppendResponse",
+  "Heartbeat",
+]);
+
+/** Remembers the latest message of each type that the reducer sent on each link. */
+export class LatestSends {
+  readonly #latest = new Map<string, { readonly message: PeerMessage; readonly line: number }>();
+
+  add({ line, outbox }: LogStep): void {
+    eachSent(outbox, (message) => {
+      if ("from" in message && message.from !== message.to) this.#latest.set(linkKey(message), { message, line });
+    });
+  }
+
+  /** The reducer's latest message with the same type, sender and receiver. */
+  counterpart(logged: PeerMessage): { readonly message: PeerMessage; readonly line: number } | undefined {
+    return this.#latest.get(linkKey(logged));
+  }
+
+  /** Describes what the reducer did in place of sending `logged`. */
+  describe(logged: PeerMessage, { commit, id, role, term }: Node): string {
+    const sent = this.counterpart(logged);
+    return sent !== undefined && sent.message.term >= logged.term
+      ? `at line ${sent.line}, node ${id} sends ${addressed(sent.message)}`
+      : `node ${id} is a ${roleInWords(role)} in term ${term} with commit index ${commit}, and sends no such message`;
+  }
+}
+
+function linkKey({ from, to, type }: PeerMessage): string {
+  return `${type} ${from} ${to}`;
+}
+
+export interface ReducerCheckOptions {
+  readonly isComplete: boolean;
+  /** Whether a program wrote the log, so that it has every input of the nodes that it covers. */
+  readonly isRecorded: boolean;
+  /** The nodes whose inputs the log covers. */
+  readonly receivers: ReadonlySet<NodeId>;
+  readonly sends: LatestSends;
+  readonly report: (violation: SafetyViolation) => void;
+  readonly note: (text: string) => void;
+}
+
+export class ReducerCheck {
+  /** Whether a recorded log differs from the reducer at its first message, which means that its beginning is missing. */
+  hasWrongStart = false;
+  readonly #options: ReducerCheckOptions;
+  readonly #hosts: HostView[] = [];
+  readonly #keys = new MessageKeys();
+  readonly #wasSent: boolean[] = [];
+  readonly #clusterChecks: readonly Check[];
+  readonly #checks: Set<Check>;
+  /** Election Safety over both kinds of leaders: those that the reducer elects and those that only send messages. */
+  #leaders = initialEvidence();
+  #isInSync = true;
+  #hasMatched = false;
+  #hasNoted = false;
+
+  constructor(options: ReducerCheckOptions) {
+    const committed = new CommittedEntries();
+    this.#options = options;
+    this.#clusterChecks = [logMatching(), leaderCompleteness(committed), committedStays(committed)];
+    this.#checks = new Set([...STEP_CHECKS.filter(({ name }) => !EXCLUDED.includes(name)), ...this.#clusterChecks]);
+  }
+
+  started(node: Node, line: number): void {
+    const host = this.#updateHost(node);
+    this.#run(line, (check) => check.started?.(host, node, [], { hosts: this.#hosts }));
+  }
+
+  stepped({ after, before, line, message, outbox }: LogStep): void {
+    if (this.hasWrongStart) return;
+    eachSent(outbox, (sent) => {
+      if (COMPARED.has(sent.type)) this.#wasSent[this.#keys.of(sent, after.id)] = true;
+    });
+    if (after.role === "leader" && before.role !== "leader") this.#addLeader(after.id, after.term, line);
+    const [step, cluster] = [{ host: this.#updateHost(after), before, message, after, outbox }, { hosts: this.#hosts }];
+    this.#run(line, (check) => check.stepped?.(step, cluster));
+  }
+
+  /** Call before the receiver's step. */
+  delivered(logged: PeerMessage, sender: Node | undefined, line: number): void {
+    if (this.hasWrongStart || !COMPARED.has(logged.type)) return;
+    const { isRecorded, note, receivers, report, sends } = this.#options;
+    if (this.#wasSent[this.#keys.of(logged, logged.to)]) {
+      this.#hasMatched = true;
+      return;
+    }
+    if (logged.type === "Append" || logged.type === "Heartbeat") this.#addLeader(logged.from, logged.term, line);
+    if (sender !== undefined && receivers.has(sender.id)) {
+      this.hasWrongStart = isRecorded && !this.#hasMatched;
+      const sent = sends.counterpart(logged);
+      if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
+        const proof = [{
+          line: sent?.line ?? 0,
+          note: `the input of node ${sender.id} that the reducer answers differently`,
+        }];
+        report(
+          violation(
+            "contradicts-reducer",
+            line,
+            `the reducer of node ${sender.id} never sent ${addressed(logged)}`,
+            proof,
+          ),
+        );
+      } else if (!this.#hasNoted) {
+        note(
+          `Line ${line} is the first to differ from the reducer, in which ${
+            sends.describe(logged, sender)
+          }. The log may omit inputs of that node.`,
+        );
+      }
+      this.#hasNoted = true;
+    }
+    this.#isInSync = false;
+    for (const check of this.#clusterChecks) this.#checks.delete(check);
+  }
+
+  #isContradiction(logged: PeerMessage, sender: Node, sent: PeerMessage | undefined): boolean {
+    const { isComplete, isRecorded } = this.#options;
+    const isExact = isComplete && this.#isInSync;
+    if (isRecorded && isExact) return true;
+    if (logged.type === "RequestVoteResponse" && sent?.type === logged.type && sent.term === logged.term) {
+      // An omitted input can explain a refusal, but hardly a vote.
+      return isExact || (logged.granted && (this.#isInSync || !isRecorded));
+    }
+    if (logged.type === "AppendResponse" && sent?.type === logged.type && sent.term === logged.term) {
+      return isExact && O.isNone(logged.hint) !== O.isNone(sent.hint);
+    }
+    const claimsToLead = logged.type === "Append" || logged.type === "Heartbeat";
+    return isExact && claimsToLead && sender.role === "candidate" && sender.term === logged.term;
+  }
+
+  #addLeader(from: NodeId, term: number, line: number): void {
+    const [leaders, violations] = checkLeader({ ...this.#leaders, line }, { from, term });
+    this.#leaders = leaders;
+    violations.forEach(this.#options.report);
+  }
+
+  #updateHost(node: Node): HostView {
+    const at = this.#hosts.findIndex(({ id }) => id === node.id);
+    return this.#hosts[at < 0 ? this.#hosts.length : at] = { id: node.id, incarnation: 1, node, log: () => node.log };
+  }
+
+  #run(line: number, call: (check: Check) => void): void {
+    for (const check of this.#checks) {
+      try {
+        call(check);
+      } catch (error) {
+        if (!(error instanceof Violation)) throw error;
+        this.#checks.delete(check); // its history is inconsistent from here on
+        this.#options.report(violation("invariant", line, error.message, []));
+      }
+    }
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * The safety checker: a pure fold over the messages of any Raft implementation.
+ *
+ * It reports only what the messages prove. Messages may be lost, delayed or duplicated, and timeouts are invisible, so
+ * it never assumes that a receiver acted on a message. It also ignores the fields of rejections and heartbeat
+ * responses, whose meaning varies between implementations.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import { isConfChange } from "../../../core/entry.ts";
+import type { Message } from "../../../core/message.ts";
+import { isFromPeer } from "../run/message_origin.ts";
+import { checkCommit } from "./commits.ts";
+import { checkGrantedVote, checkLeader, checkVoteRequest } from "./elections.ts";
+import type { Checked, Evidence } from "./evidence.ts";
+import { checkAck, checkAppend, recordSnapshot } from "./replication.ts";
+import type { SafetyViolation } from "./rules.ts";
+
+/**
+ * Checks one delivered message against the earlier ones, without modifying `evidence`. `line` labels the message in
+ * violations, and defaults to the previous line plus 1.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import { checkMessage, initialEvidence } from "../message_log/mod.ts";
+ *
+ * const vote = { type: "RequestVoteResponse", from: 2, term: 1, granted: true } as const;
+ * const [evidence] = checkMessage(initialEvidence({ exactTerms: true }), { ...vote, to: 1 });
+ * const [, violations] = checkMessage(evidence, { ...vote, to: 3 });
+ * assertEquals(violations.map(({ line, rule }) => [line, rule]), [[2, "two-votes"]]);
+ * ```
+ */
+export function checkMessage(
+  evidence: Evidence,
+  message: Message,
+  line: number = evidence.line + 1,
+): readonly [Evidence, readonly SafetyViolation[]] {
+  // Messages do not show when each node switches to a new configuration, so majorities are unknown from here on.
+  const assumptions = changesMembership(message) ? { ...evidence.assumptions, voters: [] } : evidence.assumptions;
+  const current = { ...evidence, assumptions, line };
+  const unchanged: Checked = [current, []];
+  if (!isFromPeer(message)) return unchanged;
+  if (message.type === "RequestVoteResponse") return message.granted ? checkGrantedVote(current, message) : unchanged;
+  if (message.type === "AppendResponse") return O.isNone(message.hint) ? checkAck(current, message) : unchanged;
+  if (message.term === 0) return unchanged;
+  switch (message.type) {
+    case "RequestVote":
+      return checkVoteRequest(current, message);
+    case "Append":
+      return checkAll(current, message, [checkLeader, checkAppend, checkCommit]);
+    case "Heartbeat":
+      return checkAll(current, message, [checkLeader, checkCommit]);
+    case "InstallSnapshot":
+      return checkLeader(recordSnapshot(current, message, message.snapshot.index), message);
+    default:
+      return unchanged;
+  }
+}
+
+/** Whether a message proposes, replicates or applies a membership change. */
+export function changesMembership(message: Message): boolean {
+  return message.type === "ApplyConfChange" || ("entries" in message && message.entries.some(isConfChange));
+}
+
+function checkAll<M>(
+  evidence: Evidence,
+  message: M,
+  checks: readonly ((evidence: Evidence, message: NoInfer<M>) => Checked)[],
+): Checked {
+  return checks.reduce<Checked>(([before, violations], check) => {
+    const [after, found] = check(before, message);
+    return [after, found.length === 0 ? violations : [...violations, ...found]];
+  }, [evidence, []]);
+}

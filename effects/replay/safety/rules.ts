@@ -1,0 +1,117 @@
+/**
+ * The safety rules that a message log can break, with their sections in the Raft paper and their usual causes.
+ *
+ * @module
+ */
+
+/** The name of a safety rule. The last two come from replaying a native log through the reducer. */
+export type SafetyRule =
+  | "two-leaders"
+  | "two-votes"
+  | "log-matching"
+  | "leader-without-majority"
+  | "vote-for-stale-log"
+  | "acked-entry-lost"
+  | "false-ack"
+  | "commit-without-majority"
+  | "commit-of-older-term"
+  | "contradicts-reducer"
+  | "invariant";
+
+/** An earlier line that is part of the proof of a violation. */
+export interface ProofLine {
+  /** The line number, from 1. */
+  readonly line: number;
+  /** What the line shows. */
+  readonly note: string;
+}
+
+/** A message that no correct Raft node could have sent, given the earlier messages. */
+export interface SafetyViolation {
+  /** The line of the message that completes the proof. */
+  readonly line: number;
+  /** The broken rule. */
+  readonly rule: SafetyRule;
+  /** Where the extended Raft paper states the rule, such as `§5.2`. */
+  readonly section: string;
+  /** What happened. */
+  readonly message: string;
+  /** The earlier lines of the proof, in order. */
+  readonly evidence: readonly ProofLine[];
+  /** The bug that usually causes this violation. */
+  readonly cause: string;
+}
+
+/** The rules that depend on the set of voters. */
+export const MAJORITY_RULES: readonly SafetyRule[] = [
+  "leader-without-majority",
+  "commit-without-majority",
+  "commit-of-older-term",
+];
+
+/** The rules that argue from the absence of a message, and so need a complete log. */
+export const COMPLETE_LOG_RULES: readonly SafetyRule[] = [
+  ...MAJORITY_RULES,
+  "vote-for-stale-log",
+  "acked-entry-lost",
+  "false-ack",
+];
+
+const RULES: Readonly<Record<SafetyRule, readonly [section: string, cause: string]>> = {
+  "two-leaders": [
+    "§5.2",
+    "A node voted twice, or a candidate counted rejections, duplicates or votes from an earlier term.",
+  ],
+  "two-votes": [
+    "§5.2",
+    "The vote is cleared although the term is unchanged (often in becomeFollower), or is not persisted.",
+  ],
+  "log-matching": [
+    "§5.3",
+    "A follower skipped the consistency check or kept a conflicting entry, or sent entries share memory with the log.",
+  ],
+  "leader-without-majority": [
+    "§5.2",
+    "Votes from an earlier term are counted, the tally is not reset, or the quorum size is wrong.",
+  ],
+  "vote-for-stale-log": [
+    "§5.4.1",
+    "The up-to-date check is missing or compares indexes before terms, or the voter lost entries.",
+  ],
+  "acked-entry-lost": [
+    "§5.3",
+    "A delayed append truncated entries that did not conflict, or a restart lost entries that were not persisted.",
+  ],
+  "false-ack": [
+    "§5.3",
+    "The follower skips the check of the previous entry's term, or replies with its last index instead of the matched one.",
+  ],
+  "commit-without-majority": [
+    "§5.3",
+    "Match indexes survive an election or advance without an acknowledgement, or the quorum size is wrong.",
+  ],
+  "commit-of-older-term": [
+    "§5.4.2",
+    "The leader counts replicas without checking that the entry is from its own term (Figure 8).",
+  ],
+  "contradicts-reducer": [
+    "Figure 2",
+    "The line was edited, an earlier line is missing, or the sender ran a different reducer.",
+  ],
+  "invariant": [
+    "Figure 3",
+    "An earlier message or state could not come from a correct node, or the reducer has a bug.",
+  ],
+};
+
+/** Creates a violation. Proof lines that are unknown (0) or not earlier than `line` are omitted. */
+export function violation(
+  rule: SafetyRule,
+  line: number,
+  message: string,
+  proof: readonly ProofLine[],
+): SafetyViolation {
+  const [section, cause] = RULES[rule];
+  const evidence = proof.filter((one) => one.line > 0 && one.line < line).sort((a, b) => a.line - b.line);
+  return { line, rule, section, message, evidence, cause };
+}
