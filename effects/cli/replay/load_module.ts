@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { pathToFileURL } from "node:url";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
@@ -13,10 +14,14 @@ import { type Problem, reasonOf } from "../../runtime/problem.ts";
 /** What a module exports, by name. */
 export type Exports = Readonly<Record<string, unknown>>;
 
+/** Whether an argument is a URL or package name. A one-letter scheme is a Windows drive. */
+export function isModuleSpecifier(text: string): boolean {
+  return /^[a-z]{2,}:|^@/.test(text);
+}
+
 /** Imports a module by its path from the working directory, or by its specifier. */
 export function loadModule(specifier: string): TaskEither<Problem, Exports> {
-  const isSpecifier = /^[a-z]+:|^@/.test(specifier);
-  const url = isSpecifier ? specifier : new URL(specifier, `file://${Deno.cwd()}/`).href;
+  const url = isModuleSpecifier(specifier) ? specifier : pathToFileURL(specifier).href;
   return TE.tryCatch(
     (): Promise<Exports> => import(url),
     (error) => new BadInput(`${specifier}: this module cannot be loaded (${reasonOf(error)}).`),

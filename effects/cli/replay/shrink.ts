@@ -3,6 +3,8 @@
  *
  * @module
  */
+import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
+import { pathToFileURL } from "node:url";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -23,7 +25,7 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { NotFound } from "./failures.ts";
-import { loadModule, loadReducer } from "./load_module.ts";
+import { isModuleSpecifier, loadModule, loadReducer } from "./load_module.ts";
 import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { makeRoomFor, writeFile } from "./output_files.ts";
@@ -64,9 +66,9 @@ function checkOut(out: string, recordings: readonly OpenRecording[]): Either<Pro
   if (out === "" || out.endsWith("/")) {
     return E.left(new BadInput(`--out: "${out}" is a folder. Name files in it: ${out}found.`));
   }
-  const found = absolute(out);
+  const found = resolve(out).replaceAll(sep, "/");
   const over = recordings.flatMap(({ files }) => files).find((file) => {
-    const path = absolute(file);
+    const path = resolve(file).replaceAll(sep, "/");
     return path.startsWith(found) && /^(-\d+)?\.jsonl$/.test(path.slice(found.length));
   });
   if (over === undefined) return E.right(undefined);
@@ -196,22 +198,16 @@ function modulesOf(module: string): { readonly core: string; readonly tools: str
 }
 
 function isPath(specifier: string): boolean {
-  return /^(\.|\/|file:)/.test(specifier);
+  return /^(\.|file:)/.test(specifier) || isAbsolute(specifier);
 }
 
 /** What a file beside `out` imports a module as, whose path is one from the working directory. */
 function from(out: string, specifier: string): string {
-  if (/^[a-z]+:|^@/.test(specifier)) return specifier;
-  const base = absolute(out).split("/").slice(0, -1);
-  const target = absolute(specifier).split("/");
-  let same = 0;
-  while (same < base.length && same < target.length - 1 && base[same] === target[same]) same++;
-  const up = base.slice(same).map(() => "..");
-  return [...(up.length === 0 ? ["."] : up), ...target.slice(same)].join("/");
-}
-
-function absolute(path: string): string {
-  return decodeURIComponent(new URL(path, `file://${Deno.cwd()}/`).pathname);
+  if (isModuleSpecifier(specifier)) return specifier;
+  const path = relative(dirname(out), specifier).replaceAll(sep, "/");
+  // On Windows there is no relative path between drives.
+  if (isAbsolute(path)) return pathToFileURL(path).href;
+  return path.startsWith("../") ? path : `./${path}`;
 }
 
 function isStepCheck(value: unknown): value is StepCheck {

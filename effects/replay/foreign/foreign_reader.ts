@@ -17,6 +17,12 @@ const MAX_PLAIN_ID = 1_000_000;
 /** How many layers of structured logging may wrap a message. */
 const MAX_WRAPPERS = 2;
 
+// deno-lint-ignore no-control-regex
+const COLORS = /\x1b\[[\d;]{0,20}m/g;
+
+/** The line that etcd-io/raft logs when a node starts. It prints the id in hexadecimal. */
+const NODE_START = /\bnewRaft ([\da-f]{1,16}) \[(?:peers: \[[\da-f, ]{0,999}\], )?term: (\d)/;
+
 export class ForeignReader implements EventReader {
   format: LogFormat = "tinykv";
   messages = 0;
@@ -36,12 +42,16 @@ export class ForeignReader implements EventReader {
   #read(text: string): Pick<LogEvent, "happened" | "node"> | null {
     try {
       if (text.length >= MAX_LINE_CHARS) throw MALFORMED;
-      const fields = findInText(text, 0);
+      const fields = findInText(text.replace(COLORS, ""), 0);
       if (fields !== null) return this.#translate(fields);
     } catch (error) {
       if (error !== MALFORMED) throw error;
       this.skippedLines++;
       return { node: 0, happened: { marker: "unreadable" } };
+    }
+    const [, id, term] = NODE_START.exec(text) ?? [];
+    if (id !== undefined) {
+      return { node: this.#idOf(String(BigInt(`0x${id}`))), happened: { marker: term === "0" ? "start" : "restart" } };
     }
     if (text.trim() !== "") this.skippedLines++;
     return text.startsWith("=== RUN ") ? { node: 0, happened: { marker: "newCluster" } } : null;

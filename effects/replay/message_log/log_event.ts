@@ -30,8 +30,8 @@ export interface LogEvent {
     | { readonly state: Node; readonly isInferred?: true }
     /** The node sent a message, which may never have been delivered. */
     | { readonly sent: PeerMessage }
-    /** The node started in an unknown state, a message is unreadable, or the next Go test begins. */
-    | { readonly marker: "start" | "unreadable" | "newCluster" };
+    /** The node started or restarted in an unknown state, a message is unreadable, or the next Go test begins. */
+    | { readonly marker: "start" | "restart" | "unreadable" | "newCluster" };
 }
 
 /** Reads one log, line by line. Both methods may throw a `RecordingError`. */

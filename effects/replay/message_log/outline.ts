@@ -143,6 +143,7 @@ class Outliner {
       if (!survey.receivers.has(node) && !isFresh) survey.markPartial(`node ${node} starts with existing state`);
     } else if ("marker" in happened) {
       if (happened.marker === "unreadable") this.#unreadableLine ??= line;
+      else if (happened.marker === "restart") survey.restarted.add(node);
       else if (happened.marker === "start") (this.#started.has(node) ? survey.restarted : this.#started).add(node);
       else {
         if (survey.nodes.size > 0) this.surveys.push(new Survey());

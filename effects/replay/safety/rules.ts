@@ -76,7 +76,7 @@ const RULES: Readonly<Record<SafetyRule, readonly [section: string, cause: strin
   ],
   "vote-for-stale-log": [
     "§5.4.1",
-    "The up-to-date check is missing or compares indexes before terms, or the voter lost entries.",
+    "The up-to-date check is missing or compares indexes before terms, or the voter lost entries in a restart that the log does not show.",
   ],
   "acked-entry-lost": [
     "§5.3",

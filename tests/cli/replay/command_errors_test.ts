@@ -26,8 +26,8 @@ test("a file that is missing, empty or no recording is an object for every comma
       const [text, message, kind] of [
         [null, "there is no such file", "BadInput"],
         ["", "the file is empty", "BadInput"],
-        ["nothing", "no recording", "BadInput"],
-        ["[]", "this is a JSON array", "RecordingError"],
+        ["nothing", "no Raft messages found. Supported formats", "BadInput"],
+        ['{"nodes":[1]', "no closing", "RecordingError"],
       ]
     ) {
       if (text !== null) await Deno.writeTextFile(path, text);

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
 import { linesOfRuns } from "../../../effects/replay/run/write_run.ts";
 import { CapturedOutput, type Output } from "../../../effects/cli/terminal/output.ts";
@@ -10,11 +11,11 @@ import { sealed } from "../../replay/recording/sealed_lines.ts";
 import { CRASHED, CUT_OFF, runsIn } from "../../replay/stories/stories.ts";
 
 /** The folder of this repository. */
-export const ROOT = new URL("../../../", import.meta.url).pathname.replace(/\/$/, "");
+export const ROOT = fileURLToPath(new URL("../../../", import.meta.url)).replaceAll("\\", "/").replace(/\/$/, "");
 
 /** A module whose reducer gives a second vote in the same term. */
 const SECOND_VOTE = `
-import { step as sound } from "${ROOT}/core/mod.ts";
+import { step as sound } from "${new URL("../../../core/mod.ts", import.meta.url)}";
 export function step(node, message) {
   const asked = message.type === "RequestVote" && message.term > node.term && node.vote._tag === "Some";
   const [after, outbox] = sound(node, message);

@@ -275,7 +275,7 @@ test("what cannot be read is an error that names the place, for every command, a
         "segment format 9.0 is newer than 1.x",
       ],
       [sealed([...lines.slice(0, 3), ...ends]).join("\n"), "holds no steps"],
-      ["nothing to see here", "this is no recording"],
+      ["nothing to see here", "no Raft messages found"],
     ];
     for (const [damaged, message] of damages) {
       await Deno.writeTextFile(path, damaged);

@@ -162,3 +162,29 @@ for (const [how, save] of Object.entries(SAVED)) {
     });
   });
 }
+
+test("replay and explain report a violation in a foreign log, and only replay fails", async () => {
+  await inFolder(async (_, log) => {
+    assertEquals(JSON.parse((await run("replay", log, "--json")).out).violations, []);
+    assertStringIncludes((await run("replay", log)).out, "No safety violation is provable");
+    await Deno.writeTextFile(log, "starting\ntype:MsgHeartbeat to:2 from:1 term:4\ntype:MsgApp to:2 from:3 term:4\n");
+    for (const [command, code] of [["replay", 1], ["explain", 0]] as const) {
+      const [text, json] = [await run(command, log), await run(command, log, "--json")];
+      assertStringIncludes(text.out, "skipped 1 line.");
+      assertStringIncludes(text.out, `${log}:3: violation of Raft §5.2 (two-leaders): nodes 1 and 3 both lead term 4.`);
+      const [{ evidence, line, rule }] = JSON.parse(json.out).violations;
+      assertEquals([text.code, json.code, line, rule, evidence[0].line], [code, code, 3, "two-leaders", 2]);
+    }
+  });
+});
+
+test("replay says why a message was ignored", async () => {
+  await inFolder(async (_, log) => {
+    await Deno.writeTextFile(log, [LOG[0], LOG[1], LOG[1], LOG[3]].join("\n"));
+    const { out } = await run("replay", log);
+    assertStringIncludes(
+      out,
+      "line 4: node 1 ignores RequestVoteResponse from 2, term 1, granted: it is already in term 2",
+    );
+  });
+});

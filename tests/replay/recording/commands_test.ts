@@ -222,12 +222,12 @@ test("a damaged recording is an error that names file and place, and the exit co
 test("what is no recording is an error", async () => {
   await inFolder(async (folder) => {
     await Deno.mkdir(`${folder}/empty`);
-    await Deno.writeTextFile(`${folder}/notes.txt`, "nothing to see");
+    await Deno.writeTextFile(`${folder}/binary`, "ELF\0\0");
     await Deno.writeTextFile(`${folder}/nothing`, "");
     for (
       const [name, message] of [
         ["empty", "there is no recording in this folder"],
-        ["notes.txt", "this is no recording"],
+        ["binary", "not a recording or message log"],
         ["nothing", "the file is empty"],
         ["missing", "there is no such file"],
       ]

@@ -5,6 +5,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { assertEquals, assertGreater } from "@std/assert";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
@@ -17,7 +18,7 @@ import { loneLife, recordOn } from "./lives.ts";
 
 const test = testsThatNeed("read");
 const UPDATE = isGranted("read", "write", "env") && Deno.env.get("UPDATE") === "1";
-const GOLDEN = new URL("./golden/", import.meta.url).pathname;
+const GOLDEN = fileURLToPath(new URL("./golden/", import.meta.url));
 const COMMANDS = 30;
 
 for (const payloads of ["full", "hash", "none"] as const) {

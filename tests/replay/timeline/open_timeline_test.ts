@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertGreaterOrEqual, assertMatch, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
@@ -17,7 +18,7 @@ import { times } from "../../long.ts";
 
 const test = testsThatNeed("read", "write");
 
-const ETCD = new URL("../../recordings/", import.meta.url).pathname;
+const ETCD = fileURLToPath(new URL("../../recordings/", import.meta.url));
 
 /** A chaotic run in which three nodes take part. */
 const [STORY] = randomStories(60, 60, 3).filter(({ steps }) =>

@@ -1,0 +1,86 @@
+/** The shorthand of handwritten logs, and their comparison with the reducer. */
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { LogReader } from "../../../effects/replay/message_log/log_reader.ts";
+import { checkLog, foldLog } from "../../../effects/replay/message_log/mod.ts";
+import { createCluster } from "../../../effects/testing/cluster/mod.ts";
+import { right } from "../../either.ts";
+
+const HEADER = '{"nodes":[1,2,3]}';
+const campaign = (node: number): string => JSON.stringify({ node, type: "Campaign" });
+const request = (from: number, to: number): string => JSON.stringify({ type: "RequestVote", from, to, term: 1 });
+const vote = (from: number, to: number): string =>
+  JSON.stringify({ type: "RequestVoteResponse", from, to, term: 1, granted: true });
+
+function violations(...lines: readonly string[]): readonly string[] {
+  return right(checkLog(lines)).violations.map(({ line, rule }) => `${line} ${rule}`);
+}
+
+describe("a handwritten log", () => {
+  it("may be a commented array with the paper's names, a tick count and JSON commands", () => {
+    const log = `# An election and one write
+      [ ${HEADER}, /* node 1
+        times out */ {"node":1, "type":"Tick", "count":10},
+        {"to":2, "type":"RequestVote", "candidateId":1, "term":1, "lastLogIndex":0, "lastLogTerm":0},
+        {"to":1, "type":"RequestVoteReply", "from":2, "term":1, "voteGranted":true},
+        {
+          "node":1, "type":"Propose", // a client writes
+          "entries":[{"type":"set", "url":"//a#}"}]
+        },
+        {"to":2, "type":"AppendEntries", "leaderId":1, "term":1, "prevLogIndex":0, "prevLogTerm":0, "leaderCommit":0,
+         "entries":["", {"term":1, "command":{"type":"set", "url":"//a#}"}}]},
+        {"to":1, "type":"AppendEntriesResponse", "from":2, "term":1, "success":true} ]`;
+    const nodes = right(foldLog(log));
+    assertEquals(nodes.get(1)?.commit, 2);
+    for (const id of [1, 2]) {
+      assertEquals(new TextDecoder().decode(nodes.get(id)?.log.at(2).data), '{"type":"set","url":"//a#}"}');
+    }
+    assertEquals(right(checkLog(log)).violations, []);
+  });
+
+  it("may include the candidate's own vote", () => {
+    const ack = '{"type":"AppendResponse","from":2,"to":1,"term":1,"index":1}';
+    assertEquals(right(foldLog([HEADER, campaign(1), vote(1, 1), vote(2, 1), ack])).get(1)?.commit, 1);
+  });
+
+  it("has its dates read as UTC unless they have an offset", () => {
+    for (const at of ["2026-01-31T12:00", "2026/01/31 12:00:00", "2026-01-31T13:00:00+01:00"]) {
+      assertEquals(
+        new LogReader("log").take(JSON.stringify({ at, type: "Tick" })).at(-1)?.at,
+        Date.UTC(2026, 0, 31, 12),
+      );
+    }
+  });
+
+  it("gets a hint if nothing starts an election", () => {
+    assertStringIncludes(right(checkLog([HEADER, request(1, 2), vote(2, 1)])).notes[0], '"type":"Campaign"');
+  });
+});
+
+describe("the comparison with the reducer", () => {
+  it("finds two leaders, whether they are elected or only send messages", () => {
+    const first = [HEADER, campaign(1), vote(2, 1)];
+    assertEquals(violations(...first, campaign(3), vote(2, 3)), ["5 two-votes", "5 two-leaders"]);
+    assertEquals(violations(...first, '{"type":"Heartbeat","from":3,"to":2,"term":1}'), ["4 two-leaders"]);
+  });
+
+  it("reports a logged vote that the reducer refused", () => {
+    const lines = [HEADER, campaign(1), campaign(2), request(1, 2), vote(2, 1)];
+    assertEquals(violations(...lines), ["5 contradicts-reducer"]);
+    assertStringIncludes(right(checkLog(lines)).violations[0].reducer ?? "", "term 1, refused");
+  });
+
+  it("runs the invariants", () => {
+    const header = '{"nodes":[{"id":1,"term":1,"log":["a"]},{"id":2,"term":1,"log":["b"]}]}';
+    assertEquals(violations(header, campaign(1)), ["1 invariant"]);
+  });
+
+  it("reports an edited line of a recorded log, but not a missing beginning", () => {
+    const lines = createCluster(3).elect(1).propose("a").tick(3).messageLog().split("\n");
+    const at = lines.findLastIndex((line) => line.includes('"Heartbeat"'));
+    assertEquals(violations(...lines.with(at, lines[at].replace('"read":null', '"read":7'))), [
+      `${at + 1} contradicts-reducer`,
+    ]);
+    for (let cut = 1; cut < at; cut++) assertEquals(violations(lines[0], ...lines.slice(cut)), [], `from ${cut}`);
+  });
+});
