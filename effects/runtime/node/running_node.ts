@@ -19,8 +19,10 @@ import type { Address, SnapshotFile } from "../storage/storage.ts";
 import type { OpenTransport, TransportHandler } from "../transport/transport.ts";
 import { assemble, type NodeParts, type StartedNode } from "./assemble.ts";
 import { ClientSession } from "./clients/client_session.ts";
+import { deadlineOf } from "./clients/waiter.ts";
 import { askLeader, findLeader } from "./leader/find_leader.ts";
 import { resetTime } from "./leader/reset_time.ts";
+import { QueryTimeout } from "./machine/query_gate.ts";
 import { changeMembers } from "./members/change_members.ts";
 import type {
   MemberChanges,
@@ -38,11 +40,11 @@ import type {
 import { EffectRunner } from "./run_effects.ts";
 import { statusOf } from "./status.ts";
 import { stopNode } from "./stop_node.ts";
+import { stopReason } from "./stop_reason.ts";
 import { Ticker } from "./ticker.ts";
 import { watch } from "./watch/watch.ts";
 import type { WatchEvent, WatchOptions } from "./watch/watch_event.ts";
-import { QueryTimeout } from "./machine/query_gate.ts";
-import { deadlineOf } from "./clients/waiter.ts";
+import { tickComponents } from "./wiring/tick.ts";
 
 /** How long a closing leader keeps serving after it has transferred leadership. */
 const MAX_DRAIN_MS = 100;
@@ -241,33 +243,12 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   }
 
   #tick(): void {
-    const { addressChanges, compaction, engine, leaderClient, leadership, membership, proposals, reads, settings } =
-      this.#parts;
-    const now = settings.clock.now();
-    this.#parts.pauseDetector.awakeMs();
-    this.#parts.persistence.tick();
-    this.#parts.splitVote.tick();
-    this.#parts.defaultTimeout.tick();
-    proposals.expire(now);
-    reads.expire(now);
-    leadership.tick(now);
-    leaderClient.expire(now);
-    compaction.cutIfDue();
-    this.#parts.integrity.tick();
-    this.#parts.clocks.tick();
-    this.#parts.time.tick();
-    this.#parts.stamping.tick();
-    this.#parts.expiry.poll();
-    this.#parts.voteGuard.tick();
-    this.#parts.health.tick();
-    this.#parts.succession.tick();
-    this.#parts.clients.tick();
-    this.#parts.selfWatch.tick();
-    this.#parts.failedRequests.tick();
-    this.#parts.journal.tick();
-    void addressChanges.replicate();
-    void membership.keepPromises();
-    this.#parts.cluster.tick();
+    const { engine } = this.#parts;
+    try {
+      tickComponents(this.#parts);
+    } catch (error) {
+      engine.stop(stopReason(error, "Failed")); // an exception in a timer would end the whole process
+    }
     engine.runNow();
   }
 

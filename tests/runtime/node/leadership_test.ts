@@ -5,7 +5,7 @@ import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { planTransfer, type Successor } from "../../../effects/runtime/node/policy/succession.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { left, right } from "../../either.ts";
-import { Cluster, type CounterNode } from "./cluster.ts";
+import type { Cluster, CounterNode } from "./cluster.ts";
 import { applyValve, ledByNode1, Valve } from "./faults.ts";
 
 /** Loops over `whileLeader` on nodes and records who is working. */

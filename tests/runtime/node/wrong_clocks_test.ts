@@ -4,7 +4,7 @@ import { majorityDate } from "../../../effects/runtime/node/policy/time.ts";
 import type { Batch } from "../../../effects/runtime/node/state_machine.ts";
 import { LogTime } from "../../../effects/runtime/session/log_time.ts";
 import { right } from "../../either.ts";
-import { Cluster, type Wishes } from "./cluster.ts";
+import type { Cluster, Wishes } from "./cluster.ts";
 import { Counter } from "./counter.ts";
 import { ledByNode1, skewedClock } from "./faults.ts";
 
