@@ -51,7 +51,7 @@ export function corruptTable(table: number, problem = "a row fails its checksum"
 export function storeError(error: unknown): StateCorruption | StoreFailure {
   if (error instanceof StateCorruption || error instanceof StoreFailure) return error;
   const message = reasonOf(error);
-  return /malformed|not a database|unsupported file format|too large to be represented/.test(message)
+  return /malformed|no such column|not a database|unsupported file format|too large to be represented/.test(message)
     ? new StateCorruption(`The database is corrupt: ${message}.`)
     : new StoreFailure(message);
 }
