@@ -8,7 +8,7 @@ import * as t from "io-ts";
 /** Null means unknown in every field. */
 export interface MemberOverview {
   readonly id: number;
-  /** `leader`, `follower` or `learner`. */
+  /** `leader`, `follower`, `learner`, or `voter` if it is unreachable. */
   readonly role: string;
   /** `up`, `stalled` or `unreachable`. */
   readonly state: string;

@@ -28,7 +28,7 @@ export function describeTolerance({ failureTolerance: spare, members }: ClusterS
 }
 
 export function describeSource({ cluster, commit, observer, term }: ClusterStatus): string {
-  return `Cluster ${cluster}, term ${term}, commit index ${commit}, as seen by node ${observer}. Lag is in log entries.`;
+  return `Cluster ${cluster}, term ${term}, commit index ${commit}, as seen by node ${observer}. Lag is in entries; times are UTC.`;
 }
 
 /** Formats the overview for a terminal. */

@@ -68,9 +68,10 @@ export function summarize(askedId: number, answers: Answers): ClusterStatus {
   const unexplained = members.filter(({ id, state }) =>
     state !== "up" && !ongoing.some(({ cause }) => "node" in cause && cause.node === id)
   );
+  const losesQuorum = ongoing.filter(({ effects }) => spare < 0 && effects.some(({ type }) => type === "NoQuorum"));
   const problems = [
-    ...outage,
-    ...ongoing.map(describeFinding),
+    ...losesQuorum.length > 0 ? losesQuorum.map(describeFinding) : outage,
+    ...ongoing.filter((finding) => !losesQuorum.includes(finding)).map(describeFinding),
     ...unexplained.map(({ id, state }) => `Node ${id} is ${state}.`),
   ];
   return {
@@ -102,10 +103,10 @@ function overviewOf(
   const isReachable = own?.running !== false && (isObserver || (connected && !isSilent));
   return {
     id,
-    role: part === "learner" ? "learner" : id === observer.lead && isReachable ? "leader" : "follower",
+    role: part === "learner" ? "learner" : !isReachable ? "voter" : id === observer.lead ? "leader" : "follower",
     state: !isReachable ? "unreachable" : (own ?? member).stalled === undefined ? "up" : "stalled",
     address,
-    version: own?.release ?? null,
+    version: own?.release ?? (member.version && member.version < RECORD_VERSION ? "<0.2.0" : null),
     // Each difference is taken on one node, so that writes between the two reports do not count as lag. A new leader
     // has a match of 0 for members that have not answered it.
     lag: match
