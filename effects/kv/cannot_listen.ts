@@ -1,5 +1,5 @@
 /**
- * How the servers for clients fail to start.
+ * The error for a client server that cannot bind its address.
  *
  * @module
  */
@@ -10,10 +10,7 @@ import type { Logger } from "../runtime/logging/logger.ts";
 import { reasonOf } from "../runtime/problem.ts";
 import type { Address } from "../runtime/storage/storage.ts";
 
-/**
- * What is on the left where nobody can listen at `listen`: it is no address, or taken, or not one of this machine. A `logger`
- * is told, too.
- */
+/** Returns the error on the left, and logs it if `logger` is given. */
 export function cannotListen(listen: Address, reason: unknown, logger?: Logger): Either<BadInput, never> {
   const problem = new BadInput(`Cannot listen on ${listen}: ${reasonOf(reason)}.`);
   logger?.log("error", problem.message);

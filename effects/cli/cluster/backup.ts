@@ -1,5 +1,5 @@
 /**
- * `backup`: keeps a backup of a running node, taken over HTTP.
+ * `backup`: downloads a backup from a running node over HTTP.
  *
  * @module
  */
@@ -24,17 +24,16 @@ import { withProgress } from "../terminal/progress.ts";
 import type { BackupOptions } from "./backup_options.ts";
 import { clientToken, headersWith, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
 
-/** What it stands on; a test may want something else. */
+/** Dependencies that tests can replace. */
 export interface BackupParts {
-  /** The disk with the file. */
   readonly disk: Disk;
   readonly clock: Clock;
   readonly ask: (url: string, headers: Readonly<Record<string, string>>) => Promise<Response>;
-  /** The token in the environment. */
+  /** Reads the token from the environment. */
   readonly token: () => string | undefined;
 }
 
-/** Asks a node for a backup and keeps it as a file. 0: it is there, complete and durable; 1: it is not; 2: wrong use. */
+/** Runs `backup`. Exits with 0 if the file is complete and durable, 1 on failure, and 2 on invalid usage. */
 export function backup(
   options: BackupOptions,
   output: Output,
@@ -66,20 +65,20 @@ function usualParts({ file }: BackupOptions): BackupParts {
   };
 }
 
-/** Where the file goes, if there is room for it. */
+/** Resolves the destination, which must not exist yet. */
 function placeOf(path: string, { clock, disk }: BackupParts): Either<Problem, BackupPlace> {
   const cut = path.lastIndexOf("/");
   const folder = cut === 0 ? "/" : path.slice(0, Math.max(cut, 0));
   const place = { disk, clock, folder, name: path.slice(cut + 1) };
-  if (place.name === "") return E.left(new BadInput(`Cannot write ${path}: it is a folder. Name a file.`));
+  if (place.name === "") return E.left(new BadInput(`Cannot write ${path}: it is a directory. Specify a file.`));
   return pipe(
     attemptNow(() => hasFile(place)),
-    E.filterOrElse((isThere) => !isThere, () => new BadInput("there is such a file already. Choose another name.")),
+    E.filterOrElse((isThere) => !isThere, () => new BadInput("the file already exists. Choose another name.")),
     E.bimap(cannotWrite(path), () => place),
   );
 }
 
-/** A backup that is on its way. */
+/** A download in progress. */
 interface Sent {
   readonly body: ReadableStream<Bytes>;
   readonly size: number;
@@ -88,7 +87,7 @@ interface Sent {
 function ask(address: Address, token: Option<string>, { ask }: BackupParts): TaskEither<Problem, Sent> {
   const url = `http://${address}/backup`;
   return pipe(
-    TE.tryCatch(() => ask(url, headersWith(token)), (error) => new Failure(`Cannot ask ${url}: ${reasonOf(error)}`)),
+    TE.tryCatch(() => ask(url, headersWith(token)), (error) => new Failure(`Cannot reach ${url}: ${reasonOf(error)}`)),
     TE.flatMap((response) => {
       const { body, status } = response;
       const size = Number(response.headers.get("content-length"));
@@ -97,16 +96,18 @@ function ask(address: Address, token: Option<string>, { ask }: BackupParts): Tas
   );
 }
 
-/** Why a node gave no backup: what is wrong with the question is the caller's to repair. */
+/** Converts an error response. A missing or wrong token counts as invalid usage. */
 function refusal(address: Address, response: Response): TaskEither<Problem, never> {
   return async () => {
     const { status } = response;
     const text = await response.text().catch(() => "");
     if (status === 401) {
-      const why = `Cannot take a backup from ${address}: it asks for a token, or for another one. ${TOKEN_ADVICE}`;
+      const why = `Cannot take a backup from ${address}: the token is missing or wrong. ${TOKEN_ADVICE}`;
       return E.left(new BadInput(why));
     }
-    const what = status === 200 ? "it did not answer as a node does." : `it answered ${status}. ${messageIn(text)}`;
+    const what = status === 200
+      ? "the response is not from a RaftKV node."
+      : `it answered ${status}. ${messageIn(text)}`;
     return E.left(new Failure(`Cannot take a backup from ${address}: ${what.trim()}`));
   };
 }

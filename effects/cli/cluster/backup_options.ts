@@ -6,13 +6,12 @@
 import { argument, json, optional, required, type ValuesOf } from "../parameter.ts";
 import { address, text } from "../option_parsers.ts";
 
-/** What `backup` takes. */
 export const backupOptions = {
   file: argument("<file>", "the file to write", text),
-  http: required("<host:port>", "where a node, any one, listens for HTTP clients", address),
-  tokenFile: optional("<file>", "the file with the token that clients must know; or set RAFTFOLD_TOKEN", text),
+  http: required("<host:port>", "the HTTP address of any node", address),
+  tokenFile: optional("<file>", "the file that holds the client token; or set RAFTFOLD_TOKEN", text),
   json,
 };
 
-/** The options as `backup` gets them: read, and with their defaults. */
+/** The parsed options of `backup`. */
 export type BackupOptions = ValuesOf<typeof backupOptions>;

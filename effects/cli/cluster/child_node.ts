@@ -1,5 +1,5 @@
 /**
- * A node that `start` runs as a process of its own.
+ * Runs one node of `start` as a child process.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { ownProgram } from "../../testing/processes/own_program.ts";
 import { STARTER_VARIABLE } from "../terminal/starter.ts";
 import { PORTS, type StartOptions } from "./start_options.ts";
 
-/** Where a node of the cluster listens. */
+/** The listen addresses of one node. */
 export interface NodeAddresses {
   readonly id: number;
   readonly peer: string;
@@ -17,29 +17,29 @@ export interface NodeAddresses {
 }
 
 export interface ChildNode {
-  /** Resolves when it has said that it runs; never, if it does not. */
+  /** Resolves when the node prints its ready line. Stays pending if it exits first. */
   readonly ready: Promise<void>;
-  /** Resolves when it has ended and all of its log is written. */
+  /** Resolves when the process has exited and its log is written. */
   readonly ended: Promise<NodeEnd>;
-  /** Asks it to stop, if it runs. */
+  /** Sends a signal if the process is still running. */
   readonly stop: (signal: Deno.Signal) => void;
 }
 
-/** How a process has ended. */
+/** The exit status of a node's process. */
 export interface NodeEnd {
   readonly id: number;
-  /** The file of its log. */
+  /** The path of the log file. */
   readonly log: string;
-  /** The last line in it. */
+  /** The output that best explains the exit. */
   readonly lastLine: string;
   readonly code: number;
   readonly signal: string | null;
 }
 
-/** The most that the recording of a node takes, in MiB. */
+/** The size limit of each node's recording, in MiB. */
 const RECORD_MIB = 64;
 
-/** Where the nodes of a cluster listen whose first port is `port`. */
+/** Assigns consecutive ports to the nodes, starting at `port`. */
 export function addressesOf({ nodes, port }: Pick<StartOptions, "nodes" | "port">): readonly NodeAddresses[] {
   const at = (kind: keyof typeof PORTS, i: number): string => `127.0.0.1:${port + PORTS[kind] + i}`;
   return Array.from({ length: nodes }, (_, i) => ({
@@ -50,12 +50,12 @@ export function addressesOf({ nodes, port }: Pick<StartOptions, "nodes" | "port"
   }));
 }
 
-/** The folder of a node's recording. */
+/** The directory of a node's recording. */
 export function recordingOf(data: string, id: number): string {
   return `${data}/${id}/recording`;
 }
 
-/** Starts a node, one of `all`. Its folder has to exist. */
+/** Spawns one of the nodes in `all`. Its data directory must exist. */
 export function startChild(
   { id, http, resp }: NodeAddresses,
   all: readonly NodeAddresses[],
@@ -81,14 +81,14 @@ export function startChild(
   return { ready: readyLine(child.stdout), ended, stop: (signal) => stop(child, signal) };
 }
 
-/** How a node has ended, and what it said last. */
+/** Describes a node's exit, including its error if it failed. */
 export function describeEnd({ id, log, lastLine, code, signal }: NodeEnd): string {
   const how = signal === null ? `exit code ${code}` : signal;
-  if (code === 0 || signal !== null) return `Node ${id} has stopped (${how}). Its log is ${log}.`; // somebody wanted that
+  if (code === 0 || signal !== null) return `Node ${id} has stopped (${how}). Its log is ${log}.`; // stopped deliberately
   return `Node ${id} has stopped (${how}). Its log, ${log}, ends with:\n  ${lastLine}`;
 }
 
-/** Writes what a node says into its log at once, and returns the last line. */
+/** Appends a node's stderr to its log file, and returns the output that best explains its exit. */
 async function writeLog(said: ReadableStream<Uint8Array<ArrayBuffer>>, path: string): Promise<string> {
   let lastLine = "";
   for await (const line of said.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
@@ -96,7 +96,7 @@ async function writeLog(said: ReadableStream<Uint8Array<ArrayBuffer>>, path: str
     try {
       Deno.writeTextFileSync(path, `${line}\n`, { append: true, mode: 0o600 });
     } catch {
-      // The disk may be full, and the node says so itself.
+      // If the disk is full, the node reports that itself.
     }
   }
   return lastLine;
@@ -115,6 +115,6 @@ function stop(child: Deno.ChildProcess, signal: Deno.Signal): void {
   try {
     child.kill(signal);
   } catch {
-    // It has ended already.
+    // The process has already exited.
   }
 }

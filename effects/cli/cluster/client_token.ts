@@ -1,5 +1,5 @@
 /**
- * The token with which commands ask nodes: from a file, or else from the environment.
+ * Reads the client token for CLI commands, from a file or the environment.
  *
  * @module
  */
@@ -14,13 +14,13 @@ import { tokenFile } from "../../runtime/http/token_file.ts";
 import { silentLogger } from "../../runtime/logging/logger.ts";
 import type { Problem } from "../../runtime/problem.ts";
 
-/** The variable of the environment that holds the token where there is no file. */
+/** The environment variable that is used when no token file is given. */
 export const TOKEN_VARIABLE = "RAFTFOLD_TOKEN";
 
-/** What to do where a node answers that it needs a token. */
-export const TOKEN_ADVICE = `Give its token with --token-file, or in ${TOKEN_VARIABLE}.`;
+/** The advice for a 401 response. */
+export const TOKEN_ADVICE = `Pass the token with --token-file or in ${TOKEN_VARIABLE}.`;
 
-/** The token in the file at `path`, or else what `token` says. */
+/** Reads the token from the file at `path`, or from `token` if no path is given. */
 export function clientToken(
   path: string | undefined,
   { clock, token }: { readonly clock: Clock; readonly token: () => string | undefined },
@@ -29,7 +29,7 @@ export function clientToken(
   return pipe(tokenFile(path, clock, silentLogger), E.map((read) => read()));
 }
 
-/** The headers of a request with this token. */
+/** The authorization header for `token`, if any. */
 export function headersWith(token: Option<string>): Readonly<Record<string, string>> {
   return O.isSome(token) ? { authorization: bearer(token.value) } : {};
 }

@@ -1,5 +1,5 @@
 /**
- * The first members of a cluster, as an option names them.
+ * Parses and formats member lists.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { address, type Parser, positive } from "../option_parsers.ts";
 
-/** The members in `1=host:port,2=host:port`; without numbers they are counted from 1. */
+/** Parses `1=host:port,2=host:port`. Omitted ids default to the position in the list. */
 export const members: Parser<ReadonlyMap<NodeId, Address>> = (text) =>
   pipe(
     text.split(",").map((part) => part.trim()).filter((part) => part !== ""),
@@ -17,8 +17,8 @@ export const members: Parser<ReadonlyMap<NodeId, Address>> = (text) =>
     E.flatMap((all) => {
       const ids = all.map(([id]) => id);
       const twice = ids.find((id, i) => ids.indexOf(id) < i);
-      if (twice !== undefined) return E.left(`node ${twice} is named twice`);
-      return all.length > 0 ? E.right(new Map(all)) : E.left("name the first members as 1=host:port,2=host:port");
+      if (twice !== undefined) return E.left(`node ${twice} is listed twice`);
+      return all.length > 0 ? E.right(new Map(all)) : E.left("expected a list such as 1=host:port,2=host:port");
     }),
   );
 
@@ -28,7 +28,7 @@ function member(position: number, text: string): E.Either<string, readonly [Node
   return pipe(positive(number), E.flatMap((id) => pipe(address(at), E.map(() => [id, at] as const))));
 }
 
-/** The members as an option names them. */
+/** Formats members for `--cluster`. */
 export function membersAsText(members: ReadonlyMap<NodeId, Address>): string {
   return [...members].map(([id, address]) => `${id}=${address}`).join(",");
 }

@@ -1,5 +1,5 @@
 /**
- * The recorder that `serve --record` asks for.
+ * Opens the recorder for `serve --record`.
  *
  * @module
  */
@@ -16,10 +16,10 @@ import type { Recorder } from "../../runtime/node/recorder.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ServeOptions } from "./serve_options.ts";
 
-/** A recording with a limit has so many segments: the viewer reads only the newest ones to show how it ends. */
+/** A size-limited recording has this many segments, so that the viewer can load just the newest ones. */
 const SEGMENTS = 64;
 
-/** Records into the folder that the options name; nothing where they name none. */
+/** Returns undefined if `--record` is not given. */
 export function openRecorder(
   { record, recordMib, recordPayloads }: Pick<ServeOptions, "record" | "recordMib" | "recordPayloads">,
   logger: Logger,

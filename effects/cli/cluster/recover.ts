@@ -1,5 +1,5 @@
 /**
- * `recover`: makes a cluster of one node out of what that node has, when a majority is lost for good.
+ * `recover`: forces a single-node cluster after a lost majority, or skips a log entry.
  *
  * @module
  */
@@ -26,15 +26,14 @@ import { membersAsText } from "./members.ts";
 import type { RecoverOptions } from "./recover_options.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
-/** What it stands on; a test may want something else. */
+/** Dependencies that tests can replace. */
 export interface RecoverParts {
-  /** Asks somebody at a terminal, and returns what was typed; none if nobody is there. */
+  /** Prompts on the terminal and returns the reply. None if stdin is not a terminal. */
   readonly ask: Option<(question: string) => string>;
-  /** The storage in a folder. */
   readonly storage: (folder: string) => Storage;
 }
 
-/** Recovers a stopped node. 0: it can be started; 1: it was not confirmed, or the disk failed; 2: it cannot be recovered. */
+/** Runs `recover`. Exits with 0 on success, 1 if declined or on a disk failure, and 2 if recovery is impossible. */
 export function recover(
   options: RecoverOptions,
   output: Output,
@@ -66,15 +65,15 @@ function checkOptions({ data, forceNewCluster, skipEntry }: RecoverOptions): Eit
   if (!forceNewCluster && skipEntry === undefined) {
     return E.left(
       new BadInput(
-        "Cannot recover without --force-new-cluster: what the other members have committed may be lost. " +
-          "As long as a majority of them can come back, start them instead.",
+        "Cannot recover without --force-new-cluster: writes committed by the other members may be lost. " +
+          "If a majority can still be restarted, do that instead.",
       ),
     );
   }
   if (isFolder(`${data}/raft`)) return E.right(undefined);
   return E.left(
     new BadInput(
-      `Cannot recover: there is no folder ${data}/raft. Name the folder that the node was started with.`,
+      `Cannot recover: ${data}/raft does not exist. Pass the --data directory that the node was started with.`,
     ),
   );
 }
@@ -103,7 +102,7 @@ function recoverIn(
   );
 }
 
-/** Takes a command out of the log. */
+/** Implements `--skip-entry`. */
 function skipIn(
   storage: OpenStorage,
   options: RecoverOptions,
@@ -111,9 +110,9 @@ function skipIn(
 ): TaskEither<Problem, void> {
   const { id, json, skipEntry = 0 } = options;
   const { identity } = storage.found;
-  if (O.isNone(identity)) return TE.left(new BadInput("Cannot recover: the folder holds no data of a node."));
+  if (O.isNone(identity)) return TE.left(new BadInput("Cannot recover: the directory holds no node data."));
   const what = [
-    `The command in entry ${skipEntry} is taken out of the log of node ${id}. All others stay.`,
+    `The command in entry ${skipEntry} will be removed from the log of node ${id}. Other entries are unchanged.`,
     "Do the same on every other node of the cluster before you start any of them: otherwise their data will differ.",
   ];
   return pipe(
@@ -126,7 +125,7 @@ function skipIn(
   );
 }
 
-/** Says what will be done to the data of node `owner`, and asks whether that is wanted. */
+/** Prints the planned changes and asks for confirmation. `owner` is the node that the directory belongs to. */
 function confirm(
   owner: NodeId,
   what: readonly string[],
@@ -134,16 +133,16 @@ function confirm(
   { ask, output }: { readonly output: Output; readonly ask: RecoverParts["ask"] },
 ): Either<Problem, void> {
   if (owner !== id) {
-    return E.left(new BadInput(`Cannot recover node ${id}: the folder ${data} belongs to node ${owner}.`));
+    return E.left(new BadInput(`Cannot recover node ${id}: the directory ${data} belongs to node ${owner}.`));
   }
   for (const line of what) (json ? output.err : output.out)(line);
   if (yes) return E.right(undefined);
-  if (O.isNone(ask)) return E.left(new BadInput("Nothing was changed: give --yes, or confirm at a terminal."));
-  const typed = ask.value(`Type the node's id, ${id}, to go on: `);
+  if (O.isNone(ask)) return E.left(new BadInput("Nothing was changed: pass --yes, or confirm at a terminal."));
+  const typed = ask.value(`Type the node's id, ${id}, to continue: `);
   return typed.trim() === `${id}` ? E.right(undefined) : E.left(new Failure("Nothing was changed."));
 }
 
-/** What a store with a disk of its own knows. */
+/** Reads the applied index and system records from the SQLite store, if there is one. */
 function durableIn(
   { data, store }: RecoverOptions,
 ): TaskEither<Problem, Option<Pick<Durability, "index" | "records">>> {
@@ -165,10 +164,10 @@ function describe({ id, commit, last, lastTerm, removed }: RecoveryPlan): readon
     `Node ${id} becomes the only member of its cluster.`,
     removed.length === 0
       ? "No other member is removed."
-      : `Removed for good: ${nodesInWords(removed)}. They must never be started again.`,
-    `Lost: whatever the others have committed behind index ${last}, term ${lastTerm}, where the log of this node ends.`,
+      : `Removed permanently: ${nodesInWords(removed)}. They must never be started again.`,
+    `Lost: anything the others committed after index ${last}, term ${lastTerm}, where this node's log ends.`,
     doubtful === 0
-      ? "No entry of this node is in doubt."
+      ? "All of this node's entries are known to be committed."
       : `Becoming committed: ${doubtful} entries, ${commit + 1} to ${last}, which may not have been committed before.`,
   ];
 }
@@ -177,9 +176,9 @@ function whatNext({ id, data, store }: RecoverOptions, identity: Option<Identity
   const first = O.isSome(identity) ? membersAsText(identity.value.members) : "";
   const serve = `deno run -A effects/cli.ts serve --cluster ${first}`;
   return [
-    `Node ${id} can be started, with the first members as before:`,
+    `Start node ${id} with the same initial members as before:`,
     `  ${serve} --id ${id} --data ${data}${store === "memory" ? " --store memory" : ""} --resp HOST:PORT`,
-    "Then add others, each with an id that was never used, --join and an empty folder:",
+    "Then add other nodes, each with an unused id, --join and an empty data directory:",
     `  ${serve} --id NEW --join --listen HOST:PORT --data DIR, and RAFT MEMBER ADD NEW HOST:PORT`,
   ];
 }
@@ -196,7 +195,7 @@ function isFolder(path: string): boolean {
   }
 }
 
-/** The question goes where it is no part of the result. */
+/** Prompts on stderr, so that stdout holds only the result. */
 function askAtTerminal(question: string): string {
   Deno.stderr.writeSync(new TextEncoder().encode(question));
   const line = new Uint8Array(256);

@@ -1,5 +1,5 @@
 /**
- * `restore`: begins a new cluster with a backup, one member at a time.
+ * `restore`: prepares one member of a new cluster from a backup.
  *
  * @module
  */
@@ -24,7 +24,7 @@ import { type Progress, withProgress } from "../terminal/progress.ts";
 import { membersAsText } from "./members.ts";
 import type { RestoreOptions } from "./restore_options.ts";
 
-/** Makes a backup the state of a node of a new cluster. 0: it can be started; 1: the disk failed; 2: wrong use, or no sound backup. */
+/** Runs `restore`. Exits with 0 on success, 1 on a disk failure, and 2 on invalid usage or an invalid backup. */
 export function restore(options: RestoreOptions, output: Output): TaskEither<Problem, ExitCode> {
   const { file, json } = options;
   return pipe(
@@ -32,7 +32,7 @@ export function restore(options: RestoreOptions, output: Output): TaskEither<Pro
     TE.flatMap(() =>
       TE.bracket(
         TE.fromEither(openBackup(systemDisk(file.startsWith("/") ? "" : "."), file, systemClock)),
-        // All of it is checked before anything is written: a damaged backup leaves nothing behind.
+        // Verify the whole file first, so that a corrupt backup leaves nothing behind.
         (backup) => pipe(backup.verify, TE.flatMap(() => restoreFrom(backup, options, output))),
         (backup) => TE.fromIO(() => backup.close()),
       )
@@ -46,16 +46,18 @@ export function restore(options: RestoreOptions, output: Output): TaskEither<Pro
 
 function checkOptions({ cluster, data, id, newCluster }: RestoreOptions): Either<Problem, void> {
   if (!newCluster) {
-    return refused("Cannot restore without --new-cluster: a backup is never put into a cluster that exists.");
+    return refused("Cannot restore without --new-cluster: a backup cannot be restored into an existing cluster.");
   }
   if (!cluster.has(id)) {
-    return refused(`Cannot restore node ${id}: it is not in --cluster. Others are added later.`);
+    return refused(
+      `Cannot restore node ${id}: it is not in --cluster. Add further nodes after the cluster has started.`,
+    );
   }
   const names = attemptNow(() => systemDisk(data).list(""));
   if (E.isLeft(names)) return refused(`Cannot restore into ${data}: ${names.left.message}`);
   if (names.right.length === 0) return E.right(undefined);
   return refused(
-    `Cannot restore into ${data}: it is not empty. Choose another folder; if an earlier attempt was cut short, remove it.`,
+    `Cannot restore into ${data}: it is not empty. Choose another directory, or empty it if an earlier restore was interrupted.`,
   );
 }
 
@@ -93,12 +95,12 @@ function asText({ cluster, data, file, id }: RestoreOptions, { index, term }: Sn
     `Node ${id} has the state of ${file}: everything up to index ${index}, term ${term}.`,
     ...others.length === 0
       ? []
-      : ["Do the same for the other members, with the same file and the same --cluster, each in an empty folder:"],
+      : ["Do the same for the other members, with the same file and the same --cluster, each in an empty directory:"],
     ...others.map((other) =>
       `  deno run -A effects/cli.ts restore ${file} --new-cluster --id ${other} --cluster ${list} --data DIR`
     ),
-    others.length === 0 ? "Then start it:" : "Then start all of them, each with its own id and folder:",
+    others.length === 0 ? "Then start it:" : "Then start all of them, each with its own id and directory:",
     `  deno run -A effects/cli.ts serve --id ${id} --cluster ${list} --data ${data} --resp HOST:PORT --http HOST:PORT`,
-    "The members of the old cluster must not run any more, or at least not at these addresses.",
+    "Stop the old cluster's members first, so that clients cannot reach them.",
   ].join("\n");
 }

@@ -1,5 +1,5 @@
 /**
- * `serve`: runs one RaftKV node until it is told to stop.
+ * `serve`: runs one RaftKV node until it receives a signal.
  *
  * @module
  */
@@ -22,14 +22,14 @@ import { openRecorder } from "./recorder.ts";
 import type { ServeOptions } from "./serve_options.ts";
 import { settingsOf } from "./serve_settings.ts";
 
-/** Runs a node. 0: it was told to stop and has stopped; 1: it could not go on; 2: it could not be started. */
+/** Runs `serve`. Exits with 0 after a graceful shutdown, 1 if the node fails, and 2 if it cannot start. */
 export function serve(options: ServeOptions, output: Output): TaskEither<Problem, ExitCode> {
   const json = options.json || !output.terminal;
   const logger = loggerOf(options, json, output);
   return pipe(
     TE.fromEither(settingsOf(options)),
     TE.flatMap((settings) =>
-      // A signal that comes while the node starts stops it in order as well; the second one stops it at once.
+      // A signal during startup also shuts down gracefully. A second signal exits immediately.
       TE.bracket(
         TE.fromIO(() => listenForSignals(() => Deno.exit(1))),
         ({ first }) =>
@@ -46,7 +46,7 @@ export function serve(options: ServeOptions, output: Output): TaskEither<Problem
   );
 }
 
-/** Adds to a problem with an address which option names it. */
+/** Adds the responsible option to a listen error. */
 function withAdvice(problem: Problem, { cluster, http, id, listen, resp }: ServeOptions): Problem {
   const places = [["--resp", resp], ["--http", http], ["--listen", listen ?? cluster.get(id)]];
   const found = places.find(([, address]) => problem.message.startsWith(`Cannot listen on ${address}: `));
@@ -61,8 +61,8 @@ function untilItStops(started: RaftKvNode, told: Promise<Deno.Signal>): TaskEith
     const problems = isGood ? [] : [`The node has stopped: ${describeStop(ended)}`];
     try {
       await started.close();
-    } catch (error) { // a store whose disk has failed cannot be closed in order
-      problems.push(`The node could not be closed in order: ${reasonOf(error)}`);
+    } catch (error) { // the store cannot flush after a disk failure
+      problems.push(`The node could not shut down gracefully: ${reasonOf(error)}`);
     }
     return problems.length === 0 ? E.right(0) : E.left(new Failure(problems.join("\n")));
   };

@@ -1,5 +1,5 @@
 /**
- * The rules of `serve` that are about several options at once.
+ * Validates combinations of `serve` options.
  *
  * @module
  */
@@ -13,33 +13,37 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import type { ServeOptions } from "./serve_options.ts";
 
-/** The settings of the node that `options` ask for; on the left which of them do not go together. */
+/** Converts the options to node settings, or returns the conflict on the left. */
 export function settingsOf(options: ServeOptions): Either<Problem, RaftKvSettings> {
   const { cluster, electionMs, heartbeatMs, id, tlsCa: ca, tlsCert: cert, tlsKey: key } = options;
   const listen = options.listen ?? cluster.get(id);
   if (listen === undefined) {
-    return refused(`Cannot start node ${id}: it is not in --cluster; with --join, say where it listens with --listen.`);
+    return refused(
+      `Cannot start node ${id}: it is not in --cluster. To join an existing cluster, pass --join and --listen.`,
+    );
   }
   if (electionMs < 4 * heartbeatMs) {
     return refused("Cannot use --election-ms: it must be at least four times --heartbeat-ms.");
   }
   const tls = ca !== undefined && cert !== undefined && key !== undefined ? { ca, cert, key } : undefined;
   if (tls === undefined && [ca, cert, key].some((file) => file !== undefined)) {
-    return refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key belong together.");
+    return refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.");
   }
   for (const [flag, address] of [["--resp", options.resp], ["--http", options.http]] as const) {
     if (address === undefined || !isExposed(address, options)) continue;
     return refused(
-      `Cannot listen on ${address} (${flag}): anybody could read and write. Give a --token-file, a loopback address, or --insecure.`,
+      `Cannot listen on ${address} (${flag}): anyone could read and write. Use --token-file, a loopback address, or --insecure.`,
     );
   }
   return E.right({ ...options, compactBytes: compactBytes(options), listen, tls });
 }
 
-/** With so many MiB the log is cut if nothing else is said. */
+/** The default of `--compact-mib`. */
 const COMPACT_MIB = 256;
 
-/** Each file of a recording begins with the log, and at least two of them stay: a log of an eighth leaves room for steps. */
+/**
+ * Each recording file starts with the whole log and at least two are kept, so the log may take an eighth of the limit.
+ */
 function compactBytes({ compactMib, record, recordMib }: ServeOptions): number | undefined {
   if (record === undefined || recordMib === undefined) {
     return compactMib === undefined ? undefined : compactMib * 2 ** 20;
@@ -47,7 +51,7 @@ function compactBytes({ compactMib, record, recordMib }: ServeOptions): number |
   return Math.min(compactMib ?? COMPACT_MIB, recordMib / 8) * 2 ** 20;
 }
 
-/** Whether clients of other machines could use a node without knowing any token. */
+/** Whether remote clients could connect without a token. */
 function isExposed(address: Address, { insecure, tokenFile }: ServeOptions): boolean {
   const isLocal = pipe(parseAddress(address), E.exists(({ hostname }) => isLoopback(hostname)));
   return !isLocal && tokenFile === undefined && !insecure;

@@ -24,7 +24,7 @@ import { addressesOf, describeEnd, type NodeAddresses, recordingOf, startChild }
 import { PORTS, type StartOptions } from "./start_options.ts";
 import { Supervisor } from "./supervisor.ts";
 
-/** Starts the nodes, says how to reach them, and stops them all when it is told to. */
+/** Starts the nodes, prints their addresses, and stops them on a signal. */
 export function startCluster(options: StartOptions, output: Output): TaskEither<Problem, ExitCode> {
   const all = addressesOf(options);
   return TE.bracket(
@@ -38,7 +38,7 @@ export function startCluster(options: StartOptions, output: Output): TaskEither<
   );
 }
 
-/** Lets no other `start` use the folder until what is returned is called. */
+/** Locks the data directory against another `start`, and returns the unlock function. */
 function lockFolder({ data, port }: StartOptions): Either<Problem, () => void> {
   return pipe(
     makeDataFolder(data, "--data"),
@@ -50,7 +50,7 @@ function lockFolder({ data, port }: StartOptions): Either<Problem, () => void> {
     ),
     E.flatMap(E.fromOption(() =>
       new Failure(
-        `Cannot start: a cluster runs already with its data in ${data}. Stop it, or start another one beside it:\n` +
+        `Cannot start: a cluster is already running in ${data}. Stop it, or start a second one:\n` +
           `  deno task start --data OTHER_FOLDER --port ${port + BESIDE}`,
       )
     )),
@@ -59,7 +59,7 @@ function lockFolder({ data, port }: StartOptions): Either<Problem, () => void> {
 
 const LOCK = "start.lock";
 
-/** So many ports further there is room for another cluster. */
+/** The port offset suggested for a second cluster. */
 const BESIDE = 10;
 
 function makeFolders({ data }: StartOptions, all: readonly NodeAddresses[]): Either<Problem, unknown> {
@@ -71,7 +71,7 @@ async function run(
   options: StartOptions,
   output: Output,
 ): Promise<Either<Problem, ExitCode>> {
-  const signals = listenForSignals(); // the nodes hear Ctrl-C as well, and stop by themselves
+  const signals = listenForSignals(); // Ctrl-C also reaches the nodes, which shut down on their own
   const nodes = new Supervisor(all.map((addresses) => () => startChild(addresses, all, options)), {
     clock: systemClock,
     say: output.err,
@@ -81,7 +81,7 @@ async function run(
   const hasBegun = typeof first !== "string" && O.isNone(first);
   const page = hasBegun ? showCluster(all, options, { output, isOver: signals.first }) : undefined;
   const told = hasBegun ? await signals.first : first;
-  // The nodes have heard it too if it was sent to the whole group, and the same one again would end them at once.
+  // The nodes may have received the signal too, and repeating it would make them exit immediately.
   const ends = await nodes.stop(told === "SIGTERM" ? "SIGINT" : "SIGTERM");
   await page;
   signals.close();
@@ -90,29 +90,29 @@ async function run(
     return failed.length === 0 ? E.right(0) : E.left(new Failure(failed.map(describeEnd).join("\n")));
   }
   const unexpected = [first.value, ...failed.filter((end) => end !== first.value)];
-  const lines = [...unexpected.map(describeEnd), "The other nodes are stopped too."];
+  const lines = [...unexpected.map(describeEnd), "The other nodes were stopped too."];
   return E.left(new Failure([...lines, ...adviceOn(lines, options)].join("\n")));
 }
 
-/** What to do about the options of `start`: what a node says is about its own, which are nowhere on the command line. */
+/** A node's errors refer to `serve` options, so this adds advice in terms of the options of `start`. */
 function adviceOn(lines: readonly string[], { nodes, port }: StartOptions): readonly string[] {
   const text = lines.join("\n");
   const began = /the cluster that began with (1=127\.0\.0\.1:(\d+)\S*)\. /.exec(text);
   if (began !== null) {
     const [count, first] = [began[1].split(",").length, Number(began[2]) - PORTS.peer];
     return [
-      `Start it as it began, with --nodes ${count} --port ${first}; or begin another cluster in another folder: --data`,
+      `Use its original options, --nodes ${count} --port ${first}, or start a new cluster with a different --data.`,
     ];
   }
   if (!text.includes("Cannot listen on")) return [];
   const [resp, http, peer] = [PORTS.resp, PORTS.http, PORTS.peer].map((above) => `${port + above}`);
   return [
-    `The ports of ${nodes} nodes begin at ${resp}, ${http} and ${peer}. Stop what uses them, or choose others: ` +
+    `The ports of ${nodes} nodes begin at ${resp}, ${http} and ${peer}. Free them, or choose others: ` +
     `--port ${port + BESIDE}`,
   ];
 }
 
-/** Says how the nodes are reached, and shows them on a page until `isOver`. */
+/** Prints the nodes' addresses and serves the live viewer until `isOver` resolves. */
 async function showCluster(
   all: readonly NodeAddresses[],
   options: StartOptions,
@@ -127,10 +127,10 @@ async function showCluster(
   if (options.json) output.out(JSON.stringify({ ready: true, nodes: all, viewer: url }));
   else output.out(welcome(all, options.data, leader, url));
   await isOver;
-  if (O.isSome(viewer)) void viewer.value.close(); // without waiting for whoever looks at it
+  if (O.isSome(viewer)) void viewer.value.close(); // does not wait for open browser connections
 }
 
-/** Serves a page that shows what the nodes do: above the ports of the nodes, or wherever there is room. */
+/** Serves the live viewer on its default port, or on any free port if that is taken. */
 async function showLive(all: readonly NodeAddresses[], { data, port }: StartOptions): Promise<Option<ViewerServer>> {
   const { serveViewer } = await import("../../replay/viewer/server.ts");
   const { newestSegments } = await import("../../replay/viewer/recordings.ts");
@@ -158,17 +158,17 @@ function welcome(
   const [first, last] = [all[0], all[all.length - 1]];
   const [, port] = first.resp.split(":");
   return [
-    `${all.length} nodes run, with their data and logs in ${data}:`,
+    `${all.length} nodes are running, with their data and logs in ${data}:`,
     ...lines,
     "Try:  " +
     `curl -X PUT http://${first.http}/raw/default/greeting -d hello && curl http://${last.http}/raw/default/greeting`,
     `  or  redis-cli -p ${port} SET greeting hello`,
-    ...viewer === null ? [] : [`See what they do:  ${viewer}`],
-    "A node that ends is started again. Ctrl-C stops them all; started again, they go on with their data.",
+    ...viewer === null ? [] : [`Live view:  ${viewer}`],
+    "A node that exits is restarted. Ctrl-C stops them all and keeps their data.",
   ].join("\n");
 }
 
-/** Asks the nodes who leads, until one does or `signal` aborts. */
+/** Polls the nodes for a leader, for about ten seconds or until `signal` aborts. */
 async function findLeader(all: readonly NodeAddresses[], signal: AbortSignal): Promise<Option<number>> {
   for (let tries = 0; tries < 100 && !signal.aborted; tries++) {
     for (const { id, http } of all) {

@@ -7,24 +7,24 @@ import { STORES } from "../../kv/serve/settings.ts";
 import { flag, negatedFlag, optional, type ValuesOf, withDefault } from "../parameter.ts";
 import { listOf, oneOf, origin, text, wholeNumber } from "../option_parsers.ts";
 
-/** How far above the first port each kind of listener is, and the page that shows the nodes. */
+/** Offsets from `--port` for each kind of listener. */
 export const PORTS = { resp: 0, http: 100, peer: 200, page: 300 } as const;
 
-/** What `start` takes. */
 export const startOptions = {
-  data: withDefault("<folder>", "the folder of their data and logs", text, "./data"),
-  nodes: withDefault("<n>", "how many, 1 to 9", wholeNumber({ least: 1, most: 9 }), "3"),
+  data: withDefault("<folder>", "the directory for the nodes' data and logs", text, "./data"),
+  nodes: withDefault("<n>", "the number of nodes, 1 to 9", wholeNumber({ least: 1, most: 9 }), "3"),
   port: withDefault(
     "<n>",
-    "the first port: Redis from here, HTTP from 100 and peers from 200 above, the page 300 above",
+    "the first Redis port; HTTP starts at +100, peers at +200, and the viewer uses +300",
     wholeNumber({ least: 1, most: 65_535 - PORTS.page }),
     "6380",
   ),
-  store: withDefault("<kind>", "where the pairs are kept: sqlite, memory", oneOf(STORES), "sqlite"),
-  cors: optional("<list>", "web pages of these origins may ask over HTTP: https://shop.example, or *", listOf(origin)),
-  view: negatedFlag("record nothing, and serve no page"),
-  json: flag("write one JSON object when they run"),
+  store: withDefault("<kind>", "the key-value store: sqlite or memory", oneOf(STORES), "sqlite"),
+  cors: optional("<list>", "origins allowed by CORS: https://shop.example, or *", listOf(origin)),
+  allowHost: optional("<list>", "further Host names to serve over HTTP, besides localhost", listOf(text)),
+  view: negatedFlag("disable recording and the live viewer"),
+  json: flag("print one JSON object when the nodes are ready"),
 };
 
-/** The options as `start` gets them: read, and with their defaults. */
+/** The parsed options of `start`. */
 export type StartOptions = ValuesOf<typeof startOptions>;

@@ -1,5 +1,5 @@
 /**
- * A backup: the file of a snapshot, as a node has written it.
+ * Reads backups. A backup is a node's snapshot file.
  *
  * @module
  */
@@ -15,15 +15,15 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
 import { readChunks, readEnds, type SnapshotEnds } from "../../runtime/storage/snapshots/snapshot_reader.ts";
 
-/** A backup that is open. */
+/** An open backup file. */
 export interface Backup {
-  /** Where in the log of its cluster the state stands, and the configuration as of then. */
+  /** The log position and cluster configuration at which the backup was taken. */
   readonly snapshot: Snapshot;
   /** The size of the file in bytes. */
   readonly size: number;
-  /** Its chunks, each checked. Throws a `StorageFailure` at damage. */
+  /** Yields the chunks, verifying each checksum. Throws a `StorageFailure` on corruption. */
   chunks(): AsyncIterable<Bytes>;
-  /** Reads all of it; on the left what is damaged. */
+  /** Verifies the whole file, returning any corruption on the left. */
   readonly verify: TaskEither<Problem, void>;
   /** Closes the file. */
   close(): void;
@@ -32,7 +32,7 @@ export interface Backup {
 }
 
 /**
- * Opens the backup at `path`; on the left why it is none.
+ * Opens the backup at `path`, or returns the error on the left.
  *
  * @example
  * ```ts ignore
@@ -67,7 +67,7 @@ function backupIn(
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const chunks = (): AsyncIterable<Bytes> => readChunks(file, ends, { path, pause });
   const verify = attempt(async () => {
-    for await (const _chunk of chunks()); // reading checks it
+    for await (const _chunk of chunks()); // reading verifies the checksums
   });
   const { snapshot, size } = ends;
   return { snapshot, size, chunks, verify, clock, close: () => file.close() };

@@ -1,5 +1,5 @@
 /**
- * Finds the index from which on the log of a stopped node determines the configuration.
+ * Finds the latest configuration that a stopped node has stored outside its log.
  *
  * @module
  */
@@ -12,8 +12,8 @@ import type { Found } from "../../runtime/storage/storage.ts";
 import type { KnownConfiguration } from "./recover.ts";
 
 /**
- * The newest of what a folder says: the first members, the newest snapshot, and what a state machine with a disk of its own
- * has stored. Later changes are in the log.
+ * Returns the newest of the initial members, the snapshot's configuration and a durable state machine's. Later changes
+ * are in the log.
  */
 export function knownConfiguration(
   { identity, snapshot }: Found,

@@ -1,5 +1,5 @@
 /**
- * Keeps a backup that comes over a network: under its own name only when all of it is there, checked and durable.
+ * Downloads a backup. The file gets its final name only when it is complete, verified and synced.
  *
  * @module
  */
@@ -16,31 +16,26 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
 import { openBackup } from "./backup_file.ts";
 
-/** Without a byte for so long, the sender is given up, in milliseconds. */
+/** The download fails after this long without data. */
 const SILENCE_MS = 60_000;
 
-/** Where a backup goes. */
+/** The destination of a backup. */
 export interface BackupPlace {
   readonly disk: Disk;
-  /** The folder of the file. */
   readonly folder: string;
-  /** The file. There must be none of this name. */
+  /** The file name, which must not exist yet. */
   readonly name: string;
   readonly clock: Clock;
 }
 
-/** What is known of a backup that is on its way. */
+/** The expected size of a download and its progress callback. */
 export interface Incoming {
-  /** The number of its bytes. */
   readonly size: number;
-  /** Is told how many are here. */
+  /** Called with the number of bytes received so far. */
   readonly progress: (received: number) => void | Promise<void>;
 }
 
-/**
- * Writes `body` beside the file, checks every checksum, makes it durable and gives it its name. On the left is why there is
- * no such file.
- */
+/** Writes `body` to a temporary file, syncs and verifies it, and renames it. On failure, no file is left. */
 export function receiveBackup(
   body: ReadableStream<Bytes>,
   place: BackupPlace,
@@ -50,7 +45,7 @@ export function receiveBackup(
   const path = folder === "" ? name : `${folder}/${name}`;
   const part = `${path}.part`;
   const publish = (): Either<Problem, void> => {
-    if (hasFile(place)) return E.left(new BadInput("there is such a file already."));
+    if (hasFile(place)) return E.left(new BadInput("the file already exists."));
     disk.rename(part, path);
     return E.right(disk.syncFolder(folder));
   };
@@ -58,7 +53,7 @@ export function receiveBackup(
     receive(body, { ...place, part }, incoming),
     TE.tap(() => TE.fromEither(pipe(attemptNow(publish), E.flatten, E.mapLeft(cannotWrite(path))))),
     TE.orElse((problem): TaskEither<Problem, Snapshot> => {
-      attemptNow(() => disk.remove(part)); // it may be gone, or the disk: the problem says more
+      attemptNow(() => disk.remove(part)); // best effort: the original error is more useful
       return TE.left(problem);
     }),
   );
@@ -71,12 +66,11 @@ export function receiveBackup(
   );
 }
 
-/** Whether there is a file of this name. */
 export function hasFile({ disk, folder, name }: Pick<BackupPlace, "disk" | "folder" | "name">): boolean {
   return disk.list(folder).includes(name);
 }
 
-/** What is wrong with the file at `path`. */
+/** Prefixes an error with the path that could not be written. */
 export function cannotWrite(path: string): (problem: Problem) => Problem {
   return ({ message }) => new BadInput(`Cannot write ${path}: ${message}`);
 }
@@ -97,7 +91,7 @@ function receive(
   const write = attempt(async () => {
     const file = disk.open(part, { create: true });
     try {
-      file.truncate(0); // what an earlier attempt has left there
+      file.truncate(0); // discards the remains of an earlier attempt
       const copied = await copy(body, file, clock, incoming);
       if (E.isRight(copied)) await file.sync();
       return copied;
@@ -114,7 +108,7 @@ function receive(
         TE.tapIO(() => () => backup.close()),
       )
     ),
-    TE.mapLeft(({ message }) => new BadInput(`What was received is no sound backup. ${message}`)),
+    TE.mapLeft(({ message }) => new BadInput(`The download is not a valid backup. ${message}`)),
   );
   return pipe(
     write,
@@ -137,22 +131,22 @@ async function copy(
     for (;;) {
       const piece = await nextPiece(reader, clock);
       if (piece === "Silence") {
-        return failed(`Nothing came for ${SILENCE_MS / 1_000} seconds, after ${at} of ${size} bytes.`);
+        return failed(`No data arrived for ${SILENCE_MS / 1_000} seconds, after ${at} of ${size} bytes.`);
       }
       if (piece === "Broken") return failed(`The connection broke after ${at} of ${size} bytes.`);
-      if (piece === "End") return at === size ? E.right(undefined) : failed(`Only ${at} of ${size} bytes came.`);
+      if (piece === "End") return at === size ? E.right(undefined) : failed(`Received only ${at} of ${size} bytes.`);
       file.write(piece, at);
       at += piece.length;
-      if (at > size) return failed(`More came than the ${size} bytes that were announced.`);
+      if (at > size) return failed(`Received more than the announced ${size} bytes.`);
       await progress(at);
     }
   } finally {
-    await reader.cancel().catch(() => {}); // does nothing at the end
+    await reader.cancel().catch(() => {}); // a no-op if the stream has ended
     reader.releaseLock();
   }
 }
 
-/** The next bytes, or why there are none. */
+/** Reads the next chunk with an idle timeout. */
 function nextPiece(
   reader: ReadableStreamDefaultReader<Bytes>,
   clock: Clock,

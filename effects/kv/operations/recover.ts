@@ -1,9 +1,8 @@
 /**
- * Makes a cluster of one node out of what that node has, when the majority is lost for good.
+ * Turns one surviving node into a single-node cluster after a majority is permanently lost.
  *
- * What the node holds is taken for committed, and all other members are removed: changes of the configuration are appended to
- * its log, as a leader would have done it. Entries that only the lost nodes had are lost; entries at the end of the log that may
- * not have been committed become committed.
+ * The node's whole log is treated as committed, and configuration changes that remove the other members are appended.
+ * Entries that only the lost nodes had are lost.
  *
  * @module
  */
@@ -25,49 +24,49 @@ import { firstTermOfEpoch } from "../../runtime/node/cluster/record.ts";
 import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
 import { memberChange } from "../../runtime/node/members/member_change.ts";
 
-/** The index from which on the log determines the configuration. */
+/** The configuration as of a log index. */
 export interface KnownConfiguration {
   readonly index: number;
-  /** The configuration as of it. */
   readonly configuration: ConfigurationIds;
 }
 
-/** What a recovery would do. */
+/** The effects of a recovery, for confirmation before it runs. */
 export interface RecoveryPlan {
-  /** The node that stays. */
+  /** The surviving node. */
   readonly id: NodeId;
-  /** Up to here, entries are known to be committed. */
+  /** The last index known to be committed. */
   readonly commit: number;
-  /** The last entry: those after `commit` may not have been committed, and become committed. */
+  /** The last log index. Entries after `commit` become committed. */
   readonly last: number;
-  /** Its term: of several nodes, the one with the highest term here, and then the highest index, has the most. */
+  /** The term of the last entry. The best survivor has the highest term, then the highest index. */
   readonly lastTerm: number;
-  /** The members that are removed. */
   readonly removed: readonly NodeId[];
-  /** What is appended to the log. */
+  /** The configuration changes to append. */
   readonly entries: readonly Entry[];
 }
 
-/** Plans a recovery; on the left why there cannot be one. */
+/** Plans a recovery without changing anything, or returns the error on the left. */
 export function planRecovery(storage: OpenStorage, known: KnownConfiguration): Either<Problem, RecoveryPlan> {
   const { hardState, identity, log } = storage.found;
-  if (O.isNone(identity) || O.isNone(hardState)) return refused("Cannot recover: the folder holds no data of a node.");
+  if (O.isNone(identity) || O.isNone(hardState)) return refused("Cannot recover: the directory holds no node data.");
   const { id } = identity.value;
   const { term } = hardState.value;
-  // The commit index is not synced by itself: what is applied or in a snapshot was committed too.
+  // The stored commit index can lag, but applied and compacted entries are known to be committed.
   const commit = Math.max(hardState.value.commit, known.index, log.snapshot.index);
   if (known.index < log.snapshot.index) {
     return refused(
-      `Cannot recover: the log begins behind ${log.snapshot.index}, and who was a member then is known only as of ${known.index}.`,
+      `Cannot recover: the log is compacted up to index ${log.snapshot.index}, but the membership is known only as of index ${known.index}. Check --store.`,
     );
   }
   if (known.index > log.last.index) {
-    return refused(`Cannot recover: the log ends at ${log.last.index}, and the state is one of ${known.index}.`);
+    return refused(
+      `Cannot recover: the log ends at ${log.last.index}, but the state machine has applied index ${known.index}.`,
+    );
   }
   let current: ConfigurationIds = asOfTheEnd(log, known);
   const removed = membersOf(current).filter((member) => member !== id);
   if (!membersOf(current).includes(id)) {
-    return refused(`Cannot recover: node ${id} is no member of its cluster any more.`);
+    return refused(`Cannot recover: node ${id} was removed from its cluster.`);
   }
   const entries: Entry[] = [];
   const append = (changes: readonly Change[]): void => {
@@ -106,7 +105,7 @@ export async function runRecovery(
   await storage.sync();
 }
 
-/** The configuration after every change in the log, also those that were not committed. */
+/** The configuration after every change in the log, including uncommitted ones. */
 function asOfTheEnd(log: Log, known: KnownConfiguration): ConfigurationIds {
   let current: ConfigurationIds = known.configuration;
   for (let index = Math.max(known.index, log.snapshot.index) + 1; index <= log.last.index; index++) {

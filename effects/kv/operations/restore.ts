@@ -1,5 +1,5 @@
 /**
- * Begins a new cluster with the state of a backup: every first member restores the same backup into an empty folder.
+ * Starts a new cluster from a backup. Every initial member restores the same backup into an empty data directory.
  *
  * @module
  */
@@ -27,19 +27,21 @@ import { loadMetadata, saveMetadata } from "../../runtime/node/cluster/metadata.
 import { EMPTY_RECORD, firstTermOfEpoch } from "../../runtime/node/cluster/record.ts";
 import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
 
-/** Who a node of the new cluster is. */
+/** Options for {@linkcode restoreBackup}. */
 export interface RestoreOptions {
-  /** Its number. */
+  /** This node's id in the new cluster. */
   readonly id: NodeId;
-  /** The first members of the new cluster. */
+  /** The initial members of the new cluster. */
   readonly members: ReadonlyMap<NodeId, Address>;
-  /** Where the new incarnation comes from. */
+  /** The source of the data directory's random id. */
   readonly random: Random;
 }
 
 /**
- * Writes the state of `backup` into `storage`, which must be empty; on the left why it cannot be done. Every first member of the
- * new cluster does so before it is started.
+ * Writes `backup` into an empty `storage`. Run it for every initial member before starting the new cluster. Returns the
+ * position of the backup with the new configuration, or the error on the left.
+ *
+ * The cluster starts a new epoch: it gets a new id, and its terms and indexes jump past those of the old cluster.
  *
  * @example
  * ```ts ignore
@@ -71,7 +73,7 @@ async function restoreInto(
 ): Promise<Either<Problem, Snapshot>> {
   const { found } = storage;
   if (O.isSome(found.identity) || O.isSome(found.hardState)) {
-    return E.left(new BadInput("Cannot restore: the folder already holds the data of a node. Choose an empty one."));
+    return E.left(new BadInput("Cannot restore: the directory already holds node data. Choose an empty one."));
   }
   const identity = identify({ id, members, join: false }, found, random);
   if (E.isLeft(identity)) return E.left(new BadInput(identity.left));
@@ -90,11 +92,11 @@ async function restoreInto(
   try {
     await writeSnapshot(writer, system.records(), rest(chunks), new AbortController().signal);
   } catch (error) {
-    writer.abandon(); // where the storage has failed, this says so again
+    writer.abandon(); // throws again if the storage has failed
     throw error;
   }
   await writer.finish();
-  // One record, with one sync: the folder belongs to a node that has all of it, or to nobody.
+  // One record and one sync make this atomic: after a crash, the directory has either everything or no identity.
   const epoch = firstTermOfEpoch(term, dateOf(backup.clock ?? systemClock));
   saveMetadata(storage, { ...loadMetadata(found), ...versions, lineage: { ...lineage, epoch } });
   const hardState = O.some({ term: epoch, vote: O.none, commit: index });
@@ -110,14 +112,14 @@ async function fingerprint(backup: Backup): Promise<string> {
   return hash.digest("hex").slice(0, 16);
 }
 
-/** The shell's own records, with which the backup begins. */
+/** Reads the system records at the start of a backup. */
 async function systemIn(chunks: AsyncIterator<Bytes>): Promise<SystemState> {
   const system = new SystemState();
   try {
     system.restore(await readRecords(chunks));
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
-    throw new BadInput(`Cannot restore: the backup is not what it should be: ${error.message}`);
+    throw new BadInput(`Cannot restore: the backup is malformed: ${error.message}`);
   }
   return system;
 }

@@ -1,5 +1,5 @@
 /**
- * Where clients are told that they reach a node: every member names that to its own clients.
+ * Chooses the client addresses that a node announces to the other members.
  *
  * @module
  */
@@ -11,15 +11,17 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, isLoopback, isWildcard } from "../../runtime/transport/address.ts";
 import { splitAddress } from "../redis/address.ts";
 
-/** A server for clients. */
+/** The addresses of one client server. */
 export interface ClientServerAddress {
-  /** Where it listens, if it does. */
+  /** The bound address, if the server is running. */
   readonly bound: Option<Address>;
-  /** Where clients reach it, if that is another address. */
+  /** The explicitly advertised address, if any. */
   readonly advertised: Address | undefined;
 }
 
-/** The address of a server on `bound` with the host that `listen` names: a name lasts longer than the address behind it. */
+/**
+ * Combines the host in `listen` with the bound port, because a DNS name outlives the IP address that it resolves to.
+ */
 export function byName(listen: Address | undefined, bound: Option<Address>): Option<Address> {
   const named = pipe(O.fromNullable(listen), O.flatMap(splitAddress));
   return pipe(
@@ -29,7 +31,7 @@ export function byName(listen: Address | undefined, bound: Option<Address>): Opt
   );
 }
 
-/** What the other members are told of the servers of a node, which they reach themselves at `peer`. */
+/** The address to announce for each server. `peer` is this node's peer address. */
 export function announcedAddresses(
   servers: Readonly<Record<string, ClientServerAddress>>,
   peer: Address | undefined,
@@ -44,8 +46,8 @@ export function announcedAddresses(
 }
 
 /**
- * Where others reach a server that listens on `bound`, on a machine that the peers call `host`. A loopback address is told only
- * where the peers are on the same machine: elsewhere, clients would call themselves.
+ * Replaces a wildcard host with the peer host. A loopback address is announced only in a loopback cluster, because
+ * remote clients would otherwise connect to themselves.
  */
 function reachable(bound: Address, host: Option<string>): Option<Address> {
   return pipe(

@@ -1,8 +1,7 @@
 /**
- * The limit on clients, one for Redis and HTTP together: the log, the store and the peers always find a file that they can open.
+ * Limits Redis and HTTP connections together, so that the log, the store and peers never run out of file descriptors.
  *
- * Redis clients are refused when they come. HTTP connections are accepted where nobody is asked; when there are too many, those
- * without a request are closed.
+ * Excess Redis clients are refused. The HTTP server has no accept hook, so idle HTTP connections are closed instead.
  *
  * @module
  */
@@ -12,29 +11,29 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import type { OpenFiles } from "./open_files.ts";
 
-/** So many files are not for clients, but at most half of all. */
+/** File descriptors withheld from clients, capped at half of the limit. */
 const RESERVED = 200;
 
-/** For so many milliseconds the files are not counted again: that takes a while where there are thousands. */
+/** How long a descriptor count is cached. Counting thousands takes milliseconds. */
 const COUNT_MS = 5;
 
-/** Every so many milliseconds it is looked whether HTTP connections take too many: the less is left, the more often. */
+/** The polling interval, which shrinks with the number of free descriptors. */
 const LOOK_MS = { least: 10, most: 250, perFile: 1 / 8 };
 
-/** So many files are held open for the disk. */
+/** Descriptors held open as a reserve for storage. */
 const SPARE = 8;
 
-/** What a limit needs. */
+/** Dependencies of {@linkcode ClientLimit}. */
 export interface ClientLimitParts {
   readonly clock: Pick<Clock, "now" | "after">;
   readonly logger: Logger;
-  /** Closes HTTP connections without a request. */
+  /** Closes idle HTTP connections. */
   readonly closeIdle: () => void;
 }
 
-/** Watches over the files of this process until it is closed. */
+/** Monitors the process's file descriptors until it is closed. */
 export class ClientLimit {
-  /** So many clients there can be. */
+  /** The maximum number of clients. */
   readonly most: number;
   readonly #files: OpenFiles;
   readonly #parts: ClientLimitParts;
@@ -52,7 +51,7 @@ export class ClientLimit {
   /** Whether one more client can be served. */
   hasRoom(): boolean {
     if (this.#counted() < this.most) return true;
-    this.#warn("New clients are refused");
+    this.#warn("Refusing new clients");
     return false;
   }
 
@@ -64,10 +63,10 @@ export class ClientLimit {
   #look(): void {
     const { clock, closeIdle } = this.#parts;
     const left = this.#files.most - this.#counted();
-    // Redis clients alone never come so far that HTTP connections are closed for them.
+    // Redis clients are refused before this threshold, so they alone never cause HTTP connections to close.
     if (left > (this.#files.most - this.most) >> 1) holdSpareFiles(SPARE);
     else {
-      this.#warn("HTTP connections without a request are closed");
+      this.#warn("Closing idle HTTP connections");
       closeIdle();
     }
     this.#cancel = clock.after(clamp(left * LOOK_MS.perFile, LOOK_MS.least, LOOK_MS.most), () => this.#look());
@@ -83,7 +82,7 @@ export class ClientLimit {
   #warn(what: string): void {
     this.#parts.logger.log(
       "warn",
-      `${what}: there are nearly as many open files as this process may have (ulimit -n).`,
+      `${what}: the process is close to its limit of open files (ulimit -n).`,
       {
         open: this.#count,
         most: this.#files.most,

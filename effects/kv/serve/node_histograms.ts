@@ -1,5 +1,5 @@
 /**
- * How long a node's disk and state machine take, as metrics.
+ * Latency histograms for log syncs and applies.
  *
  * @module
  */
@@ -22,13 +22,13 @@ export class NodeHistograms implements Meters {
       {
         name: "raftfold_log_sync_seconds",
         type: "histogram",
-        help: "How long the syncs of the log took.",
+        help: "Latency of log fsyncs.",
         distributions: [{ histogram: this.#syncs }],
       },
       {
         name: "raftfold_apply_seconds",
         type: "histogram",
-        help: "How long it took to apply a batch of entries.",
+        help: "Latency of applying a batch of entries.",
         distributions: [{ histogram: this.#applies }],
       },
     ];

@@ -1,5 +1,5 @@
 /**
- * A RaftKV node: storage, transport, store and reducer put together, with the servers for its clients in front.
+ * Assembles a RaftKV node: storage, transport, store, Raft node and client servers.
  *
  * @module
  */
@@ -44,26 +44,24 @@ import { openFiles } from "./open_files.ts";
 import type { RaftKvSettings } from "./settings.ts";
 import { tokenFile } from "../../runtime/http/token_file.ts";
 
-/** A node that serves clients. */
+/** A running RaftKV node. */
 export interface RaftKvNode {
   readonly node: RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>;
-  /** Where Redis clients reach it, if they do. */
+  /** The bound Redis address, if enabled. */
   readonly resp: Option<Address>;
-  /** Where HTTP clients reach it, if they do. */
+  /** The bound HTTP address, if enabled. */
   readonly http: Option<Address>;
-  /** Stops in order: no more clients, the leadership handed over, everything written. */
+  /** Shuts down gracefully: stops serving clients, transfers leadership and flushes the store. */
   close(): Promise<void>;
 }
 
-/** What watches a node. */
+/** The destinations for a node's logs and recording. */
 export interface Watchers {
-  /** Where its events go. */
   readonly logger: Logger;
-  /** Takes every input of the reducer. */
   readonly recorder?: Recorder;
 }
 
-/** Starts a node with its servers. If that fails, nothing of it runs. */
+/** Starts a node and its servers. On failure, everything that was opened is closed. */
 export function startRaftKvNode(settings: RaftKvSettings, watchers: Watchers): TaskEither<Problem, RaftKvNode> {
   return async () => {
     const { recorder } = watchers;
@@ -74,18 +72,16 @@ export function startRaftKvNode(settings: RaftKvSettings, watchers: Watchers): T
   };
 }
 
-/** The parts of a node that do not come from its settings alone. */
+/** Components that are created before the Raft node. */
 export interface NodeParts extends Watchers {
-  /** Where the pairs are. */
   readonly store: KvStore;
-  /** Receives durations, for histograms. */
   readonly meters?: Meters;
   readonly tracer?: NodeTracer;
-  /** Where clients reach the node, if its peers reach it at this address. */
+  /** Returns the client addresses to announce, given the node's peer address. */
   readonly clients?: NodeSettings<KvCommand, KvReply, KvQuery, KvAnswer>["clients"];
 }
 
-/** What Raft's node is started with. */
+/** Converts RaftKV settings to `startNode` settings. */
 export function nodeSettings(
   settings: RaftKvSettings,
   { clients, logger, meters, recorder, store, tracer }: NodeParts,
@@ -117,23 +113,22 @@ export function nodeSettings(
   };
 }
 
-/** Where the servers for clients listen: known once they do, which is after the node has started. */
+/** Filled in when the client servers are bound, which happens after the node has started. */
 interface BoundAddresses {
   resp: Option<Address>;
   http: Option<Address>;
 }
 
-/** Whether others can call a node that listens on `listen`: not on any port, or on every address of the machine. */
+/** Whether peers can dial `listen`, which excludes port 0 and wildcard hosts. */
 function isCallable(listen: Address): boolean {
   return pipe(parseAddress(listen), E.exists(({ hostname, port }) => port > 0 && !isWildcard(hostname)));
 }
 
-/** Something that has to be closed. */
 interface Closable {
   close(): unknown;
 }
 
-/** Opens one part after the other, and adds each to `opened`. */
+/** Opens the components in order, adding each to `opened` for cleanup. */
 function open(settings: RaftKvSettings, watchers: Watchers, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
   const { logger } = watchers;
   const clock = systemClock;
@@ -198,7 +193,7 @@ function tokenOf({ tokenFile: path }: RaftKvSettings, logger: Logger): Either<Pr
   return path === undefined ? E.right(() => O.none) : tokenFile(path, systemClock, logger);
 }
 
-/** Traces are for those who ask for them in the environment, as Deno does (`OTEL_DENO=true`): the package is loaded only then. */
+/** Tracing follows Deno's `OTEL_DENO=true`. The OpenTelemetry package is loaded only then. */
 async function tracerOf({ id }: RaftKvSettings): Promise<(Tracer & NodeTracer) | undefined> {
   if (Deno.env.get("OTEL_DENO") !== "true") return undefined;
   const { openTelemetryTracer } = await import("../../runtime/telemetry/open_telemetry.ts");
@@ -209,7 +204,7 @@ function openStore({ data, store }: RaftKvSettings): TaskEither<Problem, KvStore
   return store === "memory" ? TE.fromIO(memoryStore) : () => sqliteStore({ folder: `${data}/kv`, quarantine: true });
 }
 
-/** Where the system tells how many files may be open, clients do not take all of them. */
+/** Limits clients on platforms that report the file descriptor limit. */
 function clientLimitOf(logger: Logger, closeIdle: () => void): ClientLimit | undefined {
   return pipe(
     openFiles(),
@@ -218,7 +213,7 @@ function clientLimitOf(logger: Logger, closeIdle: () => void): ClientLimit | und
   );
 }
 
-/** A server for clients, if there is to be one. */
+/** A client server, or a placeholder without an address if it is disabled. */
 interface ClientServer extends Closable {
   readonly address: Option<Address>;
   readonly closeIdle?: () => void;

@@ -1,62 +1,56 @@
 /**
- * What a RaftKV node is started with.
+ * The settings of a RaftKV node.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 
-/** Where RaftKV can keep its pairs. */
+/** The available key-value stores. */
 export const STORES = ["sqlite", "memory"] as const;
 
-/** Where RaftKV keeps its pairs. */
+/** The name of a key-value store. */
 export type StoreKind = typeof STORES[number];
 
-/** The settings of a node, with nothing left to be checked. */
+/** Validated `serve` options. See docs/reference/serve-options.md. */
 export interface RaftKvSettings {
   readonly id: NodeId;
-  /** The first members of the cluster. */
+  /** The initial members of the cluster. */
   readonly cluster: ReadonlyMap<NodeId, Address>;
-  /** The folder of its data. */
+  /** The data directory. */
   readonly data: string;
-  /** Where it listens for its peers. */
+  /** The listen address for peers. */
   readonly listen: Address;
-  /** Where its peers reach it, if elsewhere. */
+  /** The address that peers dial, if it differs from `listen`. */
   readonly advertise: Address | undefined;
-  /** Where other members are now, if all have moved. */
+  /** The other members' current addresses, for when all of them have moved. */
   readonly peers: ReadonlyMap<NodeId, Address> | undefined;
-  /** Where it listens for Redis clients, if it does. */
+  /** The listen address for Redis clients. */
   readonly resp: Address | undefined;
-  /** Where it listens for HTTP clients, if it does. */
+  /** The listen address for HTTP clients. */
   readonly http: Address | undefined;
-  /** Where Redis clients reach it, if elsewhere. */
   readonly advertiseResp?: Address;
-  /** Where HTTP clients reach it, if elsewhere. */
   readonly advertiseHttp?: Address;
-  /** Whether it is none of the first members. */
+  /** Whether the node waits to be added instead of being an initial member. */
   readonly join: boolean;
-  /** The files of its certificates, if there are any. */
+  /** Certificate file paths for mutual TLS between peers. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
-  /** The file of the token that clients must know, if they must. */
+  /** The path of the file that holds the client token. */
   readonly tokenFile: string | undefined;
-  /** Origins whose web pages may ask over HTTP. */
+  /** The origins allowed by CORS. */
   readonly cors?: readonly string[];
-  /** Whether its peers may reach it without certificates. */
+  /** Whether peers may connect from other machines without TLS. */
   readonly insecure: boolean;
-  /** Milliseconds of an election timeout. */
   readonly electionMs: number;
-  /** Milliseconds between heartbeats. */
   readonly heartbeatMs: number;
-  /** Milliseconds until a request is answered at the latest. */
+  /** The request timeout. */
   readonly timeoutMs: number;
-  /** Whether a leader answers reads by its lease. */
   readonly leaseReads: boolean;
-  /** Where the pairs are kept. */
   readonly store: StoreKind;
-  /** With so many applied entries the log is cut. */
+  /** The number of applied entries that triggers log compaction. */
   readonly compactEntries: number | undefined;
-  /** With so many bytes of applied entries the log is cut. */
+  /** The size of applied entries that triggers log compaction. */
   readonly compactBytes: number | undefined;
-  /** So many entries stay when it is cut. */
+  /** The number of entries retained after compaction. */
   readonly keepEntries: number | undefined;
 }

@@ -1,15 +1,15 @@
 /**
- * Why a node has stopped, in sentences that say what to do.
+ * Operator-facing messages for the reasons why a node stops.
  *
  * @module
  */
 import type { FaultReason } from "../../../core/outbox.ts";
 import type { StopReason } from "./raft_node.ts";
 
-/** What to do about a node whose data cannot be used any more. */
-export const REPLACE_IT = "remove the node from the cluster, and add it under a new id with an empty folder.";
+/** The advice for a node whose data is unusable. */
+export const REPLACE_IT = "remove the node from the cluster, and add it under a new id with an empty data directory.";
 
-/** What has happened, and what to do about it. */
+/** Describes why a node stopped and what to do about it. */
 export function describeStop(reason: StopReason): string {
   switch (reason.type) {
     case "Closed":
@@ -27,13 +27,13 @@ function describeFault(reason: FaultReason): string {
   switch (reason.type) {
     case "CommitBeyondLog":
       return `its data is older than it was: the log ends at ${reason.last}, but this node had acknowledged entries up to ` +
-        `${reason.commit} at least. An old copy of the data folder was put back, or the disk has lost what it had synced. Do ` +
+        `${reason.commit}. An old copy of the data directory was restored, or the disk lost synced writes. Do ` +
         `not start it with this data again: ${REPLACE_IT}`;
     case "PersistedFromTheFuture":
     case "AppliedOutOfRange":
     case "CompactBeyondApplied":
     case "CompactBeyondSnapshot":
     case "ConfChangeNotApplicable":
-      return `what it has stored contradicts itself. Keep the data folder and the log for a report; then ${REPLACE_IT}`;
+      return `its stored state is inconsistent. Keep the data directory and the logs for a bug report, then ${REPLACE_IT}`;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Takes what other nodes send: messages for the reducer, requests to the leader, and snapshots.
+ * Handles inbound peer traffic: Raft messages, requests and snapshots.
  *
  * @module
  */
@@ -22,33 +22,31 @@ import { SeenRequests } from "./leader/seen_requests.ts";
 import type { Integrity } from "./integrity/integrity.ts";
 import { isRepairSnapshot } from "./integrity/protocol.ts";
 
-/** What a handler is made of. */
+/** Dependencies of {@linkcode PeerHandler}. */
 export interface PeerHandlerParts {
   readonly engine: EventLoop;
   readonly cluster: ClusterGuard;
   readonly integrity: () => Integrity;
-  /** Hears who has answered. */
+  /** Notified of heartbeat responses. */
   readonly rounds: Pick<RoundPeers, "answered">;
-  /** Where received snapshots are kept. */
+  /** Stores received snapshots. */
   readonly storage: OpenStorage;
-  /** Carries out a request of a peer. */
+  /** Executes a peer's request. */
   readonly serve: (
     request: Exclude<LeaderRequest, { type: "Profile" }>,
   ) => Promise<Either<WhyRejected, LeaderResponse>>;
   readonly clock: Clock;
-  /** Until then no vote is given, except one that the leader has asked for. */
+  /** Vote requests are ignored until this time, except during a leadership transfer. */
   readonly silentUntil: number;
 }
 
-/** The handler of a running node. */
+/** The transport handler of a running node. */
 export class PeerHandler implements TransportHandler {
   readonly #parts: PeerHandlerParts;
   #timeoutNow: PeerMessage | null = null;
   readonly #seen = new SeenRequests();
-  /** Counted since the start. */
   readonly counters = { violations: 0 };
 
-  /** Nothing has arrived yet. */
   constructor(parts: PeerHandlerParts) {
     this.#parts = parts;
   }
@@ -57,7 +55,7 @@ export class PeerHandler implements TransportHandler {
     return this.#parts.cluster.admit(peer);
   }
 
-  /** Gives messages to the reducer. One that no node of this version sends closes the connection. */
+  /** Passes messages to the reducer. A message that no correct peer sends closes the connection. */
   receive(from: NodeId, messages: readonly PeerMessage[], violation: CloseConnection): void {
     const { cluster, engine, rounds } = this.#parts;
     const refusal = cluster.received(from);
@@ -66,7 +64,7 @@ export class PeerHandler implements TransportHandler {
     const wrong = messages.find(neverSent);
     if (wrong !== undefined) {
       this.counters.violations++;
-      return violation(`A ${wrong.type} of term ${wrong.term}: no node of this kind sends it.`);
+      return violation(`Unexpected ${wrong.type} message with term ${wrong.term}.`);
     }
     for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
     const silent = this.#parts.clock.now() < this.#parts.silentUntil;
@@ -96,7 +94,7 @@ export class PeerHandler implements TransportHandler {
     if (message?.term === term) engine.deliver(message);
   }
 
-  /** Answers a request, but a second copy of it never. */
+  /** Answers a request. A duplicate gets no response. */
   async request(from: NodeId, payload: Bytes): Promise<Bytes> {
     const response = this.#parts.cluster.received(from) === null
       ? this.#parts.integrity().respond(from, payload)
@@ -112,13 +110,13 @@ export class PeerHandler implements TransportHandler {
     }
     if (this.#parts.cluster.received(from) !== null) return encodeResponse(E.left("Aborted"));
     if (request.type === "Propose" && !request.proposals.every(isReadable)) {
-      throw new Error("An entry is not readable.");
+      throw new Error("A forwarded entry is malformed.");
     }
     if (request.type === "Propose" && this.#seen.isOvertaken(from, id)) return encodeResponse(E.left("Aborted"));
     return encodeResponse(await this.#parts.serve(request));
   }
 
-  /** A snapshot is worth receiving if it is news, and of a leader that is not deposed. */
+  /** Accepts a snapshot if it is ahead of the commit index and its term is not stale. */
   offerSnapshot(from: NodeId, message: InstallSnapshot, size: number): Either<string, SnapshotReceiver> {
     const { node } = this.#parts.engine;
     const { index, term } = message.snapshot;
@@ -128,18 +126,18 @@ export class PeerHandler implements TransportHandler {
       const accepted = this.#failingStops(() => this.#parts.integrity().repair.offer(from, message.snapshot, size));
       return E.isLeft(accepted) ? accepted : E.right(this.#guarded(accepted.right));
     }
-    if (message.term < node.term) return E.left(`The term is ${node.term} by now.`);
+    if (message.term < node.term) return E.left(`The snapshot's leader is stale: the current term is ${node.term}.`);
     if (index <= node.commit) {
-      // The leader does not know, and would send it for ever: the reducer tells it without looking at the data.
+      // The leader would resend it forever. The reducer replies with the commit index without needing the data.
       this.snapshotReceived(from, message);
-      return E.left(`Everything up to ${node.commit} is here.`);
+      return E.left(`Entries up to index ${node.commit} are already committed here.`);
     }
     return E.right(
       this.#failingStops(() => this.#guarded(this.#parts.storage.receiveSnapshot(from, { index, term }, size))),
     );
   }
 
-  /** Stops the node where the disk fails: the transport, which writes to the receiver, cannot do that. */
+  /** Wraps `receiver` so that a disk failure stops the node, which the transport cannot do. */
   #guarded(receiver: SnapshotReceiver): SnapshotReceiver {
     return {
       offset: receiver.offset,
@@ -165,7 +163,7 @@ export class PeerHandler implements TransportHandler {
     }
   }
 
-  /** The message comes after the data that it speaks of. */
+  /** The reducer sees `InstallSnapshot` only after the file is durable. */
   snapshotReceived(from: NodeId, message: InstallSnapshot): void {
     if (this.#parts.cluster.received(from) === null) {
       if (isRepairSnapshot(message)) return this.#parts.integrity().repair.received(message.snapshot);
@@ -173,20 +171,20 @@ export class PeerHandler implements TransportHandler {
     this.#parts.engine.receive([message], () => {});
   }
 
-  /** Whatever was sent ahead may be lost. */
+  /** Pipelined appends to the peer may have been lost. */
   unreachable(peer: NodeId): void {
     this.#parts.engine.deliver({ type: "Unreachable", peer });
   }
 }
 
 /**
- * These hosts forward nothing by way of the reducer, and terms begin with 1. Older versions did forward what a client had
- * asked if they were deposed at that moment: that is ignored.
+ * Whether no correct peer sends this message. Terms start at 1, except on forwarded requests, which older versions sent
+ * when they lost leadership and which are ignored.
  */
 function neverSent(message: PeerMessage): boolean {
   switch (message.type) {
     case "ReadIndexResponse":
-    case "InstallSnapshot": // it comes by way of its own stream
+    case "InstallSnapshot": // arrives on a snapshot connection instead
       return true;
   }
   return message.term === 0 && !isForwarded(message);

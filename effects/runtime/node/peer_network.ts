@@ -1,9 +1,9 @@
 /**
- * The transport of a node from when it is open on, and where it reaches the other members.
+ * Sends messages through the transport and decides at which address each member is dialed.
  *
- * A member that has moved says so to whomever it calls, and is called there at once: if the cluster first had to agree on the
- * new address, a majority that has moved could never elect a leader. What a member says is only believed once it answers
- * there; until then, it is also looked for where the cluster knows it.
+ * A member that has moved announces its new address in handshakes, and is dialed there immediately. If the address had
+ * to be replicated first, a majority that moved could never elect a leader. Until the member answers there, the
+ * announced and the recorded address are tried in turn.
  *
  * @module
  */
@@ -16,51 +16,51 @@ import { FlushTiming } from "./flush_timing.ts";
 import { RoundPeers } from "./leader/round_peers.ts";
 import type { SystemState } from "./machine/system_state.ts";
 
-/** A member that does not answer at one of its addresses is looked for at the other one after this long. */
+/** How long to try one of a moved member's addresses before switching to the other. */
 const TRY_MS = 2_000;
 
-/** The longest time between two repetitions of the same entries, in times of the first one. */
+/** The maximum resend delay, as a multiple of the initial one. */
 const LONGEST_PATIENCE = 8;
 
-/** A member that says that it is elsewhere. */
+/** A member whose announced address differs from the recorded one. */
 interface Moved {
   readonly says: Address;
-  /** Where the cluster knew it when this was last compared. */
+  /** The address in the cluster record. */
   readonly known: Address;
-  /** Where it is called now. */
+  /** The address currently being dialed. */
   readonly called: Address;
   readonly since: number;
 }
 
-/** The last `Append` with entries that a peer was sent. */
+/** The last non-empty `Append` sent to a peer. */
 interface Probe {
   readonly term: number;
   readonly prev: number;
-  /** It is not repeated for so many milliseconds; each time twice as many, up to a limit. */
+  /** How long repeats are suppressed. Doubles with each repeat, up to a limit. */
   readonly patienceMs: number;
   readonly until: number;
 }
 
-/** How a node reaches the others. */
+/** The outbound side of a node's peer traffic. */
 export class PeerNetwork {
   readonly #id: NodeId;
   readonly #system: SystemState;
   readonly #clock: Clock;
-  /** Where nodes say that they are, this one too. */
+  /** The address that each node announces, including this node. */
   readonly #said = new Map<NodeId, Address>();
   readonly #moved = new Map<NodeId, Moved>();
   readonly #probes = new Map<NodeId, Probe>();
   readonly #resendMs: number;
-  /** Null until it is open: nobody can be reached yet. */
+  /** Null until the transport is open. */
   transport: OpenTransport | null = null;
   /** Decides whether a message may be sent. */
   allows: (message: PeerMessage) => boolean = () => true;
-  /** Whose answers are needed to serve reads. */
+  /** Tracks which peers must answer to confirm reads. */
   readonly rounds = new RoundPeers();
-  /** When messages leave. */
+  /** Decides when queued messages are flushed. */
   readonly timing: FlushTiming;
 
-  /** For the node `id`; where the members listen is a part of the replicated state. Entries are repeated after `resendMs`. */
+  /** `resendMs` is the initial delay before the same entries are sent again. */
   constructor(id: NodeId, system: SystemState, clock: Clock, resendMs: number) {
     this.#resendMs = resendMs;
     this.#id = id;
@@ -69,18 +69,15 @@ export class PeerNetwork {
     this.timing = new FlushTiming(clock, this.rounds, (peers) => this.transport?.flush(peers));
   }
 
-  /** From now on the others can be reached. */
   open(transport: OpenTransport): void {
     this.transport = transport;
     this.updateAddresses();
   }
 
   /**
-   * Sends what the reducer wants sent, but for two kinds of messages.
-   *
-   * It forwards a client's request if this node was deposed between the request and its turn; here every request travels with
-   * its answer (`leader_client.ts`) and is asked again. And it sends a peer the same entries again whenever that answers a
-   * heartbeat, in case they were lost; but connections lose nothing while they last, and the peer's disk may just be slow.
+   * Sends a message from the reducer, except for two kinds. Forwarded client requests are dropped, because the runtime
+   * forwards them itself (`leader_client.ts`). Repeated appends are rate-limited: the reducer resends on every
+   * heartbeat response, but a live connection loses nothing and the peer's disk may just be slow.
    */
   send(message: PeerMessage): void {
     if (!this.allows(message)) return;
@@ -89,24 +86,24 @@ export class PeerNetwork {
     this.timing.sent(message);
   }
 
-  /** There is a new connection with a node: what was sent on an earlier one may be lost. */
+  /** Call on a new connection. Entries sent on an earlier one may be lost, so they may be resent immediately. */
   connected(id: NodeId): void {
     this.#probes.delete(id);
   }
 
-  /** A node has said itself where it is, in a handshake. */
+  /** Records the address that a node announced. */
   announced(id: NodeId, address: Address): void {
     if (this.#said.get(id) === address) return;
     this.#said.set(id, address);
-    this.#clock.soon(() => this.updateAddresses()); // its connection is just being made
+    this.#clock.soon(() => this.updateAddresses()); // deferred until the handshake has finished
   }
 
-  /** What the node has said of itself does not count any more: it is no member. */
+  /** Discards the announced address of a removed member. */
   forget(id: NodeId): void {
     this.#said.delete(id);
   }
 
-  /** Tells the transport who the members are now, and where they are called. */
+  /** Passes the current members and their addresses to the transport. */
   updateAddresses(): void {
     const peers = new Map(this.#system.addresses);
     peers.delete(this.#id);
@@ -130,8 +127,8 @@ export class PeerNetwork {
   }
 
   /**
-   * The members that are not where the cluster knows them, but have answered where they say that they are. Of this node others
-   * know that, if there are any.
+   * The members that have answered at an address other than the recorded one. This node is included only if it is the
+   * sole member; otherwise its peers report it.
    */
   moved(): ReadonlyMap<NodeId, Address> {
     const moved = new Map<NodeId, Address>();
@@ -146,7 +143,7 @@ export class PeerNetwork {
     return moved;
   }
 
-  /** The address that a member has announced itself, unless a newer one has been replicated since. */
+  /** Chooses the address to dial: the announced one, unless a newer one has been replicated since. */
   #follow(id: NodeId, known: Address): Moved | null {
     const says = this.#said.get(id) ?? this.#guess(known);
     if (says === undefined || says === known) {
@@ -161,12 +158,12 @@ export class PeerNetwork {
     return moved;
   }
 
-  /** A member whose old address is now that of this node has moved too: perhaps the two have exchanged their addresses. */
+  /** If this node now has a member's recorded address, the two may have swapped addresses. */
   #guess(known: Address): Address | undefined {
     return known === this.#said.get(this.#id) ? this.#system.addresses.get(this.#id) : undefined;
   }
 
-  /** Whether the peer was sent entries from the same position last, and not long ago. */
+  /** Whether entries from the same position were sent to the peer recently. If not, records this send. */
   #isUnderWay({ to, term, prev, entries }: Append): boolean {
     if (entries.length === 0) return false;
     const now = this.#clock.now();
@@ -183,7 +180,7 @@ export class PeerNetwork {
   }
 }
 
-/** Whether a message carries on what a client has asked another node. */
+/** Whether a message is a client request forwarded by the reducer. */
 export function isForwarded({ type }: PeerMessage): boolean {
   return type === "ForwardedPropose" || type === "ForwardedReadIndex" || type === "ForwardedTransferLeader";
 }

@@ -1,5 +1,5 @@
 /**
- * Starts a node: opens its disk, brings its state machine up to date, and sets it going.
+ * Starts a node: opens its storage, recovers its state machine, and opens its transport.
  *
  * @module
  */
@@ -33,7 +33,7 @@ import { SUPPORTED_VERSION } from "./cluster/version.ts";
 import { missingSetting } from "./required_settings.ts";
 import type { Durability } from "./state_machine.ts";
 
-/** Why a node does not start. */
+/** The cause of a {@linkcode StartFailure}. */
 export type WhyNotStarted =
   | { readonly type: "Settings"; readonly message: string }
   | { readonly type: "Storage"; readonly error: StorageError; readonly message: string }
@@ -42,14 +42,14 @@ export type WhyNotStarted =
   | { readonly type: "StateMachine"; readonly message: string }
   | { readonly type: "Transport"; readonly message: string };
 
-/** A node did not start; nothing of it runs. */
+/** A node failed to start. Everything that it opened has been closed. */
 export class StartFailure extends Problem {
-  /** The name of the error. */
+  /** The error name. */
   override name = "StartFailure";
-  /** Why. */
+  /** The cause, for programmatic handling. */
   readonly reason: WhyNotStarted;
 
-  /** A failure with its reason. */
+  /** Creates the error with the message of `reason`. */
   constructor(reason: WhyNotStarted) {
     super(reason.message);
     this.reason = reason;
@@ -57,7 +57,7 @@ export class StartFailure extends Problem {
 }
 
 /**
- * Starts a node, which replicates a state machine of yours. Rejects with a {@linkcode StartFailure} if it cannot.
+ * Starts a node that replicates your state machine. Rejects with a {@linkcode StartFailure} if it cannot start.
  *
  * @example One of three processes
  * ```ts ignore
@@ -101,7 +101,7 @@ function openStorage(
   );
 }
 
-/** Closes `storage` where `starting` comes to nothing. */
+/** Closes `storage` if `starting` fails. */
 function closedUnlessStarted<A>(
   storage: OpenStorage,
   starting: TaskEither<StartFailure, A>,
@@ -154,7 +154,6 @@ function startOn<Command, Reply, Query, Answer>(
   );
 }
 
-/** Who the node is. */
 function identityOf<Command, Reply, Query, Answer>(
   storage: OpenStorage,
   { cluster: members, id, join, random }: CompleteSettings<Command, Reply, Query, Answer>,
@@ -192,13 +191,13 @@ async function writeStart(
   return metadata;
 }
 
-/** What the reducer makes of what is on the disk. */
+/** Restarts the reducer from the stored state. */
 function startReducer(
   { hardState, log, snapshot }: Found,
   { id, options }: { readonly id: NodeId; readonly options: Options },
   { applied, system }: { readonly applied: number; readonly system: SystemState },
 ): Either<StartFailure, Step> {
-  // A snapshot is of use to a peer if the log goes on from it.
+  // A snapshot is useful to peers only if the log continues from it.
   const usable = pipe(snapshot, O.filter(({ index }) => index >= log.snapshot.index));
   const { configuration } = system;
   return pipe(
@@ -215,12 +214,12 @@ function startReducer(
 
 function describeContradiction(error: StartError): string {
   return error.type === "AppliedOutOfRange" && error.applied > error.last
-    ? `the log ends at ${error.last}, but the state machine has applied entries up to ${error.applied}. A part of the data folder ` +
-      `is lost, or an old copy was put in its place: ${REPLACE_IT}`
-    : `what is on the disk contradicts itself (${JSON.stringify(error)}). Keep it for a report; then ${REPLACE_IT}`;
+    ? `the log ends at ${error.last}, but the state machine has applied entries up to ${error.applied}. Part of the data directory ` +
+      `is missing or was replaced by an old copy: ${REPLACE_IT}`
+    : `the stored state is inconsistent (${JSON.stringify(error)}). Keep it for a bug report, then ${REPLACE_IT}`;
 }
 
-/** Opens the transport, and sets the node going. */
+/** Opens the transport and starts the event loop. */
 function run<Command, Reply, Query, Answer>(
   started: StartedNode<Command, Reply, Query, Answer>,
 ): TaskEither<StartFailure, RaftNode<Command, Reply, Query, Answer>> {

@@ -1,5 +1,5 @@
 /**
- * Ends the parts of a node: clients first, the disk last.
+ * Shuts down a node's components: client requests first, storage last.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { describeStop } from "./describe_stop.ts";
 import { saveMetadata } from "./cluster/metadata.ts";
 import type { StopReason } from "./raft_node.ts";
 
-/** Resolves when every part has ended. */
+/** Resolves when every component has stopped. */
 export async function stopNode<Command, Reply, Query, Answer>(
   parts: NodeParts<Command, Reply, Query, Answer>,
   reason: StopReason,
@@ -38,7 +38,7 @@ export async function stopNode<Command, Reply, Query, Answer>(
       await storage.sync();
     }
   } catch {
-    // A disk that fails now has been promised nothing.
+    // No acknowledged write depends on this metadata, so a disk failure here is ignored.
   }
   await storage.close().catch(() => {});
   await settings.recorder?.close(why);

@@ -1,5 +1,5 @@
 /**
- * Why something that failed stops the node.
+ * Classifies the errors that stop a node.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { StorageFailure } from "../storage/storage.ts";
 import type { StopReason } from "./raft_node.ts";
 import { reasonOf } from "../problem.ts";
 
-/** The reason that `error` is: the disk's failure wherever it shows, and otherwise that of whatever was at work. */
+/** Returns `StorageFailed` for a storage error, wherever it surfaced, and `fallback` for any other error. */
 export function stopReason(error: unknown, atWork: "StateMachineFailed" | "Failed"): StopReason {
   const message = reasonOf(error);
   return { type: error instanceof StorageFailure ? "StorageFailed" : atWork, message };

@@ -1,5 +1,5 @@
 /**
- * Addresses: host and port.
+ * Parses and formats `host:port` addresses.
  *
  * @module
  */
@@ -8,18 +8,18 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Address } from "../storage/storage.ts";
 
-/** An address in its parts. */
+/** A parsed address. */
 export interface HostAndPort {
   /** A name, an IPv4 address, or an IPv6 address without brackets, which may have a zone: `fe80::1%eth0`. */
   readonly hostname: string;
   readonly port: number;
 }
 
-/** A longer address is none: names of hosts have at most 253 characters. */
+/** Host names have at most 253 characters. */
 const LONGEST = 300;
 
 /**
- * The parts of `address`, or on the left what is wrong with it.
+ * Parses `host:port`, or returns an error message on the left.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -41,29 +41,32 @@ const HOST_AND_PORT = /^(?:\[([0-9a-fA-F:.]+(?:%[\w.-]+)?)\]|([^\s:[\]]+)):(\d{1
 
 function hintAtBrackets(address: string): string {
   const bare = /^([0-9a-f]*:[0-9a-f.]*:[0-9a-f:.]*(?:%[\w.-]+)?):(\d{1,5})$/i.exec(address.slice(0, LONGEST));
-  return bare === null ? "" : `; an IPv6 address stands in brackets: [${bare[1]}]:${bare[2]}`;
+  return bare === null ? "" : `; put an IPv6 address in brackets: [${bare[1]}]:${bare[2]}`;
 }
 
-/** The same, for an address that others are to call. */
+/** Parses an address that peers must be able to dial, which excludes port 0 and wildcard hosts. */
 export function parseReachable(address: Address): Either<string, HostAndPort> {
   return pipe(
     parseAddress(address),
-    E.filterOrElse(({ port }) => port > 0, () => `"${address}" has no port`),
-    E.filterOrElse(({ hostname }) => !isWildcard(hostname), () => `"${address}" is no address of one machine`),
+    E.filterOrElse(({ port }) => port > 0, () => `"${address}" must have a port other than 0`),
+    E.filterOrElse(
+      ({ hostname }) => !isWildcard(hostname),
+      () => `"${address}" is a wildcard address, which cannot be dialed`,
+    ),
   );
 }
 
-/** The address with these parts. */
+/** Formats `host:port`, with an IPv6 host in brackets. */
 export function formatAddress({ hostname, port }: HostAndPort): Address {
   return hostname.includes(":") ? `[${hostname}]:${port}` : `${hostname}:${port}`;
 }
 
-/** Whether only this machine can reach what listens on `hostname`. */
+/** Whether `hostname` is a loopback address. */
 export function isLoopback(hostname: string): boolean {
   return hostname === "localhost" || hostname === "::1" || /^127(\.\d{1,3}){3}$/.test(hostname);
 }
 
-/** Whether `hostname` means every address of this machine, which is no address that a peer could call. */
+/** Whether `hostname` stands for all interfaces. */
 export function isWildcard(hostname: string): boolean {
   return hostname === "0.0.0.0" || hostname === "::";
 }

@@ -1,14 +1,14 @@
 /**
- * Messages that no correct peer sends, whatever they say.
+ * Validates the addressing of received messages.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 
-/** What is wrong with a message that `from` has sent to `to`; an empty text if nothing is. */
+/** Describes the protocol violation in a message received from `from`, or returns an empty string. */
 export function checkMessage(message: PeerMessage, from: NodeId, to: NodeId): string {
-  if (message.from !== from) return `It sent a message in the name of ${message.from}.`;
-  if (message.to !== to) return `It sent a message for ${message.to}.`;
-  return message.type === "InstallSnapshot" ? "It sent a snapshot without its file." : "";
+  if (message.from !== from) return `The peer sent a message that claims to be from node ${message.from}.`;
+  if (message.to !== to) return `The peer sent a message addressed to node ${message.to}.`;
+  return message.type === "InstallSnapshot" ? "The peer sent InstallSnapshot without a snapshot file." : "";
 }

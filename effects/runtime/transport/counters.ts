@@ -1,39 +1,34 @@
 /**
- * What a transport counts.
+ * Per-peer transport statistics.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerCounters } from "./transport.ts";
 
-/** What is counted for one peer. */
+/** Message counts for one peer. */
 export interface Count {
-  /** Messages that were written. */
   sent: number;
-  /** Messages that were dropped. */
   dropped: number;
-  /** Messages that arrived. */
   received: number;
 }
 
-/** The state of the connection for messages to a peer. */
+/** The state of the outbound connection to a peer. */
 export interface LinkState {
-  /** Whether there is one. */
   readonly connected: boolean;
-  /** Bytes that wait to be written on it. */
   readonly queuedBytes: number;
   readonly refusal?: string;
 }
 
 const NO_LINK: LinkState = { connected: false, queuedBytes: 0 };
 
-/** Counts by peer, and violations of all of them. */
+/** The counters of one transport. */
 export class Counters {
-  /** Connections that were refused or closed because of what came on them. */
+  /** Connections refused or closed for a protocol violation. */
   violations = 0;
   readonly #counts = new Map<NodeId, Count>();
 
-  /** The counts of a peer, which are made where there are none. */
+  /** Returns a peer's counts, creating them on first use. */
   of(peer: NodeId): Count {
     let count = this.#counts.get(peer);
     if (count === undefined) {
@@ -43,7 +38,7 @@ export class Counters {
     return count;
   }
 
-  /** What was counted so far, with the state of each link. */
+  /** Combines each peer's counts with the state of its link. */
   report(links: ReadonlyMap<NodeId, LinkState>): ReadonlyMap<NodeId, PeerCounters> {
     return new Map([...this.#counts].map(([peer, count]) => {
       const { connected, queuedBytes, refusal } = links.get(peer) ?? NO_LINK;

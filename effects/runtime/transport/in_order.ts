@@ -1,15 +1,15 @@
 /**
- * Work of which one piece at a time is done for each peer.
+ * Serializes asynchronous work per peer.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 
-/** Queues of work, one for each peer. */
+/** One task queue per peer. */
 export class InOrder {
   readonly #last = new Map<NodeId, Promise<unknown>>();
 
-  /** Does `work` when everything that was given before for the same peer is done. */
+  /** Runs `work` after all earlier tasks for the same peer have settled. */
   async run<A>(peer: NodeId, work: () => Promise<A>): Promise<A> {
     const before = this.#last.get(peer) ?? Promise.resolve();
     const result = before.then(work, work);
@@ -21,7 +21,7 @@ export class InOrder {
     }
   }
 
-  /** Resolves when everything that was given so far is done. */
+  /** Resolves when all queued tasks have settled. */
   async done(): Promise<void> {
     await Promise.allSettled(this.#last.values());
   }

@@ -1,46 +1,49 @@
 /**
- * The limits of a transport.
+ * Size limits and timeouts of the TCP transport.
  *
  * @module
  */
 
-/** Bytes, numbers and milliseconds, each of which has a default. */
+/** Size limits and timeouts of the TCP transport. */
 export interface TransportLimits {
-  /** The largest frame that is read or written, and so the largest message. Every node of a cluster needs the same. */
+  /** The maximum frame size, and so message size, in bytes. Must be the same on every node. Defaults to 64 MiB. */
   readonly frameBytes: number;
-  /** The largest frame that is read from a peer that has not introduced itself yet. */
+  /** The maximum frame size before the handshake completes, in bytes. Defaults to 4,096. */
   readonly helloBytes: number;
-  /** Bytes that may wait for one peer. Beyond it messages are dropped; one that finds room may be larger than what is left. */
+  /** Messages to a peer are dropped once this many bytes are queued. One message may overshoot. Defaults to 16 MiB. */
   readonly queueBytes: number;
-  /** Requests to one peer, or from one peer, that may wait for their answers. */
+  /** The maximum number of pending requests per peer and direction. Defaults to 4,096. */
   readonly requests: number;
-  /** Accepted connections. */
+  /** The maximum number of inbound connections. Defaults to 256. */
   readonly connections: number;
-  /** Accepted connections on which the handshake is not complete. */
+  /** The maximum number of inbound connections with an incomplete handshake. Defaults to 64. */
   readonly handshakes: number;
-  /** Time to connect and to complete the handshake. */
+  /** The timeout for connecting and completing the handshake, in milliseconds. Defaults to 5,000. */
   readonly handshakeMs: number;
-  /** A receiver says that it is there this long after something came. */
+  /** The delay between receiving data and sending a keepalive, in milliseconds. Defaults to 1,000. */
   readonly aliveMs: number;
-  /** A connection on which nothing comes back for what is sent is closed after this long, at the latest after twice this long. */
+  /**
+   * A connection is closed when sent data goes unanswered for one to two times this many milliseconds. Defaults to
+   * 5,000.
+   */
   readonly silenceMs: number;
-  /** The pause after a connection broke for the first time. It doubles with each attempt. */
+  /** The first reconnect delay, in milliseconds. It doubles with each attempt. Defaults to 50. */
   readonly firstBackoffMs: number;
-  /** The longest pause while nobody answers. */
+  /** The maximum reconnect delay for an unreachable peer, in milliseconds. Defaults to 2,000. */
   readonly longestBackoffMs: number;
-  /** The longest pause while the peer refuses this node. */
+  /** The maximum reconnect delay after a refused handshake, in milliseconds. Defaults to 30,000. */
   readonly refusedBackoffMs: number;
-  /** While messages to a peer are being dropped, `unreachable` is told again after this long. */
+  /** The minimum interval between `unreachable` calls for one peer, in milliseconds. Defaults to 1,000. */
   readonly unreachableEveryMs: number;
-  /** The files with certificates are looked at again after this long. */
+  /** How often certificate files are checked for changes, in milliseconds. Defaults to 10,000. */
   readonly refreshMs: number;
-  /** Attempts at sending a snapshot that get no further than those before. */
+  /** The maximum number of attempts to send a snapshot without making progress. Defaults to 5. */
   readonly snapshotAttempts: number;
-  /** The chunks in which a snapshot is sent. */
+  /** The chunk size for sending snapshots, in bytes. Defaults to 64 KiB. */
   readonly chunkBytes: number;
 }
 
-/** The defaults. */
+/** The default limits of the TCP transport. */
 export const DEFAULT_LIMITS: TransportLimits = {
   frameBytes: 64 * 1024 * 1024,
   helloBytes: 4096,

@@ -1,5 +1,5 @@
 /**
- * How nodes reach each other: over TCP, or in one process.
+ * Peer transports: TCP, and an in-memory network for tests.
  *
  * @module
  */

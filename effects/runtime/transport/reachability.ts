@@ -1,12 +1,12 @@
 /**
- * Tells the handler that messages to a peer get lost: when it begins, and again once in a while for as long as it lasts.
+ * Rate-limits the notifications that a peer is unreachable.
  *
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../clock/clock.ts";
 
-/** Which peers are known to be out of reach. */
+/** Tracks when each peer was last reported unreachable. */
 export class Reachability {
   readonly #clock: Clock;
   readonly #everyMs: number;
@@ -14,7 +14,7 @@ export class Reachability {
   readonly #toldAt = new Map<NodeId, number>();
   #isStopped = false;
 
-  /** Tells `unreachable`, not from within the caller but soon after, and for the same peer not again for `everyMs`. */
+  /** `unreachable` is called asynchronously, at most once per peer every `everyMs`. */
   constructor(
     clock: Clock,
     everyMs: number,
@@ -25,7 +25,7 @@ export class Reachability {
     this.#unreachable = unreachable;
   }
 
-  /** A message to the peer was dropped, or its connection broke. */
+  /** Call when a message to the peer is dropped or its connection breaks. */
   lost(peer: NodeId): void {
     const now = this.#clock.now();
     const told = this.#toldAt.get(peer);
@@ -34,7 +34,7 @@ export class Reachability {
     this.#clock.soon(() => this.#isStopped || this.#unreachable(peer));
   }
 
-  /** Messages to the peer get through again: what is lost from now on is told at once. */
+  /** Call when the peer is reachable again, so that the next loss is reported immediately. */
   restored(peer: NodeId): void {
     this.#toldAt.delete(peer);
   }

@@ -1,6 +1,5 @@
 /**
- * How nodes reach each other: messages that may be lost, requests that are answered at most once, and snapshots on
- * streams of their own.
+ * The transport interface: lossy messages, at-most-once requests, and snapshots on separate streams.
  *
  * @module
  */
@@ -13,31 +12,31 @@ import type { Logger } from "../logging/logger.ts";
 import type { Random } from "../random/random.ts";
 import type { Address, Incarnation, SnapshotFile, SnapshotReceiver } from "../storage/storage.ts";
 
-/** Who this node is, and what a transport may use. */
+/** The local node's identity, and the services that it provides to its transport. */
 export interface LocalNode {
-  /** The cluster: 16 hexadecimal digits. To be asked for each connection: a node without data takes the name of who calls it. */
+  /** The cluster name, as 16 hex digits. Read it for each connection: an empty node may adopt a peer's. */
   readonly cluster: string;
-  /** To be told the cluster of each node that calls this one, before the two are compared. */
+  /** Call with the cluster name of each inbound peer, before comparing it with `cluster`. */
   readonly called?: (cluster: string) => void;
-  /** To be told where a member is that has called this node in the place of another one: both have moved. */
+  /** Call with the address of a member that reached this node while dialing another, because addresses changed. */
   readonly met?: (id: NodeId, address: Address) => void;
-  /** The node. */
+  /** The node id. */
   readonly id: NodeId;
-  /** Its data folder. */
+  /** The random id of the node's data directory. */
   readonly incarnation: Incarnation;
-  /** How often it has started with that, if it counts. */
+  /** How often the node has started with this data directory. */
   readonly starts?: number;
-  /** The last entry of the log that it has started with. */
+  /** The index of the last log entry at startup. */
   readonly last?: number;
-  /** Where its peers reach it, if that is known. */
+  /** The address at which peers reach the node, if known. */
   readonly address: Option<Address>;
-  /** Where the cluster knows it, if that is another address. */
+  /** The node's address in the cluster record. It differs from `address` after a move. */
   readonly formerAddress?: Address;
-  /** Time. */
+  /** The source of time and timers. */
   readonly clock: Clock;
-  /** Randomness, for backoff. */
+  /** The source of randomness for backoff jitter. */
   readonly random: Random;
-  /** Where events go. */
+  /** Receives connection events. */
   readonly logger: Logger;
   /** Returns the opaque profile to send to node `to` in a handshake. Call it anew for each packet. */
   readonly profile?: (to: NodeId) => string;
@@ -47,115 +46,115 @@ export interface LocalNode {
   readonly probed?: (payload: string) => string;
 }
 
-/** Who is at the other end, as it has said itself in its handshake (and its certificate has confirmed). */
+/** A peer's identity from its handshake. With TLS, its certificate confirms the id. */
 export interface PeerIdentity {
-  /** The node. */
+  /** The node id. */
   readonly id: NodeId;
-  /** Its data folder. */
+  /** The random id of the peer's data directory. */
   readonly incarnation: Incarnation;
-  /** Where it can be reached, if it says so. */
+  /** The address that the peer advertises, if any. */
   readonly address: Option<Address>;
   /**
-   * Which minor version of the handshake it speaks. Nodes tell by it what they can send each other: with a transport that does
-   * not say it, no log begins to have time.
+   * The negotiated minor version of the handshake. If a transport omits it, the cluster version cannot rise, so
+   * features such as log time stay off.
    */
   readonly minor?: number;
-  /** The last entry of the log that it has started with, if it says so. */
+  /** The index of the peer's last log entry at its startup, if reported. */
   readonly last?: number;
-  /** Its process: another one after every start. */
+  /** A random name for the peer's process. It changes on every start. */
   readonly session?: string;
   /** The result of the peer's `LocalNode.profile`. */
   readonly profile?: string;
 }
 
-/** Takes what arrives. Every method is called with peers that were admitted only. */
+/** Handles inbound traffic. Apart from `admit`, methods are called only for admitted peers. */
 export interface TransportHandler {
   /**
-   * Whether the peer may connect, or be connected with: asked on both sides, for each connection. On the left is the reason
-   * why not, which the peer is told.
+   * Decides whether to accept a peer. Both ends call it for each connection. The reason for a refusal is on the left,
+   * and is sent to the peer.
    */
   admit(peer: PeerIdentity): Either<string, void>;
-  /** Messages that arrived together. `violation` closes the connection that they came on, and counts. */
+  /** Handles a batch of messages. Calling `violation` closes their connection and increments the violation count. */
   receive(from: NodeId, messages: readonly PeerMessage[], violation: (reason: string) => void): void;
-  /** Answers a request, once. What it rejects with is not told to the peer. */
+  /** Answers a request. If the promise rejects, the peer gets no response and does not see the error. */
   request(from: NodeId, payload: Bytes): Promise<Bytes>;
-  /** Begins to receive a snapshot, or says on the left why not. */
+  /** Accepts a snapshot transfer, or returns the reason for declining on the left. */
   offerSnapshot(from: NodeId, message: InstallSnapshot, size: number): Either<string, SnapshotReceiver>;
-  /** The snapshot that was offered has arrived, and is complete and durable. */
+  /** Called when an accepted snapshot is complete and durable. */
   snapshotReceived(from: NodeId, message: InstallSnapshot): void;
   /**
-   * Messages to the peer were dropped, or its connection broke. Never called from within `send`; called when that begins,
-   * and again once in a while for as long as it lasts, not for each message.
+   * Called when messages to the peer are dropped or its connection breaks, and periodically while that lasts. Never
+   * called from within `send`.
    */
   unreachable(peer: NodeId): void;
 }
 
-/** Why a transport cannot be opened. */
+/** A failure to open a transport. */
 export interface TransportError {
-  /** The name of the error. */
+  /** The error type. */
   readonly type: "TransportError";
-  /** Why, in a sentence that says what to do. */
+  /** What failed and how to fix it. */
   readonly message: string;
 }
 
-/** Why a request has not left: nobody was there, too much waits already, or it is larger than a message may be. */
+/** Why a request was definitely not sent. */
 export type WhyUnsent = "NoConnection" | "QueueFull" | "TooLarge";
 
-/** A way to other nodes. */
+/** Connects a node to its peers. */
 export interface Transport {
-  /** Begins to listen. */
+  /** Starts listening. */
   open(local: LocalNode, handler: TransportHandler): Promise<Either<TransportError, OpenTransport>>;
 }
 
-/** A transport that is open. */
+/** A transport that is listening. */
 export interface OpenTransport {
-  /** Where it listens; the port is the real one where 0 was asked for. */
+  /** The bound address, with the actual port if port 0 was requested. */
   readonly address: Address;
   /**
-   * Who the peers are and where they listen: connections are made, kept, and ended accordingly. A peer that is in no list,
-   * but admitted, is answered where it says that it listens.
+   * Sets the peers to stay connected to. An admitted peer that is not listed is dialed back at the address it
+   * advertises.
    */
   setPeers(addresses: ReadonlyMap<NodeId, Address>): void;
   /**
-   * Queues a message to `message.to`. It is dropped where the queue is full, there is no connection, or nobody is known by
-   * that number; and always if it is a snapshot, which has {@linkcode sendSnapshot}.
+   * Queues a message for `message.to`. It is dropped if the queue is full or the peer is unknown or disconnected.
+   * Snapshots must use {@linkcode sendSnapshot}.
    */
   send(message: PeerMessage): void;
-  /** What was queued leaves, in one write for each peer: for `peers`, or for all if they are not given. */
+  /** Sends the queued messages, in one write per peer. Flushes all peers unless `peers` is given. */
   flush(peers?: ReadonlySet<NodeId>): void;
   /**
-   * Asks `to`, at most once; none if there was no answer, or none any more, or `signal` aborted. It calls `unsent` where the
-   * request certainly has not left this node. Whoever gives that will ask again by itself; for others, a request waits for a
-   * connection that is just being made.
+   * Sends a request at most once. Resolves with none if there is no response or `signal` aborts. `unsent` is called if
+   * the request definitely did not leave this node. Without `unsent`, the request waits for a connection attempt in
+   * progress.
    */
   request(to: NodeId, payload: Bytes, signal: AbortSignal, unsent?: (why: WhyUnsent) => void): Promise<Option<Bytes>>;
-  /** Sends the file of a snapshot, and resolves with whether all of it arrived; resumes after a broken connection. */
+  /** Sends a snapshot file, resuming after a broken connection. Resolves with whether all of it arrived. */
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean>;
   /**
    * Sends `payload` to whichever node listens at `address`, without joining its cluster. Resolves with the result of its
    * `LocalNode.probed`, or with the error on the left. Only discovery needs this method.
    */
   probe?(address: Address, payload: string): Promise<Either<string, string>>;
-  /** What was counted since the start, by peer. */
+  /** Returns per-peer statistics since the transport was opened. */
   counters(): ReadonlyMap<NodeId, PeerCounters>;
-  /** Connections that were refused or closed because of what came on them. */
+  /** Returns the number of connections refused or closed for a protocol violation. */
   violations(): number;
   /** Closes every connection and stops listening. */
   close(): Promise<void>;
 }
 
-/** What a transport counts for each peer. */
+/** Transport statistics for one peer. */
 export interface PeerCounters {
   /** Why the peer is disconnected, if TLS or the handshake failed. */
   readonly refusal?: string;
-  /** Whether messages to the peer have a connection now. */
+  /** Whether the outbound connection to the peer is up. */
   readonly connected: boolean;
-  /** Messages that were written. */
+  /** The number of messages sent. */
   readonly sent: number;
-  /** Messages that were dropped because the queue was full or there was no connection. */
+  /** The number of messages dropped because the queue was full or the peer was disconnected. */
   readonly dropped: number;
-  /** Messages that arrived. */
+  /** The number of messages received. */
   readonly received: number;
-  /** Bytes that wait to be written. */
+  /** The size of the send queue, in bytes. */
   readonly queuedBytes: number;
 }

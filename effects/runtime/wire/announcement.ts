@@ -26,7 +26,7 @@ import {
 } from "./version.ts";
 import type { Writer } from "./writer.ts";
 
-/** The number of bytes of an announcement. */
+/** The announcement size, in bytes. */
 export const ANNOUNCEMENT = 12;
 
 /** Writes which versions of `name` this program supports. */
@@ -35,7 +35,7 @@ export function writeAnnouncement(writer: Writer, name: FormatName, format: Form
   writeVersion(writer, format.oldest);
 }
 
-/** The newest version that this program and the other one support, whose announcement `bytes` begin with. */
+/** Reads a peer's announcement and returns the newest version that both sides support. */
 export function agreeOn(
   bytes: Bytes,
   name: FormatName,
@@ -46,10 +46,10 @@ export function agreeOn(
   const theirs = readVersion(reader);
   const theirOldest = readVersion(reader);
   if (isBefore(ours, theirOldest)) {
-    return apart("NewerVersion", `they speak ${name} ${range(theirOldest, theirs)}`, ours);
+    return apart("NewerVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, ours);
   }
   if (isBefore(theirs, oldest)) {
-    return apart("OlderVersion", `they speak ${name} ${range(theirOldest, theirs)}`, oldest);
+    return apart("OlderVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, oldest);
   }
   return E.right(isBefore(theirs, ours) ? theirs : ours);
 }
@@ -58,7 +58,7 @@ function apart(type: FormatError["type"], theirs: string, { major, minor }: Vers
   const ours = type === "NewerVersion"
     ? `nothing newer than ${major}.${minor}`
     : `nothing older than ${major}.${minor}`;
-  return E.left({ type, message: `Cannot speak with each other: ${theirs}, and this version ${ours}.` });
+  return E.left({ type, message: `Incompatible versions: ${theirs}, and this node supports ${ours}.` });
 }
 
 function range(oldest: Version, newest: Version): string {

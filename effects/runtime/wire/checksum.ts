@@ -5,10 +5,10 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 
-/** Up to so many bytes a table in JavaScript costs less than a view and a call into native code. */
+/** Up to this many bytes, a table lookup in JavaScript is faster than creating a view and calling native code. */
 const SHORT = 64;
 
-/** Where eight bytes are taken at a time: table `n` is of a byte behind which `n` others follow. */
+/** Slicing-by-8 tables: table `n` is for a byte that is followed by `n` more. */
 const TABLES = Array.from({ length: 8 }, () => new Int32Array(256));
 const [TABLE, T1, T2, T3, T4, T5, T6, T7] = TABLES;
 for (let byte = 0; byte < 256; byte++) {
@@ -23,11 +23,11 @@ for (let byte = 0; byte < 256; byte++) {
   }
 }
 
-/** The runtime's own, where there is one: asked for when it runs, since an import would keep browsers from loading this. */
+/** The runtime's CRC-32, if any. It is looked up dynamically, because an import would fail in browsers. */
 const NATIVE = nativeChecksum();
 
 /**
- * The CRC-32 of `bytes` from `from` to before `to`.
+ * The CRC-32 of `bytes` in the range [`from`, `to`).
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -43,7 +43,7 @@ export function checksum(bytes: Bytes, from = 0, to: number = bytes.length): num
   return tableChecksum(bytes, from, to);
 }
 
-/** The same without the help of the runtime. */
+/** CRC-32 in pure JavaScript. */
 export function tableChecksum(bytes: Bytes, from = 0, to: number = bytes.length): number {
   let crc = -1;
   let at = from;

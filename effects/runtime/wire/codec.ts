@@ -1,5 +1,5 @@
 /**
- * Codecs as values, for whatever is written and read member by member.
+ * Composable binary codecs.
  *
  * @module
  */
@@ -12,23 +12,23 @@ import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** How a kind of value is written, and read again; bytes in what was read are views. */
+/** Writes and reads one type. Decoded byte fields are views of the input. */
 export interface Codec<A> {
   write(writer: Writer, value: A): void;
   /** Reads a value, or throws `WireError`. */
   read(reader: Reader): A;
 }
 
-/** A whole number from 0 on. */
+/** A non-negative integer, as a varint. */
 export const WHOLE: Codec<number> = {
   write: (writer, value) => writer.varint(value),
   read: (reader) => reader.varint(),
 };
 
-/** A whole number that may be missing. */
+/** An optional non-negative integer. */
 export const OPTIONAL_WHOLE: Codec<Option<number>> = { write: writeOptionalNumber, read: readOptionalNumber };
 
-/** Any number. */
+/** A 64-bit float. */
 export const REAL: Codec<number> = { write: (writer, value) => writer.f64(value), read: (reader) => reader.f64() };
 
 export const BOOLEAN: Codec<boolean> = {
@@ -36,10 +36,10 @@ export const BOOLEAN: Codec<boolean> = {
   read: (reader) => reader.boolean(),
 };
 
-/** Bytes behind their number. */
+/** Length-prefixed bytes. */
 export const BYTES: Codec<Bytes> = { write: (writer, value) => writer.bytes(value), read: (reader) => reader.bytes() };
 
-/** The codec of what may be missing. */
+/** The codec of an optional value. */
 export function option<A>(codec: Codec<A>): Codec<Option<A>> {
   return {
     write: (writer, value) => writeOption(writer, value, (writer, value) => codec.write(writer, value)),
@@ -55,10 +55,10 @@ export function list<A>(codec: Codec<A>): Codec<readonly A[]> {
   };
 }
 
-/** The codec of each member of `A`, in the order in which they are written. */
+/** A codec for each field of `A`, in encoding order. */
 export type Members<A> = { readonly [K in keyof A]: Codec<A[K]> };
 
-/** The codec of an object: its members, one behind the other. */
+/** The codec of an object, which encodes its fields in order. */
 export function struct<A extends object>(members: Members<A>): Codec<A> {
   return {
     write: (writer, value) => writeMembers(writer, value, members),
@@ -66,12 +66,12 @@ export function struct<A extends object>(members: Members<A>): Codec<A> {
   };
 }
 
-/** The codec of a union. Its `variants` have a codec for each member: other forms of the union follow from them. */
+/** A union codec that exposes each variant's field codecs, so that other encodings can be derived from them. */
 export interface UnionCodec<A> extends Codec<A> {
   readonly variants: Readonly<Record<string, Codecs>>;
 }
 
-/** The codec of a union: which variant it is, and the other members of that. */
+/** The codec of a tagged union: the tag, then that variant's fields. */
 export function union<A extends Tagged<string>>(
   types: Enumeration<A["type"]>,
   variants: { readonly [T in A["type"]]: Members<Omit<Extract<A, Tagged<T>>, "type">> },
@@ -99,5 +99,5 @@ function writeMembers(writer: Writer, value: object, codecs: Codecs): void {
 function readMembers<A>(reader: Reader, beginning: object, codecs: Codecs): A {
   const value: Record<string, unknown> = { ...beginning };
   for (const name in codecs) value[name] = codecs[name].read(reader);
-  return value as A; // the callers' types want a codec for every member of it
+  return value as A; // the callers' signatures require a codec for every field of A
 }

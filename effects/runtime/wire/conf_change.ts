@@ -1,5 +1,5 @@
 /**
- * Changes of the configuration (§6), as a host applies them. In the log they have the core's own encoding.
+ * Encodes the configuration change in an `ApplyConfChange` message (§6). Log entries use the core's own encoding.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import type { Writer } from "./writer.ts";
 const TRANSITIONS = new Enumeration<Transition>("transition", { auto: 0, jointImplicit: 1, jointExplicit: 2 });
 const CHANGES = new Enumeration<ChangeType>("change", { addNode: 0, removeNode: 1, updateNode: 2, addLearnerNode: 3 });
 
-/** The type and the node: no change takes less. */
+/** The minimum size of an encoded change: one byte each for the type and the node id. */
 const LEAST = 2;
 
 export function writeConfChange(writer: Writer, { transition, changes, context }: ConfChange): void {
@@ -21,7 +21,7 @@ export function writeConfChange(writer: Writer, { transition, changes, context }
   writer.bytes(context);
 }
 
-/** Reads a change; its context is a view. */
+/** Reads a change. Its context is a view of the input. */
 export function readConfChange(reader: Reader): ConfChange {
   return {
     transition: TRANSITIONS.read(reader),

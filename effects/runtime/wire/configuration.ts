@@ -1,5 +1,5 @@
 /**
- * Who is in the cluster (§6). The lists keep their order.
+ * Encodes a cluster configuration (§6), preserving the order of its lists.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
- * Log entries and proposals. An entry is written relative to the position before it, since entries of one message or record
- * follow each other: where its index is the next one and its term the same, neither takes a byte.
+ * Encodes log entries and proposals. An entry is encoded relative to the previous one, so a consecutive index and an
+ * unchanged term take no space.
  *
  * ```text
  * entry     flags [index] [term] [size] data
@@ -8,9 +8,8 @@
  * flags     bits 0–1 type, bit 2 index, bit 3 term, bit 4 size: whether it is written
  * ```
  *
- * The size of an entry is what the core fixed when it was made. It is written only where it is another than the core would
- * compute. The data of an entry that was read is a view of the bytes it was read from: copy these first if the buffer is used
- * again, or if a small part of it is to live long.
+ * The size is written only if it differs from the one that the core would compute. Decoded data is a view of the input,
+ * so copy it if the buffer is reused or if a small entry would keep a large buffer alive.
  *
  * @module
  */
@@ -34,7 +33,7 @@ const INDEX = 4;
 const TERM = 8;
 const SIZE = 16;
 
-/** The flags and the length of the data: no entry and no proposal takes less. */
+/** The minimum size of an encoded entry or proposal: the flags and the data length. */
 export const LEAST_ENTRY = 2;
 
 /** Writes `entry`, relative to the position `before`. */
@@ -53,7 +52,7 @@ export function writeEntry(writer: Writer, entry: Entry, before: EntryId = ORIGI
   writer.bytes(data);
 }
 
-/** Reads an entry behind the position `before`; its data is a view. */
+/** Reads the entry that follows `before`. Its data is a view of the input. */
 export function readEntry(reader: Reader, before: EntryId = ORIGIN): Entry {
   const flags = reader.u8();
   if (flags > TYPE_BITS) return readUnusualEntry(reader, flags, before);
@@ -64,7 +63,7 @@ export function readEntry(reader: Reader, before: EntryId = ORIGIN): Entry {
   return { index, term, type, data, size: entrySize(type, data, index, term) };
 }
 
-/** Writes the number of `entries` and each of them; the first one behind `before`. */
+/** Writes a list of entries that follows `before`. */
 export function writeEntries(writer: Writer, entries: readonly Entry[], before: EntryId = ORIGIN): void {
   writer.varint(entries.length);
   let previous = before;
@@ -74,7 +73,7 @@ export function writeEntries(writer: Writer, entries: readonly Entry[], before: 
   }
 }
 
-/** Reads a list of entries, the first one behind `before`; their data are views. */
+/** Reads a list of entries that follows `before`. Their data fields are views of the input. */
 export function readEntries(reader: Reader, before: EntryId = ORIGIN): readonly Entry[] {
   const count = reader.count(LEAST_ENTRY);
   if (count === 0) return NO_ENTRIES;
@@ -92,29 +91,27 @@ export function writeProposal(writer: Writer, proposal: Proposal): void {
   writer.bytes(data);
 }
 
-/** Reads a proposal; its data is a view. */
+/** Reads a proposal. Its data is a view of the input. */
 export function readProposal(reader: Reader): Proposal {
   const flags = reader.u8();
-  if ((flags & ~(SIZE | TYPE_BITS)) !== 0) throw reader.failure(`${flags} is no kind of proposal`);
+  if ((flags & ~(SIZE | TYPE_BITS)) !== 0) throw reader.failure(`invalid proposal flags ${flags}`);
   const given = (flags & SIZE) === 0 ? -1 : reader.varint();
   const type = TYPES[flags & TYPE_BITS];
   const data = reader.bytes();
   const usual = proposalSize(type, data);
-  if (given === usual) throw reader.failure("a size is written that does not have to be");
+  if (given === usual) throw reader.failure("a proposal has a redundant size field");
   return { type, data, size: given < 0 ? usual : given };
 }
 
-/** Writes the number of `proposals` and each of them. */
 export function writeProposals(writer: Writer, proposals: readonly Proposal[]): void {
   writeList(writer, proposals, writeProposal);
 }
 
-/** Reads a list of proposals; their data are views. */
+/** Reads a list of proposals. Their data fields are views of the input. */
 export function readProposals(reader: Reader): readonly Proposal[] {
   return readList(reader, readProposal, LEAST_ENTRY);
 }
 
-/** Writes a position: index and term. */
 export function writeEntryId(writer: Writer, id: EntryId): void {
   writer.varint(id.index);
   writer.varint(id.term);
@@ -138,9 +135,9 @@ export function typeCode(type: EntryType): number {
   }
 }
 
-// A field that could have been left out is refused: equal entries would have different bytes.
+// Redundant fields are rejected to keep the encoding canonical.
 function readUnusualEntry(reader: Reader, flags: number, before: EntryId): Entry {
-  if (flags >= 2 * SIZE) throw reader.failure(`${flags} is no kind of entry`);
+  if (flags >= 2 * SIZE) throw reader.failure(`invalid entry flags ${flags}`);
   const index = (flags & INDEX) === 0 ? indexBehind(reader, before) : reader.varint();
   const term = (flags & TERM) === 0 ? before.term : reader.varint();
   const given = (flags & SIZE) === 0 ? -1 : reader.varint();
@@ -150,7 +147,7 @@ function readUnusualEntry(reader: Reader, flags: number, before: EntryId): Entry
   const detour = ((flags & INDEX) !== 0 && index === before.index + 1) ||
     ((flags & TERM) !== 0 && term === before.term) ||
     given === usual;
-  if (detour) throw reader.failure("an entry is longer than it has to be");
+  if (detour) throw reader.failure("an entry has a redundant field");
   return { index, term, type, data, size: given < 0 ? usual : given };
 }
 
@@ -159,7 +156,7 @@ function indexBehind(reader: Reader, { index }: EntryId): number {
   return index + 1;
 }
 
-// What the core's `entryAt` computes, without making an entry.
+// Computes the same size as the core's `entryAt`, without allocating an entry.
 function entrySize(type: EntryType, data: Bytes, index: number, term: number): number {
   return proposalSize(type, data) + 2 + varintSize(index) + varintSize(term);
 }

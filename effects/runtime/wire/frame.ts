@@ -1,13 +1,13 @@
 /**
- * Frames: how bytes follow each other on a connection and in a file, so that damage is noticed.
+ * Checksummed framing for connections and files.
  *
  * ```text
  * frame   length (4) · check of the length (1) · CRC-32 of the payload (4) · payload
  * ```
  *
- * The length has a check of its own, a CRC-8 that notices up to three wrong bits. Otherwise a damaged length would look like
- * a frame of which the rest is still to come: a connection would wait for it, and a file would seem to have been torn off
- * there. Zeros are no frame, so that the unwritten rest of a file that was given its size in advance is recognized.
+ * The length has its own CRC-8, which detects up to three flipped bits. Without it, a corrupt length would look like an
+ * incomplete frame: a connection would wait forever, and a file would seem torn. An all-zero header is invalid, which
+ * marks the unwritten part of a preallocated file.
  *
  * @module
  */
@@ -18,26 +18,26 @@ import type { Writer } from "./writer.ts";
 /** The number of bytes before the payload. */
 export const FRAME_HEADER = 9;
 
-/** The longest payload that a frame can have; readers set limits far below. */
+/** The largest payload that the length field can express. Readers set much lower limits. */
 export const LONGEST_PAYLOAD = 0xffff_ffff;
 
 const CHECK_AT = 4;
 const CRC_AT = 5;
 
-/** What is wrong with a frame. */
+/** Why a frame is invalid. */
 export type FrameError =
   | { readonly type: "BadHeader"; readonly message: string }
   | { readonly type: "TooLarge"; readonly length: number; readonly message: string }
   | { readonly type: "BadChecksum"; readonly message: string };
 
-/** What begins at a position: a frame with the position behind it, the beginning of one, or neither. */
+/** The result of parsing at an offset: a frame and the offset after it, an incomplete frame, or an error. */
 export type FrameAt =
   | { readonly type: "Frame"; readonly payload: Bytes; readonly next: number }
   | { readonly type: "CutShort" }
   | FrameError;
 
 /**
- * Begins a frame, and returns where: `endFrame` wants to know. Everything written between the two is the payload.
+ * Starts a frame and returns its offset for `endFrame`. Everything written in between is the payload.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -61,7 +61,7 @@ export function beginFrame(writer: Writer): number {
   return at;
 }
 
-/** Ends the frame that begins at `at`: writes length and checksums over their places. */
+/** Fills in the length and checksums of the frame that starts at `at`. */
 export function endFrame(writer: Writer, at: number): void {
   const begin = at + FRAME_HEADER;
   const length = writer.length - begin;
@@ -70,7 +70,7 @@ export function endFrame(writer: Writer, at: number): void {
   writer.setU32(at + CRC_AT, writer.checksum(begin));
 }
 
-/** What begins at `at` in `bytes`. A payload above `maximum` is refused; the payload is a view. */
+/** Parses the frame at offset `at`, rejecting payloads over `maximum` bytes. The payload is a view of `bytes`. */
 export function frameAt(bytes: Bytes, at: number, maximum: number): FrameAt {
   if (bytes.length - at < FRAME_HEADER) return CUT_SHORT;
   const length = u32(bytes, at);
@@ -83,7 +83,7 @@ export function frameAt(bytes: Bytes, at: number, maximum: number): FrameAt {
   return { type: "Frame", payload: new Uint8Array(bytes.buffer, bytes.byteOffset + begin, length), next };
 }
 
-/** The length of the payload that a header in `bytes` announces, or what is wrong with it. */
+/** Validates a frame header and returns its payload length. */
 export function announcedLength(header: Bytes, maximum: number): number | FrameError {
   const length = u32(header, 0);
   return headerError(length, header[CHECK_AT], maximum) ?? length;
@@ -93,18 +93,18 @@ const CUT_SHORT: FrameAt = { type: "CutShort" };
 
 const BAD_HEADER: FrameError = {
   type: "BadHeader",
-  message: "Cannot read a frame: its length is damaged, or there is no frame.",
+  message: "Cannot read a frame: its header is corrupt or missing.",
 };
 
 const BAD_CHECKSUM: FrameError = {
   type: "BadChecksum",
-  message: "Cannot read a frame: its payload is damaged.",
+  message: "Cannot read a frame: its payload is corrupt.",
 };
 
 function headerError(length: number, check: number, maximum: number): FrameError | null {
   if (check !== lengthCheck(length)) return BAD_HEADER;
   if (length <= maximum) return null;
-  return { type: "TooLarge", length, message: `Cannot read a frame: ${length} bytes are more than ${maximum}.` };
+  return { type: "TooLarge", length, message: `Cannot read a frame: ${length} bytes exceed the limit of ${maximum}.` };
 }
 
 function u32(bytes: Bytes, at: number): number {

@@ -1,5 +1,5 @@
 /**
- * The hard state (Figure 2: persistent state).
+ * Encodes the hard state (Figure 2: persistent state).
  *
  * @module
  */
@@ -8,14 +8,12 @@ import { readOptionalNumber, writeOptionalNumber } from "./option.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** Writes a hard state. */
 export function writeHardState(writer: Writer, { term, vote, commit }: HardState): void {
   writer.varint(term);
   writeOptionalNumber(writer, vote);
   writer.varint(commit);
 }
 
-/** Reads a hard state. */
 export function readHardState(reader: Reader): HardState {
   return { term: reader.varint(), vote: readOptionalNumber(reader), commit: reader.varint() };
 }

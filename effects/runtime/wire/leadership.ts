@@ -1,5 +1,5 @@
 /**
- * What only a leader has (Figure 2: volatile state on leaders).
+ * Encodes leader-only state (Figure 2: volatile state on leaders).
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { readMessage, writeMessage } from "./message.ts";
 import { readProgress, writeProgress } from "./progress.ts";
 import type { Reader } from "./reader.ts";
 
-/** The request for a read; its context is a view. */
+/** A pending read request. Its context is a view of the input. */
 export const READ_REQUEST: Codec<ReadRequest> = { write: writeMessage, read: readRequest };
 
 export const LEADERSHIP: Codec<Leadership> = struct<Leadership>({
@@ -28,5 +28,5 @@ export const LEADERSHIP: Codec<Leadership> = struct<Leadership>({
 function readRequest(reader: Reader): ReadRequest {
   const message = readMessage(reader);
   if (message.type === "ReadIndex" || message.type === "ForwardedReadIndex") return message;
-  throw reader.failure(`${message.type} is no read`);
+  throw reader.failure(`expected a read request, got ${message.type}`);
 }

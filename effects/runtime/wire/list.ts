@@ -1,18 +1,17 @@
 /**
- * Lists: the number of elements, and each of them.
+ * Encodes lists as a count followed by the elements.
  *
  * @module
  */
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** Writes how many elements there are, and each of them with `write`. */
 export function writeList<A>(writer: Writer, list: readonly A[], write: (writer: Writer, element: A) => void): void {
   writer.varint(list.length);
   for (let i = 0; i < list.length; i++) write(writer, list[i]);
 }
 
-/** Reads as many elements as there are, each with `read`; none takes less than `least` bytes. */
+/** Reads a list. `minBytes` is the minimum element size, which bounds the allocation for a corrupt count. */
 export function readList<A>(reader: Reader, read: (reader: Reader) => A, least = 1): readonly A[] {
   const count = reader.count(least);
   const list = new Array<A>(count);

@@ -1,5 +1,5 @@
 /**
- * A node's log: the position behind which it begins, and its entries (§5.3).
+ * Encodes a log as its compaction point followed by its entries (§5.3).
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { LEAST_ENTRY, readEntry, readEntryId, writeEntry, writeEntryId } from ".
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** So many entries are put into a log at once, so that a long list of them does not exist besides. */
+/** Entries are appended in batches of this size, to avoid holding a second array of the whole log. */
 const RUN = 1024;
 
 export function writeLog(writer: Writer, log: Log): void {
@@ -23,7 +23,7 @@ export function writeLog(writer: Writer, log: Log): void {
   }
 }
 
-/** Reads a log; the data of its entries are views. */
+/** Reads a log. Entry data fields are views of the input. */
 export function readLog(reader: Reader): Log {
   let before: EntryId = readEntryId(reader);
   let log = Log.after(before);

@@ -1,13 +1,13 @@
 /**
- * Messages: on the network those between nodes, in recordings all of them.
+ * Encodes reducer messages. The network carries only peer messages; recordings also hold host messages.
  *
  * ```text
- * message of a peer   tag (1) · from · to · term · members
- * message of a host   tag (1) · members
+ * peer message   tag (1) · from · to · term · fields
+ * host message   tag (1) · fields
  * ```
  *
- * The members follow from the table of messages, in its order. The most frequent messages have code of their own, which is
- * many times faster; an `Append` has its commit index before its entries, which are written relative to `prev`.
+ * Fields are encoded in the order of `message_table.ts`. The most frequent messages have specialized code for speed. In
+ * an `Append`, the commit index precedes the entries, which are encoded relative to `prev`.
  *
  * @module
  */
@@ -32,7 +32,7 @@ const PROPOSE = MESSAGE_TYPES.code("Propose");
 const PERSISTED = MESSAGE_TYPES.code("Persisted");
 const APPLIED = MESSAGE_TYPES.code("Applied");
 
-/** Whether a tag is that of a message between nodes. */
+/** Whether each tag belongs to a peer message. */
 const IS_OF_PEER: readonly boolean[] = Array.from({ length: 256 }, (_, tag) => {
   const type = MESSAGE_TYPES.name(tag);
   return type !== undefined && isPeerType(type);
@@ -85,12 +85,12 @@ export function writeMessage(writer: Writer, message: Message): void {
   eachMember(message, (kind, value) => CODECS[kind].write(writer, value));
 }
 
-/** Reads a message of a peer or of the host; bytes in it are views. */
+/** Reads a peer or host message. Byte fields are views of the input. */
 export function readMessage(reader: Reader): Message {
   return IS_OF_PEER[reader.peek()] ? readPeerMessage(reader) : readHostMessage(reader);
 }
 
-/** Reads a message of a peer; entries, contexts and snapshots in it are views. Those of a host are refused. */
+/** Reads a peer message and rejects host messages. Byte fields are views of the input. */
 export function readPeerMessage(reader: Reader): PeerMessage {
   const tag = reader.u8();
   const from = reader.varint();
@@ -114,14 +114,11 @@ export function readPeerMessage(reader: Reader): PeerMessage {
       return { type: "HeartbeatResponse", from, to, term, read: readOptionalNumber(reader) };
   }
   const type = MESSAGE_TYPES.name(tag);
-  if (type === undefined || !isPeerType(type)) throw reader.failure(`${tag} is no message of a peer`);
+  if (type === undefined || !isPeerType(type)) throw reader.failure(`unknown peer message type ${tag}`);
   return withMembers({ type, from, to, term }, (kind) => CODECS[kind].read(reader));
 }
 
-/**
- * The message that a peer has sent, if it is one: messages of a host are refused, whatever sends them. Bytes in it are
- * views of `bytes`.
- */
+/** Decodes one peer message and rejects host messages. Byte fields are views of `bytes`. */
 export function decodePeerMessage(bytes: Bytes): Either<WireError, PeerMessage> {
   return decode(bytes, readPeerMessage);
 }
@@ -142,7 +139,7 @@ function readHostMessage(reader: Reader): HostMessage {
       return { type: "Applied", index: reader.varint() };
   }
   const type = MESSAGE_TYPES.name(tag);
-  if (type === undefined) throw reader.failure(`${tag} is no message of a host`);
+  if (type === undefined) throw reader.failure(`unknown host message type ${tag}`);
   return withMembers({ type }, (kind) => CODECS[kind].read(reader));
 }
 

@@ -1,9 +1,10 @@
 /**
- * What every message consists of. The binary and the JSON form, hashes, payloads that are left out and the symmetries of the
- * model checker follow from this table.
+ * The fields of every message. The binary and JSON encodings, hashing, payload redaction and the model checker's
+ * symmetries are derived from this table.
  *
- * A new message is declared in `core/message.ts`, handled in `core/follower.ts`, `candidate.ts` and `leader.ts`, entered here
- * with a tag and its members, and described in `effects/replay/timeline/describe.ts`. The compiler asks for each of them.
+ * To add a message, declare it in `core/message.ts`, handle it in `core/follower.ts`, `candidate.ts` and `leader.ts`,
+ * list its tag and fields here, and describe it in `effects/replay/timeline/describe.ts`. The compiler enforces each
+ * step.
  *
  * @module
  */
@@ -15,45 +16,38 @@ import type { Header, HostMessage, MessageType, PeerMessage } from "../../../cor
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { Enumeration } from "./enumeration.ts";
 
-/** What a member can hold, by the name of its kind. */
+/** The value type of each field kind. */
 export interface Values {
-  /** A whole number from 0 on. */
+  /** A non-negative integer. */
   readonly whole: number;
-  /** Any number. */
+  /** A 64-bit float. */
   readonly real: number;
   readonly node: NodeId;
   readonly boolean: boolean;
   readonly bytes: Bytes;
-  /** A position in the log. */
   readonly position: EntryId;
-  /** Entries of the log. */
   readonly entries: readonly Entry[];
-  /** What is to become entries. */
   readonly proposals: readonly Proposal[];
   readonly snapshot: Snapshot;
-  /** Who is in the cluster. */
   readonly configuration: ConfigurationIds;
-  /** A change of the configuration. */
   readonly confChange: ConfChange;
-  /** A whole number that may be missing. */
   readonly "whole?": Option<number>;
-  /** A position that may be missing. */
   readonly "position?": Option<EntryId>;
 }
 
-/** The kind of a member. */
+/** The kind of a message field. */
 export type Kind = keyof Values;
 
 /** The kinds whose values are of type `A`, neither wider nor narrower. */
 type KindOf<A> = { readonly [K in Kind]: [A, Values[K]] extends [Values[K], A] ? K : never }[Kind];
 
-/** The kind of each member of `M`, but for its type and `Known`. */
+/** The kind of each field of `M`, excluding `type` and `Known`. */
 type MembersOf<M, Known extends PropertyKey = never> = {
   readonly [K in Exclude<keyof M, Known | "type">]: KindOf<M[K]>;
 };
 
-/** The tags of messages: those of peers from 1 on, those of a host from 64 on. None is ever given to another message. */
-export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("type of a message", {
+/** Peer message tags start at 1 and host message tags at 64. Tags must never be reused. */
+export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message type", {
   Append: 1,
   AppendResponse: 2,
   RequestVote: 5,
@@ -86,7 +80,7 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("type of 
   Compact: 79,
 });
 
-/** What the messages between nodes carry besides their header. */
+/** The non-header fields of each peer message. */
 export const PEER_MEMBERS: {
   readonly [T in PeerMessage["type"]]: MembersOf<Extract<PeerMessage, { readonly type: T }>, keyof Header>;
 } = {
@@ -106,7 +100,7 @@ export const PEER_MEMBERS: {
   ForwardedTransferLeader: { transferee: "node" },
 };
 
-/** What the messages of a host to its own node carry. */
+/** The fields of each host message. */
 export const HOST_MEMBERS: {
   readonly [T in HostMessage["type"]]: MembersOf<Extract<HostMessage, { readonly type: T }>>;
 } = {
@@ -130,7 +124,7 @@ export const HOST_MEMBERS: {
 
 const MEMBERS: Readonly<Record<MessageType, Readonly<Record<string, Kind>>>> = { ...PEER_MEMBERS, ...HOST_MEMBERS };
 
-/** The kinds of the members of a message, by their names and in their order; those of the header are not among them. */
+/** The non-header fields of a message type with their kinds, in encoding order. */
 export function membersOf(type: MessageType): Readonly<Record<string, Kind>> {
   return MEMBERS[type];
 }

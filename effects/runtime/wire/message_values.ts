@@ -1,5 +1,5 @@
 /**
- * How the members of messages are written and read: one codec for each kind.
+ * Binary codecs for message fields.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, wr
 import type { Kind, Values } from "./message_table.ts";
 import { readSnapshot, writeSnapshot } from "./snapshot.ts";
 
-/** The codec of each kind. */
+/** The codec of each field kind. */
 export const CODECS: { readonly [K in Kind]: Codec<Values[K]> } = {
   whole: WHOLE,
   real: REAL,

@@ -1,10 +1,9 @@
 /**
- * The binary codec: one for everything that is sent or stored. Frames on the network, records of the log, snapshots and
- * recordings are made of the same parts.
+ * The binary encoding shared by the network protocol, the log, snapshots and recordings.
  *
- * Each kind of value has a function that writes it to a {@linkcode Writer} and one that reads it from a
- * {@linkcode Reader}; {@linkcode encode} and {@linkcode decode} are for single values. A value has one form only: bytes that
- * can be read are the bytes that would be written. Bytes inside of what was read are views of what was read from.
+ * Each type has a function that writes it to a {@linkcode Writer} and one that reads it from a {@linkcode Reader};
+ * {@linkcode encode} and {@linkcode decode} handle single values. The encoding is canonical: each value has exactly one
+ * valid form. Decoded byte fields are views of the input.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * Names that effects use: roles, and errors that are nothing but a name.
+ * Byte codes for roles and for errors without fields.
  *
  * @module
  */
@@ -15,7 +15,7 @@ export const ROLE_NAMES: Enumeration<RoleName> = new Enumeration("role", {
   leader: 3,
 });
 
-/** The codes of the reasons for which a reducer rejects requests; the shell adds reasons of its own behind them. */
+/** Codes for the reducer's rejection reasons. The runtime appends its own. */
 export const REJECT_REASON_CODES: { readonly [K in RejectReason]: number } = {
   NoLeader: 0,
   ForwardingDisabled: 1,
@@ -35,10 +35,10 @@ export const REJECT_REASON_CODES: { readonly [K in RejectReason]: number } = {
 };
 
 /** Why a request was rejected. */
-export const REJECT_REASONS: Enumeration<RejectReason> = new Enumeration("reason of a rejection", REJECT_REASON_CODES);
+export const REJECT_REASONS: Enumeration<RejectReason> = new Enumeration("rejection reason", REJECT_REASON_CODES);
 
 /** Why a change of the configuration cannot be applied. */
-export const CONF_CHANGE_ERRORS: Enumeration<ConfChangeError> = new Enumeration("error of a configuration change", {
+export const CONF_CHANGE_ERRORS: Enumeration<ConfChangeError> = new Enumeration("configuration change error", {
   AlreadyJoint: 0,
   NotJoint: 1,
   NoVoters: 2,

@@ -1,6 +1,6 @@
 /**
- * The whole state of a node: what a recording begins with, and comes back to now and then. A node that was read goes on as
- * the one that was written, but shares nothing with it.
+ * Encodes a node's complete reducer state, for checkpoints in recordings. A decoded node behaves like the original but
+ * shares no memory with it.
  *
  * @module
  */
@@ -53,7 +53,7 @@ export function writeNode(writer: Writer, node: Node): void {
   }
 }
 
-/** Reads a node; bytes in it are views. */
+/** Reads a node. Byte fields are views of the input. */
 export function readNode(reader: Reader): Node {
   const role = ROLE_NAMES.read(reader);
   const common = COMMON.read(reader);

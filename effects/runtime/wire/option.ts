@@ -1,5 +1,5 @@
 /**
- * What may be missing: a byte that says whether it is there, and the value.
+ * Encodes optional values as a presence byte followed by the value.
  *
  * @module
  */
@@ -8,7 +8,6 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** Writes whether there is a value, and the value with `write`. */
 export function writeOption<A>(writer: Writer, option: Option<A>, write: (writer: Writer, value: A) => void): void {
   if (O.isNone(option)) {
     writer.u8(0);
@@ -18,12 +17,11 @@ export function writeOption<A>(writer: Writer, option: Option<A>, write: (writer
   }
 }
 
-/** Reads whether there is a value, and the value with `read`. */
 export function readOption<A>(reader: Reader, read: (reader: Reader) => A): Option<A> {
   return reader.boolean() ? O.some(read(reader)) : O.none;
 }
 
-/** Writes a whole number that may be missing. */
+/** A varint-only form of `writeOption` that avoids a callback. */
 export function writeOptionalNumber(writer: Writer, option: Option<number>): void {
   if (O.isNone(option)) {
     writer.u8(0);
@@ -33,7 +31,6 @@ export function writeOptionalNumber(writer: Writer, option: Option<number>): voi
   }
 }
 
-/** Reads a whole number that may be missing. */
 export function readOptionalNumber(reader: Reader): Option<number> {
   return reader.boolean() ? O.some(reader.varint()) : O.none;
 }

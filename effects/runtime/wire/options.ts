@@ -1,5 +1,5 @@
 /**
- * The settings of a node.
+ * Encodes the reducer's options.
  *
  * @module
  */
@@ -9,9 +9,9 @@ import { Enumeration } from "./enumeration.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-const READ_ONLY_OPTIONS = new Enumeration<ReadOnlyOption>("way to read", { safe: 0, leaseBased: 1 });
+const READ_ONLY_OPTIONS = new Enumeration<ReadOnlyOption>("read-only option", { safe: 0, leaseBased: 1 });
 
-/** Bits of the last byte. The first versions had only the lowest one. */
+/** Flags in the last byte. Older formats have only the lowest bit. */
 const STEP_DOWN = 1;
 const NOMINATE = 2;
 
@@ -30,7 +30,7 @@ export function writeOptions(writer: Writer, options: Options): void {
   writer.u8((options.stepDownOnRemoval ? STEP_DOWN : 0) | (options.nominateSuccessor === true ? NOMINATE : 0));
 }
 
-/** Reads settings that a node can have. */
+/** Reads and validates the options. */
 export function readOptions(reader: Reader): Options {
   const first = {
     electionTick: reader.varint(),
@@ -47,13 +47,13 @@ export function readOptions(reader: Reader): Options {
   };
   const rules = reader.u8();
   if (rules > (STEP_DOWN | NOMINATE)) {
-    throw reader.failure(`the settings of a node have rules that are not known (${rules})`);
+    throw reader.failure(`unknown option flags ${rules}`);
   }
   const read = options({
     ...first,
     stepDownOnRemoval: (rules & STEP_DOWN) !== 0,
     nominateSuccessor: (rules & NOMINATE) !== 0,
   });
-  if (E.isLeft(read)) throw reader.failure(`the settings of a node are wrong (${read.left.message})`);
+  if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
   return read.right;
 }

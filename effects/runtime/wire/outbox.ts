@@ -1,5 +1,5 @@
 /**
- * What a step wants done: recordings hold hashes of it.
+ * Encodes the effects of a step. Recordings store hashes of this encoding.
  *
  * @module
  */
@@ -62,12 +62,11 @@ const EFFECT: Codec<Effect> = union<Effect>(
   },
 );
 
-/** Writes the number of effects and each of them. */
 export function writeOutbox(writer: Writer, outbox: Outbox): void {
   writeList(writer, outbox, writeEffect);
 }
 
-/** Reads the effects of a step; bytes in them are views. */
+/** Reads the effects of a step. Byte fields are views of the input. */
 export function readOutbox(reader: Reader): Outbox {
   return readList(reader, readEffect);
 }
@@ -76,14 +75,14 @@ export function writeEffect(writer: Writer, effect: Effect): void {
   EFFECT.write(writer, effect);
 }
 
-/** Reads one effect; bytes in it are views. */
+/** Reads one effect. Byte fields are views of the input. */
 export function readEffect(reader: Reader): Effect {
   return EFFECT.read(reader);
 }
 
-/** Reads a message that waits for a disk: to a peer, or the node's own report. */
+/** Reads a message from `Persist.then`: a peer message or `Persisted`. */
 function readFollowUp(reader: Reader): PeerMessage | Persisted {
   const message = readMessage(reader);
   if (message.type === "Persisted" || "from" in message) return message;
-  throw reader.failure(`${message.type} does not wait for a disk`);
+  throw reader.failure(`${message.type} cannot follow a Persist`);
 }

@@ -1,5 +1,5 @@
 /**
- * What a leader knows of a peer (§5.3).
+ * Encodes a leader's replication progress for one peer (§5.3).
  *
  * @module
  */
@@ -9,12 +9,11 @@ import { Enumeration } from "./enumeration.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-const STATES = new Enumeration<Progress["state"]>("state of a peer", { probe: 0, replicate: 1, snapshot: 2 });
+const STATES = new Enumeration<Progress["state"]>("progress state", { probe: 0, replicate: 1, snapshot: 2 });
 
-/** The index and the bytes: no message on its way takes less. */
+/** The minimum size of an encoded in-flight append: one byte each for its index and size. */
 const LEAST_INFLIGHT = 2;
 
-/** Writes what is known of a peer. */
 export function writeProgress(writer: Writer, progress: Progress): void {
   STATES.write(writer, progress.state);
   writer.varint(progress.match);
@@ -35,7 +34,6 @@ export function writeProgress(writer: Writer, progress: Progress): void {
   }
 }
 
-/** Reads what is known of a peer. */
 export function readProgress(reader: Reader): Progress {
   const state = STATES.read(reader);
   const match = reader.varint();

@@ -1,5 +1,5 @@
 /**
- * Reads what a {@linkcode Writer} wrote, and trusts nothing: every value is checked.
+ * Reads and validates the values that a {@linkcode Writer} writes.
  *
  * @module
  */
@@ -11,10 +11,9 @@ import { WireError } from "./wire_error.ts";
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * A position in bytes from others. Every method throws {@linkcode WireError} where the bytes are too few or wrong, so it is
- * used inside {@linkcode decode} only. Nothing is allocated for a length before it is certain that so many bytes are there.
- *
- * Bytes that were read are views of the source: copy them before the source is used again.
+ * A cursor over untrusted bytes. Methods throw {@linkcode WireError} on truncated or invalid input, so use it inside
+ * {@linkcode decode}. Lengths are checked before anything is allocated. Returned bytes are views of the source; copy
+ * them before reusing it.
  */
 export class Reader {
   readonly #source: Bytes;
@@ -23,7 +22,7 @@ export class Reader {
   readonly #limit: number;
   #at: number;
 
-  /** Reads `bytes` from `from` to before `to`. */
+  /** Reads `bytes` in the range [`from`, `to`). */
   constructor(bytes: Bytes, from = 0, to: number = bytes.length) {
     if (!(from >= 0 && from <= to && to <= bytes.length)) {
       throw new RangeError(`Cannot read from ${from} to ${to}: there are ${bytes.length} bytes.`);
@@ -35,7 +34,7 @@ export class Reader {
     this.#limit = to;
   }
 
-  /** Where the next byte is read. */
+  /** The offset of the next byte. */
   get position(): number {
     return this.#at;
   }
@@ -45,94 +44,94 @@ export class Reader {
     return this.#limit - this.#at;
   }
 
-  /** One byte. */
   u8(): number {
     if (this.#at >= this.#limit) throw this.#cutShort();
     return this.#source[this.#at++];
   }
 
-  /** The next byte, which stays. */
+  /** Returns the next byte without consuming it. */
   peek(): number {
     if (this.#at >= this.#limit) throw this.#cutShort();
     return this.#source[this.#at];
   }
 
-  /** 0 or 1, as false or true. */
   boolean(): boolean {
     const value = this.u8();
-    if (value > 1) throw this.failure(`${value} is neither false nor true`);
+    if (value > 1) throw this.failure(`a boolean must be 0 or 1, got ${value}`);
     return value === 1;
   }
 
-  /** Four bytes, the lowest first. */
+  /** Reads a little-endian 32-bit unsigned integer. */
   u32(): number {
     const at = this.#take(4);
     const source = this.#source;
     return (source[at] | (source[at + 1] << 8) | (source[at + 2] << 16) | (source[at + 3] << 24)) >>> 0;
   }
 
-  /** Eight bytes: any number. */
+  /** Reads a little-endian 64-bit float. */
   f64(): number {
     return new DataView(this.#buffer, this.#offset + this.#take(8), 8).getFloat64(0, true);
   }
 
-  /** A whole number. A longer form of a number than the shortest one is refused, so that equal values have equal bytes. */
+  /** Reads a non-negative integer. Overlong forms are rejected to keep the encoding canonical. */
   varint(): number {
     if (this.#at >= this.#limit) throw this.#cutShort();
     const first = this.#source[this.#at++];
     return first < 128 ? first : this.#longVarint(first - 128);
   }
 
-  /** The number of elements in a list, each of which takes at least `least` bytes, so that so many can be there. */
+  /** Reads a list length, and checks that the remaining input can hold that many elements of `minBytes` each. */
   count(least = 1): number {
     const count = this.varint();
-    if (count * least > this.#limit - this.#at) throw this.failure(`${count} elements cannot be in what is left`);
+    if (count * least > this.#limit - this.#at) {
+      throw this.failure(`${count} elements do not fit in the remaining input`);
+    }
     return count;
   }
 
-  /** The next `length` bytes: a view. */
+  /** Returns a view of the next `length` bytes. */
   raw(length: number): Bytes {
     if (length === 0) return NO_BYTES;
     // The constructor takes two thirds of the time of `subarray`.
     return new Uint8Array(this.#buffer, this.#offset + this.#take(length), length);
   }
 
-  /** Bytes behind their number: a view. */
+  /** Returns a view of length-prefixed bytes. */
   bytes(): Bytes {
     return this.raw(this.varint());
   }
 
-  /** Bytes behind their number: a copy. */
+  /** Returns a copy of length-prefixed bytes. */
   copiedBytes(): Bytes {
     return this.bytes().slice();
   }
 
-  /** A text in UTF-8 behind the number of its bytes. */
+  /** Reads a length-prefixed UTF-8 string. */
   string(): string {
     const bytes = this.bytes();
     try {
       return DECODER.decode(bytes);
     } catch {
-      throw this.failure("a text is not UTF-8");
+      throw this.failure("a string is not valid UTF-8");
     }
   }
 
-  /** Everything that is left: a view. */
+  /** Returns a view of the remaining input. */
   remaining(): Bytes {
     return this.raw(this.rest);
   }
 
-  /** Refuses bytes that are left. */
+  /** Throws if any input remains. */
   end(): void {
     if (this.#at !== this.#limit) throw this.failure(`${this.rest} bytes are left over`);
   }
 
-  /** An error to be thrown: what is wrong here. */
+  /** Creates an error that includes the current offset. */
   failure(what: string): WireError {
     return new WireError(`Cannot read at byte ${this.#at}: ${what}.`);
   }
 
-  /** Goes on by `length` bytes, and returns where they begin. */
+  /** Consumes `length` bytes and returns their offset. */
   #take(length: number): number {
     const at = this.#at;
     if (length > this.#limit - at) throw this.#cutShort();
@@ -140,19 +139,18 @@ export class Reader {
     return at;
   }
 
-  /** The error where bytes are missing. */
   #cutShort(): WireError {
-    return this.failure("the bytes end too early");
+    return this.failure("unexpected end of input");
   }
 
-  /** A varint of several bytes, whose first one has the bits `first`. */
+  /** Reads the rest of a multi-byte varint whose low seven bits are `first`. */
   #longVarint(first: number): number {
     let value = first;
     for (let scale = 128, bytes = 2; bytes <= 8; scale *= 128, bytes++) {
       const byte = this.u8();
       value += (byte & 127) * scale;
       if (byte >= 128) continue;
-      if (byte === 0) throw this.failure("a number is longer than it has to be");
+      if (byte === 0) throw this.failure("overlong varint");
       if (value > Number.MAX_SAFE_INTEGER) break;
       return value;
     }
@@ -160,7 +158,7 @@ export class Reader {
   }
 }
 
-/** What `read` makes of all `bytes`. The border of the codec: here, and only here, its errors are caught. */
+/** Decodes all of `bytes` with `read`, returning any {@linkcode WireError} on the left. */
 export function decode<A>(bytes: Bytes, read: (reader: Reader) => A): Either<WireError, A> {
   try {
     const reader = new Reader(bytes);

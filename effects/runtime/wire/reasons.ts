@@ -1,5 +1,5 @@
 /**
- * Reasons that effects give. Refusals and faults hold numbers as they came, which need not be whole ones.
+ * Encodes the reasons in effects. Refusals and faults quote invalid input, so their numbers are encoded as floats.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { CONF_CHANGE_ERRORS } from "./names.ts";
 
 /** Why a node's role, term or leader changed. */
 export const ROLE_CHANGE_REASON: UnionCodec<RoleChangeReason> = union<RoleChangeReason>(
-  new Enumeration("reason of a change of role", {
+  new Enumeration("role change reason", {
     ElectionTimeout: 0,
     CampaignRequested: 1,
     TransferRequested: 2,
@@ -39,9 +39,9 @@ export const ROLE_CHANGE_REASON: UnionCodec<RoleChangeReason> = union<RoleChange
   },
 );
 
-/** Why no correct sender could have produced an input. */
+/** Why the reducer refused a message as invalid. */
 export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
-  new Enumeration("reason of a refusal", {
+  new Enumeration("refusal reason", {
     CommitBeyondLog: 0,
     ConflictWithCommitted: 1,
     NotAWholeNumber: 2,
@@ -75,9 +75,9 @@ export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
   },
 );
 
-/** How a node's own past is contradicted. */
+/** Why the reducer found its own state inconsistent. */
 export const FAULT_REASON: UnionCodec<FaultReason> = union<FaultReason>(
-  new Enumeration("reason of a fault", {
+  new Enumeration("fault reason", {
     CommitBeyondLog: 0,
     AppliedOutOfRange: 1,
     PersistedFromTheFuture: 2,

@@ -1,6 +1,6 @@
 /**
- * Small copies of bytes, cut from large pieces: a piece of memory of its own costs several times as much as a copy of a
- * hundred bytes.
+ * A slab allocator for small byte arrays. Allocating an `ArrayBuffer` costs several times as much as copying a hundred
+ * bytes.
  *
  * @module
  */
@@ -8,25 +8,22 @@ import type { Bytes } from "../../../core/entry.ts";
 
 const PIECE = 16 << 10;
 
-/** A copy that is longer gets a piece of its own, so that little is left over at the end of a piece. */
+/** Larger arrays get their own buffer, which limits the waste at the end of a slab. */
 const LONGEST = PIECE >> 3;
 
-/**
- * Makes copies. A piece stays in memory for as long as one copy from it is used, so copies that live long do not belong here,
- * unless all of them live equally long.
- */
+/** A slab stays in memory while any array in it is reachable, so use it only for arrays with similar lifetimes. */
 export class Slab {
   #piece: Uint8Array<ArrayBuffer> = new Uint8Array(0);
   #used = 0;
 
-  /** A copy of `bytes` from `from` to before `to`. */
+  /** Copies `bytes` in the range [`from`, `to`). */
   copy(bytes: Bytes, from = 0, to: number = bytes.length): Bytes {
     const copy = this.allot(to - from);
     copy.set(to - from === bytes.length ? bytes : bytes.subarray(from, to));
     return copy;
   }
 
-  /** `length` bytes, all of them zero, for the caller alone. */
+  /** Allocates `length` zeroed bytes. */
   allot(length: number): Uint8Array<ArrayBuffer> {
     if (length > LONGEST) return new Uint8Array(length);
     if (this.#used + length > this.#piece.length) {

@@ -1,5 +1,5 @@
 /**
- * Snapshots as the core knows them: where they stand, who was in the cluster, and what the host needs (§7).
+ * Encodes the reducer's view of a snapshot: its position, configuration and opaque data (§7).
  *
  * @module
  */
@@ -15,7 +15,7 @@ export function writeSnapshot(writer: Writer, snapshot: Snapshot): void {
   writer.bytes(snapshot.data);
 }
 
-/** Reads a snapshot; its data is a view. */
+/** Reads a snapshot. Its data is a view of the input. */
 export function readSnapshot(reader: Reader): Snapshot {
   return {
     index: reader.varint(),

@@ -1,6 +1,6 @@
 /**
- * The formats of what is stored or sent, and their versions. Older readers can ignore what a minor version adds; a major
- * version that a reader does not know is refused.
+ * Versions of the stored and wire formats. Older readers can ignore what a minor version adds, and reject an unknown
+ * major version.
  *
  * ```text
  * header   magic (4) · minor version (2) · major version (2)
@@ -14,57 +14,53 @@ import type { Bytes } from "../../../core/entry.ts";
 import { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** A format that has versions. */
+/** The name of a versioned format. */
 export type FormatName = "segment" | "snapshot" | "recording" | "handshake";
 
-/** A version of a format. */
 export interface Version {
-  /** It changes with what older readers cannot ignore. */
+  /** Incremented for incompatible changes. */
   readonly major: number;
-  /** It changes with what older readers can ignore. */
+  /** Incremented for additions that older readers can ignore. */
   readonly minor: number;
 }
 
-/** Why something cannot be read. */
+/** A wrong format or an unsupported version. */
 export interface FormatError {
-  /** Another format, or the right one in a version that is too new or too old. */
   readonly type: "OtherFormat" | "NewerVersion" | "OlderVersion";
-  /** Why, in a sentence. */
   readonly message: string;
 }
 
-/** A format, and which versions of it this program knows. */
+/** A format and the range of versions that this build supports. */
 export interface Format {
-  /** The first bytes of everything in this format. */
+  /** The four bytes that identify the format. */
   readonly magic: string;
-  /** What this program writes. */
+  /** The version that this build writes. */
   readonly newest: Version;
-  /** The oldest version that it still reads: from the first release on, that of the release before. */
+  /** The oldest version that this build reads. */
   readonly oldest: Version;
 }
 
-/** Every format. */
+/** The supported versions of each format. */
 export const FORMATS: { readonly [K in FormatName]: Format } = {
   segment: { magic: "RFsg", newest: { major: 1, minor: 0 }, oldest: { major: 1, minor: 0 } },
   snapshot: { magic: "RFsn", newest: { major: 1, minor: 0 }, oldest: { major: 1, minor: 0 } },
-  // 1.1 has added to the segment's record: the minor version, under its checksum, and how the file before it ended. 1.2
-  // has added the time of each step, and to the end why a node stopped by itself.
+  // 1.1 adds the checksummed minor version and how the previous file ended. 1.2 adds step times and the stop reason.
   recording: { magic: "RFrc", newest: { major: 1, minor: 2 }, oldest: { major: 1, minor: 0 } },
-  // 1.1 says that the node can read the stamps of leaders in the log, 1.2 that it can be told where clients reach the others.
+  // 1.1 adds log timestamps, 1.2 client addresses, and 1.3 profiles and discovery probes.
   handshake: { magic: "RFhs", newest: { major: 1, minor: 3 }, oldest: { major: 1, minor: 0 } },
 };
 
-/** The number of bytes of a header. */
+/** The header size, in bytes. */
 export const FORMAT_HEADER = 8;
 
-/** Writes the header of `name`, in the version that this program writes. */
+/** Writes the header of the newest version of a format. */
 export function writeFormat(writer: Writer, name: FormatName, format: Format = FORMATS[name]): void {
   for (let i = 0; i < format.magic.length; i++) writer.u8(format.magic.charCodeAt(i));
   writeVersion(writer, format.newest);
 }
 
 /**
- * The version of the data that begins with `bytes`. It may be an older one, by which the rest has to be read.
+ * Reads a header and returns the version in which the rest of the data is written.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -103,7 +99,7 @@ export function readVersion(reader: Reader): Version {
   return { major: version >>> 16, minor: version & 0xffff };
 }
 
-/** Whether `bytes` are at least `size` and begin with the `magic` of a format. */
+/** Whether `bytes` has at least `size` bytes and starts with `magic`. */
 export function beginsWith(bytes: Bytes, magic: string, size: number): boolean {
   if (bytes.length < size) return false;
   for (let i = 0; i < magic.length; i++) if (bytes[i] !== magic.charCodeAt(i)) return false;
@@ -115,9 +111,9 @@ export function isBefore(a: Version, b: Version): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
 
-/** Something is not in the format `name`, in any version. */
+/** The error for data that is not in the format `name`. */
 export function otherFormat(name: FormatName): FormatError {
-  return { type: "OtherFormat", message: `Cannot read: this is no ${name}.` };
+  return { type: "OtherFormat", message: `Cannot read: this is not a ${name}.` };
 }
 
 function newer(name: FormatName, { major, minor }: Version, newest: Version): Either<FormatError, Version> {

@@ -1,5 +1,5 @@
 /**
- * Writes binary values one behind the other into a buffer that grows.
+ * Appends binary values to a growable buffer.
  *
  * @module
  */
@@ -9,11 +9,11 @@ import { WireError } from "./wire_error.ts";
 
 const ENCODER = new TextEncoder();
 
-/** The longest varint: 8 times 7 bits hold 53. */
+/** Eight groups of seven bits hold any safe integer. */
 const LONGEST_VARINT = 8;
 
 /**
- * A growing buffer. One writer is used again and again: `reset` keeps the buffer.
+ * A growable buffer that can be reused after `reset`.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -30,51 +30,49 @@ export class Writer {
   #words: DataView<ArrayBuffer>;
   #at = 0;
 
-  /** A writer with room for `capacity` bytes, until it has to grow. */
+  /** `capacity` is the initial buffer size, in bytes. */
   constructor(capacity = 1024) {
     this.#buffer = new Uint8Array(Math.max(capacity, LONGEST_VARINT));
     this.#words = new DataView(this.#buffer.buffer);
   }
 
-  /** The number of bytes written; the position of the next one. */
+  /** The number of bytes written. */
   get length(): number {
     return this.#at;
   }
 
-  /** One byte. */
   u8(value: number): void {
     if (this.#at === this.#buffer.length) this.#grow(1);
     this.#buffer[this.#at++] = value;
   }
 
-  /** False or true, as 0 or 1. */
   boolean(value: boolean): void {
     this.u8(value ? 1 : 0);
   }
 
-  /** Four bytes, the lowest first. */
+  /** Writes a little-endian 32-bit unsigned integer. */
   u32(value: number): void {
     if (this.#at + 4 > this.#buffer.length) this.#grow(4);
     this.#words.setUint32(this.#at, value, true);
     this.#at += 4;
   }
 
-  /** Eight bytes: any number, also `Infinity`. */
+  /** Writes a little-endian 64-bit float. */
   f64(value: number): void {
     if (this.#at + 8 > this.#buffer.length) this.#grow(8);
     this.#words.setFloat64(this.#at, value, true);
     this.#at += 8;
   }
 
-  /** A whole number in seven bits a byte, the lowest first. Throws {@linkcode WireError} for any other number. */
+  /** Writes a non-negative safe integer as LEB128. Throws {@linkcode WireError} for any other number. */
   varint(value: number): void {
     if (this.#at + LONGEST_VARINT > this.#buffer.length) this.#grow(LONGEST_VARINT);
-    // Bit operators see 32 bits only: what they leave as it is, is a whole number below 128.
+    // The mask leaves a value unchanged only if it is an integer from 0 to 127.
     if ((value & 127) === value) this.#buffer[this.#at++] = value;
     else this.#longVarint(value);
   }
 
-  /** The bytes as they are; the reader has to know how many. */
+  /** Writes bytes without a length prefix. */
   raw(bytes: Bytes): void {
     const end = this.#at + bytes.length;
     if (end > this.#buffer.length) this.#grow(bytes.length);
@@ -82,59 +80,59 @@ export class Writer {
     this.#at = end;
   }
 
-  /** The bytes behind their number. */
+  /** Writes length-prefixed bytes. */
   bytes(bytes: Bytes): void {
     this.varint(bytes.length);
     this.raw(bytes);
   }
 
-  /** A text in UTF-8 behind the number of its bytes. Half a surrogate pair becomes U+FFFD. */
+  /** Writes a length-prefixed UTF-8 string. Lone surrogates become U+FFFD. */
   string(text: string): void {
     this.bytes(ENCODER.encode(text));
   }
 
-  /** Writes four bytes over those at `at`, which are written already: a length or a checksum that is known only now. */
+  /** Overwrites four bytes at offset `at`, to fill in a length or checksum. */
   setU32(at: number, value: number): void {
     if (at + 4 > this.#at) throw new RangeError(`Cannot write at ${at}: only ${this.#at} bytes are written.`);
     this.#words.setUint32(at, value, true);
   }
 
-  /** Writes one byte over the one at `at`, which is written already. */
+  /** Overwrites the byte at offset `at`. */
   setU8(at: number, value: number): void {
     if (at >= this.#at) throw new RangeError(`Cannot write at ${at}: only ${this.#at} bytes are written.`);
     this.#buffer[at] = value;
   }
 
-  /** Forgets what was written from `length` on, and keeps the buffer. */
+  /** Truncates the output to `length` bytes and keeps the buffer. */
   reset(length = 0): void {
-    if (length > this.#at) throw new RangeError(`Cannot go back to ${length}: only ${this.#at} bytes are written.`);
+    if (length > this.#at) throw new RangeError(`Cannot truncate to ${length} bytes: only ${this.#at} are written.`);
     this.#at = length;
   }
 
-  /** What was written from `from` on, without a copy: valid until the next call of a method that writes. */
+  /** A view of the output from offset `from`, valid until the next write. */
   view(from = 0): Uint8Array<ArrayBuffer> {
     return this.#buffer.subarray(from, this.#at);
   }
 
-  /** A copy of what was written from `from` on. */
+  /** A copy of the output from offset `from`. */
   copy(from = 0): Uint8Array<ArrayBuffer> {
     return this.#buffer.slice(from, this.#at);
   }
 
-  /** The CRC-32 of what was written from `from` on. */
+  /** The CRC-32 of the output from offset `from`. */
   checksum(from = 0): number {
     return checksum(this.#buffer, from, this.#at);
   }
 
-  /** Makes room for `length` more bytes at once, where many small writes follow. */
+  /** Ensures capacity for `length` more bytes. */
   reserve(length: number): void {
     if (this.#at + length > this.#buffer.length) this.#grow(length);
   }
 
-  /** A number that may take several bytes, or may be none that can be written. */
+  /** The slow path, for multi-byte and invalid values. */
   #longVarint(value: number): void {
     if (!(Number.isSafeInteger(value) && value >= 0)) {
-      throw new WireError(`Cannot write ${value}: it is not a whole number from 0 on.`);
+      throw new WireError(`A varint must be a non-negative safe integer, got ${value}.`);
     }
     const buffer = this.#buffer;
     let at = this.#at;
@@ -145,7 +143,6 @@ export class Writer {
     this.#at = at;
   }
 
-  /** Moves to a buffer with room for `length` more bytes. */
   #grow(length: number): void {
     const grown = new Uint8Array(Math.max(this.#buffer.length * 2, this.#at + length));
     grown.set(this.#buffer.subarray(0, this.#at));
@@ -154,7 +151,7 @@ export class Writer {
   }
 }
 
-/** The bytes that `write` writes for `value`. */
+/** Encodes one value with `write`. */
 export function encode<A>(value: A, write: (writer: Writer, value: A) => void): Uint8Array<ArrayBuffer> {
   const writer = new Writer(64);
   write(writer, value);

@@ -77,7 +77,7 @@ golden<FormatName>("headers", formats, {
   },
   read: readHeaders,
 });
-for (const version of ["1.0", "1.1"]) {
+for (const version of ["1.0", "1.1", "1.2"]) {
   test(`Golden headers of handshake ${version} are read as ever`, () => {
     assertEquals(framesOf(`headers_${version}`, readHeaders), formats);
   });

@@ -1,6 +1,6 @@
 /**
- * The shell's own part of the replicated state: the configuration, where its members listen, the time, and the client
- * sessions. It is stored with the state machine's effects and is a part of every snapshot.
+ * The runtime's part of the replicated state: the configuration, the cluster record, log time and client sessions. It
+ * is stored atomically with the state machine's writes and included in every snapshot.
  *
  * @module
  */
@@ -17,13 +17,12 @@ import { readAddresses, writeAddresses } from "../../wire/addresses.ts";
 import { type ClusterRecord, EMPTY_RECORD, type RecordUpdate, updateRecord } from "../cluster/record.ts";
 import { readUpdate, writeUpdate } from "../cluster/record_codec.ts";
 
-/** The state, as of the last entry that was applied. */
+/** The system state as of the last applied entry. */
 export class SystemState {
   configuration: ConfigurationIds = NO_MEMBERS;
   cluster: ClusterRecord = EMPTY_RECORD;
   /** Whether the latest change affected members or addresses, rather than only the rest of the record. */
   changedMembership = false;
-  /** The time of the log. */
   readonly time = new LogTime();
   readonly sessions: Sessions;
   #membersChanged = false;
@@ -47,7 +46,7 @@ export class SystemState {
     this.#membersChanged = true;
   }
 
-  /** The records of what has changed since they were last taken. */
+  /** Returns the records that changed since the last call. */
   changes(): readonly SystemRecord[] {
     const changes = [...this.time.changes(), ...this.sessions.changes()];
     if (!this.#membersChanged) return changes;
@@ -55,7 +54,7 @@ export class SystemState {
     return [...changes, this.#members()];
   }
 
-  /** What has changed is stored elsewhere, or not at all. */
+  /** Discards the pending changes, for state machines that do not store them. */
   forgetChanges(): void {
     this.#membersChanged = false;
     this.time.forgetChanges();
@@ -66,12 +65,12 @@ export class SystemState {
     return [...this.copy()];
   }
 
-  /** The same, as of this call; there may be very many, so most are made when they are asked for. */
+  /** A point-in-time copy of all records. Session records can be numerous, so they are encoded lazily. */
   copy(): Iterable<SystemRecord> {
     return inOrder([this.#members(), ...this.time.records()], this.sessions.copy());
   }
 
-  /** Replaces all of it. */
+  /** Replaces the whole state. */
   restore(records: readonly SystemRecord[]): void {
     this.time.restore(records);
     this.sessions.restore(records);
@@ -99,12 +98,12 @@ function* inOrder(...parts: readonly Iterable<SystemRecord>[]): Generator<System
   for (const part of parts) yield* part;
 }
 
-/** The bytes of `records`, in chunks of about `chunkSize`: the beginning of every snapshot. */
+/** Encodes `records` in chunks of about `chunkSize` bytes. Every snapshot starts with these chunks. */
 export function encodeRecords(records: Iterable<SystemRecord>, chunkSize: number): readonly Bytes[] {
   return [...chunksOf(records, chunkSize)];
 }
 
-/** The same, chunk by chunk. */
+/** The lazy form of {@linkcode encodeRecords}. */
 export function* chunksOf(records: Iterable<SystemRecord>, chunkSize: number): Generator<Bytes> {
   let writer = new Writer();
   for (const { key, value } of records) {
@@ -118,7 +117,7 @@ export function* chunksOf(records: Iterable<SystemRecord>, chunkSize: number): G
   if (writer.length > 0) yield writer.copy();
 }
 
-/** The records in a chunk that `encodeRecords` made. */
+/** Decodes one chunk from {@linkcode encodeRecords}. */
 export function decodeRecords(chunk: Bytes): readonly SystemRecord[] {
   const reader = new Reader(chunk);
   const records: SystemRecord[] = [];

@@ -1,5 +1,5 @@
 /**
- * Members that listen at another address now: where a node is reached is a part of the replicated state.
+ * Writes the new addresses of moved members to the cluster record.
  *
  * @module
  */
@@ -10,33 +10,31 @@ import type { Address } from "../../storage/storage.ts";
 import type { Engine } from "../engine.ts";
 import type { PeerNetwork } from "../peer_network.ts";
 
-/** What it takes to notice them. */
+/** Dependencies of {@linkcode AddressChanges}. */
 export interface AddressChangesParts {
   readonly engine: Engine;
   readonly clock: Clock;
   /** Knows which members have new addresses. */
   readonly network: PeerNetwork;
-  /** Has the leader, which may be another node, replicate where a member is. */
+  /** Asks the leader, which may be this node, to replicate a member's address. */
   readonly tell: (leader: NodeId, id: NodeId, address: Address) => Promise<unknown>;
-  /** Another node than the leader waits so many milliseconds: the leader has most likely heard of it too. */
+  /** How long a follower waits before reporting a move, since the leader has probably seen it too. */
   readonly patienceMs: number;
 }
 
-/** Has new addresses of members replicated. */
+/** Reports moved members to the leader, one at a time. */
 export class AddressChanges {
   readonly #parts: AddressChangesParts;
   #isReplicating = false;
-  /** Since when this node knows a new address of a member that is not replicated yet. */
+  /** When this node first saw an address that is not replicated yet. */
   #since: number | null = null;
 
-  /** Nobody has moved yet. */
   constructor(parts: AddressChangesParts) {
     this.#parts = parts;
   }
 
   /**
-   * Has the leader replicate where members are now. One that has moved may not reach the leader, if that has moved too: then
-   * others who know both of them tell it.
+   * Call on every tick. Followers report moves too, because a moved member cannot reach a leader that has also moved.
    */
   async replicate(): Promise<void> {
     const { clock, engine: { node }, network, patienceMs, tell } = this.#parts;

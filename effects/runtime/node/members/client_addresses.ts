@@ -1,9 +1,9 @@
 /**
- * Where clients reach a node.
+ * The client-facing addresses of a node.
  *
  * @module
  */
 import type { Address } from "../../storage/storage.ts";
 
-/** Where clients reach a node, by the name of what is served there: `resp`, `http`. */
+/** A node's client-facing addresses by protocol name, such as `resp` or `http`. */
 export type ClientAddresses = Readonly<Record<string, Address>>;

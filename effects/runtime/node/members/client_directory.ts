@@ -1,6 +1,6 @@
 /**
- * Where clients reach the members. Each node tells the others where it serves clients, again after every new connection and
- * whenever that changes: so any node can name the leader to a client that it cannot serve.
+ * Exchanges client-facing addresses between members, so that any node can redirect a client to the leader. Each node
+ * sends its addresses on every new connection and whenever they change.
  *
  * @module
  */
@@ -13,50 +13,48 @@ import type { Engine } from "../engine.ts";
 import type { LeaderClient } from "../leader/leader_client.ts";
 import type { ClientAddresses } from "./client_addresses.ts";
 
-/** The minor version of the handshake from which on nodes can be told. */
+/** The first handshake minor version that supports the `Clients` request. */
 export const CLIENTS_SINCE_MINOR = 2;
 
-/** What it takes to tell the others. */
+/** Dependencies of {@linkcode ClientDirectory}. */
 export interface ClientDirectoryParts {
   readonly engine: Engine;
-  /** Asks other nodes. */
   readonly client: Pick<LeaderClient, "ask">;
-  /** Whether a peer is connected, and of a version that can be told. */
+  /** Whether a peer is connected and supports the `Clients` request. */
   readonly hears: (id: NodeId) => boolean;
-  /** Where clients reach this node now, as its program says. */
+  /** Returns this node's current client addresses. Supplied by the application. */
   readonly own: () => ClientAddresses;
   readonly logger: Logger;
 }
 
-/** The members and where clients reach them, as they have said it themselves. */
+/** The client addresses that the members have announced. */
 export class ClientDirectory {
   readonly #parts: ClientDirectoryParts;
   readonly #addresses = new Map<NodeId, ClientAddresses>();
-  /** What each peer was told last, since it is connected. */
+  /** The addresses last sent to each peer on its current connection, as JSON. */
   readonly #told = new Map<NodeId, string>();
 
-  /** Nobody has said anything yet. */
   constructor(parts: ClientDirectoryParts) {
     this.#parts = parts;
   }
 
-  /** What there is to say of a node: nothing, if it is not known where clients reach it. */
+  /** Returns a node's `clients` status field, or an empty object if its addresses are unknown. */
   about(id: NodeId): { readonly clients?: ClientAddresses } {
     const clients = id === this.#parts.engine.node.id ? this.#own() : this.#addresses.get(id) ?? {};
     return Object.keys(clients).length === 0 ? {} : { clients };
   }
 
-  /** A node has said where clients reach it. */
+  /** Records the addresses that a peer announced. */
   learn(id: NodeId, addresses: ClientAddresses): void {
     this.#addresses.set(id, addresses);
   }
 
-  /** There is a new connection with a node, which may have started again: it knows nothing. */
+  /** Call on a new connection. The peer may have restarted, so the addresses are sent again. */
   connected(id: NodeId): void {
     this.#told.delete(id);
   }
 
-  /** To be called now and then: tells those members who do not know it yet. */
+  /** Sends this node's addresses to the members that lack them. */
   tick(): void {
     const { engine: { node }, hears } = this.#parts;
     const addresses = this.#own();
@@ -67,16 +65,18 @@ export class ClientDirectory {
     }
   }
 
-  /** A mistake of the program must not stop the node: then it is not known where clients reach it. */
+  /** An error in the application's callback must not stop the node, so it counts as having no addresses. */
   #own(): ClientAddresses {
     const { logger, own } = this.#parts;
     try {
       const addresses = own();
       const wrong = Object.values(addresses).find((address) => typeof address !== "string");
       if (wrong === undefined) return addresses;
-      throw new TypeError(`${wrong} is no address.`);
+      throw new TypeError(`An address must be a string, got ${wrong}.`);
     } catch (error) {
-      logger.log("error", "Cannot tell where clients reach this node: `clients` fails", { error: reasonOf(error) });
+      logger.log("error", "The `clients` callback failed, so no client addresses are announced", {
+        error: reasonOf(error),
+      });
       return {};
     }
   }
@@ -90,5 +90,5 @@ export class ClientDirectory {
   }
 }
 
-/** What a node knows that was told nothing. */
+/** An empty address list need not be sent. */
 const NOTHING = JSON.stringify({});

@@ -1,5 +1,5 @@
 /**
- * Changes of the membership (§6): what a change of the configuration carries, and which one leads from here to there.
+ * Pure functions for membership changes (§6): encoding, validation and the live-quorum check.
  *
  * @module
  */
@@ -53,7 +53,7 @@ export function explainRejection(error: ProposeError, current: ConfigurationIds,
   return { ...error, message };
 }
 
-/** What `changes` make of a configuration in the end. */
+/** The configuration that results from `changes`. */
 export function configurationAfter(
   { learners, voters }: ConfigurationIds,
   { add = new Map(), learners: learning = new Map(), promote = [], remove = [] }: MemberChanges,
@@ -68,8 +68,8 @@ export function configurationAfter(
 }
 
 /**
- * What is wrong with the new members, or null. Their addresses are of the kind that the cluster uses already, as in `known`, and
- * none of the `members` answers there.
+ * Returns an error message, or null if `changes` is valid. A new address must have the same form as this node's address
+ * `known`, and must not belong to a connected member.
  */
 export function validateChanges(
   { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
@@ -77,10 +77,10 @@ export function validateChanges(
   members: readonly MemberStatus[],
 ): string | null {
   const nobody = [...add.keys(), ...learners.keys(), ...promote].find((id) => !isNodeId(id));
-  if (nobody !== undefined) return `The id of a node is a whole number from 1 on, not ${nobody}.`;
+  if (nobody !== undefined) return `A node id must be a positive integer, got ${nobody}.`;
   for (const [id, address] of [...add, ...learners]) {
-    if (remove.includes(id)) return `Node ${id} cannot come and leave at once.`;
-    if (typeof address !== "string" || address === "") return `Node ${id} needs an address where the others reach it.`;
+    if (remove.includes(id)) return `Node ${id} cannot be added and removed in the same change.`;
+    if (typeof address !== "string" || address === "") return `Node ${id} needs a peer address.`;
     const parsed = parseReachable(address);
     if (E.isLeft(parsed) && E.isRight(parseAddress(known))) return `Node ${id} cannot be reached: ${parsed.left}.`;
     const owner = members.find((member) => member.connected && O.toUndefined(member.address) === address);
@@ -91,7 +91,7 @@ export function validateChanges(
   return null;
 }
 
-/** Whether a node can have this id. */
+/** Whether `id` is a positive safe integer. */
 export function isNodeId(id: unknown): boolean {
   return typeof id === "number" && Number.isSafeInteger(id) && id > 0;
 }

@@ -1,6 +1,6 @@
 /**
- * Changes the membership step by step (§6, thesis §4.2.1): new voters come in as learners, are promoted when they have
- * caught up, and more than one change at a time goes through a joint configuration.
+ * Executes membership changes on the leader (§6, thesis §4.2.1). New voters start as learners and are promoted once
+ * they have caught up. Several changes at once use joint consensus.
  *
  * @module
  */
@@ -22,7 +22,7 @@ import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { MemberChanges, ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../raft_node.ts";
 import type { RecordUpdate } from "../cluster/record.ts";
 
-/** What it is made of. */
+/** Dependencies of {@linkcode Membership}. */
 export interface MembershipParts<Reply> {
   readonly engine: Engine;
   readonly system: Pick<SystemState, "cluster">;
@@ -30,35 +30,34 @@ export interface MembershipParts<Reply> {
   readonly heardAt: (id: NodeId) => number;
   readonly clock: Clock;
   readonly propose: (entry: Proposal, options: RequestOptions) => Promise<Either<ProposeError, EntryOutcome<Reply>>>;
-  /** A rejection, with the leader as far as it is known. */
+  /** Builds a rejection that names the current leader. */
   readonly rejected: (reason: WhyRejected) => ProposalRejected;
-  /** Aborts when the node stops: nobody waits any more. */
+  /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
-  /** Milliseconds of a tick: how often it is looked whether a learner has caught up. */
+  /** The polling interval while a change waits. */
   readonly tickMs: number;
-  /** Milliseconds until a request is answered at the latest. */
+  /** The default timeout of a change. */
   readonly timeoutMs: number;
 }
 
-/** How far a learner may be behind when it is promoted, in entries. */
+/** The maximum lag, in entries, at which a learner is promoted. */
 const CAUGHT_UP = 64;
 
-/** The changes that this leader carries out. */
+/** The leader's side of membership changes. */
 export class Membership<Reply> {
   readonly #parts: MembershipParts<Reply>;
-  /** How many changes are under way. */
+  /** The number of changes in progress. */
   #running = 0;
   /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
   #isProposing = false;
 
-  /** Nothing is under way. */
   constructor(parts: MembershipParts<Reply>) {
     this.#parts = parts;
   }
 
   /**
-   * Carries out `changes`; resolves with the configuration when all of it is done. Where only new voters were asked for, they are
-   * promised their vote: if time runs out or the leader changes before they have caught up, they are promoted later.
+   * Executes `changes` and resolves with the final configuration. If they only add voters, the pending promotions are
+   * replicated, so they complete even after a timeout or a leader change.
    */
   async change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
     this.#running++;
@@ -69,7 +68,7 @@ export class Membership<Reply> {
     }
   }
 
-  /** Promotes who was promised a vote and has caught up by now. To be asked with every tick. */
+  /** Call on every tick. Promotes the promised learners that have caught up. */
   async keepPromises(): Promise<void> {
     const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
     if (promised.size === 0 || this.#running > 0 || node.role !== "leader") return;
@@ -95,7 +94,7 @@ export class Membership<Reply> {
     return await this.#replicate(this.#final(changes), { addresses: new Map([...add, ...learners]) }, left, isSafe);
   }
 
-  /** Makes a learner of a node that is to vote; with a promise, every later leader knows that too. */
+  /** Adds a future voter as a learner. With `isPromise`, later leaders also know to promote it. */
   async #prepare(
     id: NodeId,
     address: Address | undefined,
@@ -116,7 +115,7 @@ export class Membership<Reply> {
     return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, left);
   }
 
-  /** Has replicated where a member listens now. Nobody comes in by that. */
+  /** Replicates a member's new address. Membership is unchanged. */
   async move(id: NodeId, address: Address): Promise<Either<ProposeError, ConfigurationIds>> {
     const { engine, rejected, system: { cluster: { promised } } } = this.#parts;
     if (positionOf(engine.node.configuration, id) < 0) return E.left(rejected("InvalidChange"));
@@ -134,7 +133,7 @@ export class Membership<Reply> {
     return this.#replicate([{ type: "addLearnerNode", id }], update, this.#timeLeft());
   }
 
-  /** What is left to do when all new members are learners that have caught up. */
+  /** The changes that remain once all new voters are caught-up learners. */
   #final({ add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges): readonly Change[] {
     const { configuration } = this.#parts.engine.node;
     const changes: Change[] = [];
@@ -179,11 +178,11 @@ export class Membership<Reply> {
         if (!await this.#settled(left)) return E.left({ type: "Timeout" });
         return E.right(engine.node.configuration);
       }
-      // Another change was under way, and an empty entry took the place of this one.
+      // Another change was pending, so the reducer replaced this one with an empty entry. Retry.
     }
   }
 
-  /** Whether no change is under way, before the deadline. */
+  /** Waits until no configuration change is pending. Returns false at the deadline. */
   async #settled(left: () => RequestOptions): Promise<boolean> {
     const { clock, engine, stopping, tickMs } = this.#parts;
     for (;;) {
@@ -215,20 +214,20 @@ export class Membership<Reply> {
     return E.right(undefined);
   }
 
-  /** The options of each step of a change that begins now: together they have the time of one request. */
+  /** Returns a function that gives each step of a change the remainder of one shared timeout. */
   #timeLeft(options: RequestOptions = {}): () => RequestOptions {
     const { clock, timeoutMs } = this.#parts;
     const deadline = deadlineOf(clock, options, timeoutMs);
     return () => ({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
   }
 
-  /** Whether nobody waits for the change any more. */
+  /** Whether the change has timed out or been aborted. */
   #isOver({ timeoutMs = 0, signal }: RequestOptions): boolean {
     return timeoutMs <= 0 || signal?.aborted === true || this.#parts.stopping.aborted;
   }
 }
 
-/** One that has never answered may not be there at all. */
+/** A learner must have acknowledged something: with a short log, an absent one would also be within the lag limit. */
 function hasCaughtUp({ commit, configuration, own }: Leader, id: NodeId): boolean {
   const position = positionOf(configuration, id);
   if (position < 0) return false;

@@ -1,5 +1,5 @@
 /**
- * The accepting end of a connection: it reads the introduction of the peer, and accepts or refuses it.
+ * The server side of a handshake: reads the peer's introduction, then admits or refuses it.
  *
  * @module
  */
@@ -19,20 +19,18 @@ import type { Packet } from "./packet.ts";
 import type { ConnectionService } from "./connection_service.ts";
 import type { Socket } from "./socket.ts";
 
-/** What an accepted connection needs to know of the others. */
+/** Callbacks to the owner of an inbound connection. */
 export interface AcceptedConnectionEvents {
-  /** A peer was admitted; what serves it from now on. */
+  /** Returns the service that handles the admitted peer's packets. */
   admitted(accepted: AcceptedConnection, peer: Introduction): ConnectionService;
-  /** The connection is closed. */
   ended(accepted: AcceptedConnection): void;
 }
 
-/** A connection that was accepted. */
+/** One inbound connection. */
 export class AcceptedConnection {
   readonly #context: TransportContext;
   readonly #socket: Pick<Socket, "write" | "close" | "certifies" | "remote">;
   readonly #events: AcceptedConnectionEvents;
-  /** Bytes in, packets out. */
   readonly connection: Connection;
   #service: ConnectionService | null = null;
   #caller = "unknown";
@@ -65,7 +63,7 @@ export class AcceptedConnection {
     else if (this.#service !== null) this.#service.packet(packet);
     else if (packet.type === "Hello") this.#hello(packet.introduction);
     else if (packet.type === "Probe") this.#probed(packet.payload);
-    else this.connection.violate(`It began with ${packet.type}.`);
+    else this.connection.violate(`Expected Hello, got ${packet.type}.`);
   }
 
   #hello(theirs: Introduction | UnknownVersion): void {
@@ -79,7 +77,7 @@ export class AcceptedConnection {
     if (E.isLeft(agreed)) return this.#refuse(agreed.left, isKnown ? theirs : undefined);
     if (!isKnown) return;
     if (!this.#socket.certifies(theirs.from)) {
-      return this.#refuse(`The certificate of the caller does not name node ${theirs.from}.`);
+      return this.#refuse(`The dialing peer's certificate is not valid for node ${theirs.from}.`);
     }
     const admitted = context.handler.admit(identity(theirs));
     if (E.isLeft(admitted)) return this.#refuse(admitted.left, theirs);
@@ -104,7 +102,7 @@ export class AcceptedConnection {
     this.connection.part({ type: "Refusal", reason, introduction }, reason);
   }
 
-  // The caller has seen who answered, and does not want it.
+  // The dialer can still refuse after it has read the Welcome.
   #refused(reason: string): void {
     this.#context.log.log("warn", "A peer refused this node.", { peer: this.#caller, reason });
     this.connection.close(reason);
@@ -114,7 +112,7 @@ export class AcceptedConnection {
     this.#context.counters.violations++;
     const { remote } = this.#socket;
     const peer = this.#service === null ? `${this.#caller} at ${remote}` : this.#caller;
-    this.#context.log.log("warn", "A connection was closed because of what came on it.", { peer, reason });
+    this.#context.log.log("warn", "Closed a connection after a protocol violation.", { peer, reason });
   }
 
   #closed(reason: string): void {

@@ -1,5 +1,5 @@
 /**
- * The connections that were accepted: how many there may be, and which one stays if a peer connects twice.
+ * Tracks inbound connections, limits their number and replaces duplicates.
  *
  * @module
  */
@@ -24,13 +24,13 @@ const NOTHING: Peer = { messages: null, snapshot: null };
 export class AcceptedConnections {
   readonly #context: TransportContext;
   readonly #called: (peer: Introduction) => void;
-  // Those without a complete handshake, the oldest first, and how to cancel their time limit.
+  // Connections with an incomplete handshake, oldest first, each with the function that cancels its timeout.
   readonly #strangers = new Map<AcceptedConnection, Cancel>();
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pumps = new Set<Promise<void>>();
   #isClosed = false;
 
-  /** Calls `called` with the introduction of each peer that connects. */
+  /** `onAdmitted` receives the introduction of each admitted peer. */
   constructor(context: TransportContext, called: (peer: Introduction) => void) {
     this.#context = context;
     this.#called = called;
@@ -39,7 +39,7 @@ export class AcceptedConnections {
   accept(socket: Socket): void {
     const { limits, local: { clock }, log } = this.#context;
     if (this.#isClosed || this.#pumps.size >= limits.connections) {
-      if (!this.#isClosed) log.log("warn", "A connection was closed because there are too many.");
+      if (!this.#isClosed) log.log("warn", "Closed an inbound connection: the connection limit is reached.");
       return socket.close();
     }
     if (this.#strangers.size >= limits.handshakes) this.#dropOldestStranger();
@@ -50,32 +50,32 @@ export class AcceptedConnections {
     const { connection } = accepted;
     this.#strangers.set(
       accepted,
-      clock.after(limits.handshakeMs, () => connection.close("it did not introduce itself")),
+      clock.after(limits.handshakeMs, () => connection.close("the handshake timed out")),
     );
     const pumping = pump(socket, connection, log).then(() => void this.#pumps.delete(pumping));
     this.#pumps.add(pumping);
   }
 
-  /** Ends the connections of a peer. */
+  /** Closes a peer's inbound connections. */
   end(peer: NodeId): void {
     const { messages, snapshot } = this.#peers.get(peer) ?? NOTHING;
-    messages?.connection.close("the peer is none any more");
-    snapshot?.connection.close("the peer is none any more");
+    messages?.connection.close("the peer was removed");
+    snapshot?.connection.close("the peer was removed");
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const { connection } of [...this.#strangers.keys()]) connection.close("this node closes");
+    for (const { connection } of [...this.#strangers.keys()]) connection.close("this node is shutting down");
     for (const peer of [...this.#peers.keys()]) this.end(peer);
     await Promise.all(this.#pumps);
   }
 
-  // A peer has one connection of each kind. Without this rule, one that it has forgotten would stay open for ever.
+  // A peer gets one connection of each kind. Otherwise half-open connections would accumulate.
   #admitted(accepted: AcceptedConnection, peer: Introduction): ConnectionService {
     this.#forgetStranger(accepted);
     const older = this.#peers.get(peer.from) ?? NOTHING;
     this.#peers.set(peer.from, { ...older, [peer.kind]: accepted });
-    older[peer.kind]?.connection.close("the peer has made another connection");
+    older[peer.kind]?.connection.close("the peer reconnected");
     this.#called(peer);
     return peer.kind === "messages"
       ? new MessageReceiver(this.#context, peer.from, accepted.connection)
@@ -95,9 +95,9 @@ export class AcceptedConnections {
     }
   }
 
-  // A node introduces itself at once: the oldest one is the least likely to be a node.
+  // Real peers send Hello immediately, so the oldest pending connection is the least likely to be one.
   #dropOldestStranger(): void {
-    for (const { connection } of this.#strangers.keys()) return connection.close("there are too many connections");
+    for (const { connection } of this.#strangers.keys()) return connection.close("too many pending handshakes");
   }
 
   #forgetStranger(accepted: AcceptedConnection): void {

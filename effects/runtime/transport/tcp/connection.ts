@@ -1,5 +1,5 @@
 /**
- * One end of a connection, without the socket: bytes come in, packets come out, and the other way round.
+ * Converts between a connection's byte stream and packets, independently of the socket type.
  *
  * @module
  */
@@ -15,29 +15,28 @@ import type { Packet } from "./packet.ts";
 import { isUsedAtOnce, readPacket } from "./packet_codec.ts";
 import type { Sink } from "./socket.ts";
 
-/** Takes what arrives on a connection, and hears of what becomes of it. */
+/** Callbacks for a connection's packets and state changes. */
 export interface ConnectionEvents {
   packet(packet: Packet): void;
-  /** What arrived together was taken. */
+  /** Called after all packets of one socket read have been delivered. */
   taken(): void;
-  /** A write has begun. */
+  /** Called when a socket write starts. */
   writing(): void;
-  /** Messages were written, or lost. */
+  /** Reports how many messages were written and how many were lost. */
   sent(written: number, lost: number): void;
-  /** Something came that no correct peer sends: the connection is being closed, and `closed` follows. */
+  /** Called on a protocol violation. `closed` follows. */
   violated(reason: string): void;
-  /** The connection is closed. Nothing follows. */
+  /** Always the last callback. */
   closed(reason: string): void;
 }
 
-const TOO_EARLY = "It went on before the handshake was answered.";
+const TOO_EARLY = "The peer sent more data before the handshake was answered.";
 
-/** One end of a connection. It never throws, whatever it is fed with. */
+/** One end of a connection. Malformed input closes it and never throws. */
 export class Connection {
   readonly #sink: Sink;
   readonly #limits: TransportLimits;
   readonly #events: ConnectionEvents;
-  /** What is to be sent. */
   readonly out: Outgoing;
   #frames: FrameStream;
   #opened: Option<FrameStream> = O.none;
@@ -46,7 +45,7 @@ export class Connection {
   #isOpen = false;
   #reason = "the connection was lost";
 
-  /** Until `open`, frames may be no larger than that of a handshake. */
+  /** Frames are limited to `helloBytes` until the handshake completes. */
   constructor(sink: Sink, limits: TransportLimits, events: ConnectionEvents) {
     this.#sink = sink;
     this.#limits = limits;
@@ -59,24 +58,23 @@ export class Connection {
     });
   }
 
-  /** Whether nothing can come or go any more. */
   get closed(): boolean {
     return this.#isClosed;
   }
 
-  /** The other end has answered, which completes the handshake. It may have gone on at once. */
+  /** Completes the handshake on the dialing side. More packets may follow in the same read. */
   welcomed(): void {
     this.#isOpen = true;
     this.#frames.allow(this.#limits.frameBytes);
   }
 
-  /** The other end is about to be answered, which completes the handshake. It may have said nothing more before that. */
+  /** Completes the handshake on the accepting side. Any further data in the same read is a violation. */
   open(): void {
     this.#isOpen = true;
     this.#opened = O.some(new FrameStream(this.#limits.frameBytes));
   }
 
-  /** Takes the next bytes of the stream. They may be used again afterwards. */
+  /** Processes received bytes. The caller may reuse `chunk` afterwards. */
   feed(chunk: Bytes): void {
     if (this.#isClosed || this.#isParting) return;
     const error = this.#frames.push(chunk, this.#take);
@@ -90,28 +88,31 @@ export class Connection {
     this.#events.taken();
   }
 
-  /** The stream has ended. A stranger has no reason to end within a frame; a peer that is killed may. */
+  /**
+   * Handles the end of the stream. A partial frame is a violation only during the handshake, since a peer may be killed
+   * mid-write.
+   */
   finish(reason: string): void {
     if (this.#isClosed) return;
-    if (this.#frames.waiting > 0 && !this.#isOpen && !this.#isParting) this.violate("It ended within a frame.");
+    if (this.#frames.waiting > 0 && !this.#isOpen && !this.#isParting) this.violate("The stream ended within a frame.");
     else this.close(reason);
   }
 
-  /** Something came that no correct peer sends. */
+  /** Reports a protocol violation and closes the connection. */
   violate(reason: string): void {
     if (this.#isClosed) return;
     this.#events.violated(reason);
     this.close(reason);
   }
 
-  /** Closes the connection, and forgets what was not written. */
+  /** Closes the connection and discards unsent data. */
   close(reason: string): void {
     if (this.#isClosed) return;
     this.#reason = reason;
     this.out.end(reason);
   }
 
-  /** Says a last thing, and closes when it is written; what arrives from now on is not looked at. */
+  /** Sends a final packet and closes once it is written. Further input is ignored. */
   part(packet: Packet, reason: string): void {
     if (this.#isClosed) return;
     this.#isParting = true;
@@ -120,7 +121,7 @@ export class Connection {
     this.out.drained().then(() => this.close(reason));
   }
 
-  // Whether more can be taken.
+  // Returns whether to continue with the next frame.
   readonly #take = (payload: Bytes): boolean => {
     if (O.isSome(this.#opened)) {
       this.violate(TOO_EARLY);

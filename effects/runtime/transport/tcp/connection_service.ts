@@ -1,19 +1,19 @@
 /**
- * What a connection does once both ends know each other.
+ * The protocol that runs on a connection after the handshake.
  *
  * @module
  */
 import type { Packet } from "./packet.ts";
 
-/** Takes the packets that follow the handshake. */
+/** Handles the packets that follow the handshake. */
 export interface ConnectionService {
   packet(packet: Packet): void;
-  /** What arrived together was taken. */
+  /** Called after all packets of one socket read have been delivered. */
   taken(): void;
-  /** A write has begun. */
+  /** Called when a socket write starts. */
   writing(): void;
-  /** Messages were written, or lost. */
+  /** Reports how many messages were written and how many were lost. */
   sent(written: number, lost: number): void;
-  /** The connection is closed. Nothing follows. */
+  /** Always the last callback. */
   closed(reason: string): void;
 }

@@ -1,5 +1,5 @@
 /**
- * Sockets without TLS of Deno itself, which take two thirds of the processor time of `node:net` there.
+ * Plain TCP on Deno's native sockets, which use a third less CPU time than its `node:net`.
  *
  * @module
  */
@@ -16,10 +16,10 @@ import type { Listener, Network, Socket } from "./socket.ts";
 
 const READ_BYTES = 256 * 1024;
 
-/** After an error that is not one connection's, accepting waits for so many milliseconds. */
+/** The delay before accepting again after a listener error, such as running out of file descriptors. */
 const ACCEPT_PAUSE_MS = 100;
 
-/** Sockets without TLS, in Deno: nodes are not authenticated. */
+/** Unauthenticated TCP for Deno. */
 export function denoTcp(clock: Clock): Network {
   return { dial, listen: (at) => Promise.resolve(listen(at, clock)), close: () => {} };
 }
@@ -99,7 +99,7 @@ class TcpListener implements Listener {
     return this.#done;
   }
 
-  // A connection that is reset before it is accepted fails here, and an iteration over the listener would end with it.
+  // `accept` throws if a connection was reset while queued, which would end a `for await` over the listener.
   async #loop(accept: (socket: Socket) => void): Promise<void> {
     while (!this.#isClosed) {
       try {
@@ -121,7 +121,7 @@ class TcpListener implements Listener {
   }
 }
 
-// Its options cannot be set any more if it was reset meanwhile.
+// Setting socket options throws if the connection has already been reset.
 function take(conn: Deno.TcpConn, accept: (socket: Socket) => void): void {
   let socket: Socket;
   try {

@@ -1,5 +1,5 @@
 /**
- * The dialing end of a connection: it introduces this node, and checks which node answers.
+ * The client side of a handshake: introduces this node and verifies the node that answers.
  *
  * @module
  */
@@ -16,38 +16,37 @@ import { pump } from "./pump.ts";
 import { HandshakeFailure, type Network, type Socket } from "./socket.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
 
-/** Whom to call, and for what. */
+/** The peer to dial. */
 export interface Callee {
   readonly id: NodeId;
   readonly address: Address;
-  /** What the connection is for. */
   readonly kind: ConnectionKind;
   readonly network: Pick<Network, "dial">;
 }
 
-/** Why there is no connection. */
+/** Why a connection attempt failed. */
 export interface DialFailure {
-  /** Whether there was an answer, and one of the two nodes has refused the other. */
+  /** Whether the peer was reached but either node refused the other. */
   readonly refused: boolean;
   readonly reason: string;
 }
 
-/** A call, from dialing on. */
+/** One outbound connection, including the attempt to establish it. */
 export class DialedConnection {
   readonly #context: TransportContext;
   readonly #callee: Callee;
   readonly #serve: (connection: Connection, peer: Introduction) => ConnectionService;
-  /** Resolves when the handshake is complete, or cannot be. */
+  /** Resolves when the handshake succeeds or fails. */
   readonly answered: Promise<Either<DialFailure, Introduction>>;
-  /** Resolves when the connection, if there ever was one, is closed. */
+  /** Resolves when the connection has closed or the attempt has failed. */
   readonly ended: Promise<void>;
   readonly #dialing = new AbortController();
   #answer: (result: Either<DialFailure, Introduction>) => void = () => {};
   #connection: Connection | null = null;
   #service: ConnectionService | null = null;
-  #failure: DialFailure = { refused: false, reason: "the call was ended" };
+  #failure: DialFailure = { refused: false, reason: "the connection attempt was aborted" };
 
-  /** Calls a node; when it has answered, the connection is served by what `serve` returns. */
+  /** Dials immediately. After the handshake, `serve` creates the service that handles the connection. */
   constructor(
     context: TransportContext,
     callee: Callee,
@@ -57,7 +56,7 @@ export class DialedConnection {
     this.#callee = callee;
     this.#serve = serve;
 
-    const cancel = context.local.clock.after(context.limits.handshakeMs, () => this.close("it did not answer in time"));
+    const cancel = context.local.clock.after(context.limits.handshakeMs, () => this.close("the handshake timed out"));
     this.answered = new Promise((resolve) => {
       this.#answer = (result) => {
         cancel();
@@ -67,7 +66,7 @@ export class DialedConnection {
     this.ended = this.#run();
   }
 
-  /** Ends the call, whatever state it is in. */
+  /** Closes the connection or aborts the attempt. */
   close(reason: string): void {
     if (this.#connection !== null) return this.#connection.close(reason);
     this.#failure = { refused: false, reason };
@@ -84,7 +83,7 @@ export class DialedConnection {
     } catch (error) {
       if (!dialing.signal.aborted) this.#failed(error);
     }
-    this.#answer(E.left(this.#failure)); // without effect if there was an answer already
+    this.#answer(E.left(this.#failure)); // a no-op if the handshake succeeded
   }
 
   #failed(error: unknown): void {
@@ -113,7 +112,7 @@ export class DialedConnection {
     if (this.#service !== null) this.#service.packet(packet);
     else if (packet.type === "Welcome") this.#welcomed(connection, packet.introduction, socket);
     else if (packet.type === "Refusal") this.#refused(connection, packet, socket);
-    else connection.violate(`It answered with ${packet.type}.`);
+    else connection.violate(`Expected Welcome, got ${packet.type}.`);
   }
 
   #welcomed(connection: Connection, theirs: Introduction | UnknownVersion, socket: Socket): void {
@@ -121,7 +120,7 @@ export class DialedConnection {
     if (E.isLeft(agreed)) return this.#refuse(connection, agreed.left);
     if ("unknownVersion" in theirs) return;
     if (!socket.certifies(theirs.from)) {
-      return this.#refuse(connection, `The certificate of the one who answered does not name node ${theirs.from}.`);
+      return this.#refuse(connection, `The answering peer's certificate is not valid for node ${theirs.from}.`);
     }
     const admitted = this.#context.handler.admit(identity(theirs));
     if (E.isLeft(admitted)) return this.#refuse(connection, admitted.left);
@@ -146,7 +145,7 @@ export class DialedConnection {
     this.#failure = { refused: true, reason };
     this.#context.counters.violations++;
     const fields = { peer: String(this.#callee.id), reason };
-    this.#context.log.log("warn", "A connection was closed because of what came on it.", fields);
+    this.#context.log.log("warn", "Closed a connection after a protocol violation.", fields);
   }
 
   #closed(reason: string): void {

@@ -1,6 +1,6 @@
 /**
- * A node that has another address also listens where it was before, until everybody has found it: where all nodes have moved at
- * once, nobody could tell the others. That works where only ports have changed, or where the machine still has both addresses.
+ * A node that has moved also listens on its former address until every peer has connected. Otherwise, nodes that all
+ * moved at once could not find each other. This works if only the port changed or the machine has both addresses.
  *
  * @module
  */
@@ -12,15 +12,15 @@ import { formatAddress, type HostAndPort, isLoopback, isWildcard } from "../addr
 import type { Listener, Network, Socket } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
 
-/** Peers that are there call within this time, and the former address is left alone. */
+/** Peers that know the new address connect within this time, so the former one is usually never bound. */
 const PATIENCE_MS = 2_000;
 
-/** Whether a node may listen at its former address: nobody else's, and one that needs no name server. */
+/** Whether a former address is safe to bind: it must be a specific address that needs no DNS lookup. */
 export function isOwnable({ hostname }: HostAndPort): boolean {
   return isLoopback(hostname) || (isIP(hostname) !== 0 && !isWildcard(hostname));
 }
 
-/** The former address of a node. */
+/** A temporary listener on the node's former address. */
 export class FormerAddress {
   readonly #context: TransportContext;
   readonly #network: Network;
@@ -32,7 +32,7 @@ export class FormerAddress {
   #listener: Listener | null = null;
   #isClosed = false;
 
-  /** Listens at `at` if members have not connected after a while. */
+  /** Starts listening on `at` after a delay, unless all peers have connected by then. */
   constructor(context: TransportContext, network: Network, at: HostAndPort, accept: (socket: Socket) => void) {
     this.#context = context;
     this.#network = network;
@@ -41,18 +41,16 @@ export class FormerAddress {
     this.#cancel = context.local.clock.after(PATIENCE_MS, () => void this.#listen());
   }
 
-  /** These are the peers now. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = peers.filter((id) => id !== this.#context.local.id);
   }
 
-  /** A peer has called, and so it has been told the new address. */
+  /** Call when a peer connects. The handshake has given it the new address. */
   called(id: NodeId): void {
     this.#callers.add(id);
     if (this.#peers.length > 0 && this.#peers.every((peer) => this.#callers.has(peer))) void this.close();
   }
 
-  /** Stops listening there, for good. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancel();
@@ -62,7 +60,7 @@ export class FormerAddress {
   async #listen(): Promise<void> {
     const { local: { logger } } = this.#context;
     const opened = await this.#network.listen(this.#at);
-    if (E.isLeft(opened)) return; // it belongs to somebody else now
+    if (E.isLeft(opened)) return; // the address is in use or no longer local
     this.#listener = opened.right;
     if (this.#isClosed) return await opened.right.close();
     opened.right.start(this.#accept);

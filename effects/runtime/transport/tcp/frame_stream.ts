@@ -1,6 +1,6 @@
 /**
- * Finds the frames in what arrives on a connection, without allocating anything for those that do not arrive at once: there
- * is one buffer for them, used again and again, so that a snapshot of many gigabytes leaves no garbage behind.
+ * Splits a byte stream into frames. Partial frames share one reused buffer, so that receiving a multi-gigabyte snapshot
+ * creates no garbage.
  *
  * @module
  */
@@ -9,10 +9,10 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import { announcedLength, FRAME_HEADER, frameAt, type FrameError } from "../../wire/frame.ts";
 
-/** The first size of the buffer. */
+/** The initial buffer size, in bytes. */
 const CAPACITY = 4 * 1024;
 
-/** A buffer that has grown beyond this is not kept. */
+/** A buffer that grows beyond this size is released after use. */
 const MOST_KEPT = 1024 * 1024;
 
 /** Reads the frames of one connection. */
@@ -21,24 +21,24 @@ export class FrameStream {
   #pending: Bytes = new Uint8Array(0);
   #filled = 0;
 
-  /** A stream that refuses payloads of more than `maximum` bytes. */
+  /** `maximum` is the payload size limit, in bytes. */
   constructor(maximum: number) {
     this.#maximum = maximum;
   }
 
-  /** From the next payload on, `maximum` bytes are allowed. */
+  /** Changes the payload size limit, starting with the next frame. */
   allow(maximum: number): void {
     this.#maximum = maximum;
   }
 
-  /** The number of bytes that wait for the rest of their frame. */
+  /** The number of buffered bytes of an incomplete frame. */
   get waiting(): number {
     return this.#filled;
   }
 
   /**
-   * Takes the next bytes, and calls `take` for every payload that is now complete, until that returns false. Payloads are
-   * views, valid during the call. Returns what is wrong with the frame behind them; after that, nothing can be found.
+   * Calls `take` for each payload that `chunk` completes, until `take` returns false. Payloads are views that are valid
+   * only during the call. Returns the first framing error, after which the stream is unusable.
    */
   push(chunk: Bytes, take: (payload: Bytes) => boolean): Option<FrameError> {
     let at = 0;
@@ -72,8 +72,8 @@ export class FrameStream {
     return O.none;
   }
 
-  // Takes so much from the chunk that `size` bytes are there, or all of it. The buffer grows with what arrives, not with
-  // what was announced.
+  // Copies from the chunk until `size` bytes are buffered. The buffer grows with the data received, not with the
+  // announced length, so a header alone cannot force a large allocation.
   #fill(chunk: Bytes, from: number, size: number): number {
     const to = Math.min(chunk.length, from + Math.max(0, size - this.#filled));
     const filled = this.#filled + to - from;

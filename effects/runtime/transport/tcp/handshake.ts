@@ -1,12 +1,11 @@
 /**
- * How two ends of a connection introduce themselves: which versions, which cluster, which node, which data folder.
+ * The handshake: each end states its protocol versions, cluster, node id and incarnation.
  *
  * ```text
  * introduction   announcement (12) · kind · cluster · from · to · incarnation · session · [address] · last (1.2) · [profile] (1.3)
  * ```
  *
- * What follows the announcement is written so that the oldest version in it can be read by, and a later version may add
- * fields at the end, which an older node does not look at. So a node can name a version that it cannot read.
+ * Later minor versions only append fields, which older nodes skip.
  *
  * @module
  */
@@ -32,37 +31,36 @@ import {
 import { parseAddress } from "../address.ts";
 import type { LocalNode, PeerIdentity } from "../transport.ts";
 
-/** What a connection is for: messages and requests, or one snapshot. */
+/** A connection carries either messages and requests, or one snapshot. */
 export type ConnectionKind = "messages" | "snapshot";
 
-/** What one end says of itself. */
+/** The identity that one end sends in the handshake. */
 export interface Introduction {
-  /** What the connection is for. */
   readonly kind: ConnectionKind;
   readonly cluster: string;
   readonly from: NodeId;
-  /** Whom it believes to talk to. */
+  /** The node that the sender expects at the other end. */
   readonly to: NodeId;
   readonly incarnation: Incarnation;
-  /** Its process: 16 hexadecimal digits that are different after every start. */
+  /** A random name for the sender's process, as 16 hex digits. */
   readonly session: string;
-  /** Where it can be reached. */
+  /** The sender's advertised address. */
   readonly address: Option<Address>;
-  /** The last entry of the log that it has started with; nodes before version 1.2 do not say it. */
+  /** The index of the sender's last log entry at startup. Absent before version 1.2. */
   readonly last?: number;
   /** Opaque data for the admission policy. Absent before version 1.3. */
   readonly profile?: string;
-  /** The minor version of the handshake that it speaks, as far as this node does too. It is in the announcement. */
+  /** The highest minor version that both ends support. */
   readonly minor: number;
 }
 
-/** The other end speaks no version of the protocol that is known here. */
+/** Replaces the introduction of a peer that has no protocol version in common with this node. */
 export interface UnknownVersion {
-  /** Which ones it speaks, in a sentence. */
+  /** An error message that names the versions. */
   readonly unknownVersion: string;
 }
 
-const KINDS = new Enumeration<ConnectionKind>("kind of connection", { messages: 1, snapshot: 2 });
+const KINDS = new Enumeration<ConnectionKind>("connection kind", { messages: 1, snapshot: 2 });
 const LAST_SINCE_MINOR = 2;
 
 /** The minor version that adds profiles, and the introduction in a refusal. */
@@ -90,43 +88,41 @@ export function writeIntroduction(
   if (introduction.minor >= PROFILE_SINCE_MINOR) writer.string(introduction.profile ?? "");
 }
 
-/** Reads an introduction, if it is in a version that is known. */
+/** Reads an introduction, skipping any fields added by later minor versions. */
 export function readIntroduction(reader: Reader, format: Format = FORMATS.handshake): Introduction | UnknownVersion {
   const agreed = agreeOn(reader.raw(ANNOUNCEMENT), "handshake", format);
-  if (E.isLeft(agreed) && agreed.left.type === "OtherFormat") throw reader.failure("this is another protocol");
+  if (E.isLeft(agreed) && agreed.left.type === "OtherFormat") throw reader.failure("not the raftfold peer protocol");
   const introduction = E.isLeft(agreed) ? { unknownVersion: agreed.left.message } : readRest(reader, agreed.right);
   reader.remaining();
   return introduction;
 }
 
-/**
- * Whether `mine` and `theirs` belong together; on the left is why not, in a sentence that both operators can use.
- */
+/** Checks that two introductions are compatible. The error on the left is logged on both nodes. */
 export function match(mine: Introduction, theirs: Introduction | UnknownVersion): Either<string, void> {
   if ("unknownVersion" in theirs) {
-    return E.left(`Node ${mine.from} says: ${theirs.unknownVersion}`);
+    return E.left(`Node ${mine.from} reports: ${theirs.unknownVersion}`);
   }
   if (mine.from === UNASSIGNED_ID) return E.left("The node at this address is still in discovery and has no id.");
   if (theirs.cluster !== mine.cluster) {
     return E.left(
       `Node ${theirs.from} belongs to cluster ${theirs.cluster}, node ${mine.from} to ${mine.cluster}: they were first ` +
-        "started with different lists of members, or one of them was recovered without the other.",
+        "started with different initial members, or one of them was recovered without the other.",
     );
   }
   if (theirs.to !== mine.from) {
-    return E.left(`Node ${theirs.to} was called, but here is node ${mine.from}: check the addresses of the members.`);
+    return E.left(`Dialed node ${theirs.to} but reached node ${mine.from}. Check the members' addresses.`);
   }
   if (theirs.from === mine.from) {
-    return E.left(`Another node calls itself ${mine.from} too: every node needs a number of its own.`);
+    return E.left(`Two nodes use the id ${mine.from}. Every node needs a unique id.`);
   }
   if (theirs.from !== mine.to) {
-    return E.left(`Node ${mine.to} was called, but node ${theirs.from} answered: check the addresses of the members.`);
+    return E.left(`Dialed node ${mine.to} but reached node ${theirs.from}. Check the members' addresses.`);
   }
-  if (theirs.kind !== mine.kind) return E.left(`Node ${theirs.from} answers for another kind of connection.`);
+  if (theirs.kind !== mine.kind) return E.left(`Node ${theirs.from} answered with the wrong connection kind.`);
   return E.right(undefined);
 }
 
-/** Tells a node what it can learn from a caller, whether the two belong together or not. */
+/** Passes a dialer's cluster name or address to the local node, even if the handshake then fails. */
 export function greeted(
   local: Pick<LocalNode, "id" | "cluster" | "called" | "met">,
   { address, cluster, from, to }: Introduction,
@@ -135,7 +131,7 @@ export function greeted(
   else if (cluster === local.cluster && from !== local.id && O.isSome(address)) local.met?.(from, address.value);
 }
 
-/** Who a peer is, as the handler wants to know it. */
+/** Converts an introduction for `TransportHandler.admit`. */
 export function identity({ from, incarnation, address, last, minor, profile, session }: Introduction): PeerIdentity {
   return { id: from, incarnation, address, last, minor, session, ...profile === undefined ? {} : { profile } };
 }
@@ -166,13 +162,13 @@ function readProfile(reader: Reader): Pick<Introduction, "profile"> {
 
 function readDigits(reader: Reader): string {
   const digits = reader.string();
-  if (!DIGITS.test(digits)) throw reader.failure("16 hexadecimal digits are missing");
+  if (!DIGITS.test(digits)) throw reader.failure("expected 16 hexadecimal digits");
   return digits;
 }
 
 function readId(reader: Reader): NodeId {
   const id = reader.varint();
-  if (id === 0) throw reader.failure("0 is no node");
+  if (id === 0) throw reader.failure("a node id must not be 0");
   return id;
 }
 

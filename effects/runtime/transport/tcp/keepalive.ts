@@ -1,6 +1,6 @@
 /**
- * How one end of a connection notices that the other one is gone without having closed it: who receives something sends
- * `Alive` once in a while, and who sends something closes the connection if nothing comes back.
+ * Detects half-open connections. The receiver of data periodically sends `Alive`, and the sender closes the connection
+ * if nothing comes back.
  *
  * @module
  */
@@ -10,14 +10,13 @@ import type { Cancel, Clock } from "../../clock/clock.ts";
 import type { Connection } from "./connection.ts";
 import { ALIVE_PACKET } from "./packet.ts";
 
-/** Says on a connection that something came: once, some time after. */
+/** Acknowledges received data with one delayed `Alive` packet. */
 export class Keepalive {
   readonly #connection: Connection;
   readonly #clock: Clock;
   readonly #ms: number;
   #cancel: Option<Cancel> = O.none;
 
-  /** Waits for `ms` before it says so. */
   constructor(connection: Connection, clock: Clock, ms: number) {
     this.#connection = connection;
     this.#clock = clock;
@@ -39,7 +38,7 @@ export class Keepalive {
   }
 }
 
-/** Closes a connection on which nothing comes back for what is sent. */
+/** Detects that sent data goes unanswered. */
 export class SilenceTimeout {
   readonly #clock: Clock;
   readonly #ms: number;
@@ -48,7 +47,7 @@ export class SilenceTimeout {
   #heard = false;
   #sent = false;
 
-  /** Expects something to come back within `ms`, or at least within twice as much. */
+  /** `silent` is called after between `ms` and twice `ms` without an answer. */
   constructor(
     clock: Clock,
     ms: number,
@@ -59,7 +58,7 @@ export class SilenceTimeout {
     this.#silent = silent;
   }
 
-  /** Something is being sent. */
+  /** Call when data is sent. */
   expect(): void {
     this.#sent = true;
     if (O.isNone(this.#cancel)) this.#watch();
@@ -75,7 +74,7 @@ export class SilenceTimeout {
     this.#cancel = O.none;
   }
 
-  // One timer at a time, whatever is sent and heard meanwhile.
+  // A single timer avoids resetting one on every read and write.
   #watch(): void {
     this.#heard = false;
     this.#cancel = O.some(this.#clock.after(this.#ms, () => {

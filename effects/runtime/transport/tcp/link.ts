@@ -1,5 +1,5 @@
 /**
- * The way to one peer: a connection that this node has made and makes again, for what it has to say to that peer.
+ * Maintains the outbound connection to one peer, which carries this node's messages and requests.
  *
  * @module
  */
@@ -20,7 +20,7 @@ import { MessageSender } from "./send_messages.ts";
 import type { Network } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
 
-/** The way to one peer. */
+/** An outbound connection that reconnects with backoff. */
 export class Link implements LinkState {
   readonly #context: TransportContext;
   #target: Address;
@@ -34,10 +34,9 @@ export class Link implements LinkState {
   #isClosed = false;
   refusal: string | undefined;
 
-  /** Calls the peer `id` at once, and again whenever the connection is lost. */
+  /** Dials immediately. */
   constructor(
     context: TransportContext,
-    /** The peer. */
     readonly id: NodeId,
     target: Address,
     network: Pick<Network, "dial">,
@@ -50,22 +49,19 @@ export class Link implements LinkState {
     this.#connect();
   }
 
-  /** Where the peer is called. */
   get address(): Address {
     return this.#target;
   }
 
-  /** Whether there is a connection. */
   get connected(): boolean {
     return this.#service !== null;
   }
 
-  /** Bytes that wait to be written. */
   get queuedBytes(): number {
     return this.#service === null ? 0 : this.#service.out.queued;
   }
 
-  /** Queues a message, or drops it where there is no connection or no room. */
+  /** Queues a message, or drops it if the peer is disconnected or the queue is full. */
   send(message: PeerMessage): void {
     const service = this.#service;
     if (service !== null && this.#queue(message, service)) return;
@@ -73,12 +69,11 @@ export class Link implements LinkState {
     this.#context.reachability.lost(this.id);
   }
 
-  /** What was queued leaves. */
   flush(): void {
     this.#service?.out.flush();
   }
 
-  /** Asks the peer. Where it is just being called, the request waits for that, unless `unsent` is to be told. */
+  /** Sends a request. Without `unsent`, it first waits for a connection attempt in progress. */
   async request(payload: Bytes, signal: AbortSignal, unsent?: (why: WhyUnsent) => void): Promise<Option<Bytes>> {
     if (this.#service === null && O.isSome(this.#call) && unsent === undefined) {
       await settled(this.#call.value.answered, signal);
@@ -88,32 +83,32 @@ export class Link implements LinkState {
     return O.none;
   }
 
-  /** The peer has called from the process `session`: it is there. */
+  /** Call when the peer connects to this node. Skips the backoff, and reconnects if the peer has restarted. */
   wake(session: string): void {
     if (O.isSome(this.#retry)) {
       this.#connect();
     } else if (this.#service !== null && this.#service.session !== session) {
-      this.#service.close("the peer has started again");
+      this.#service.close("the peer restarted");
       this.#connect();
     }
   }
 
-  /** The peer listens at another address. */
+  /** Reconnects at a new address. */
   move(address: Address): void {
     if (address === this.#target) return;
     this.#target = address;
     this.#backoff.reset();
-    this.#hangUp("the peer has another address");
+    this.#hangUp("the peer's address changed");
     this.#connect();
   }
 
-  /** Ends it; resolves when the connection is closed. What was flushed is written first, within `graceMs`. */
+  /** Closes the link, allowing `graceMs` for flushed data to be written. */
   async close(graceMs: number): Promise<void> {
     this.#isClosed = true;
     this.#cancelRetry();
     if (this.#service !== null) await this.#drain(this.#service, graceMs);
     const call = this.#call;
-    this.#hangUp("this node closes the connection");
+    this.#hangUp("this node closed the connection");
     if (O.isSome(call)) await call.value.ended;
   }
 
@@ -121,7 +116,12 @@ export class Link implements LinkState {
     const { limits, log } = this.#context;
     if (message.type === "InstallSnapshot" || out.queued >= limits.queueBytes) return false;
     if (out.message(message)) return true;
-    if (!this.#isClosed) log.log("error", "A message cannot be sent.", { peer: this.id, type: message.type });
+    if (!this.#isClosed) {
+      log.log("error", "Dropped a message that is too large or cannot be encoded.", {
+        peer: this.id,
+        type: message.type,
+      });
+    }
     return false;
   }
 
@@ -164,7 +164,7 @@ export class Link implements LinkState {
     const { id } = this;
     const { log, limits } = this.#context;
     this.refusal = refused ? reason : undefined;
-    const sentence = refused ? "A peer and this node do not accept each other." : "Cannot connect to a peer.";
+    const sentence = refused ? "The handshake with a peer was refused." : "Cannot connect to a peer.";
     log.log("warn", sentence, { peer: id, address: this.#target, reason });
     this.#connectLater(refused ? limits.refusedBackoffMs : limits.longestBackoffMs);
   }
@@ -177,7 +177,7 @@ export class Link implements LinkState {
     this.#call = O.none;
     if (clock.now() - this.#openedAt > 2 * limits.longestBackoffMs) this.#backoff.reset();
     if (this.#isClosed) return;
-    logger.log("info", "The connection to a peer is lost.", { peer: id, address: this.#target, reason });
+    logger.log("info", "Lost the connection to a peer.", { peer: id, address: this.#target, reason });
     this.#context.reachability.lost(this.id);
     this.#connectLater(limits.longestBackoffMs);
   }
@@ -214,7 +214,7 @@ export class Link implements LinkState {
   }
 }
 
-// Resolves when `answer` has, or when `signal` aborts.
+// Resolves when `answer` resolves or `signal` aborts.
 function settled(answer: Promise<unknown>, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => {

@@ -1,5 +1,5 @@
 /**
- * Decides where a node may listen, and what it tells its peers about where it is.
+ * Validates the listen address and chooses the address to advertise.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import type { Address } from "../../storage/storage.ts";
 import { type HostAndPort, isLoopback, isWildcard, parseAddress } from "../address.ts";
 import type { TlsFiles } from "../tls/credentials.ts";
 
-/** What decides it: a part of the options of a transport. */
+/** The transport options that affect addresses. */
 export interface ListenOptions {
   readonly listen: Address;
   readonly advertise?: Address;
@@ -20,15 +20,15 @@ export interface ListenOptions {
   readonly insecure?: boolean;
 }
 
-/** Where to listen, and the address that peers are to be told, if one is given. */
+/** The validated listen address and the advertised one, if any. */
 export interface ListenAddress {
   readonly at: HostAndPort;
   readonly advertised: Option<Address>;
 }
 
 /**
- * Where a node with these options listens, or on the left why it must not. Without certificates that is this machine alone,
- * unless `insecure` says otherwise. `known` is where the cluster reaches the node, as far as it knows.
+ * Validates the addresses. Without TLS, only loopback is allowed unless `insecure` is set. `known` is advertised if the
+ * options name no address.
  */
 export function listenAddress(
   { advertise, insecure, listen, tls }: ListenOptions,
@@ -41,22 +41,19 @@ export function listenAddress(
     E.chainFirst(() =>
       O.isNone(advertised)
         ? E.right(undefined)
-        : pipe(parseAddress(advertised.value), E.mapLeft((why) => `Cannot tell peers where this node is: ${why}.`))
+        : pipe(parseAddress(advertised.value), E.mapLeft((why) => `Cannot advertise this node's address: ${why}.`))
     ),
     E.filterOrElse(
       ({ hostname }) => tls !== undefined || isLoopback(hostname) || insecure === true,
       () =>
-        `Cannot listen on ${listen} without certificates: whoever reaches it could read and write everything. ` +
-        "Give the node certificates, or a loopback address, or say that it may be insecure.",
+        `Cannot listen on ${listen} without certificates: anyone who can reach it could read and write all data. ` +
+        "Configure TLS, use a loopback address, or set `insecure` (--insecure).",
     ),
     E.map((at) => ({ at, advertised })),
   );
 }
 
-/**
- * What peers are told: the advertised address, else the one where the node listens, `bound`. None if that means every address
- * of the machine, which nobody could call.
- */
+/** The address to send to peers: the advertised one, or else `bound` unless that is a wildcard. */
 export function ownAddress({ at, advertised }: ListenAddress, bound: Address): Option<Address> {
   return isWildcard(at.hostname) || O.isSome(advertised) ? advertised : O.some(bound);
 }

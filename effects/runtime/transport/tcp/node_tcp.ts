@@ -1,5 +1,5 @@
 /**
- * Sockets without TLS in Node and Bun, and what those with TLS have in common with them.
+ * Plain TCP on `node:net` for Node and Bun, and helpers shared with the TLS sockets.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { formatAddress, type HostAndPort, parseAddress } from "../address.ts";
 import type { Listener, Network, Socket } from "./socket.ts";
 import { StreamSocket } from "./stream_socket.ts";
 
-/** Sockets without TLS: nodes are not authenticated. */
+/** Unauthenticated TCP for Node and Bun. */
 export const nodeTcp: Network = { dial, listen, close: () => {} };
 
 async function dial(address: Address, _id: NodeId, signal: AbortSignal): Promise<Socket> {
@@ -26,7 +26,7 @@ async function dial(address: Address, _id: NodeId, signal: AbortSignal): Promise
 async function listen(at: HostAndPort): Promise<Either<string, Listener>> {
   const server = createServer();
   const address = await listening(server, at);
-  // Whoever could not be accepted calls again.
+  // Accept errors can be ignored, because the peer dials again.
   server.on("error", () => {});
   return E.map((address: Address): Listener => ({
     address,
@@ -36,8 +36,8 @@ async function listen(at: HostAndPort): Promise<Either<string, Listener>> {
 }
 
 /**
- * Resolves with `socket`, without listeners, when `event` says that it is connected. Where it fails, it rejects with what `explain`
- * makes of the error, also when `signal` aborts.
+ * Resolves with `socket`, its listeners removed, once `event` fires. Rejects if `signal` aborts, or with
+ * `explain(error)` on a socket error.
  */
 export function connected<S extends NetSocket>(
   socket: S,
@@ -51,7 +51,7 @@ export function connected<S extends NetSocket>(
       socket.destroy();
       reject(error);
     };
-    const abort = (): void => give(new Error("the call was ended"));
+    const abort = (): void => give(new Error("the connection attempt was aborted"));
     if (signal.aborted) abort();
     signal.addEventListener("abort", abort, { once: true });
     socket.on("error", (error) => give(explain(error)));
@@ -64,14 +64,14 @@ export function connected<S extends NetSocket>(
   });
 }
 
-/** Lets `server` listen: on the right is where, on the left why it cannot. */
+/** Starts `server`. Resolves with the bound address, or with the error message on the left. */
 export function listening(server: Server, at: HostAndPort): Promise<Either<string, Address>> {
   return new Promise((resolve) => {
     server.once("error", (error) => resolve(E.left(error.message)));
     server.listen(at.port, at.hostname, () => {
       server.removeAllListeners("error");
       const bound = server.address();
-      if (bound === null || typeof bound === "string") throw new Error("Cannot tell where the server listens.");
+      if (bound === null || typeof bound === "string") throw new Error("Cannot determine the bound address.");
       resolve(E.right(formatAddress({ hostname: bound.address, port: bound.port })));
     });
   });

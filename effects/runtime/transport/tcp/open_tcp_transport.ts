@@ -1,5 +1,5 @@
 /**
- * A transport over TCP that is open.
+ * Implements `OpenTransport` over TCP.
  *
  * @module
  */
@@ -21,10 +21,10 @@ import type { Listener, Network, Socket } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
 import { probe } from "./probe.ts";
 
-/** What was flushed before `close` has this long to be written. */
+/** How long `close` waits for flushed data to be written. */
 const GRACE_MS = 1_000;
 
-/** An open transport over TCP. */
+/** Owns the listener, the inbound connections and one link per peer. */
 export class OpenTcpTransport implements OpenTransport {
   readonly #context: TransportContext;
   readonly #network: Network;
@@ -36,10 +36,10 @@ export class OpenTcpTransport implements OpenTransport {
   readonly #closing = new AbortController();
   readonly #shipments = new InOrder();
   readonly #former: FormerAddress | null;
-  // The links that are being closed.
+  // Links that are still closing.
   readonly #endings = new Set<Promise<void>>();
 
-  /** Takes connections from `listener`, and makes others on `network`; `former` is where the node was before, if it may be used. */
+  /** `former` is the node's previous address, if it has moved and may still listen there. */
   constructor(context: TransportContext, network: Network, listener: Listener, former: Option<HostAndPort> = O.none) {
     this.#context = context;
     this.#network = network;
@@ -51,7 +51,6 @@ export class OpenTcpTransport implements OpenTransport {
     this.#former = O.isSome(former) ? new FormerAddress(context, network, former.value, accept) : null;
   }
 
-  /** Keeps connections to these peers, and ends those with peers that were in the last list and are not in this one. */
   setPeers(addresses: ReadonlyMap<NodeId, Address>): void {
     if (this.#closing.signal.aborted) return;
     for (const id of this.#peers.keys()) if (!addresses.has(id)) this.#drop(id);
@@ -60,7 +59,6 @@ export class OpenTcpTransport implements OpenTransport {
     for (const [id, address] of addresses) this.#reach(id, address);
   }
 
-  /** Queues a message on the link of `message.to`. */
   send(message: PeerMessage): void {
     const link = this.#links.get(message.to);
     if (link !== undefined) return link.send(message);
@@ -68,12 +66,10 @@ export class OpenTcpTransport implements OpenTransport {
     this.#context.reachability.lost(message.to);
   }
 
-  /** One write for each peer. */
   flush(peers?: ReadonlySet<NodeId>): void {
     for (const [id, link] of this.#links) if (peers === undefined || peers.has(id)) link.flush();
   }
 
-  /** Asks on the link of `to`. */
   request(
     to: NodeId,
     payload: Bytes,
@@ -86,7 +82,7 @@ export class OpenTcpTransport implements OpenTransport {
     return Promise.resolve(O.none);
   }
 
-  /** Sends a snapshot on a connection of its own, one at a time to each peer. */
+  /** Each snapshot gets its own connection, and a peer receives one snapshot at a time. */
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
     const both = AbortSignal.any([signal, this.#closing.signal]);
     return this.#shipments.run(message.to, () => this.#ship(message, file, both));
@@ -96,17 +92,14 @@ export class OpenTcpTransport implements OpenTransport {
     return probe(this.#context, this.#network, { address, payload, closing: this.#closing.signal });
   }
 
-  /** What was counted so far. */
   counters(): ReadonlyMap<NodeId, PeerCounters> {
     return this.#context.counters.report(this.#links);
   }
 
-  /** Connections that were refused or closed because of what came on them. */
   violations(): number {
     return this.#context.counters.violations;
   }
 
-  /** Closes everything, and takes nothing more; what was flushed before is written first, if that does not take long. */
   async close(): Promise<void> {
     this.#closing.abort();
     for (const link of this.#links.values()) this.#endLink(link, GRACE_MS);
@@ -128,7 +121,7 @@ export class OpenTcpTransport implements OpenTransport {
     return sendSnapshot(this.#context, callee, { message, file }, signal);
   }
 
-  // A peer that is in no list can be answered where it says that it is.
+  // An unlisted peer is dialed back at the address it advertises.
   #called({ from, address, session }: Introduction): void {
     if (this.#closing.signal.aborted) return;
     if (!this.#peers.has(from) && O.isSome(address)) this.#reach(from, address.value);

@@ -1,6 +1,5 @@
 /**
- * What is to be sent on a connection. There are two buffers: while one is being written, the other one gathers, and what it
- * has gathered leaves in one write.
+ * A double-buffered send queue. While one buffer is being written, the other collects the data for the next write.
  *
  * @module
  */
@@ -10,23 +9,23 @@ import type { Packet } from "./packet.ts";
 import { beginMessages, writePacket } from "./packet_codec.ts";
 import type { Sink } from "./socket.ts";
 
-/** Hears what becomes of it. */
+/** Callbacks for the progress of writes. */
 export interface OutgoingEvents {
-  /** A write with so many messages has begun. */
+  /** Called when a socket write starts. */
   writing(): void;
-  /** So many messages were written. */
+  /** Called with the number of messages in a completed write. */
   written(messages: number): void;
-  /** The connection broke; so many messages are lost. Nothing follows. */
+  /** Called last, with the number of messages lost when the connection broke. */
   broke(messages: number, error: unknown): void;
 }
 
-/** A frame of messages is closed at this size, so that a later message starts another one. */
+/** Once a frame of messages exceeds this size, the next message starts a new frame. */
 const FULL_FRAME = 1024 * 1024;
 
-/** The first size of a buffer. */
+/** The initial buffer size, in bytes. */
 const CAPACITY = 4 * 1024;
 
-/** A buffer that has grown beyond this is not kept. */
+/** A buffer that grows beyond this size is released after use. */
 const MOST_KEPT = 2 * FULL_FRAME;
 
 const NO_FRAME = -1;
@@ -38,18 +37,18 @@ export class Outgoing {
   readonly #events: OutgoingEvents;
   #gathering = new Writer(CAPACITY);
   #writing = new Writer(CAPACITY);
-  // Where the frame of messages begins that is still open in `gathering`.
+  // The offset of the unfinished frame of messages in the pending buffer.
   #frame = NO_FRAME;
   #messages = 0;
   #messagesInWrite = 0;
   #bytesInWrite = 0;
-  /** How many writes have begun: what is gathered now has not left as long as there is no other. */
+  /** The number of writes started. If it is unchanged since data was queued, that data was not sent. */
   writes = 0;
   #wanted = false;
   #ended = false;
   #waiting: (() => void)[] = [];
 
-  /** Sends to `sink` frames of at most `frameBytes`. */
+  /** `frameBytes` is the maximum payload size. */
   constructor(
     sink: Pick<Sink, "write">,
     frameBytes: number,
@@ -65,7 +64,7 @@ export class Outgoing {
     return this.#gathering.length + this.#bytesInWrite;
   }
 
-  /** Gathers a message. False if it is too large, or not one that can be written. */
+  /** Queues a message. Returns false if it is too large or cannot be encoded. */
   message(message: PeerMessage): boolean {
     if (this.#ended) return false;
     const gathering = this.#gathering;
@@ -91,7 +90,7 @@ export class Outgoing {
     return true;
   }
 
-  /** Gathers a packet. False if it is too large. */
+  /** Queues a packet. Returns false if it is too large. */
   packet(packet: Packet): boolean {
     if (this.#ended) return false;
     this.#closeFrame();
@@ -106,7 +105,7 @@ export class Outgoing {
     return true;
   }
 
-  /** What was gathered leaves: now, or as soon as the write that is under way is done. */
+  /** Writes the queued data now, or after the write in flight. */
   flush(): void {
     this.#wanted = true;
     if (this.#bytesInWrite === 0) this.#begin();
@@ -118,7 +117,7 @@ export class Outgoing {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** The connection is gone: forgets everything. */
+  /** Discards all queued data after the connection has closed. */
   end(error: unknown): void {
     if (this.#ended) return;
     this.#ended = true;

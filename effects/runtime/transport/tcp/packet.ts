@@ -1,10 +1,10 @@
 /**
- * Packets: what a frame of the peer protocol holds. The first byte says what it is.
+ * The packets of the peer protocol. Each frame holds one packet, whose first byte is its type.
  *
  * ```text
  * dialed side               accepted side
  * Hello                  →
- *                        ←  Welcome, or Refusal      (Refusal also →, where the one who called does not want the other)
+ *                        ←  Welcome, or Refusal      (the dialer may refuse a Welcome, too)
  * Messages, Request      →                           on a connection for messages
  *                        ←  Response, NoResponse, Alive
  * Offer                  →                           on a connection for a snapshot
@@ -13,8 +13,7 @@
  *                        ←  Alive, then Arrived or Failed
  * ```
  *
- * `Hello`, `Welcome`, `Refusal` and the frame around them stay as they are for ever; everything else may be another in
- * another major version.
+ * `Hello`, `Welcome`, `Refusal` and the framing must stay compatible across major versions.
  *
  * @module
  */
@@ -22,7 +21,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage, Tagged } from "../../../../core/message.ts";
 import type { Introduction, UnknownVersion } from "./handshake.ts";
 
-/** The caller introduces itself. */
+/** The dialer's introduction. */
 export interface Hello extends Tagged<"Hello"> {
   readonly introduction: Introduction | UnknownVersion;
 }
@@ -32,9 +31,9 @@ export interface Welcome extends Tagged<"Welcome"> {
   readonly introduction: Introduction | UnknownVersion;
 }
 
-/** One end does not want the other; the connection is closed. */
+/** Rejects a handshake. The connection closes afterwards. */
 export interface Refusal extends Tagged<"Refusal"> {
-  /** Why, for the log of the other one. */
+  /** For the other node's log. */
   readonly reason: string;
   /** Identifies the refusing node, so that an empty dialer learns that a cluster exists. Since version 1.3. */
   readonly introduction?: Introduction | UnknownVersion;
@@ -45,71 +44,67 @@ export interface Probe extends Tagged<"Probe"> {
   readonly payload: string;
 }
 
-/** Messages that left together. */
+/** A batch of Raft messages, in send order. */
 export interface Messages extends Tagged<"Messages"> {
-  /** In the order in which they were sent. */
   readonly messages: readonly PeerMessage[];
 }
 
-/** A question. */
+/** A request with an opaque payload. */
 export interface RequestPacket extends Tagged<"Request"> {
   /** Counted from 1 on each connection. */
   readonly id: number;
-  /** Opaque. */
   readonly payload: Bytes;
 }
 
-/** The answer to a question. */
+/** The response to the request with the same id. */
 export interface ResponsePacket extends Tagged<"Response"> {
   readonly id: number;
   readonly payload: Bytes;
 }
 
-/** There will be no answer to a question. */
+/** Reports that a request will get no response. */
 export interface NoResponse extends Tagged<"NoResponse"> {
   readonly id: number;
 }
 
-/** Something came since the last time, and was taken. */
+/** A keepalive that acknowledges received data. */
 export type Alive = Tagged<"Alive">;
 
-/** A snapshot is to be sent. */
+/** Offers a snapshot. */
 export interface Offer extends Tagged<"Offer"> {
-  /** The message that it belongs to. */
   readonly message: InstallSnapshot;
-  /** The size of the file. */
+  /** The file size, in bytes. */
   readonly size: number;
 }
 
-/** The snapshot is welcome. */
+/** Accepts an offered snapshot. */
 export interface Resume extends Tagged<"Resume"> {
-  /** Where the file goes on: so much of it is already there. */
+  /** The number of bytes that the receiver already has. */
   readonly offset: number;
 }
 
-/** The snapshot is not wanted. */
+/** Declines an offered snapshot. */
 export interface Declined extends Tagged<"Declined"> {
   readonly reason: string;
 }
 
-/** The next bytes of the file. */
+/** The next bytes of the snapshot file. */
 export interface Chunk extends Tagged<"Chunk"> {
   readonly bytes: Bytes;
 }
 
-/** All of the file was sent. */
+/** Marks the end of the snapshot file. */
 export type End = Tagged<"End">;
 
 /** The snapshot is complete and durable. */
 export type Arrived = Tagged<"Arrived">;
 
-/** The snapshot arrived damaged, or could not be kept. */
+/** The snapshot arrived corrupt or could not be stored. */
 export interface Failed extends Tagged<"Failed"> {
-  /** Why. */
   readonly reason: string;
 }
 
-/** The content of a frame. */
+/** The payload of a frame. */
 export type Packet =
   | Hello
   | Welcome
@@ -128,5 +123,5 @@ export type Packet =
   | Arrived
   | Failed;
 
-/** It has no fields, so one is enough. */
+/** A shared instance, since the packet has no fields. */
 export const ALIVE_PACKET: Alive = { type: "Alive" };

@@ -1,5 +1,5 @@
 /**
- * The bytes of a packet.
+ * Encodes and decodes packets.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { type Reader, readPeerMessage, writeMessage, type Writer } from "../../w
 import { type Introduction, readIntroduction, type UnknownVersion, writeIntroduction } from "./handshake.ts";
 import { ALIVE_PACKET, type Packet, type RequestPacket, type ResponsePacket } from "./packet.ts";
 
-// A code that was given once is never given to another packet.
+// Codes are part of the wire format and must never be reused.
 const HELLO = 1;
 const WELCOME = 2;
 const REFUSAL = 3;
@@ -27,10 +27,10 @@ const ARRIVED = 14;
 const FAILED = 15;
 const PROBE = 16;
 
-/** A longer reason is cut, so that it fits in the frame of a handshake. */
+/** Reasons are truncated to this length so that they fit in a handshake frame. */
 const LONGEST_REASON = 500;
 
-/** Begins a packet of messages, to be followed by any number of them. */
+/** Starts a `Messages` packet. The caller appends the messages. */
 export function beginMessages(writer: Writer): void {
   writer.u8(MESSAGES);
 }
@@ -79,7 +79,7 @@ export function writePacket(writer: Writer, packet: Packet): void {
   }
 }
 
-/** Reads a packet; bytes in it are views. */
+/** Reads a packet. Its byte fields are views of the input. */
 export function readPacket(reader: Reader): Packet {
   const code = reader.u8();
   switch (code) {
@@ -120,10 +120,10 @@ export function readPacket(reader: Reader): Packet {
     case FAILED:
       return { type: "Failed", reason: reader.string().slice(0, LONGEST_REASON) };
   }
-  throw reader.failure(`${code} is no packet`);
+  throw reader.failure(`unknown packet type ${code}`);
 }
 
-/** The bytes of a packet of this kind are used up at once: they need not be copied, whatever becomes of the buffer. */
+/** Whether the packet is consumed synchronously, so that its bytes need not be copied out of the read buffer. */
 export function isUsedAtOnce(payload: Bytes): boolean {
   return payload.length > 0 && payload[0] === CHUNK;
 }
@@ -136,13 +136,13 @@ function readMessages(reader: Reader): readonly PeerMessage[] {
 
 function readInstallSnapshot(reader: Reader): InstallSnapshot {
   const message = readPeerMessage(reader);
-  if (message.type !== "InstallSnapshot") throw reader.failure(`${message.type} is no snapshot`);
+  if (message.type !== "InstallSnapshot") throw reader.failure(`expected InstallSnapshot, got ${message.type}`);
   return message;
 }
 
 function writeIntroduced(writer: Writer, code: number, introduction: Introduction | UnknownVersion): void {
   writer.u8(code);
-  if (!("unknownVersion" in introduction)) writeIntroduction(writer, introduction); // which are only ever read
+  if (!("unknownVersion" in introduction)) writeIntroduction(writer, introduction); // UnknownVersion is never sent
 }
 
 function writeReason(writer: Writer, code: number, reason: string): void {

@@ -1,5 +1,5 @@
 /**
- * Requests that wait for their answers.
+ * Matches responses to pending requests.
  *
  * @module
  */
@@ -8,24 +8,23 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 
 interface Waiting {
-  /** Is called where the connection ends without an answer. */
+  /** Called if the connection closes before the response. */
   readonly lost: () => void;
   readonly settle: (answer: Option<Bytes>) => void;
 }
 
-/** The requests on one connection. Each is settled once: by its answer, by its signal, or when the connection is gone. */
+/** The requests on one connection. Each settles once: by its response, its abort signal or a disconnect. */
 export class PendingRequests {
   readonly #waiting = new Map<number, Waiting>();
   #last = 0;
 
-  /** The number of requests that wait. */
   get size(): number {
     return this.#waiting.size;
   }
 
   /**
-   * Adds a request, which `send` puts on its way under a new number; false from it means that it could not. `lost` is called if
-   * the connection ends before there is an answer.
+   * Registers a request. `send` transmits it under a new id and returns false on failure. `lost` is called if the
+   * connection closes before the response.
    */
   add(signal: AbortSignal, send: (id: number) => boolean, lost: () => void = () => {}): Promise<Option<Bytes>> {
     const id = this.#last + 1;
@@ -44,7 +43,7 @@ export class PendingRequests {
     });
   }
 
-  /** The answer to a request, which may not be waited for any more. False if there never was such a request. */
+  /** Settles a request if it is still pending. Returns false if the id was never issued. */
   settle(id: number, answer: Option<Bytes>): boolean {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
@@ -52,7 +51,7 @@ export class PendingRequests {
     return id > 0 && id <= this.#last;
   }
 
-  /** There will be no answers. */
+  /** Settles all pending requests without a response. */
   end(): void {
     for (const [id, { lost }] of [...this.#waiting]) {
       lost();

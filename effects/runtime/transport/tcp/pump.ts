@@ -1,5 +1,5 @@
 /**
- * Brings what a socket reads to its connection.
+ * The read loop of a connection.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { reasonOf } from "../../problem.ts";
 import type { Connection } from "./connection.ts";
 import type { Socket } from "./socket.ts";
 
-/** Feeds `connection` with what `socket` reads until one of them ends. It does not reject. */
+/** Feeds data from `socket` to `connection` until either closes. Never rejects. */
 export async function pump(socket: Pick<Socket, "read">, connection: Connection, log: Logger): Promise<void> {
   let reason = "the peer closed the connection";
   try {
@@ -24,13 +24,13 @@ export async function pump(socket: Pick<Socket, "read">, connection: Connection,
   connection.finish(reason);
 }
 
-// The connection does not throw, but the handler of what arrives might.
+// The connection itself never throws, but the transport handler might.
 function feed(connection: Connection, chunk: Uint8Array, log: Logger): void {
   try {
     connection.feed(chunk);
   } catch (error) {
     const reason = reasonOf(error);
-    log.log("error", "What arrived on a connection could not be taken.", { reason });
+    log.log("error", "Failed to handle data from a peer.", { reason });
     connection.close(reason);
   }
 }

@@ -12,7 +12,7 @@ import { Keepalive } from "./keepalive.ts";
 import type { Packet, RequestPacket } from "./packet.ts";
 import type { TransportContext } from "./transport_context.ts";
 
-/** Serves a connection for messages, on the side that was called. */
+/** The accepting side of a message connection. */
 export class MessageReceiver implements ConnectionService {
   readonly #context: TransportContext;
   readonly #peer: NodeId;
@@ -22,7 +22,6 @@ export class MessageReceiver implements ConnectionService {
   #isFlushing = false;
   readonly #life: Keepalive;
 
-  /** Serves the admitted `peer`. */
   constructor(context: TransportContext, peer: NodeId, connection: Connection) {
     this.#context = context;
     this.#peer = peer;
@@ -30,7 +29,6 @@ export class MessageReceiver implements ConnectionService {
     this.#life = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
   }
 
-  /** Takes messages and requests; anything else is a violation. */
   packet(packet: Packet): void {
     switch (packet.type) {
       case "Messages":
@@ -38,11 +36,11 @@ export class MessageReceiver implements ConnectionService {
       case "Request":
         return this.#request(packet);
       default:
-        return this.#connection.violate(`${packet.type} does not belong on this connection.`);
+        return this.#connection.violate(`Unexpected ${packet.type} packet on this connection.`);
     }
   }
 
-  /** Hands over what arrived together. */
+  /** Delivers the messages of one socket read as a batch. */
   taken(): void {
     this.#life.promise();
     if (this.#batch.length === 0) return;
@@ -52,10 +50,8 @@ export class MessageReceiver implements ConnectionService {
     this.#context.handler.receive(this.#peer, batch, this.#violation);
   }
 
-  /** Answers leave on their own. */
   writing(): void {}
 
-  /** Nothing but answers is sent. */
   sent(): void {}
 
   closed(): void {
@@ -92,7 +88,7 @@ export class MessageReceiver implements ConnectionService {
     const connection = this.#connection;
     const { limits } = this.#context;
     if (connection.closed) return;
-    if (connection.out.queued > limits.queueBytes) return connection.close("the peer does not read its answers");
+    if (connection.out.queued > limits.queueBytes) return connection.close("the peer is not reading its responses");
     if (!connection.out.packet(packet) && packet.type === "Response") {
       connection.out.packet({ type: "NoResponse", id: packet.id });
     }
@@ -109,7 +105,7 @@ export class MessageReceiver implements ConnectionService {
   }
 }
 
-// A handler that throws instead of rejecting is the same.
+// Turns a synchronous throw into a rejection.
 async function askHandler({ handler }: TransportContext, peer: NodeId, payload: Bytes): Promise<Bytes> {
   return await handler.request(peer, payload);
 }

@@ -1,5 +1,5 @@
 /**
- * Receives the file of a snapshot (§7, Figure 13), on the side that was called.
+ * Receives a snapshot file (§7, Figure 13).
  *
  * @module
  */
@@ -20,7 +20,7 @@ type State =
   | { type: "Receiving"; readonly message: InstallSnapshot; readonly receiver: SnapshotReceiver; missing: number }
   | { readonly type: "Finishing" };
 
-/** Serves a connection for one snapshot. */
+/** The accepting side of a snapshot connection. */
 export class SnapshotReceiving implements ConnectionService {
   readonly #context: TransportContext;
   readonly #peer: NodeId;
@@ -28,7 +28,6 @@ export class SnapshotReceiving implements ConnectionService {
   #state: State = { type: "Waiting" };
   readonly #life: Keepalive;
 
-  /** Serves the admitted `peer`. */
   constructor(context: TransportContext, peer: NodeId, connection: Connection) {
     this.#context = context;
     this.#peer = peer;
@@ -36,29 +35,27 @@ export class SnapshotReceiving implements ConnectionService {
     this.#life = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
   }
 
-  /** Takes what belongs to a snapshot, in its order; anything else is a violation. */
+  /** Expects Offer, any number of Chunks, then End. */
   packet(packet: Packet): void {
     const state = this.#state;
     if (packet.type === "Offer" && state.type === "Waiting") this.#offered(packet);
     else if (packet.type === "Chunk" && state.type === "Receiving") this.#chunk(packet, state);
     else if (packet.type === "End" && state.type === "Receiving") this.#end(state);
-    else this.#connection.violate(`${packet.type} does not belong here.`);
+    else this.#connection.violate(`Unexpected ${packet.type} packet on this connection.`);
   }
 
-  /** Says that it is there. */
   taken(): void {
     this.#life.promise();
   }
 
-  /** Says while it completes a large file that it is there. */
+  /** Keeps sending keepalives while a large file is verified and synced. */
   writing(): void {
     if (this.#state.type === "Finishing") this.#life.promise();
   }
 
-  /** No messages are sent. */
   sent(): void {}
 
-  /** What has arrived stays. */
+  /** Keeps the partial file, so that the transfer can resume. */
   closed(): void {
     this.#life.stop();
     const state = this.#state;
@@ -68,7 +65,7 @@ export class SnapshotReceiving implements ConnectionService {
   #offered(offer: Offer): void {
     const { from, to } = offer.message;
     if (from !== this.#peer || to !== this.#context.local.id) {
-      return this.#connection.violate(`It offered a snapshot from ${from} for ${to}.`);
+      return this.#connection.violate(`The peer offered a misaddressed snapshot, from node ${from} to node ${to}.`);
     }
     this.#state = { type: "Offered" };
     const earlier = this.#context.finishing.get(this.#peer) ?? Promise.resolve();
@@ -86,8 +83,8 @@ export class SnapshotReceiving implements ConnectionService {
   }
 
   #chunk({ bytes }: Chunk, state: State & { type: "Receiving" }): void {
-    if (bytes.length === 0) return this.#connection.violate("It sent an empty chunk.");
-    if (bytes.length > state.missing) return this.#connection.violate("It sent more than it had announced.");
+    if (bytes.length === 0) return this.#connection.violate("The peer sent an empty chunk.");
+    if (bytes.length > state.missing) return this.#connection.violate("The peer sent more bytes than it announced.");
     this.#guard(() => {
       state.receiver.write(bytes);
       state.missing -= bytes.length;
@@ -96,7 +93,7 @@ export class SnapshotReceiving implements ConnectionService {
 
   #end(state: State & { type: "Receiving" }): void {
     if (state.missing > 0) {
-      return this.#connection.violate(`It sent ${state.missing} bytes less than it had announced.`);
+      return this.#connection.violate(`The peer sent ${state.missing} bytes fewer than it announced.`);
     }
     const { finishing } = this.#context;
     this.#state = { type: "Finishing" };
@@ -106,7 +103,7 @@ export class SnapshotReceiving implements ConnectionService {
     finishing.set(this.#peer, finished);
   }
 
-  // The snapshot counts also if the connection has broken meanwhile.
+  // A complete snapshot is delivered even if the connection breaks while it is being synced.
   async #finish({ receiver, message }: State & { type: "Receiving" }): Promise<void> {
     const finished = await receiver.finish();
     if (E.isLeft(finished)) {

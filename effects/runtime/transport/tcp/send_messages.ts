@@ -1,5 +1,5 @@
 /**
- * What this node says to a peer: messages and requests, on the side that called.
+ * Sends messages and requests to a peer.
  *
  * @module
  */
@@ -16,24 +16,22 @@ import type { Packet } from "./packet.ts";
 import { PendingRequests } from "./pending_requests.ts";
 import type { TransportContext } from "./transport_context.ts";
 
-/** What a link gives to it and hears from it. */
+/** The state and callbacks that a link passes to its sender. */
 export interface MessageSenderOptions {
-  /** The process at the other end. */
+  /** The session name of the peer's process. */
   readonly session: string;
-  /** Where messages are counted. */
   readonly count: Count;
-  /** Everything that was queued is written. */
+  /** Called when the send queue becomes empty. */
   readonly drained: () => void;
-  /** The connection is closed. */
   readonly closed: (reason: string) => void;
 }
 
-/** Serves a connection for messages, on the side that called. */
+/** The dialing side of a message connection. */
 export class MessageSender implements ConnectionService {
   readonly #context: TransportContext;
   readonly #connection: Connection;
   readonly #options: MessageSenderOptions;
-  /** The process at the other end. */
+  /** The session name of the peer's process. */
   readonly session: string;
   readonly #requests = new PendingRequests();
   readonly #silence: SilenceTimeout;
@@ -45,16 +43,15 @@ export class MessageSender implements ConnectionService {
     this.#options = options;
     this.session = options.session;
     this.#silence = new SilenceTimeout(context.local.clock, context.limits.silenceMs, () => {
-      connection.close("the peer is silent");
+      connection.close("the peer stopped responding");
     });
   }
 
-  /** What is to be sent. */
   get out(): Outgoing {
     return this.#connection.out;
   }
 
-  /** Asks the peer: none where it cannot be asked, or does not answer. */
+  /** Resolves with the response, or with none if the request cannot be sent or gets no response. */
   request(payload: Bytes, signal: AbortSignal, unsent?: (why: WhyUnsent) => void): Promise<Option<Bytes>> {
     const { out } = this;
     const { limits } = this.#context;
@@ -75,7 +72,6 @@ export class MessageSender implements ConnectionService {
     this.#connection.close(reason);
   }
 
-  /** Takes answers; anything else is a violation. */
   packet(packet: Packet): void {
     switch (packet.type) {
       case "Response":
@@ -85,16 +81,14 @@ export class MessageSender implements ConnectionService {
       case "Alive":
         return;
       default:
-        return this.#connection.violate(`${packet.type} does not belong on this connection.`);
+        return this.#connection.violate(`Unexpected ${packet.type} packet on this connection.`);
     }
   }
 
-  /** The peer is there. */
   taken(): void {
     this.#silence.hear();
   }
 
-  /** The peer has to say that it is there. */
   writing(): void {
     this.#silence.expect();
   }
@@ -105,7 +99,6 @@ export class MessageSender implements ConnectionService {
     if (written > 0 && this.out.queued === 0) this.#options.drained();
   }
 
-  /** No request is answered any more. */
   closed(reason: string): void {
     this.#silence.stop();
     this.#requests.end();
@@ -113,10 +106,10 @@ export class MessageSender implements ConnectionService {
   }
 
   #settle(id: number, answer: Option<Bytes>): void {
-    if (!this.#requests.settle(id, answer)) this.#connection.violate("It answered what nobody had asked.");
+    if (!this.#requests.settle(id, answer)) this.#connection.violate("The peer responded to an unknown request.");
   }
 
-  // What is asked at the same time leaves in one write.
+  // Batches the requests of one event loop turn into one write.
   #flushSoon(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;

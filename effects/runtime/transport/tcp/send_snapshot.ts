@@ -1,5 +1,5 @@
 /**
- * Sends the file of a snapshot on a connection of its own (§7, Figure 13), and goes on where it was when that breaks.
+ * Sends a snapshot file on its own connection (§7, Figure 13), resuming if the connection breaks.
  *
  * @module
  */
@@ -16,9 +16,8 @@ import { SilenceTimeout } from "./keepalive.ts";
 import type { Packet } from "./packet.ts";
 import type { TransportContext } from "./transport_context.ts";
 
-/** What is to be sent. */
+/** A snapshot file and its Raft message. */
 export interface SnapshotToSend {
-  /** The message that the snapshot belongs to. */
   readonly message: InstallSnapshot;
   readonly file: Pick<SnapshotFile, "size" | "read">;
 }
@@ -36,7 +35,7 @@ export async function sendSnapshot(
     const attempt = await new Attempt(context, callee, shipment).run(signal);
     if (attempt.type === "Arrived") return true;
     if (attempt.type === "Declined") {
-      log.log("info", "A peer does not want a snapshot.", { peer: callee.id, reason: attempt.reason });
+      log.log("info", "A peer declined a snapshot.", { peer: callee.id, reason: attempt.reason });
       return false;
     }
     failures = attempt.offset > furthest ? 1 : failures + 1;
@@ -53,7 +52,7 @@ export async function sendSnapshot(
 type AttemptOutcome =
   | { readonly type: "Arrived" }
   | { readonly type: "Declined"; readonly reason: string }
-  /** `offset` is where the receiver wanted to go on; -1 if it was not reached. */
+  /** `offset` is where the receiver asked to resume, or -1 if it never answered. */
   | { readonly type: "Broken"; readonly offset: number; readonly reason: string };
 
 class Attempt implements ConnectionService {
@@ -72,13 +71,13 @@ class Attempt implements ConnectionService {
     this.#silence = new SilenceTimeout(
       context.local.clock,
       context.limits.silenceMs,
-      () => this.#hangUp("the peer is silent"),
+      () => this.#hangUp("the peer stopped responding"),
     );
   }
 
   async run(signal: AbortSignal): Promise<AttemptOutcome> {
     const call = new DialedConnection(this.#context, this.#callee, (connection) => this.#begin(connection));
-    const abort = () => call.close("the sender gave up");
+    const abort = () => call.close("the transfer was aborted");
     signal.addEventListener("abort", abort, { once: true });
     const answer = await call.answered;
     await call.ended;
@@ -100,11 +99,11 @@ class Attempt implements ConnectionService {
       case "Alive":
         return;
       default:
-        this.#connection?.violate(`${packet.type} does not belong on this connection.`);
+        this.#connection?.violate(`Unexpected ${packet.type} packet on this connection.`);
     }
   }
 
-  // An answer is owed until the end, however long the peer needs to complete the snapshot.
+  // The peer must keep sending keepalives until it reports the outcome.
   taken(): void {
     this.#silence.hear();
     if (this.#outcome === null) this.#silence.expect();
@@ -134,19 +133,19 @@ class Attempt implements ConnectionService {
     const { file: { size } } = this.#shipment;
     if (connection === null) return;
     if (this.#offset >= 0 || offset > size) {
-      return connection.violate(`It wants a snapshot of ${size} from ${offset} on.`);
+      return connection.violate(`The peer asked to resume at offset ${offset} of a ${size}-byte snapshot.`);
     }
     this.#offset = offset;
     this.#stream(connection).catch((error) => this.#hangUp(reasonOf(error)));
   }
 
-  // Each chunk waits until the one before it is written: the peer's pace is ours, and memory holds two chunks.
+  // Waiting for each chunk to be written provides backpressure and keeps at most two chunks in memory.
   async #stream({ out }: Connection): Promise<void> {
     const { file } = this.#shipment;
     const buffer = new Uint8Array(this.#context.limits.chunkBytes);
     for (let at = this.#offset; at < file.size && this.#outcome === null;) {
       const length = file.read(buffer.subarray(0, Math.min(buffer.length, file.size - at)), at);
-      if (length === 0) throw new Error("the file of the snapshot is shorter than it was");
+      if (length === 0) throw new Error("the snapshot file was truncated");
       out.packet({ type: "Chunk", bytes: buffer.subarray(0, length) });
       out.flush();
       await out.drained();
@@ -158,7 +157,7 @@ class Attempt implements ConnectionService {
 
   #end(outcome: AttemptOutcome): void {
     this.#outcome = outcome;
-    this.#connection?.close("the snapshot is dealt with");
+    this.#connection?.close("the snapshot transfer has ended");
   }
 
   #hangUp(reason: string): void {

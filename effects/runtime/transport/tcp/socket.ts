@@ -1,5 +1,5 @@
 /**
- * What the protocol needs of a socket, with TLS or without.
+ * The socket abstraction over plain TCP and TLS.
  *
  * @module
  */
@@ -10,47 +10,46 @@ import { Problem } from "../../problem.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { HostAndPort } from "../address.ts";
 
-/** Takes the bytes that are to be sent. */
+/** The writing half of a socket. */
 export interface Sink {
-  /** Sends `bytes`, which must not change until it resolves. It rejects when the connection is gone. One at a time. */
+  /** Writes `bytes`, which must not change until the promise settles. Rejects on disconnect. Calls must not overlap. */
   write(bytes: Bytes): Promise<void>;
-  /** Ends the connection at once. A second time it does nothing. */
+  /** Closes the connection immediately. Idempotent. */
   close(): void;
 }
 
 export interface Socket extends Sink {
-  /** The machine at the other end, for the log. */
+  /** The remote host, for logging. */
   readonly remote: string;
-  /** The next bytes, valid until the next call; none at the end. It rejects when the connection broke. One at a time. */
+  /** Reads bytes that stay valid until the next call, or none at the end of the stream. Calls must not overlap. */
   read(): Promise<Option<Bytes>>;
-  /** Whether a certificate, if there are any, confirms that the other end is the node `id`. */
+  /** Whether the peer's certificate is valid for node `id`. Always true without TLS. */
   certifies(id: NodeId): boolean;
 }
 
-/** The TLS handshake failed: one end cannot prove to the other one that it is who it should be. */
+/** One end failed to authenticate in the TLS handshake. */
 export class HandshakeFailure extends Problem {
-  /** The name of the error. */
   override name = "HandshakeFailure";
 }
 
-/** How sockets are made. */
+/** Creates sockets and listeners. */
 export interface Network {
   /**
-   * Connects to the node `id` at `address`; rejects with an error that says why not, also when `signal`
-   * aborts, and with {@linkcode HandshakeFailure} where somebody is there, but the wrong one.
+   * Connects to node `id` at `address`. Rejects on failure or abort, and with {@linkcode HandshakeFailure} if
+   * authentication fails.
    */
   dial(address: Address, id: NodeId, signal: AbortSignal): Promise<Socket>;
-  /** Listens; on the left is why it cannot. */
+  /** Binds a listener, or returns the error message on the left. */
   listen(at: HostAndPort): Promise<Either<string, Listener>>;
-  /** Lets go of what it keeps besides its sockets. */
+  /** Releases resources other than sockets. */
   close(): void;
 }
 
-/** What takes the connections of others. */
+/** A bound server socket. */
 export interface Listener {
   readonly address: Address;
-  /** Hands over every connection from now on. */
+  /** Starts passing new connections to `accept`. */
   start(accept: (socket: Socket) => void): void;
-  /** Stops listening, and ends connections that were not handed over yet. */
+  /** Stops listening and closes the connections that were not yet passed on. */
   close(): Promise<void>;
 }

@@ -1,5 +1,5 @@
 /**
- * A socket of `node:net` or `node:tls`.
+ * Adapts a `node:net` or `node:tls` socket to `Socket`.
  *
  * @module
  */
@@ -15,14 +15,13 @@ interface Reading {
 }
 
 /**
- * A connection that is complete.
+ * An established connection.
  *
- * It is never paused: Deno 2.9 then goes on reading without a limit, and hands everything over at once in the end. What
- * arrives is taken at once, so that nothing gathers here, and the machine holds the sender back.
+ * The stream is never paused, because Deno 2.9 would keep reading into an unbounded buffer. Data is consumed as it
+ * arrives, so TCP flow control provides the backpressure.
  */
 export class StreamSocket implements Socket {
   readonly #socket: NetSocket;
-  /** The machine at the other end. */
   readonly remote: string;
   readonly #chunks: Bytes[] = [];
   #reading: Reading | null = null;
@@ -59,7 +58,7 @@ export class StreamSocket implements Socket {
     this.#ended(O.none);
   }
 
-  /** There is no certificate that could say anything else. */
+  /** Plain TCP does not authenticate peers. */
   certifies(_id: NodeId): boolean {
     return true;
   }

@@ -1,5 +1,5 @@
 /**
- * The transport of a cluster: TCP, with TLS on both sides or on one machine only.
+ * The TCP transport, with mutual TLS or on loopback.
  *
  * @module
  */
@@ -23,25 +23,26 @@ import { OpenTcpTransport } from "./open_tcp_transport.ts";
 import type { Network } from "./socket.ts";
 import { newContext, type TransportContext } from "./transport_context.ts";
 
-/** How a node is reached, and how it reaches others. */
+/** Options for {@linkcode tcpTransport}. */
 export interface TcpTransportOptions {
-  /** Where it listens: host:port; port 0 takes one that is free. */
+  /** The `host:port` to listen on. Port 0 picks a free port. */
   readonly listen: Address;
-  /** Where its peers reach it, if that is another address. */
+  /** The address that peers dial, if it differs from `listen`. */
   readonly advertise?: Address;
-  /** Certificates: with them, everything is encrypted, and both ends of a connection prove who they are. */
+  /** Certificate files for mutual TLS. Without them, traffic is neither encrypted nor authenticated. */
   readonly tls?: TlsFiles;
-  /** Without certificates, listens also where other machines reach it: whoever does, can read and write everything. */
+  /**
+   * Allows a non-loopback address without TLS. Anyone who reaches it can read and write all data. Defaults to false.
+   */
   readonly insecure?: boolean;
-  /** Bounds that are not the default. */
+  /** Overrides for {@linkcode DEFAULT_LIMITS}. */
   readonly limits?: Partial<TransportLimits>;
 }
 
 /**
- * A transport over TCP.
+ * Creates a TCP transport.
  *
- * Each node makes one connection to each peer for what it sends; on those that it accepts it only receives and answers
- * requests. Snapshots travel on connections of their own.
+ * Each node dials one connection per peer for its own messages and requests. Snapshots use separate connections.
  *
  * @example Between machines, with certificates
  * ```ts ignore
@@ -83,7 +84,7 @@ function open(
   )();
 }
 
-/** Where the node was before, if it has moved, and may listen there. */
+/** The node's previous address, if it has moved and may still listen there. */
 function formerAddress(
   { insecure, tls }: TcpTransportOptions,
   { formerAddress: former }: LocalNode,

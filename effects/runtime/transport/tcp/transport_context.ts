@@ -1,5 +1,5 @@
 /**
- * What every part of an open transport over TCP works with.
+ * State shared by all connections of a TCP transport.
  *
  * @module
  */
@@ -17,28 +17,27 @@ import { Reachability } from "../reachability.ts";
 import type { LocalNode, TransportHandler } from "../transport.ts";
 import type { ConnectionKind, Introduction } from "./handshake.ts";
 
-/** What every connection needs: this node, the handler of what arrives, and the limits. */
+/** The local node, its handler, and the transport's limits and counters. */
 export interface TransportContext {
   readonly local: LocalNode;
   readonly handler: TransportHandler;
   readonly limits: TransportLimits;
   readonly counters: Counters;
-  /** Which peers cannot be reached. */
   readonly reachability: Reachability;
-  /** This run of the program: 16 hexadecimal digits. */
+  /** A random name for this process, as 16 hex digits. */
   readonly session: string;
-  /** The snapshots of peers that are being completed: until that is done, none is accepted from the same peer. */
+  /** Snapshots that are being verified and synced. A new offer from the same peer waits for them. */
   readonly finishing: Map<NodeId, Promise<void>>;
-  /** Where peers reach this node. */
+  /** This node's advertised address. */
   readonly address: Option<Address>;
-  /** Takes every event, but equal ones only once in a while: what happens again with every attempt is said once. */
+  /** A logger that suppresses repeats, for events that recur on every reconnect. */
   readonly log: Logger;
 }
 
-/** An event with the same fields is written again after this long. */
+/** How long identical log events are suppressed. */
 const REPEAT_MS = 600_000;
 
-/** The context of a node; where it is reached is not known yet. */
+/** Creates a context. The address is filled in once the listener is bound. */
 export function newContext(local: LocalNode, handler: TransportHandler, limits: TransportLimits): TransportContext {
   const { clock, logger } = local;
   return {
@@ -54,7 +53,7 @@ export function newContext(local: LocalNode, handler: TransportHandler, limits: 
   };
 }
 
-/** What this node says of itself on a connection to `to`. */
+/** Builds this node's introduction for a connection with node `to`. */
 export function introduce(context: TransportContext, to: NodeId, kind: ConnectionKind): Introduction {
   const { local: { cluster, id, incarnation, last = 0, profile }, session, address } = context;
   const { minor } = FORMATS.handshake.newest;
