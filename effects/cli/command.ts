@@ -30,7 +30,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../runtime/input/bad_input.ts";
 import type { Problem } from "../runtime/problem.ts";
 import { type ExitCode, exitCode } from "./exit_code.ts";
-import { dashed, type GivenFor, type Parameters, parseAll, type ValuesOf } from "./parameter.ts";
+import { dashed, type GivenFor, type Parameters, parseAll, type ValuesOf, withEnvironment } from "./parameter.ts";
 import type { Output } from "./terminal/output.ts";
 
 /** Executes a command with its parsed parameters. */
@@ -51,6 +51,8 @@ export interface CommandSettings<P extends Parameters> {
    * waiting program cannot mistake one for that signal.
    */
   readonly saysReady?: boolean;
+  /** Reads an environment variable. If set, omitted options fall back to `RAFTFOLD_*` variables. */
+  readonly environment?: (variable: string) => string | undefined;
   /** Imports the handler lazily, which keeps the other commands' startup fast. */
   readonly load: () => Promise<Handler<ValuesOf<P>>>;
 }
@@ -72,9 +74,13 @@ export interface CliCommand<P extends Parameters> extends AnyCommand {
 
 /** Creates a command from its definition. */
 export function command<P extends Parameters>(settings: CommandSettings<P>): CliCommand<P> {
-  const { load, saysReady = false, takes } = settings;
+  const { environment, load, saysReady = false, takes } = settings;
   const parse = (given: GivenFor<P>): Either<Problem, ValuesOf<P>> =>
-    pipe(parseAll(takes, given), E.mapLeft((why) => new BadInput(why)));
+    pipe(
+      environment ? withEnvironment(takes, given, environment) : E.right(given),
+      E.flatMap((given) => parseAll(takes, given)),
+      E.mapLeft((why) => new BadInput(why)),
+    );
   const run = (given: GivenFor<P>, output: Output): Promise<ExitCode> =>
     exitCode(output, { json: given.json === true && !saysReady })(async () => {
       const values = parse(given);
@@ -89,7 +95,7 @@ export function command<P extends Parameters>(settings: CommandSettings<P>): Cli
 }
 
 function add<P extends Parameters>(
-  { name, summary, description, examples, takes }: CommandSettings<P>,
+  { name, summary, description, environment, examples, takes }: CommandSettings<P>,
   program: Program,
   run: (given: GivenFor<P>) => Promise<void>,
 ): void {
@@ -102,7 +108,7 @@ function add<P extends Parameters>(
         added.argument(usage(key), help);
         break;
       case "requiredOption":
-        added.requiredOption(usage(dashed(key)), help);
+        added[environment ? "option" : "requiredOption"](usage(dashed(key)), help);
         break;
       case "repeatedOption":
         added.option(usage(dashed(key)), help, (one: string, others: readonly string[] = []) => [...others, one]);
@@ -116,6 +122,10 @@ function add<P extends Parameters>(
   const places = names.filter((key) => takes[key].type === "argument");
   added.action(async () => {
     const given = Object.fromEntries(places.map((key, i) => [key, added.processedArgs[i]]));
-    await run({ ...added.opts(), ...given });
+    // Commander's defaults are dropped because they would mask environment variables. The parsers apply the same ones.
+    const defaults = names.filter((key) => added.getOptionValueSource(key) === "default").map((
+      key,
+    ) => [key, undefined]);
+    await run({ ...added.opts(), ...Object.fromEntries(defaults), ...given });
   });
 }

@@ -17,6 +17,8 @@ export interface Parameter<A> {
   readonly usage: (name: string) => string;
   readonly help: string;
   readonly type: "option" | "requiredOption" | "repeatedOption" | "argument";
+  /** Whether the option takes no value. */
+  readonly isFlag?: boolean;
   /** The raw value to parse when the parameter is omitted. */
   readonly default?: string;
   /** Returns the parsed value or an error message. */
@@ -87,6 +89,34 @@ export function dashed(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
+/** The environment variable of an option: `electionMs` is `RAFTFOLD_ELECTION_MS`. */
+export function variableOf(name: string): string {
+  return `RAFTFOLD_${dashed(name).replaceAll("-", "_").toUpperCase()}`;
+}
+
+/** Fills in omitted options from their environment variables. An empty variable counts as unset. */
+export function withEnvironment<P extends Parameters>(
+  parameters: P,
+  given: GivenFor<P>,
+  environment: (variable: string) => string | undefined,
+): Either<string, GivenFor<P>> {
+  const values: Record<string, Given> = {};
+  for (const [name, { isFlag, parse, type }] of Object.entries(parameters)) {
+    if (given[name] !== undefined) continue;
+    const variable = variableOf(name);
+    const text = environment(variable)?.trim() ?? "";
+    if (text === "" && type === "requiredOption") return E.left(`--${dashed(name)} or ${variable} is required.`);
+    if (text === "") continue;
+    if (isFlag && !/^(true|false|1|0)$/i.test(text)) {
+      return E.left(`${variable} must be true, false, 1 or 0, got "${text}".`);
+    }
+    values[name] = isFlag ? /^(true|1)$/i.test(text) : text;
+    const parsed = parse(values[name]);
+    if (E.isLeft(parsed)) return E.left(`Cannot use ${variable}: ${parsed.left}.`);
+  }
+  return E.right({ ...given, ...values });
+}
+
 /** Parses all parameters of a command, or returns the first error. */
 export function parseAll<P extends Parameters>(parameters: P, given: GivenFor<P>): Either<string, ValuesOf<P>> {
   const values: Record<string, unknown> = {};
@@ -101,8 +131,8 @@ export function parseAll<P extends Parameters>(parameters: P, given: GivenFor<P>
   return E.right(values as ValuesOf<P>);
 }
 
-function option(value: string, help: string): Pick<Parameter<unknown>, "usage" | "help" | "type"> {
-  return { usage: (name) => `--${name} ${value}`.trimEnd(), help, type: "option" };
+function option(value: string, help: string): Pick<Parameter<unknown>, "usage" | "isFlag" | "help" | "type"> {
+  return { usage: (name) => `--${name} ${value}`.trimEnd(), help, type: "option", isFlag: value === "" };
 }
 
 function textOf(given: Given): string {

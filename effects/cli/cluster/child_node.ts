@@ -3,10 +3,13 @@
  *
  * @module
  */
+import { stripVTControlCharacters } from "node:util";
 import { TextLineStream } from "../../testing/processes/lines.ts";
 import { ownProgram } from "../../testing/processes/own_program.ts";
 import { STARTER_VARIABLE } from "../terminal/starter.ts";
 import { PORTS, type StartOptions } from "./start_options.ts";
+import { variableOf } from "../parameter.ts";
+import { serveOptions } from "./serve_options.ts";
 
 /** The listen addresses of one node. */
 export interface NodeAddresses {
@@ -31,7 +34,7 @@ export interface NodeEnd {
   /** The path of the log file. */
   readonly log: string;
   /** The output that best explains the exit. */
-  readonly lastLine: string;
+  readonly error: string;
   readonly code: number;
   readonly signal: string | null;
 }
@@ -59,47 +62,62 @@ export function recordingOf(data: string, id: number): string {
 export function startChild(
   { id, http, resp }: NodeAddresses,
   all: readonly NodeAddresses[],
-  { cors, data, store, view }: StartOptions,
+  { allowHost, cors, data, store, view }: StartOptions,
 ): ChildNode {
   const cluster = all.map(({ id, peer }) => `${id}=${peer}`).join(",");
   const folder = `${data}/${id}`;
   const args = ["serve", "--id", `${id}`, "--cluster", cluster, "--data", folder, "--resp", resp, "--http", http];
   const recorded = view ? ["--record", recordingOf(data, id), "--record-mib", `${RECORD_MIB}`] : [];
   const open = cors === undefined ? [] : ["--cors", cors.join()];
+  const hosts = allowHost === undefined ? [] : ["--allow-host", allowHost.join()];
+  // Variables meant for a standalone `serve` must not reconfigure these nodes.
+  const unset = Object.fromEntries([...Object.keys(serveOptions), "token"].map((name) => [variableOf(name), ""]));
   const [program, ...before] = ownProgram();
   const child = new Deno.Command(program, {
-    args: [...before, ...args, ...recorded, ...open, "--store", store, "--json"],
-    env: { [STARTER_VARIABLE]: `${Deno.pid}` },
+    args: [...before, ...args, ...recorded, ...open, ...hosts, "--store", store, "--json"],
+    env: { ...unset, [STARTER_VARIABLE]: `${Deno.pid}` },
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
   }).spawn();
   const log = `${folder}/node.log`;
   const ended = Promise.all([child.status, writeLog(child.stderr, log)]).then(
-    ([{ code, signal }, lastLine]) => ({ id, log, lastLine, code, signal }),
+    ([{ code, signal }, error]) => ({ id, log, error, code, signal }),
   );
   return { ready: readyLine(child.stdout), ended, stop: (signal) => stop(child, signal) };
 }
 
 /** Describes a node's exit, including its error if it failed. */
-export function describeEnd({ id, log, lastLine, code, signal }: NodeEnd): string {
+export function describeEnd({ id, log, error, code, signal }: NodeEnd): string {
   const how = signal === null ? `exit code ${code}` : signal;
   if (code === 0 || signal !== null) return `Node ${id} has stopped (${how}). Its log is ${log}.`; // stopped deliberately
-  return `Node ${id} has stopped (${how}). Its log, ${log}, ends with:\n  ${lastLine}`;
+  return `Node ${id} has stopped (${how}). Its log, ${log}, reports:\n  ${error}`;
 }
 
 /** Appends a node's stderr to its log file, and returns the output that best explains its exit. */
-async function writeLog(said: ReadableStream<Uint8Array<ArrayBuffer>>, path: string): Promise<string> {
-  let lastLine = "";
-  for await (const line of said.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
-    lastLine = line;
+async function writeLog(stderr: ReadableStream<Uint8Array<ArrayBuffer>>, path: string): Promise<string> {
+  const tail: string[] = [];
+  for await (const line of stderr.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream())) {
+    if (tail.push(line) > MAX_TAIL_LINES) tail.shift();
     try {
       Deno.writeTextFileSync(path, `${line}\n`, { append: true, mode: 0o600 });
     } catch {
       // If the disk is full, the node reports that itself.
     }
   }
-  return lastLine;
+  return errorIn(tail);
+}
+
+const MAX_TAIL_LINES = 200;
+
+/** Extracts the final error from a process's stderr, without stack frames. Falls back to the last other line. */
+export function errorIn(stderr: readonly string[]): string {
+  const lines = stderr.map((line) => stripVTControlCharacters(line)).filter((line) =>
+    !/^(\s+at |\s+\d+: |Stack backtrace|[\s^]*$)/.test(line)
+  );
+  const start = lines.findLastIndex((line) => /^(error|\w*Error)\b/.test(line));
+  const error = start < 0 ? lines.slice(-1) : lines.slice(start).filter((line) => !line.startsWith("{"));
+  return error.slice(0, 5).join("\n  ");
 }
 
 async function readyLine(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {

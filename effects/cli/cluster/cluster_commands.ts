@@ -11,7 +11,7 @@ import { backupOptions } from "./backup_options.ts";
 import { doctorOptions } from "./doctor_options.ts";
 import { recoverOptions } from "./recover_options.ts";
 import { restoreOptions } from "./restore_options.ts";
-import { serveOptions } from "./serve_options.ts";
+import { readVariable, serveOptions } from "./serve_options.ts";
 import { startOptions } from "./start_options.ts";
 export const startCommand: CliCommand<typeof startOptions> = command({
   name: "start",
@@ -38,6 +38,7 @@ export const serveCommand: CliCommand<typeof serveOptions> = command({
     "deno run -A effects/cli.ts serve --discover a:7001,b:7001,c:7001 --listen 0.0.0.0:7001 --data /data …",
   ],
   takes: serveOptions,
+  environment: readVariable,
   saysReady: true,
   load: async () => (await import("./serve.ts")).serve,
 });

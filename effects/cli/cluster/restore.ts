@@ -44,6 +44,9 @@ export function restore(options: RestoreOptions, output: Output): TaskEither<Pro
   );
 }
 
+/** Entries that file systems create at the root of a new volume. */
+const VOLUME_FILES = /^(lost\+found|System Volume Information|\$RECYCLE\.BIN|\..*)$/;
+
 function checkOptions({ cluster, data, id, newCluster }: RestoreOptions): Either<Problem, void> {
   if (!newCluster) {
     return refused("Cannot restore without --new-cluster: a backup cannot be restored into an existing cluster.");
@@ -55,7 +58,7 @@ function checkOptions({ cluster, data, id, newCluster }: RestoreOptions): Either
   }
   const names = attemptNow(() => systemDisk(data).list(""));
   if (E.isLeft(names)) return refused(`Cannot restore into ${data}: ${names.left.message}`);
-  if (names.right.length === 0) return E.right(undefined);
+  if (names.right.every((name) => VOLUME_FILES.test(name))) return E.right(undefined);
   return refused(
     `Cannot restore into ${data}: it is not empty. Choose another directory, or empty it if an earlier restore was interrupted.`,
   );
@@ -67,19 +70,23 @@ function restoreFrom(
   output: Output,
 ): TaskEither<Problem, Snapshot> {
   return pipe(
-    withProgress(output, backup.size, (bar) => {
-      const watched: Backup = { ...backup, chunks: () => watching(backup.chunks(), bar) };
+    // The backup is read twice: to fingerprint it and to copy it.
+    withProgress(output, 2 * backup.size, (bar) => {
+      const progress = { bar, read: 0 };
+      const watched: Backup = { ...backup, chunks: () => reportingProgress(backup.chunks(), progress) };
       return restoreBackup(watched, fileStorage(`${data}/raft`), { id, members, random: systemRandom });
     }),
     TE.mapLeft(({ message }) => new Failure(`${message}\nRemove ${data} before you try again.`)),
   );
 }
 
-async function* watching(chunks: AsyncIterable<Bytes>, bar: Progress): AsyncGenerator<Bytes, void, void> {
-  let read = 0;
+async function* reportingProgress(
+  chunks: AsyncIterable<Bytes>,
+  progress: { bar: Progress; read: number },
+): AsyncGenerator<Bytes, void, void> {
   for await (const chunk of chunks) {
-    read += chunk.length;
-    await bar.update(read, read);
+    progress.read += chunk.length;
+    await progress.bar.update(progress.read, progress.read / 2);
     yield chunk;
   }
 }

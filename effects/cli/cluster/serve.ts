@@ -19,26 +19,41 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { openRecorder } from "./recorder.ts";
-import type { ServeOptions } from "./serve_options.ts";
+import { TOKEN_VARIABLE } from "./client_token.ts";
+import { readVariable, type ServeOptions } from "./serve_options.ts";
 import { settingsOf } from "./serve_settings.ts";
+import type { RaftKvSettings } from "../../kv/serve/settings.ts";
 
 /** Runs `serve`. Exits with 0 after a graceful shutdown, 1 if the node fails, and 2 if it cannot start. */
 export function serve(options: ServeOptions, output: Output): TaskEither<Problem, ExitCode> {
   const json = options.json || !output.terminal;
-  const logger = loggerOf(options, json, output);
+  // With discovery, the id is known only once the node has started.
+  let { id } = options;
+  const plain = loggerOf(options, json, output);
+  const logger: Logger = {
+    log: (level, message, fields) => plain.log(level, message, { node: id ?? null, ...fields }),
+  };
+  const starting = new AbortController();
   return pipe(
-    TE.fromEither(settingsOf(options)),
+    TE.fromEither(settingsOf(options, readVariable(TOKEN_VARIABLE)?.trim() || undefined)),
     TE.flatMap((settings) =>
       // A signal during startup also shuts down gracefully. A second signal exits immediately.
       TE.bracket(
         TE.fromIO(() => listenForSignals(() => Deno.exit(1))),
         ({ first }) =>
           pipe(
-            openRecorder(options, logger),
-            TE.flatMap((recorder) => startRaftKvNode(settings, { logger, recorder })),
-            TE.mapLeft((problem) => withAdvice(problem, options)),
-            TE.tapIO((started) => () => output.out(json ? readyLine(options, started) : readyText(options, started))),
-            TE.flatMap((started) => untilItStops(started, first)),
+            TE.fromIO(() => void first.then(() => starting.abort(new Failure("Interrupted.")))),
+            TE.flatMap(() => openRecorder(options, logger)),
+            TE.flatMap((recorder) => startRaftKvNode(settings, { logger, recorder, signal: starting.signal })),
+            TE.matchE(
+              (problem): TaskEither<Problem, ExitCode> =>
+                starting.signal.aborted ? TE.right(0) : TE.left(withAdvice(problem, settings)),
+              (started) => {
+                id = started.node.id;
+                output.out(json ? readyLine(started) : readyText(started));
+                return untilStopped(started, first);
+              },
+            ),
           ),
         ({ close }) => TE.fromIO(close),
       )
@@ -47,16 +62,19 @@ export function serve(options: ServeOptions, output: Output): TaskEither<Problem
 }
 
 /** Adds the responsible option to a listen error. */
-function withAdvice(problem: Problem, { cluster, http, id, listen, resp }: ServeOptions): Problem {
-  const places = [["--resp", resp], ["--http", http], ["--listen", listen ?? cluster.get(id)]];
+function withAdvice(problem: Problem, { http, listen, resp }: RaftKvSettings): Problem {
+  const places = [["--resp", resp], ["--http", http], ["--listen", listen]];
   const found = places.find(([, address]) => problem.message.startsWith(`Cannot listen on ${address}: `));
   if (found === undefined) return problem;
-  return new BadInput(`${problem.message} Stop the program that uses it, or name another address with ${found[0]}.`);
+  const advice = /in use|EADDRINUSE|os error 10048/i.test(problem.message)
+    ? "Stop the program that uses it"
+    : "Check the host and port";
+  return new BadInput(`${problem.message} ${advice}, or name another address with ${found[0]}.`);
 }
 
-function untilItStops(started: RaftKvNode, told: Promise<Deno.Signal>): TaskEither<Problem, ExitCode> {
+function untilStopped(started: RaftKvNode, signal: Promise<Deno.Signal>): TaskEither<Problem, ExitCode> {
   return async () => {
-    const ended = await Promise.race([told, started.node.stopped]);
+    const ended = await Promise.race([signal, started.node.stopped]);
     const isGood = typeof ended === "string" || ended.type === "Closed";
     const problems = isGood ? [] : [`The node has stopped: ${describeStop(ended)}`];
     try {
@@ -68,21 +86,18 @@ function untilItStops(started: RaftKvNode, told: Promise<Deno.Signal>): TaskEith
   };
 }
 
-function loggerOf({ id, logLevel }: ServeOptions, json: boolean, output: Output): Logger {
+function loggerOf({ logLevel }: ServeOptions, json: boolean, output: Output): Logger {
   const wall = (): string => new Date().toISOString();
-  const logger = json
-    ? jsonLogger(output.err, { level: logLevel, wall })
-    : textLogger(output.err, { level: logLevel, wall });
-  return { log: (level, message, fields) => logger.log(level, message, { node: id, ...fields }) };
+  return json ? jsonLogger(output.err, { level: logLevel, wall }) : textLogger(output.err, { level: logLevel, wall });
 }
 
-function readyLine({ id }: ServeOptions, { node, resp, http }: RaftKvNode): string {
+function readyLine({ node, resp, http }: RaftKvNode): string {
   const peer = node.status().address;
-  return JSON.stringify({ ready: true, id, peer, resp: O.toNullable(resp), http: O.toNullable(http) });
+  return JSON.stringify({ ready: true, id: node.id, peer, resp: O.toNullable(resp), http: O.toNullable(http) });
 }
 
-function readyText({ id }: ServeOptions, { node, resp, http }: RaftKvNode): string {
-  const lines = [`Node ${id} runs. Peers: ${node.status().address}`];
+function readyText({ node, resp, http }: RaftKvNode): string {
+  const lines = [`Node ${node.id} is running. Peer address: ${node.status().address}`];
   if (O.isSome(resp)) lines.push(`Redis clients: ${resp.value}`);
   if (O.isSome(http)) lines.push(`HTTP: http://${http.value}/status`);
   return lines.join("\n  ");

@@ -13,59 +13,62 @@ import { flag, optional, required, type ValuesOf, withDefault } from "../paramet
 import { address, listOf, milliseconds, oneOf, origin, type Parser, positive, text } from "../option_parsers.ts";
 import { members } from "./members.ts";
 
-/** An address that others are told. */
+/** An address that others can dial. */
 const reachable: Parser<Address> = (text) => pipe(parseReachable(text), E.map(() => text));
 
-/** What `serve` takes. */
 export const serveOptions = {
-  id: required("<n>", "the number of this node: never used by another one", positive),
-  cluster: required(
+  id: optional("<n>", "this node's unique id", positive),
+  cluster: optional("<list>", "the initial members and their peer addresses: 1=host:port,2=host:port", members),
+  join: flag("wait to be added to the cluster instead of being an initial member"),
+  discover: optional(
     "<list>",
-    "the first members and where they listen for each other: 1=host:port,2=host:port",
-    members,
+    "peer addresses to find the cluster by, instead of --id and --cluster",
+    listOf(reachable),
   ),
-  data: required("<folder>", "the folder of its data", text),
-  listen: optional("<host:port>", "where it listens for its peers, if not where --cluster says", address),
-  advertise: optional("<host:port>", "where its peers reach it, if that is another address", reachable),
-  peers: optional("<list>", "where other members are now, if all have moved: 2=host:port,3=host:port", members),
-  resp: optional("<host:port>", "where it listens for Redis clients", address),
-  http: optional("<host:port>", "where it listens for HTTP clients", address),
-  advertiseResp: optional("<host:port>", "where Redis clients reach it, if that is another address", reachable),
-  advertiseHttp: optional("<host:port>", "where HTTP clients reach it, if that is another address", reachable),
-  join: flag("it is none of the first members: it waits until it is added"),
-  tlsCa: optional("<file>", "the certificate of the authority that signs the nodes' certificates", text),
-  tlsCert: optional("<file>", "the certificate of this node", text),
-  tlsKey: optional("<file>", "the key of that certificate", text),
-  tokenFile: optional("<file>", "the file with the token that clients must know", text),
-  cors: optional("<list>", "web pages of these origins may ask over HTTP: https://shop.example, or *", listOf(origin)),
-  electionMs: withDefault("<ms>", "without a leader for so long, there is an election", milliseconds, "1000"),
-  heartbeatMs: withDefault("<ms>", "how often a leader is heard", milliseconds, "100"),
-  timeoutMs: withDefault("<ms>", "a request is answered by then at the latest", milliseconds, "5000"),
-  store: withDefault("<kind>", "where the pairs are kept: sqlite, memory", oneOf(STORES), "sqlite"),
-  record: optional("<folder>", "record every input of the reducer", text),
+  expect: optional("<n>", "the first n addresses of --discover bootstrap the cluster; default: all", positive),
+  data: required("<folder>", "the data directory (required)", text),
+  listen: optional("<host:port>", "the listen address for peers; default: this node's address in --cluster", address),
+  advertise: optional("<host:port>", "the address that peers dial, if it differs from --listen", reachable),
+  peers: optional("<list>", "the other members' new addresses, if all have moved: 2=host:port,3=host:port", members),
+  resp: optional("<host:port>", "the listen address for Redis clients", address),
+  http: optional("<host:port>", "the listen address for HTTP clients", address),
+  advertiseResp: optional("<host:port>", "the address that Redis clients dial, if it differs from --resp", reachable),
+  advertiseHttp: optional("<host:port>", "the address that HTTP clients dial, if it differs from --http", reachable),
+  tlsCa: optional("<file>", "the CA certificate for mutual TLS between peers", text),
+  tlsCert: optional("<file>", "this node's peer certificate", text),
+  tlsKey: optional("<file>", "the private key of --tls-cert", text),
+  tokenFile: optional("<file>", "the file that holds the token required of clients; or set RAFTFOLD_TOKEN", text),
+  cors: optional("<list>", "origins allowed by CORS: https://shop.example, or *", listOf(origin)),
+  allowHost: optional("<list>", "further Host names to serve over HTTP, besides localhost", listOf(text)),
+  electionMs: withDefault("<ms>", "the election timeout; at least four times --heartbeat-ms", milliseconds, "1000"),
+  heartbeatMs: withDefault("<ms>", "the interval between a leader's heartbeats", milliseconds, "100"),
+  timeoutMs: withDefault("<ms>", "the timeout for client requests", milliseconds, "5000"),
+  store: withDefault("<kind>", "the key-value store: sqlite or memory", oneOf(STORES), "sqlite"),
+  record: optional("<folder>", "record every reducer input in this directory, for replay", text),
   recordMib: optional(
     "<n>",
-    "the most that the recording takes, in MiB; the log is cut at an eighth of it; 1024 if it is not given",
+    "the recording's size limit in MiB, which caps the log at an eighth; default: 1024",
     positive,
   ),
   recordPayloads: withDefault(
     "<what>",
-    "what of the payloads is recorded: full, hash, none",
+    "how payloads are recorded: full, hash or none",
     oneOf(["full", "hash", "none"]),
     "full",
   ),
-  leaseReads: flag("a leader answers reads without a quorum while its lease holds; relies on the clocks' rates"),
-  insecure: flag("listen beyond this machine without certificates or a token"),
-  compactEntries: optional("<n>", "cut the log when so many applied entries are in it", positive),
-  compactMib: optional(
-    "<n>",
-    "cut the log when it has so many MiB of applied entries; 256 if it is not given",
-    positive,
-  ),
-  keepEntries: optional("<n>", "so many entries stay when the log is cut", positive),
-  logLevel: withDefault("<level>", "debug, info, warn or error", oneOf(LOG_LEVELS), "info"),
-  json: flag("write JSON lines, also on a terminal"),
+  leaseReads: flag("serve reads under a leader lease, without a quorum round; assumes bounded clock drift"),
+  insecure: flag("allow non-loopback addresses without TLS or a token"),
+  compactEntries: optional("<n>", "compact the log at this many applied entries", positive),
+  compactMib: optional("<n>", "compact the log at this many MiB of applied entries; default: 256", positive),
+  keepEntries: optional("<n>", "the number of entries retained after compaction", positive),
+  logLevel: withDefault("<level>", "the minimum log level: debug, info, warn or error", oneOf(LOG_LEVELS), "info"),
+  json: flag("write JSON lines, even on a terminal"),
 };
 
-/** The options as `serve` gets them: read, and with their defaults. */
+/** The parsed options of `serve`. */
 export type ServeOptions = ValuesOf<typeof serveOptions>;
+
+/** Reads an environment variable. Without permission it counts as unset, so that a narrow `--allow-env` works. */
+export function readVariable(variable: string): string | undefined {
+  return Deno.permissions.querySync({ name: "env", variable }).state === "granted" ? Deno.env.get(variable) : undefined;
+}

@@ -14,14 +14,10 @@ import { isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import type { ServeOptions } from "./serve_options.ts";
 
 /** Converts the options to node settings, or returns the conflict on the left. */
-export function settingsOf(options: ServeOptions): Either<Problem, RaftKvSettings> {
-  const { cluster, electionMs, heartbeatMs, id, tlsCa: ca, tlsCert: cert, tlsKey: key } = options;
-  const listen = options.listen ?? cluster.get(id);
-  if (listen === undefined) {
-    return refused(
-      `Cannot start node ${id}: it is not in --cluster. To join an existing cluster, pass --join and --listen.`,
-    );
-  }
+export function settingsOf(options: ServeOptions, token?: string): Either<Problem, RaftKvSettings> {
+  const { electionMs, heartbeatMs, tlsCa: ca, tlsCert: cert, tlsKey: key } = options;
+  const placement = placementOf(options);
+  if (E.isLeft(placement)) return placement;
   if (electionMs < 4 * heartbeatMs) {
     return refused("Cannot use --election-ms: it must be at least four times --heartbeat-ms.");
   }
@@ -30,12 +26,35 @@ export function settingsOf(options: ServeOptions): Either<Problem, RaftKvSetting
     return refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.");
   }
   for (const [flag, address] of [["--resp", options.resp], ["--http", options.http]] as const) {
-    if (address === undefined || !isExposed(address, options)) continue;
+    if (address === undefined || token !== undefined || !isExposed(address, options)) continue;
     return refused(
       `Cannot listen on ${address} (${flag}): anyone could read and write. Use --token-file, a loopback address, or --insecure.`,
     );
   }
-  return E.right({ ...options, compactBytes: compactBytes(options), listen, tls });
+  return E.right({ ...options, ...placement.right, compactBytes: compactBytes(options), tls, token });
+}
+
+/** Checks that the node is placed either by `--id` and `--cluster` or by `--discover`, and picks its listen address. */
+function placementOf(
+  { advertise, cluster, discover, expect, id, join, listen }: ServeOptions,
+): Either<Problem, Pick<RaftKvSettings, "listen" | "placement">> {
+  if (discover !== undefined) {
+    if (id !== undefined || cluster !== undefined || join) {
+      return refused("Cannot use --discover with --id, --cluster or --join: discovery assigns the id and the cluster.");
+    }
+    const at = listen ?? advertise;
+    if (at === undefined) return refused("--discover requires --listen, such as --listen 0.0.0.0:7001.");
+    return E.right({ listen: at, placement: { peers: discover, expect } });
+  }
+  if (expect !== undefined) return refused("--expect requires --discover.");
+  if (id === undefined || cluster === undefined) {
+    return refused("Either --id and --cluster, or --discover, is required.");
+  }
+  const at = listen ?? cluster.get(id);
+  if (at !== undefined) return E.right({ listen: at, placement: { id, cluster } });
+  return refused(
+    `Cannot start node ${id}: it is not in --cluster. To join an existing cluster, pass --join and --listen.`,
+  );
 }
 
 /** The default of `--compact-mib`. */

@@ -26,7 +26,7 @@ import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
 import { tcpTransport } from "../../runtime/transport/tcp/tcp_transport.ts";
-import { isWildcard, parseAddress } from "../../runtime/transport/address.ts";
+import { isLoopback, isWildcard, parseAddress } from "../../runtime/transport/address.ts";
 import { httpServer } from "../http/server.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
@@ -41,8 +41,9 @@ import { ClientLimit } from "./client_limit.ts";
 import { logLimitIn, segmentBytesOf } from "./log_limit.ts";
 import { NodeHistograms } from "./node_histograms.ts";
 import { openFiles } from "./open_files.ts";
-import type { RaftKvSettings } from "./settings.ts";
+import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 import { tokenFile } from "../../runtime/http/token_file.ts";
+import { discoverCluster } from "../../runtime/node/cluster/discover.ts";
 
 /** A running RaftKV node. */
 export interface RaftKvNode {
@@ -55,25 +56,27 @@ export interface RaftKvNode {
   close(): Promise<void>;
 }
 
-/** The destinations for a node's logs and recording. */
-export interface Watchers {
+/** What the process provides to a node besides its settings. */
+export interface NodeContext {
   readonly logger: Logger;
   readonly recorder?: Recorder;
+  /** Aborts a start that is waiting for DNS or discovery. */
+  readonly signal?: AbortSignal;
 }
 
 /** Starts a node and its servers. On failure, everything that was opened is closed. */
-export function startRaftKvNode(settings: RaftKvSettings, watchers: Watchers): TaskEither<Problem, RaftKvNode> {
+export function startRaftKvNode(settings: RaftKvSettings, context: NodeContext): TaskEither<Problem, RaftKvNode> {
   return async () => {
-    const { recorder } = watchers;
+    const { recorder } = context;
     const opened: Closable[] = recorder === undefined ? [] : [recorder];
-    const started = await open(settings, watchers, opened)();
+    const started = await open(settings, context, opened)();
     if (E.isLeft(started)) { for (const part of opened.reverse()) await part.close(); }
     return started;
   };
 }
 
 /** Components that are created before the Raft node. */
-export interface NodeParts extends Watchers {
+export interface NodeParts extends NodeContext {
   readonly store: KvStore;
   readonly meters?: Meters;
   readonly tracer?: NodeTracer;
@@ -81,21 +84,34 @@ export interface NodeParts extends Watchers {
   readonly clients?: NodeSettings<KvCommand, KvReply, KvQuery, KvAnswer>["clients"];
 }
 
-/** Converts RaftKV settings to `startNode` settings. */
+type KvNodeSettings = NodeSettings<KvCommand, KvReply, KvQuery, KvAnswer>;
+
+/** The `startNode` settings that discovery may determine. */
+type Placed = FixedPlacement & Pick<KvNodeSettings, "acceptJoins" | "address" | "storage" | "transport">;
+
+/** Creates the storage and transport, and waits for discovery if the node has no fixed id. */
+export async function place(settings: RaftKvSettings, { logger, signal }: NodeContext): Promise<Placed> {
+  const { advertise, compactBytes, data, insecure, listen, placement, tls } = settings;
+  const local = {
+    address: advertise ?? (isDialable(listen) ? listen : undefined),
+    storage: fileStorage(`${data}/raft`, { segmentBytes: segmentBytesOf(compactBytes) }),
+    transport: tcpTransport({ listen, advertise, tls, insecure, signal }),
+  };
+  return "id" in placement
+    ? { ...local, ...placement }
+    : await discoverCluster({ ...local, ...placement, logger, signal });
+}
+
+/** Converts RaftKV settings to the remaining `startNode` settings. */
 export function nodeSettings(
   settings: RaftKvSettings,
   { clients, logger, meters, recorder, store, tracer }: NodeParts,
-): NodeSettings<KvCommand, KvReply, KvQuery, KvAnswer> {
-  const { advertise, compactBytes, compactEntries, data, insecure, keepEntries, listen, tls } = settings;
+): Omit<KvNodeSettings, keyof Placed> {
+  const { compactBytes, compactEntries, keepEntries } = settings;
   return {
-    id: settings.id,
-    cluster: settings.cluster,
     join: settings.join,
-    address: advertise ?? (isCallable(listen) ? listen : undefined),
     peers: settings.peers,
     clients,
-    storage: fileStorage(`${data}/raft`, { segmentBytes: segmentBytesOf(compactBytes) }),
-    transport: tcpTransport({ listen, advertise, tls, insecure }),
     stateMachine: kvStateMachine(store),
     logger,
     meters,
@@ -120,7 +136,7 @@ interface BoundAddresses {
 }
 
 /** Whether peers can dial `listen`, which excludes port 0 and wildcard hosts. */
-function isCallable(listen: Address): boolean {
+function isDialable(listen: Address): boolean {
   return pipe(parseAddress(listen), E.exists(({ hostname, port }) => port > 0 && !isWildcard(hostname)));
 }
 
@@ -129,8 +145,8 @@ interface Closable {
 }
 
 /** Opens the components in order, adding each to `opened` for cleanup. */
-function open(settings: RaftKvSettings, watchers: Watchers, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
-  const { logger } = watchers;
+function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
+  const { logger } = context;
   const clock = systemClock;
   const keep = <A extends Closable>(part: TaskEither<Problem, A>): TaskEither<Problem, A> =>
     pipe(part, TE.tapIO((opening) => () => opened.push(opening)));
@@ -138,26 +154,38 @@ function open(settings: RaftKvSettings, watchers: Watchers, opened: Closable[]):
     TE.Do,
     TE.tap(() => TE.fromEither(makeDataFolder(settings.data, "--data"))),
     TE.bindW("token", () => TE.fromEither(tokenOf(settings, logger))),
-    TE.bindW("tracer", () => TE.fromTask(() => tracerOf(settings))),
     TE.bindW("meters", () => TE.right(new NodeHistograms())),
     TE.bindW("store", () => keep(openStore(settings))),
     TE.bindW(
       "settings",
       () => TE.right({ ...settings, compactBytes: settings.compactBytes ?? logLimitIn(settings.data) }),
     ),
+    TE.bindW("placed", ({ settings }) => attempt(() => place(settings, context))),
+    TE.bindW("tracer", ({ placed }) => TE.fromTask(() => tracerOf(placed))),
     TE.bindW("bound", () => TE.right<never, BoundAddresses>({ http: O.none, resp: O.none })),
-    TE.bindW("node", ({ bound, settings, ...parts }) => {
+    TE.bindW("node", ({ bound, placed, settings, ...parts }) => {
       const { advertiseHttp, advertiseResp } = settings;
       const clients = (peer: Address | undefined): ClientAddresses =>
         announcedAddresses({
           resp: { bound: bound.resp, advertised: advertiseResp },
           http: { bound: bound.http, advertised: advertiseHttp },
         }, peer);
-      return keep(attempt(() => startNode(nodeSettings(settings, { ...watchers, ...parts, clients }))));
+      return keep(
+        attempt(() => startNode({ ...placed, ...nodeSettings(settings, { ...context, ...parts, clients }) })),
+      );
     }),
     TE.bindW("http", ({ bound, meters, node, token, tracer }) => {
       const metrics = (): readonly Metric[] => meters.metrics();
-      const options = { clock, logger, metrics, node, origins: settings.cors, token, tracer };
+      const options = {
+        clock,
+        hosts: allowedHosts(settings),
+        logger,
+        metrics,
+        node,
+        origins: settings.cors,
+        token,
+        tracer,
+      };
       return pipe(
         keep(serverAt(settings.http, (listen) => httpServer({ ...options, listen }))),
         TE.tapIO(({ address }) => () => bound.http = byName(settings.http, address)),
@@ -189,12 +217,19 @@ function open(settings: RaftKvSettings, watchers: Watchers, opened: Closable[]):
   );
 }
 
-function tokenOf({ tokenFile: path }: RaftKvSettings, logger: Logger): Either<Problem, () => Option<string>> {
-  return path === undefined ? E.right(() => O.none) : tokenFile(path, systemClock, logger);
+/** A loopback server checks the Host header, so its advertised name must be allowed too. */
+function allowedHosts({ advertiseHttp, allowHost, http }: RaftKvSettings): readonly string[] | undefined {
+  const [bound, advertised] = [http, advertiseHttp].map((address) => parseAddress(address ?? ""));
+  const isProxied = E.isRight(bound) && isLoopback(bound.right.hostname) && E.isRight(advertised);
+  return isProxied ? [...allowHost ?? [], advertised.right.hostname] : allowHost;
+}
+
+function tokenOf({ token, tokenFile: path }: RaftKvSettings, logger: Logger): Either<Problem, () => Option<string>> {
+  return path === undefined ? E.right(() => O.fromNullable(token)) : tokenFile(path, systemClock, logger);
 }
 
 /** Tracing follows Deno's `OTEL_DENO=true`. The OpenTelemetry package is loaded only then. */
-async function tracerOf({ id }: RaftKvSettings): Promise<(Tracer & NodeTracer) | undefined> {
+async function tracerOf({ id }: FixedPlacement): Promise<(Tracer & NodeTracer) | undefined> {
   if (Deno.env.get("OTEL_DENO") !== "true") return undefined;
   const { openTelemetryTracer } = await import("../../runtime/telemetry/open_telemetry.ts");
   return openTelemetryTracer({ node: id });

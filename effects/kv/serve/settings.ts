@@ -12,11 +12,16 @@ export const STORES = ["sqlite", "memory"] as const;
 /** The name of a key-value store. */
 export type StoreKind = typeof STORES[number];
 
+/** A node's id and the initial members of its cluster. */
+export interface FixedPlacement {
+  readonly id: NodeId;
+  readonly cluster: ReadonlyMap<NodeId, Address>;
+}
+
 /** Validated `serve` options. See docs/reference/serve-options.md. */
 export interface RaftKvSettings {
-  readonly id: NodeId;
-  /** The initial members of the cluster. */
-  readonly cluster: ReadonlyMap<NodeId, Address>;
+  /** The node's id and cluster, or the peers from which to discover them. */
+  readonly placement: FixedPlacement | { readonly peers: readonly Address[]; readonly expect?: number };
   /** The data directory. */
   readonly data: string;
   /** The listen address for peers. */
@@ -37,6 +42,10 @@ export interface RaftKvSettings {
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
   /** The path of the file that holds the client token. */
   readonly tokenFile: string | undefined;
+  /** The client token, used if there is no token file. */
+  readonly token?: string;
+  /** Further Host names that the HTTP server accepts. */
+  readonly allowHost?: readonly string[];
   /** The origins allowed by CORS. */
   readonly cors?: readonly string[];
   /** Whether peers may connect from other machines without TLS. */

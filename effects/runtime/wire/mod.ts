@@ -33,7 +33,6 @@ export {
   type FrameError,
   LONGEST_PAYLOAD,
 } from "./frame.ts";
-export * from "./frame_reader.ts";
 export * from "./hard_state.ts";
 export * from "./list.ts";
 export * from "./log.ts";

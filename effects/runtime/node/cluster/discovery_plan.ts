@@ -85,7 +85,7 @@ export function planDiscovery(
     return wait(
       self.address === null
         ? "no listed address reaches this node yet; a node that is not listed must advertise its address"
-        : "a cluster exists, and its leader has not added this node yet; it needs a quorum and must use discovery too",
+        : `a cluster exists but has not added this node yet; its leader must use discovery and reach ${self.address}`,
     );
   }
   const incarnations = new Map<NodeId, Incarnation>();
@@ -109,18 +109,19 @@ export interface JoinStep {
 }
 
 /**
- * Plans a join, or returns null if there is nothing to do now. A silent member at the same address has lost its volume.
- * It is removed first, because adding first would raise the quorum while that member cannot contribute to it.
+ * Plans the join of a node that answers at `addresses`, or returns null if there is nothing to do now. A silent member
+ * at one of them has lost its volume. It is removed first, because adding first would raise the quorum while that
+ * member cannot contribute to it.
  */
 export function planJoin(
   record: ClusterRecord,
   founders: Iterable<NodeId>,
-  { address, incarnation }: ProbeRequest,
+  { addresses, incarnation }: { readonly incarnation: Incarnation; readonly addresses: readonly Address[] },
   isLive: (id: NodeId) => boolean,
 ): JoinStep | null {
   if ([...record.incarnations.values()].includes(incarnation)) return null;
   for (const [id, memberAddress] of record.addresses) {
-    if (memberAddress === address) return isLive(id) ? null : { type: "Remove", id };
+    if (addresses.includes(memberAddress)) return isLive(id) ? null : { type: "Remove", id };
   }
   return { type: "Add", id: Math.max(...founders, ...record.addresses.keys(), ...record.removed) + 1 };
 }

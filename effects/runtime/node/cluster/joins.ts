@@ -8,7 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../clock/clock.ts";
 import type { Logger } from "../../logging/logger.ts";
-import type { Identity } from "../../storage/storage.ts";
+import type { Address, Identity } from "../../storage/storage.ts";
 import type { Engine } from "../engine.ts";
 import type { SystemState } from "../machine/system_state.ts";
 import type { Membership } from "../members/membership.ts";
@@ -66,14 +66,20 @@ export class Joins {
       this.#parts;
     const { address, incarnation } = request;
     if (address === null || system.cluster.version < RECORD_VERSION) return;
-    // Probe back: a node that advertises a wrong address must not evict the member that owns it.
-    const answer = await network.transport?.probe?.(address, "");
-    if (!answer || E.isLeft(answer) || parseJson(PROBE_ANSWER, answer.right)?.incarnation !== incarnation) return;
+    // Probing back rejects a wrongly advertised address, and finds the member to replace under any of its names.
+    const addresses: Address[] = [];
+    await Promise.all([...new Set([address, ...system.addresses.values()])].map(async (candidate) => {
+      const answer = await network.transport?.probe?.(candidate, "") ?? E.left("unsupported");
+      if (E.isRight(answer) && parseJson(PROBE_ANSWER, answer.right)?.incarnation === incarnation) {
+        addresses.push(candidate);
+      }
+    }));
+    if (!addresses.includes(address)) return;
     // An unapplied change may already have taken the next id.
     const { node } = engine;
     if (node.role !== "leader" || node.own.pendingConfIndex > node.applied) return;
     const isLive = (id: NodeId): boolean => id === node.id || clock.now() - cluster.heardAt(id) < electionMs;
-    const step = planJoin(system.cluster, identity.members.keys(), request, isLive);
+    const step = planJoin(system.cluster, identity.members.keys(), { addresses, incarnation }, isLive);
     if (step?.type === "Remove" && E.isRight(await membership.change({ remove: [step.id] }, {}))) {
       logger.log("warn", "Removed a member that returned with an empty data directory.", { id: step.id, address });
     } else if (step?.type === "Add" && E.isRight(await membership.addDiscovered(step.id, address, incarnation))) {

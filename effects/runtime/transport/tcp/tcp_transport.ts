@@ -17,7 +17,7 @@ import { tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
 import { denoTcp } from "./deno_tcp.ts";
 import { isOwnable } from "./former_address.ts";
-import { listenAddress, ownAddress } from "./listen_address.ts";
+import { listenAddress, listenWhenResolved, ownAddress } from "./listen_address.ts";
 import { nodeTcp } from "./node_tcp.ts";
 import { OpenTcpTransport } from "./open_tcp_transport.ts";
 import type { Network } from "./socket.ts";
@@ -37,6 +37,10 @@ export interface TcpTransportOptions {
   readonly insecure?: boolean;
   /** Overrides for {@linkcode DEFAULT_LIMITS}. */
   readonly limits?: Partial<TransportLimits>;
+  /** How long to wait for the host name in `listen` to resolve to this machine, in milliseconds. Defaults to 120,000. */
+  readonly resolveTimeoutMs?: number;
+  /** Ends that wait early. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -66,7 +70,7 @@ function open(
     TE.fromEither,
     TE.flatMap(({ address, network }) =>
       pipe(
-        () => network.listen(address.at),
+        () => listenWhenResolved(network, address.at, { ...options, clock: local.clock, log: context.log }),
         TE.match(
           (why) => {
             network.close();
