@@ -1,4 +1,4 @@
-/** `backup`: what it keeps, what it refuses, and that nothing is left of what went wrong. */
+/** The `backup` command, including cleanup after failures. */
 import { assert, assertEquals, assertGreaterOrEqual, assertRejects, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -24,20 +24,19 @@ const online = testsThatNeed("net");
 const BYTES = await soundBackup();
 const ELSEWHERE = { http: "127.0.0.1:1" };
 
-/** Parts in memory. */
+/** In-memory dependencies. */
 function partsWith(answer: () => Response | Promise<Response>, disk: Disk = memoryDisk()): BackupParts {
   return { disk, clock: systemClock, token: () => undefined, ask: () => Promise.resolve(answer()) };
 }
 
-/** An answer that says how long it is. */
+/** A response with a Content-Length header. */
 function answerOf(bytes: BodyInit, length = BYTES.length): Response {
   return new Response(bytes, { headers: { "content-length": `${length}` } });
 }
 
-/** What `backup` is given. */
 type BackupGiven = Parameters<typeof backupCommand.parse>[0];
 
-/** What comes of a backup as "file", and what it says. */
+/** Runs a backup into "file" and captures the exit code and output. */
 async function run(parts: BackupParts, flags: BackupGiven = {}): Promise<readonly [code: number, said: string]> {
   const output = new CapturedOutput();
   const code = await pipe(
@@ -95,7 +94,7 @@ Deno.test(withNodes("what cannot be written is said", async (world) => {
   }
 }));
 
-Deno.test("an address that is none is refused before anybody is asked", async () => {
+Deno.test("an invalid address is rejected before any request", async () => {
   const parts = partsWith(() => {
     throw new Error("was asked");
   });
@@ -132,7 +131,7 @@ Deno.test(withNodes("the token comes from a file or from the environment", async
   }
 }));
 
-Deno.test("where nobody listens, that is said", async () => {
+Deno.test("a refused connection is reported", async () => {
   const parts = { ...partsWith(() => answerOf("")), ask: () => Promise.reject(new TypeError("connection refused")) };
   assertEquals(await run(parts), [1, "Cannot ask http://127.0.0.1:1/backup: connection refused"]);
 });
@@ -147,7 +146,7 @@ online("what a node says instead of a backup is passed on", () =>
     ]);
   }));
 
-Deno.test("whatever else answers is not taken for a node", async () => {
+Deno.test("a response from another kind of server is rejected", async () => {
   const answers: Record<string, () => Response> = {
     "it answered 404.": () => new Response("<html>", { status: 404 }),
     "it answered 500.": () => new Response('{"error": 5}', { status: 500 }),
@@ -181,7 +180,7 @@ online("a transfer that breaks off leaves no file", () =>
     assertEquals(disk.list(""), []);
   }));
 
-Deno.test("too few bytes, too many, and damaged ones leave no file", async () => {
+Deno.test("a truncated, oversized or corrupt download leaves no file", async () => {
   const damaged = BYTES.slice();
   damaged[20_000] ^= 4;
   const bodies: Record<string, BodyInit> = {
@@ -197,7 +196,7 @@ Deno.test("too few bytes, too many, and damaged ones leave no file", async () =>
   }
 });
 
-Deno.test("a node from which nothing comes is given up", async () => {
+Deno.test("a stalled download times out", async () => {
   const clock = new SimulatedClock();
   let canceled = false;
   const body = new ReadableStream<Uint8Array>({
@@ -211,7 +210,7 @@ Deno.test("a node from which nothing comes is given up", async () => {
   assertGreaterOrEqual(clock.now(), 60_000);
 });
 
-Deno.test("what an earlier attempt has left is replaced", async () => {
+Deno.test("a partial file from an earlier attempt is replaced", async () => {
   const disk = memoryDisk();
   const left = disk.open("file.part", { create: true });
   left.write(new Uint8Array(100_000), 0);
@@ -234,7 +233,7 @@ Deno.test("two processes do not write the same file", async () => {
   if (O.isSome(unlock)) unlock.value();
 });
 
-Deno.test("a file that somebody else makes meanwhile is not overwritten", async () => {
+Deno.test("a file created during the download is not overwritten", async () => {
   const disk = memoryDisk();
   const body = new ReadableStream<Uint8Array>({
     pull(controller) {
@@ -265,7 +264,7 @@ Deno.test("a disk that fills up or fails leaves no file", async () => {
   }
 });
 
-Deno.test("a folder that cannot be read is said", async () => {
+Deno.test("an unreadable directory is reported", async () => {
   const disk: Disk = {
     ...memoryDisk(),
     list() {
@@ -275,7 +274,7 @@ Deno.test("a folder that cannot be read is said", async () => {
   assertEquals(await run(partsWith(() => answerOf(BYTES), disk)), [2, "Cannot write file: Input/output error (x)"]);
 });
 
-Deno.test("what is no failure of the disk is no message but a defect", async () => {
+Deno.test("an unexpected exception is thrown, not reported as a disk error", async () => {
   const disk: Disk = {
     ...memoryDisk(),
     list() {

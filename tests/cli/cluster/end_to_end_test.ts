@@ -12,7 +12,7 @@ import { isThorough, longTest } from "../../long.ts";
 
 const IDS = ["1", "2", "3"];
 
-/** On a busy machine, three nodes in one process hear of each other too late for anything shorter. */
+/** Shorter timeouts cause spurious elections on a busy machine. */
 const CALM = { electionMs: "1000", heartbeatMs: "50" };
 
 async function startAll(world: World, cluster: string, name = ""): Promise<readonly RaftKvNode[]> {
@@ -20,7 +20,7 @@ async function startAll(world: World, cluster: string, name = ""): Promise<reado
 }
 
 longTest(
-  "three nodes are backed up, and a new cluster of three begins with all that was acknowledged",
+  "a cluster restored from a backup has every acknowledged write",
   inWorld(async (world) => {
     const old = await startAll(world, world.cluster(3));
     const leader = await leaderOf(old);
@@ -73,7 +73,7 @@ Deno.test(
       some(joined.node.status().lead);
 
       if (!isThorough) return;
-      // The lost nodes come back. They make a cluster of their own, which has nothing to do with this one.
+      // The lost nodes return and form a separate cluster, which must not affect this one.
       const lost = await Promise.all(
         IDS.filter((lost) => lost !== `${id}`).map((id) => world.start({ id, cluster })),
       );
@@ -91,7 +91,7 @@ Deno.test(
 );
 
 longTest(
-  "all nodes are restarted one after the other, and no write fails",
+  "no write fails during a rolling restart",
   inWorld(async (world) => {
     const cluster = world.cluster(3);
     const servers = await startAll(world, cluster);
@@ -117,7 +117,7 @@ longTest(
   }),
 );
 
-/** A client that writes one value after the other, to one node after the other, and never tries again. */
+/** A client that writes to the nodes in turn and never retries. */
 class Writer {
   readonly failures: string[] = [];
   written = 0;
@@ -129,7 +129,7 @@ class Writer {
     this.#clients.set(node.id, right(await RespClient.connect(some(resp), systemClock)));
   }
 
-  /** Asks the node for nothing more, and resolves when it has answered everything. */
+  /** Stops using a node and waits for its pending requests. */
   async leave(id: number): Promise<void> {
     const client = this.#clients.get(id);
     this.#clients.delete(id);

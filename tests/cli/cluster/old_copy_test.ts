@@ -1,4 +1,4 @@
-/** An old copy of a data folder is put back: the node stops, and says what that means. */
+/** A node that runs on an old copy of its data directory is detected. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { leaderOf, read, withNodes, write } from "./world.ts";

@@ -1,4 +1,4 @@
-/** `serve` and `start` as processes of their own: how they begin, go on and end. */
+/** Startup, restart and shutdown of `serve` and `start` as real processes. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
@@ -11,8 +11,9 @@ import { testsThatNeed } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { errorIn } from "./world.ts";
 import { isThorough, longTest } from "../../long.ts";
+import { fileURLToPath } from "node:url";
 
-/** Registers a test with a folder; of the processes that it makes, none survives it. */
+/** Registers a test with a temporary directory. Its processes are killed afterwards. */
 function test(
   name: string,
   work: (folder: string, made: Made) => Promise<void>,
@@ -29,15 +30,15 @@ function test(
     }));
 }
 
-/** Is told of processes. */
+/** Registers a process for cleanup. */
 type Made = <A extends { kill(): Promise<unknown> }>(process: A) => A;
 
-const CLI = decodeURIComponent(new URL("../../../effects/cli.ts", import.meta.url).pathname);
-// Quiet: where processes start at the same time, Deno says that one waits for the other.
+const CLI = fileURLToPath(new URL("../../../effects/cli.ts", import.meta.url));
+// --quiet hides the lock messages that Deno prints when processes start concurrently.
 const COMMAND = [Deno.execPath(), "run", "--quiet", "--node-modules-dir=none", "--allow-all", "--no-check", CLI];
 const LONG = 60_000;
 
-/** Runs the program to its end. */
+/** Runs the CLI to completion. */
 async function run(...args: readonly string[]): Promise<readonly [code: number, out: string, err: string]> {
   const [program, ...before] = COMMAND;
   const { code, stdout, stderr } = await new Deno.Command(program, {
@@ -58,7 +59,7 @@ function serve(folder: string, cluster: string, ...more: readonly string[]): Nod
   });
 }
 
-/** Asks a node, again until it has a leader. */
+/** Sends a Redis command, retrying until there is a leader. */
 async function ask(resp: string, ...words: readonly string[]): Promise<unknown> {
   const client = right(await RespClient.connect(resp, systemClock));
   try {
@@ -80,7 +81,7 @@ function kill(pid: number, ...signals: readonly Deno.Signal[]): void {
 }
 
 test(
-  "a node says when it is ready, stops in order by either signal, and goes on with its data",
+  "a node reports readiness, shuts down gracefully on either signal, and keeps its data",
   async (folder, made) => {
     const cluster = `1=${freeAddresses(1)[0]}`;
     const first = made(serve(folder, cluster));
@@ -94,13 +95,13 @@ test(
 
     const second = made(serve(folder, cluster));
     assertEquals(await ask(right(await second.ready).resp, "GET", "key"), "value");
-    // As with Ctrl-C under `start`: the terminal tells the node, and then `start` does.
+    // Like Ctrl-C under `start`: the terminal signals the node, and then `start` does.
     kill(second.pid, "SIGINT", "SIGTERM");
     assertEquals(await second.exited, { code: 0, signal: null });
   },
 );
 
-test("wrong options end with exit code 2 and a sentence that helps", async (folder) => {
+test("invalid options exit with code 2 and a helpful message", async (folder) => {
   const usual = ["serve", "--id", "1", "--cluster", `1=${freeAddresses(1)[0]}`, "--data", `${folder}/data`];
   const wrong: readonly (readonly [readonly string[], string])[] = [
     [["serve", "--id", "1"], "required option '--cluster <list>' not specified"],
@@ -131,7 +132,7 @@ test("wrong options end with exit code 2 and a sentence that helps", async (fold
   assert(errorIn(output).startsWith(`Cannot read the token file ${folder}/none: `), errorIn(output));
 });
 
-test("a damaged log ends the start with exit code 2, naming the file and the place", async (folder, made) => {
+test("a corrupt log fails startup with exit code 2, naming the file and offset", async (folder, made) => {
   const cluster = `1=${freeAddresses(1)[0]}`;
   const node = made(serve(folder, cluster, "--store", "memory"));
   const { resp } = right(await node.ready);
@@ -148,7 +149,7 @@ test("a damaged log ends the start with exit code 2, naming the file and the pla
   assert(new RegExp(`Cannot open ${raft}/${segment}: at byte \\d+, .*\\.\\n$`).test(log), log);
 }, longTest);
 
-test("a cluster is started, written to, stopped by Ctrl-C, and goes on with its data", async (folder, made) => {
+test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made) => {
   const port = freeBase();
   const start = () => made(new Started(["start", "--data", folder, "--port", `${port}`, "--json"]));
   const first = start();
@@ -163,7 +164,7 @@ test("a cluster is started, written to, stopped by Ctrl-C, and goes on with its 
   first.tellGroup("SIGINT");
   assertEquals(await first.ended(), [0, ""], "every node has ended with exit code 0 too");
 
-  if (isThorough) { // that a node goes on with its data is shown above
+  if (isThorough) { // an earlier test covers restarting a single node
     const second = start();
     await second.line();
     assertEquals(await ask(`127.0.0.1:${port + 2}`, "GET", "key"), "value");
@@ -176,7 +177,7 @@ test("a cluster is started, written to, stopped by Ctrl-C, and goes on with its 
   assertStringIncludes(errorIn(moved), `Start it as it began, with --nodes 3 --port ${port}; or begin another cluster`);
 });
 
-test("where a node of a cluster cannot start, all are stopped, and the reason is said", async (folder) => {
+test("if one node cannot start, all are stopped and its error is shown", async (folder) => {
   const port = freeBase();
   const taken = Deno.listen({ hostname: "127.0.0.1", port: port + 1 });
   const [code, out, err] = await run("start", "--data", folder, "--port", `${port}`);
@@ -188,7 +189,7 @@ test("where a node of a cluster cannot start, all are stopped, and the reason is
   assertStringIncludes(err, `or choose others: --port ${port + 10}`);
 }, longTest);
 
-/** `start` in a group of processes of its own, as a terminal has it. */
+/** Runs `start` in its own process group, as a terminal does. */
 class Started {
   readonly #child: Deno.ChildProcess;
   readonly #lines: ReadableStreamDefaultReader<string>;
@@ -209,20 +210,20 @@ class Started {
     return this.#child.pid;
   }
 
-  /** What it says first. */
+  /** The first line of stdout. */
   async line(): Promise<string> {
     const { value = "" } = await this.#lines.read();
     return value;
   }
 
-  /** Tells it and its nodes. */
+  /** Signals `start` and its nodes. */
   tellGroup(signal: Deno.Signal): void {
     kill(-this.pid, signal);
   }
 
-  /** Ends it and its nodes, whatever they do. */
+  /** Kills `start` and its nodes. */
   async kill(): Promise<void> {
-    if (this.#isOver) return; // its number may be another one's by now
+    if (this.#isOver) return; // the pid may have been reused
     this.tellGroup("SIGKILL");
     await this.ended();
   }
@@ -235,7 +236,7 @@ class Started {
   }
 }
 
-/** The first of nine ports as `start` uses them, of which all are free now. */
+/** Finds a `--port` for which all nine ports of `start` are free. */
 function freeBase(): number {
   for (;;) {
     const base = Number(freeAddresses(1)[0].split(":")[1]);
@@ -246,7 +247,7 @@ function freeBase(): number {
       for (const port of ports) listeners.push(Deno.listen({ hostname: "127.0.0.1", port }));
       return base;
     } catch {
-      // One of them is taken.
+      // A port is in use, so try another base.
     } finally {
       for (const listener of listeners) listener.close();
     }

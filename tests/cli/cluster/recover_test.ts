@@ -1,4 +1,4 @@
-/** `recover`: what it says, whom it asks, and what it refuses. */
+/** The output, confirmation prompt and errors of `recover`. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -20,7 +20,7 @@ const MEMBERS = new Map([[1, "127.0.0.1:7001"], [2, "127.0.0.1:7002"], [3, "127.
 const LIST = "1=127.0.0.1:7001,2=127.0.0.1:7002,3=127.0.0.1:7003";
 const IDENTITY = { cluster: "00112233aabbccdd", id: 2, incarnation: "0123456789abcdef", members: MEMBERS };
 
-/** Fills the storage of node 2 of three, whose log has entries up to `last`, with what it may have left. */
+/** Fills the storage of node 2 in a three-node cluster with entries up to `last`. */
 async function fill(storage: Storage, last: number, commit: number): Promise<void> {
   const opened = right(await storage.open());
   await opened.identify(IDENTITY);
@@ -31,7 +31,7 @@ async function fill(storage: Storage, last: number, commit: number): Promise<voi
   await opened.close();
 }
 
-/** What is in the storage of node 2: term, commit index, last index. */
+/** Reads the stored term, commit index and last index. */
 async function stateIn(storage: Storage): Promise<readonly [term: number, commit: number, last: number]> {
   const opened = right(await storage.open());
   const { hardState, log } = opened.found;
@@ -39,7 +39,6 @@ async function stateIn(storage: Storage): Promise<readonly [term: number, commit
   return O.isSome(hardState) ? [hardState.value.term, hardState.value.commit, log.last.index] : [0, 0, 0];
 }
 
-/** What `recover` is given. */
 type RecoverGiven = Parameters<typeof recoverCommand.parse>[0];
 
 type Run = readonly [code: number, out: readonly string[], err: readonly string[]];
@@ -222,20 +221,20 @@ Deno.test(withNodes("a node that runs is left alone", async (world) => {
 
 for (const store of ["sqlite", "memory"]) {
   Deno.test(
-    withNodes(`where the log was cut, who is a member comes from what stands for it: ${store}`, async (world) => {
+    withNodes(`after compaction, the membership is read from the snapshot or store: ${store}`, async (world) => {
       const cluster = world.cluster(1);
       const flags = { id: "1", cluster, store, compactEntries: "5", keepEntries: "1" };
       const server = await world.start(flags);
       await leaderOf([server]);
       await write(server, 0, 30);
-      // The first members are not the members any more: they cannot be what is known.
+      // Change the membership, so that falling back on the initial members would be wrong.
       const learner = await world.start({ id: "9", cluster, join: true, listen: freeAddresses(1)[0], store: "memory" });
       right(await server.node.changeMembers({ learners: new Map([[9, learner.node.status().address]]) }));
       right(await learner.node.read({ type: "CountKeys", cf: "default" }));
       const { applied } = server.node.status();
       await write(server, 30, 35);
       await write(server, 35, 40);
-      // As long as the learner receives a snapshot, the log is kept for it.
+      // Compaction waits while a snapshot is being sent to the learner.
       while (server.node.status().first <= applied) await server.node.compact();
       await world.stop(server);
       const [code, out, err] = await run(world, { id: "1", data: world.path("1"), store });

@@ -1,4 +1,4 @@
-/** `restore`: what it makes of a backup, and what it refuses. */
+/** The output and errors of `restore`. */
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { backupCommand, restoreCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
@@ -8,7 +8,6 @@ import { errorIn, httpOf, leaderOf, read, values, withNodes, type World, write }
 
 const CLUSTER = "1=127.0.0.1:7001,2=127.0.0.1:7002";
 
-/** What `restore` is given. */
 type RestoreGiven = Parameters<typeof restoreCommand.parse>[0];
 
 async function run(
@@ -22,12 +21,12 @@ async function run(
 }
 
 async function withBackup(world: World, change: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes): Promise<void> {
-  // No records of the shell, and a state machine without a state.
+  // No system records and an empty state machine.
   await Deno.writeFile(world.path("backup"), change(await soundBackup([new Uint8Array([0])])));
 }
 
 Deno.test(
-  withNodes("a backup of one node becomes another node, which says what it did and what comes next", async (world) => {
+  withNodes("restore creates a working node and prints the next steps", async (world) => {
     const old = await world.start({ id: "1", cluster: world.cluster(1), store: "memory" });
     await leaderOf([old]);
     await write(old, 0, 20);

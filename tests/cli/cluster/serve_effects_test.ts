@@ -1,4 +1,4 @@
-/** Options of `serve` do to a running node what they say. */
+/** The effects of `serve` options on a running node. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
@@ -8,7 +8,7 @@ import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { right } from "../../either.ts";
 import { httpOf, leaderOf, withNodes } from "./world.ts";
 
-/** Asks over one connection for Redis clients, one request after the other, and returns the replies as JSON. */
+/** Sends Redis requests sequentially on one connection and returns the replies as JSON. */
 async function ask({ resp }: RaftKvNode, requests: readonly string[], patienceMs = 10_000): Promise<readonly string[]> {
   if (O.isNone(resp)) throw new Error("It does not listen for Redis clients.");
   const client = right(await RespClient.connect(resp.value, systemClock));
@@ -52,9 +52,9 @@ Deno.test(
 );
 
 Deno.test(withNodes("--timeout-ms: a request that cannot be served is answered by then", async (world) => {
-  // Nobody leads: the node is one of three, and the others are not there.
+  // There is no leader, because the other two members are not running.
   const server = await world.start({ id: "1", cluster: world.cluster(3), store: "memory", timeoutMs: "200" });
-  const [reply] = await ask(server, ["SET key value"], 3_000); // the usual 5,000 ms would be too long
+  const [reply] = await ask(server, ["SET key value"], 3_000); // shorter than the default of 5,000 ms
   assertStringIncludes(reply, "REJECTED NoLeader");
 }));
 
@@ -91,7 +91,7 @@ Deno.test(
   ),
 );
 
-/** Resolves when `isSo`; the test's own limit ends a wait that lasts for ever. */
+/** Polls until the condition holds. The test timeout bounds the wait. */
 async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await wait(5, systemClock, new AbortController().signal);
 }

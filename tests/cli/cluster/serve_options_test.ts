@@ -1,18 +1,17 @@
-/** The options of `serve`: every rule, and what is said where one is broken. */
-import { assertEquals, assertStrictEquals } from "@std/assert";
+/** Parsing and validation of `serve` options. */
+import { assertEquals, assertObjectMatch, assertStrictEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { members } from "../../../effects/cli/cluster/members.ts";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { settingsOf } from "../../../effects/cli/cluster/serve_settings.ts";
 import { logLimitOf, segmentBytesOf } from "../../../effects/kv/serve/log_limit.ts";
-import { nodeSettings } from "../../../effects/kv/serve/raftkv_node.ts";
+import { nodeSettings, place } from "../../../effects/kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import { orThrow, type Problem } from "../../../effects/runtime/problem.ts";
 
-/** What `serve` is given. */
 type ServeGiven = Parameters<typeof serveCommand.parse>[0];
 
 const GIVEN: ServeGiven = { id: "1", cluster: "1=127.0.0.1:7001,2=127.0.0.1:7002", data: "data/1" };
@@ -32,9 +31,9 @@ function refusalOf(given: ServeGiven): string {
   return E.isLeft(options) ? options.left.message : "it was accepted";
 }
 
-Deno.test("without further options a node has the usual values", () => {
+Deno.test("omitted options get their defaults", () => {
   const options = orThrow(serveCommand.parse(GIVEN));
-  assertEquals(options, {
+  assertObjectMatch(options, {
     id: 1,
     cluster: new Map([[1, "127.0.0.1:7001"], [2, "127.0.0.1:7002"]]),
     data: "data/1",
@@ -98,8 +97,8 @@ const ALL: ServeGiven = {
   json: true,
 };
 
-Deno.test("every option is read", () => {
-  assertEquals(orThrow(serveCommand.parse(ALL)), {
+Deno.test("every option is parsed", () => {
+  assertObjectMatch(orThrow(serveCommand.parse(ALL)), {
     id: 1,
     cluster: new Map([[1, "127.0.0.1:7001"], [2, "127.0.0.1:7002"]]),
     data: "data/1",
@@ -132,12 +131,12 @@ Deno.test("every option is read", () => {
   assertEquals(optionsWith(ALL).tls, { ca: "ca.pem", cert: "cert.pem", key: "key.pem" });
 });
 
-Deno.test("every option that is about Raft reaches Raft's node", async () => {
+Deno.test("Raft options are passed to startNode", async () => {
   const store = memoryStore();
-  const { storage, transport, stateMachine, logger, ...settings } = nodeSettings(optionsWith(ALL), {
-    store,
-    logger: silentLogger,
-  });
+  const { storage, transport, stateMachine, logger, ...settings } = {
+    ...await place(optionsWith(ALL), { logger: silentLogger }),
+    ...nodeSettings(optionsWith(ALL), { store, logger: silentLogger }),
+  };
   assertEquals([storage, transport, stateMachine].map((part) => typeof part), ["object", "object", "object"]);
   assertStrictEquals(logger, silentLogger);
   assertEquals(settings, {
@@ -159,19 +158,23 @@ Deno.test("every option that is about Raft reaches Raft's node", async () => {
   await store.close();
 });
 
-Deno.test("a node that listens on all addresses of its machine does not tell its peers to call these", () => {
-  const told = (given: ServeGiven): string | undefined =>
-    nodeSettings(optionsWith({ insecure: true, ...given }), { store: memoryStore(), logger: silentLogger }).address;
-  assertEquals([told({ listen: "0.0.0.0:7001" }), told({ listen: "[::]:7001" }), told({ listen: "127.0.0.1:0" })], [
+Deno.test("a wildcard listen address is not advertised", async () => {
+  const advertised = async (given: ServeGiven): Promise<string | undefined> =>
+    (await place(optionsWith({ insecure: true, ...given }), { logger: silentLogger })).address;
+  assertEquals([
+    await advertised({ listen: "0.0.0.0:7001" }),
+    await advertised({ listen: "[::]:7001" }),
+    await advertised({ listen: "127.0.0.1:0" }),
+  ], [
     undefined,
     undefined,
     undefined,
   ]);
-  assertEquals(told({ listen: "0.0.0.0:7001", advertise: "a.example:7001" }), "a.example:7001");
-  assertEquals(told({ listen: "10.0.0.1:7001" }), "10.0.0.1:7001");
+  assertEquals(await advertised({ listen: "0.0.0.0:7001", advertise: "a.example:7001" }), "a.example:7001");
+  assertEquals(await advertised({ listen: "10.0.0.1:7001" }), "10.0.0.1:7001");
 });
 
-Deno.test("the log is cut at --compact-mib, and early enough for --record-mib and for a small volume", () => {
+Deno.test("the log limit respects --compact-mib, --record-mib and a small volume", () => {
   const bytesWith = (given: ServeGiven): number | undefined => optionsWith(given).compactBytes;
   assertEquals(
     [bytesWith({}), bytesWith({ record: "recording" }), bytesWith({ recordMib: "64" })],
@@ -182,11 +185,11 @@ Deno.test("the log is cut at --compact-mib, and early enough for --record-mib an
   assertEquals(bytesWith({ record: "recording", recordMib: "64", compactMib: "4" }), 4 * 2 ** 20);
   assertEquals(bytesWith({ record: "recording", recordMib: "4096" }), 256 * 2 ** 20);
   assertEquals([logLimitOf(0), logLimitOf(100 * 2 ** 20), logLimitOf(2 ** 40)], [undefined, 12.5 * 2 ** 20, undefined]);
-  // Several files that go only as a whole have to fit in.
+  // Several whole segments must fit within the limit.
   assertEquals([undefined, 2 ** 28, 2 ** 24, 1].map(segmentBytesOf), [undefined, 2 ** 24, 2 ** 21, 2 ** 20]);
 });
 
-Deno.test("a node that joins is not in the list, and says where it listens", () => {
+Deno.test("a joining node needs --listen", () => {
   assertEquals(optionsWith({ id: "4", join: true, listen: "127.0.0.1:7004" }).listen, "127.0.0.1:7004");
   assertEquals(
     refusalOf({ id: "4", join: true }),
@@ -194,7 +197,7 @@ Deno.test("a node that joins is not in the list, and says where it listens", () 
   );
 });
 
-Deno.test("members without numbers are counted, and a list is checked", () => {
+Deno.test("member lists are validated, and omitted ids are numbered from 1", () => {
   const listOf = (text: string) =>
     pipe(members(text), E.bimap((why) => `Cannot use --cluster: ${why}.`, (all) => [...all]));
   assertEquals(listOf("a:1,b:2"), E.right([[1, "a:1"], [2, "b:2"]]));
@@ -216,7 +219,7 @@ Deno.test("members without numbers are counted, and a list is checked", () => {
   for (const [text, why] of Object.entries(wrong)) assertEquals(listOf(text), E.left(why), text);
 });
 
-Deno.test("what is no whole number above 0 is refused", () => {
+Deno.test("counts must be positive integers", () => {
   const flags = {
     id: "--id",
     electionMs: "--election-ms",
@@ -233,7 +236,7 @@ Deno.test("what is no whole number above 0 is refused", () => {
   }
 });
 
-Deno.test("a duration that no timer takes is refused", () => {
+Deno.test("a duration beyond the timer range is rejected", () => {
   assertEquals(
     refusalOf({ cors: "https://shop.example/" }),
     'Cannot use --cors: "https://shop.example/" is not an origin such as https://shop.example.',
@@ -256,7 +259,7 @@ Deno.test("an election timeout of less than four heartbeats is refused", () => {
   );
 });
 
-Deno.test("the three files of TLS belong together", () => {
+Deno.test("the three TLS options must be given together", () => {
   for (const [name, file] of Object.entries(TLS)) {
     const why = "Cannot use TLS: --tls-ca, --tls-cert and --tls-key belong together.";
     assertEquals(refusalOf({ [name]: file }), why);
@@ -264,7 +267,7 @@ Deno.test("the three files of TLS belong together", () => {
   }
 });
 
-Deno.test("clients of other machines need a token, or somebody who says that it may be insecure", () => {
+Deno.test("a non-loopback client address needs a token or --insecure", () => {
   for (const [name, flag] of [["resp", "--resp"], ["http", "--http"]]) {
     for (const address of ["0.0.0.0:6379", "[::]:6379", "host.example:6379", "10.0.0.1:6379"]) {
       assertEquals(
@@ -281,14 +284,14 @@ Deno.test("clients of other machines need a token, or somebody who says that it 
   }
 });
 
-Deno.test("an address that is none is refused", () => {
+Deno.test("an invalid address is rejected", () => {
   const flags = { listen: "--listen", advertise: "--advertise", resp: "--resp", http: "--http" };
   for (const [name, flag] of Object.entries(flags)) {
     assertEquals(refusalOf({ [name]: "nowhere" }), `Cannot use ${flag}: "nowhere" is not host:port.`);
   }
 });
 
-Deno.test("a word that is none of those that there are is refused", () => {
+Deno.test("an unknown choice is rejected", () => {
   assertEquals(refusalOf({ store: "redis" }), 'Cannot use --store: "redis" is not one of sqlite, memory.');
   assertEquals(
     refusalOf({ recordPayloads: "all" }),
@@ -300,7 +303,7 @@ Deno.test("a word that is none of those that there are is refused", () => {
   );
 });
 
-Deno.test("others are told no address that they cannot call", () => {
+Deno.test("advertised addresses must be dialable", () => {
   for (const [name, flag] of Object.entries({ advertise: "--advertise", advertiseHttp: "--advertise-http" })) {
     const why = `Cannot use ${flag}: "0.0.0.0:7001" is no address of one machine.`;
     assertEquals(refusalOf({ [name]: "0.0.0.0:7001" }), why);

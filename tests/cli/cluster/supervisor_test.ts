@@ -5,7 +5,7 @@ import type { ChildNode, NodeEnd } from "../../../effects/cli/cluster/child_node
 import { Supervisor } from "../../../effects/cli/cluster/supervisor.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 
-/** A node that does what the test wants. */
+/** A child node controlled by the test. */
 class FakeNode implements ChildNode {
   readonly #ready = Promise.withResolvers<void>();
   readonly #ended = Promise.withResolvers<NodeEnd>();
@@ -22,7 +22,7 @@ class FakeNode implements ChildNode {
   }
 
   end(code: number): void {
-    this.#ended.resolve({ id: this.#id, code, log: "", lastLine: "", signal: null });
+    this.#ended.resolve({ id: this.#id, code, log: "", error: "", signal: null });
   }
 
   readonly stop = (): void => this.end(0);
@@ -46,7 +46,7 @@ function supervise(count: number) {
   };
 }
 
-Deno.test("a node that ends is started again, and the others go on", async () => {
+Deno.test("a node that exits is restarted while the others keep running", async () => {
   const { clock, nodes, said, supervisor } = supervise(3);
   for (const [node] of nodes) node.run();
   assertEquals(await supervisor.begun, O.none);
@@ -62,7 +62,7 @@ Deno.test("a node that ends is started again, and the others go on", async () =>
   assertEquals(said, []);
 });
 
-Deno.test("a node that cannot be started again is tried less and less often, and is no failure of the others", async () => {
+Deno.test("restarts of a failing node back off without affecting the others", async () => {
   const { clock, nodes: [[first], lives], said, supervisor } = supervise(2);
   first.run();
   lives[0].run();
@@ -78,7 +78,7 @@ Deno.test("a node that cannot be started again is tried less and less often, and
   assertEquals((await supervisor.stop()).map(({ id }) => id), [1]);
 });
 
-Deno.test("a node that ends before all nodes run is not started again", async () => {
+Deno.test("a node that exits during startup is not restarted", async () => {
   const { clock, nodes, said, supervisor } = supervise(2);
   nodes[0][0].run();
   nodes[1][0].end(2);

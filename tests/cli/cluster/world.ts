@@ -1,5 +1,5 @@
 /**
- * Real RaftKV nodes in this process, on ports of this machine and in folders of their own.
+ * Runs real RaftKV nodes in this process, on loopback ports and in temporary directories.
  *
  * @module
  */
@@ -21,7 +21,7 @@ import { right } from "../../either.ts";
 import { isGranted } from "../../permissions.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 
-/** A test that has a folder and nodes, which are stopped in the end. */
+/** Registers a test that gets a {@linkcode World}. */
 export function withNodes(name: string, fn: (world: World) => Promise<void>): Deno.TestDefinition {
   return {
     name,
@@ -30,7 +30,7 @@ export function withNodes(name: string, fn: (world: World) => Promise<void>): De
   };
 }
 
-/** Runs `fn` with a folder and nodes, which are stopped in the end. */
+/** Runs `fn` with a new {@linkcode World} and cleans up afterwards. */
 export function inWorld(fn: (world: World) => Promise<void>): () => Promise<void> {
   return () =>
     inFolder(async (folder) => {
@@ -43,10 +43,10 @@ export function inWorld(fn: (world: World) => Promise<void>): () => Promise<void
     });
 }
 
-/** What `serve` is given. */
+/** Raw `serve` options. */
 export type ServeFlags = Parameters<typeof serveCommand.parse>[0] & { readonly id: string; readonly cluster: string };
 
-/** Nodes, and a folder for what they keep. */
+/** A temporary directory and the nodes that run in it. */
 export class World {
   readonly folder: string;
   readonly #running = new Set<RaftKvNode>();
@@ -55,17 +55,17 @@ export class World {
     this.folder = folder;
   }
 
-  /** A path in the folder. */
+  /** A path in the temporary directory. */
   path(name: string): string {
     return `${this.folder}/${name}`;
   }
 
-  /** The first members of a cluster of so many nodes. */
+  /** A `--cluster` value with `size` free addresses. */
   cluster(size: number): string {
     return freeAddresses(size).map((address, i) => `${i + 1}=${address}`).join(",");
   }
 
-  /** Starts a node; on the left why that was not possible. */
+  /** Starts a node, or returns the error on the left. */
   async tryToStart(
     flags: ServeFlags,
   ): Promise<E.Either<Problem, RaftKvNode>> {
@@ -80,24 +80,21 @@ export class World {
     return started;
   }
 
-  /** Starts a node. */
   async start(flags: ServeFlags): Promise<RaftKvNode> {
     return right(await this.tryToStart(flags));
   }
 
-  /** Stops a node. */
   async stop(server: RaftKvNode): Promise<void> {
     this.#running.delete(server);
     await server.close();
   }
 
-  /** Stops all nodes. */
   async close(): Promise<void> {
     await Promise.all([...this.#running].map((server) => server.close()));
   }
 }
 
-/** The node that leads, as soon as one does. */
+/** Waits for a leader. */
 export function leaderOf(servers: readonly RaftKvNode[]): Promise<RaftKvNode> {
   const found = Promise.any(servers.map(async (server) => {
     if (server.node.status().role === "leader") return server;
@@ -109,21 +106,17 @@ export function leaderOf(servers: readonly RaftKvNode[]): Promise<RaftKvNode> {
   return found;
 }
 
-/** Sets a key. */
 export function set(key: string, value: string): KvCommand {
   return { type: "Set", cf: "default", key: bytes(key), value: bytes(value), condition: "always", returnOld: false };
 }
 
-/** Writes so many keys. */
+/** Writes `count` keys. */
 export async function write({ node }: RaftKvNode, from: number, to: number): Promise<void> {
   const numbers = Array.from({ length: to - from }, (_, i) => from + i);
   await Promise.all(numbers.map((i) => asked(() => node.propose(set(`key-${i}`, `value-${i}`)))));
 }
 
-/**
- * Asks until there is an answer, as clients do: on a busy machine a leader may be late with its heartbeats, and lose its place.
- * What is asked has to be the same however often it is done.
- */
+/** Retries an idempotent request, because a busy machine can cause leader changes. */
 async function asked<A>(ask: () => Promise<E.Either<unknown, A>>): Promise<A> {
   const deadline = systemClock.now() + PATIENCE_MS;
   for (;;) {
@@ -136,7 +129,7 @@ async function asked<A>(ask: () => Promise<E.Either<unknown, A>>): Promise<A> {
 
 const PATIENCE_MS = 30_000;
 
-/** The values of so many keys. */
+/** Reads the first `count` keys. */
 export async function read({ node }: RaftKvNode, count: number): Promise<readonly string[]> {
   const keys = Array.from({ length: count }, (_, i) => bytes(`key-${i}`));
   return valuesIn(await asked(() => node.read({ type: "Get", cf: "default", keys })));
@@ -147,19 +140,19 @@ function valuesIn(answer: KvAnswer): readonly string[] {
   return answer.values.map((value) => O.isSome(value) ? new TextDecoder().decode(value.value) : "nothing");
 }
 
-/** What `read` returns when all of them are there. */
+/** The expected result of `read`. */
 export function values(count: number): readonly string[] {
   return Array.from({ length: count }, (_, i) => `value-${i}`);
 }
 
-/** What a command that failed has said: one line or more, of which the first says that it is an error. */
+/** The error message printed by a failed command. */
 export function errorIn({ errors }: CapturedOutput): string {
   const said = errors.join("\n");
   if (!said.startsWith("error: ")) throw new Error(`This is no error: ${said}`);
   return said.slice("error: ".length);
 }
 
-/** Where a node listens for HTTP clients. */
+/** A node's HTTP address. */
 export function httpOf({ http }: RaftKvNode): string {
   if (O.isNone(http)) throw new Error("It does not listen for HTTP clients.");
   return http.value;

@@ -1,4 +1,4 @@
-/** Backups, clusters that begin with one, and the recovery of a cluster whose majority is lost. */
+/** Backup, restore, and recovery from a lost majority. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -29,7 +29,7 @@ function backupOn(disk: MemoryDisk, path: string): Backup {
   return right(openBackup(disk, path, systemClock));
 }
 
-Deno.test("a backup holds everything that was acknowledged before, and a new cluster begins with it", async () => {
+Deno.test("a restored cluster has every write acknowledged before the backup", async () => {
   const disk = memoryDisk();
   await withCluster(3, {}, async (cluster) => {
     const follower = await cluster.follower();
@@ -73,7 +73,7 @@ Deno.test("a backup of three nodes can become a cluster of one", async () => {
   await alone.close();
 });
 
-Deno.test("a backup is not restored into a folder that holds data, nor for a node that is no member", async () => {
+Deno.test("restore rejects a non-empty directory and a non-member id", async () => {
   const disk = memoryDisk();
   await withCluster(1, {}, async (cluster) => {
     right(await cluster.waitFor((await cluster.leader()).propose(5)));
@@ -91,7 +91,7 @@ Deno.test("a backup is not restored into a folder that holds data, nor for a nod
   });
 });
 
-Deno.test("a damaged, cut or missing backup is refused, naming the file and the place", async () => {
+Deno.test("a corrupt, truncated or missing backup is rejected with its path and offset", async () => {
   const disk = memoryDisk();
   await withCluster(1, {}, async (cluster) => {
     for (let by = 1; by <= 50; by++) right(await cluster.waitFor((await cluster.leader()).propose(by)));
@@ -123,12 +123,12 @@ async function recover(cluster: Cluster, storage: Storage): Promise<RecoveryPlan
   return plan;
 }
 
-Deno.test("when the majority is lost, one node goes on with what it has, and others can be added again", async () => {
+Deno.test("after a lost majority, one node recovers and new members can join", async () => {
   const cluster = await Cluster.started(5);
   const leader = await cluster.leader();
   for (let by = 1; by <= 10; by++) right(await cluster.waitFor(leader.propose(by)));
   cluster.isolate(leader.id);
-  void leader.propose(100, { timeoutMs: 100 }); // nobody else has it
+  void leader.propose(100, { timeoutMs: 100 }); // never replicated
   await cluster.clock.advance(300);
   for (const id of cluster.members.keys()) await cluster.stop(id);
   cluster.network.healAll();
@@ -147,7 +147,7 @@ Deno.test("when the majority is lost, one node goes on with what it has, and oth
   await cluster.close();
 });
 
-Deno.test("an empty folder cannot be recovered", async () => {
+Deno.test("an empty directory cannot be recovered", async () => {
   const cluster = new Cluster(1);
   const opened = right(await cluster.waitFor(fileStorage("data", { disk: memoryDisk() }).open()));
   const plan = left(planRecovery(opened, { index: 0, configuration: NO_MEMBERS }));
@@ -156,7 +156,7 @@ Deno.test("an empty folder cannot be recovered", async () => {
   assertEquals(opened.found.identity, O.none);
 });
 
-Deno.test("nodes are restarted one after the other without a failed write", async () => {
+Deno.test("no write fails during a rolling restart", async () => {
   await withCluster(3, {}, async (cluster) => {
     await cluster.leader();
     let written = 0;
@@ -175,7 +175,7 @@ Deno.test("nodes are restarted one after the other without a failed write", asyn
     await cluster.clock.advance(500);
     for (const id of [1, 2, 3]) {
       const node = cluster.node(id);
-      cluster.nodes.delete(id); // no more requests to it
+      cluster.nodes.delete(id); // stop routing requests to it
       await cluster.clock.advance(50);
       await cluster.waitFor(node.close());
       await cluster.start(id);

@@ -1,4 +1,4 @@
-/** From where on the log tells what the configuration is, and when it does not. */
+/** How recovery determines the last configuration. */
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -37,7 +37,7 @@ function recordsOf(configuration: ConfigurationIds): readonly SystemRecord[] {
   return system.records();
 }
 
-Deno.test("the configuration is that of the newest of first members, snapshot and store", () => {
+Deno.test("the newest of the initial members, the snapshot and the store gives the configuration", () => {
   const old: Found = { ...FOUND, snapshot: O.some(snapshotOf(10, 2, 1, 2)) };
   const durable = (index: number, records = recordsOf(voters(3))) => O.some({ index, records });
   const cases: readonly (readonly [KnownConfiguration, number, ConfigurationIds])[] = [
@@ -54,7 +54,7 @@ Deno.test("the configuration is that of the newest of first members, snapshot an
   for (const [{ index, configuration }, at, expected] of cases) assertEquals([index, configuration], [at, expected]);
 });
 
-/** A storage with entries behind 5 up to 8, of which 6 is committed, as far as it knows. */
+/** A storage with entries 6 to 8 and commit index 6. */
 async function withStorage(work: (storage: OpenStorage) => void | Promise<void>): Promise<void> {
   const storage = right(await fileStorage("data", { disk: memoryDisk() }).open());
   await storage.identify(IDENTITY);
@@ -65,7 +65,7 @@ async function withStorage(work: (storage: OpenStorage) => void | Promise<void>)
   await storage.close();
 }
 
-/** The plan, or why there is none. */
+/** Returns the plan or its error message. */
 function planWith(storage: OpenStorage, known: KnownConfiguration): E.Either<string, RecoveryPlan> {
   return E.mapLeft(({ message }: Problem) => message)(planRecovery(storage, known));
 }
@@ -74,7 +74,7 @@ function hardStateOf(commit: number): Pick<Found, "hardState"> {
   return { hardState: O.some({ term: 4, vote: O.none, commit }) };
 }
 
-Deno.test("what is known has to fit the log", () =>
+Deno.test("the known configuration must lie within the log", () =>
   withStorage((storage) => {
     const plan = (index: number) => planWith(storage, { index, configuration: voters(1, 2, 3) });
     assertEquals(

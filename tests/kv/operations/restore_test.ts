@@ -1,4 +1,4 @@
-/** What is left where a restore is cut short or fails. */
+/** Interrupted and failed restores. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -14,7 +14,7 @@ import { soundBackup } from "./sound_backup.ts";
 
 const MEMBERS = new Map([[1, "a:1"], [2, "b:2"]]);
 
-/** A backup without records of the shell, and with some chunks of a state. */
+/** A backup with a few state chunks and no system records. */
 const BYTES = await soundBackup([0, 1, 2, 3].map((i) => new Uint8Array(i === 0 ? 1 : 5_000).fill(i)));
 
 function backupOn(disk: MemoryDisk): Backup {
@@ -28,7 +28,7 @@ function restoreOnto(disk: MemoryDisk, backup = backupOn(memoryDisk())): ReturnT
   return restoreBackup(backup, fileStorage("data", { disk }), { id: 1, members: MEMBERS, random: seededRandom(1) })();
 }
 
-Deno.test("wherever a restore is cut short, the folder has all of the state or belongs to nobody", async () => {
+Deno.test("a restore is atomic at every crash point", async () => {
   const [refused, empty, complete] = [new Set<string>(), new Set<number>(), new Set<number>()];
   for (let seed = 1; seed <= 5; seed++) {
     const random = seededRandom(seed);
@@ -45,7 +45,7 @@ Deno.test("wherever a restore is cut short, the folder has all of the state or b
       right(await restoreOnto(disk));
       isOver = crashed === undefined;
       const opened = await fileStorage("data", { disk: crashed ?? disk.crash(random) }).open();
-      if (E.isLeft(opened)) { // the snapshot is there, and nothing that knows of it
+      if (E.isLeft(opened)) { // the snapshot exists, but no log refers to it
         refused.add(opened.left.type);
         continue;
       }
@@ -62,7 +62,7 @@ Deno.test("wherever a restore is cut short, the folder has all of the state or b
   assert(complete.size > 1, `${complete.size}`);
 });
 
-Deno.test("a disk that fills up or fails is said on the left", async () => {
+Deno.test("a full or failing disk is returned as an error", async () => {
   const full = await restoreOnto(memoryDisk({ capacity: 10_000 }));
   assert(E.isLeft(full) && full.left.message.includes("the disk is full"), JSON.stringify(full));
   for (const operation of ["create", "write", "sync", "rename", "syncFolder"] as const) {
@@ -79,7 +79,7 @@ Deno.test("a disk that fills up or fails is said on the left", async () => {
   }
 });
 
-Deno.test("a backup that is damaged or cannot be read is said on the left, and the folder takes another try", async () => {
+Deno.test("a corrupt or unreadable backup is returned as an error, and the restore can be retried", async () => {
   for (const fail of [damage, becomeUnreadable]) {
     const [disk, source] = [memoryDisk(), memoryDisk()];
     const backup = fail(source);
@@ -112,7 +112,7 @@ function becomeUnreadable(disk: MemoryDisk): Backup {
   return right(openBackup({ ...disk, open }, "backup", systemClock));
 }
 
-Deno.test("a backup that cannot be read is no backup, and its file is closed", async () => {
+Deno.test("an unreadable backup is rejected and its file is closed", async () => {
   const disk = memoryDisk();
   const backup = becomeUnreadable(disk);
   const verified = left(await backup.verify());

@@ -1,5 +1,5 @@
 /**
- * The bytes of a backup that was never damaged.
+ * Builds valid backup files.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { memoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
 import { right } from "../../either.ts";
 
-/** Where the state in it stands. */
+/** The backup's log position and configuration. */
 export const SNAPSHOT: Snapshot = {
   index: 9,
   term: 7,
@@ -18,7 +18,7 @@ export const SNAPSHOT: Snapshot = {
   data: new Uint8Array(0),
 };
 
-/** Makes one of so many chunks; what is in them is no state of anything, if it is not given. */
+/** Builds a backup from `chunks`, which default to filler bytes. */
 export async function soundBackup(
   chunks: readonly Uint8Array[] = Array.from({ length: 40 }, (_, i) => new Uint8Array(1_000).fill(i)),
 ): Promise<Uint8Array<ArrayBuffer>> {

@@ -1,4 +1,4 @@
-/** Clients do not take the files that a node needs. */
+/** Clients cannot exhaust a node's file descriptors. */
 import { assertEquals, assertThrows } from "@std/assert";
 import { ClientLimit } from "../../../effects/kv/serve/client_limit.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
@@ -8,7 +8,7 @@ import { testsThatNeed } from "../../permissions.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** A limit for a process that may have `most` files open. */
+/** A limiter for a process with the given descriptor limit. */
 function limitOf(most: number) {
   const clock = new SimulatedClock();
   const files = { most, open: 20 };
@@ -19,7 +19,7 @@ function limitOf(most: number) {
   return { clock, files, limit, said };
 }
 
-test("clients are refused before the files run out, and that is said once", async () => {
+test("clients are refused before descriptors run out, with one warning", async () => {
   const { clock, files, limit, said } = limitOf(1_000);
   assertEquals([limit.most, limitOf(100).limit.most], [800, 50]);
   const served: number[] = [];
@@ -32,7 +32,7 @@ test("clients are refused before the files run out, and that is said once", asyn
   limit.close();
 });
 
-test("HTTP connections without a request are closed when they take more than Redis clients may", async () => {
+test("idle HTTP connections are closed beyond the client limit", async () => {
   const { clock, files, limit, said } = limitOf(1_000);
   for (let i = 0; i < 10; i++) {
     files.open = 950;
@@ -43,7 +43,7 @@ test("HTTP connections without a request are closed when they take more than Red
   limit.close();
 });
 
-test("the disk gets the places of spare files, and fails when there are none left", () => {
+test("storage uses the spare descriptors and fails when none are left", () => {
   const full = Object.assign(new Error("Too many open files"), { code: "EMFILE" });
   let failures = 2;
   const open = (): string => {

@@ -8,8 +8,8 @@ const test = testsThatNeed("read", "run");
 
 test("openFiles() counts every file that is open", () => {
   const files = openFiles();
-  if (O.isNone(files)) return; // a system that does not tell
-  const opened = Array.from({ length: 200 }, () => Deno.openSync(new URL(import.meta.url))); // other tests open some, too
+  if (O.isNone(files)) return; // unsupported platform
+  const opened = Array.from({ length: 200 }, () => Deno.openSync(new URL(import.meta.url))); // enough to outweigh concurrent tests
   const count = files.value.count();
   for (const file of opened) file.close();
   assert(count > 200, `${count} files`);

@@ -1,16 +1,16 @@
-/** Nodes tell each other where clients reach them. */
+/** Members exchange their client addresses. */
 import { assert, assertEquals } from "@std/assert";
 import type { ClientAddresses } from "../../../effects/runtime/node/members/client_addresses.ts";
 import { left, right, some } from "../../either.ts";
 import { Cluster } from "./cluster.ts";
 import { among } from "./older_peers.ts";
 
-/** Where clients reach the members, as node `id` knows it. */
+/** The members' client addresses, as seen by node `id`. */
 function known(cluster: Cluster, id: number): readonly (ClientAddresses | undefined)[] {
   return cluster.node(id).status().members.map(({ clients }) => clients);
 }
 
-Deno.test("every member knows where clients reach the others, also after a change and a new start", async () => {
+Deno.test("members learn each other's client addresses, including after a change or restart", async () => {
   const cluster = new Cluster(3);
   const served = new Map([1, 2, 3].map((id) => [id, `host-${id}:80`]));
   const start = (id: number) => cluster.start(id, { clients: () => ({ http: served.get(id) ?? "" }) });
@@ -31,7 +31,7 @@ Deno.test("every member knows where clients reach the others, also after a chang
   await cluster.close();
 });
 
-Deno.test("a rejection says where clients reach the leader", async () => {
+Deno.test("a rejection includes the leader's client addresses", async () => {
   const cluster = await Cluster.started(2, { clients: (address) => ({ http: `${address}:80` }) });
   const leader = await cluster.leader();
   const follower = cluster.node(3 - leader.id);
@@ -42,7 +42,7 @@ Deno.test("a rejection says where clients reach the leader", async () => {
   await cluster.close();
 });
 
-Deno.test("a node of a version that cannot be told is left alone", async () => {
+Deno.test("client addresses are not sent to older versions", async () => {
   const cluster = new Cluster(2);
   await cluster.start(1, {
     transport: among(cluster.network.transport("node-1"), new Set([2]), 1),
@@ -55,7 +55,7 @@ Deno.test("a node of a version that cannot be told is left alone", async () => {
   await cluster.close();
 });
 
-Deno.test("a node goes on where its program cannot say where clients reach it", async () => {
+Deno.test("a failing clients callback does not stop the node", async () => {
   const wrong = [() => JSON.parse("null"), () => ({ http: JSON.parse("80") }), () => {
     throw new Error("no server yet");
   }];

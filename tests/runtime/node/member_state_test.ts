@@ -19,13 +19,13 @@ const EMPTY: Found = {
   notices: [],
 };
 
-Deno.test("the cluster's name depends on the first members, not on their order", () => {
+Deno.test("the cluster name depends on the initial members but not on their order", () => {
   assertEquals(clusterOf(MEMBERS), clusterOf(new Map([...MEMBERS].reverse())));
   assertEquals(clusterOf(MEMBERS).length, 16);
   assertNotEquals(clusterOf(MEMBERS), clusterOf(new Map([...MEMBERS, [4, "d:4"]])));
 });
 
-Deno.test("a new folder gets an identity, and keeps it", () => {
+Deno.test("a new data directory gets a permanent identity", () => {
   const random = seededRandom(1);
   const first = identify({ id: 1, members: MEMBERS, join: false }, EMPTY, random);
   assertEquals(E.isRight(first) && first.right.incarnation.length, 16);
@@ -34,7 +34,7 @@ Deno.test("a new folder gets an identity, and keeps it", () => {
   assertEquals(identify({ id: 1, members: MEMBERS, join: false }, found, random), first);
 });
 
-Deno.test("a folder of another node or another cluster is refused, with an explanation", () => {
+Deno.test("a data directory of another node or cluster is rejected", () => {
   const random = seededRandom(1);
   const first = right(identify({ id: 1, members: MEMBERS, join: false }, EMPTY, random));
   const found: Found = { ...EMPTY, identity: O.some(first) };
@@ -44,7 +44,7 @@ Deno.test("a folder of another node or another cluster is refused, with an expla
   assertStringIncludes(differs, "1=a:1,2=b:2,3=c:3");
 });
 
-Deno.test("only one of the first members starts without join, and only another node with it", () => {
+Deno.test("join is required exactly for nodes that are not initial members", () => {
   const random = seededRandom(1);
   for (const [id, join, works] of [[1, false, true], [1, true, false], [4, false, false], [4, true, true]] as const) {
     assertEquals(E.isRight(identify({ id, members: MEMBERS, join }, EMPTY, random)), works, `${id} ${join}`);
@@ -52,7 +52,7 @@ Deno.test("only one of the first members starts without join, and only another n
   left(identify({ id: 1, members: new Map(), join: false }, EMPTY, random));
 });
 
-Deno.test("the system state comes back from its records, in as many chunks as it takes", () => {
+Deno.test("the system state round-trips through multiple chunks", () => {
   const state = new SystemState();
   state.setMembers({ ...NO_MEMBERS, voters: [1, 2, 3] }, { addresses: MEMBERS });
   for (let index = 1; index <= 100; index++) state.sessions.judge({ type: "Open", nonce: new Uint8Array(8) }, index);
@@ -63,7 +63,7 @@ Deno.test("the system state comes back from its records, in as many chunks as it
   assertEquals([copy.configuration.voters, copy.addresses, copy.sessions.size], [[1, 2, 3], MEMBERS, 100]);
 });
 
-Deno.test("a promised vote is a part of the system state until it is given, or the node is to learn only", () => {
+Deno.test("a pending promotion is kept until it happens or is cancelled", () => {
   const learning = { ...NO_MEMBERS, voters: [1], learners: [2, 3] };
   const state = new SystemState();
   state.setMembers(learning, { addresses: new Map([[2, "b:2"], [3, "c:3"]]), promised: new Set([2, 3]) });
@@ -76,7 +76,7 @@ Deno.test("a promised vote is a part of the system state until it is given, or t
   assertEquals([copy.cluster.promised, copy.addresses.size], [new Set(), 2]);
 });
 
-Deno.test("the data folders of the members are a part of the system state, until they leave", () => {
+Deno.test("a member's incarnation is kept until the member is removed", () => {
   const state = new SystemState();
   state.setMembers({ ...NO_MEMBERS, voters: [1, 2] }, {
     addresses: MEMBERS,
@@ -89,7 +89,7 @@ Deno.test("the data folders of the members are a part of the system state, until
   assertEquals(copy.cluster.incarnations, new Map([[1, "aa"]]));
 });
 
-Deno.test("the address of a node that has left is forgotten", () => {
+Deno.test("a removed member's address is dropped", () => {
   const state = new SystemState();
   state.setMembers({ ...NO_MEMBERS, voters: [1, 2, 3] }, { addresses: MEMBERS });
   state.changes();

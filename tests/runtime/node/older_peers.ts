@@ -1,7 +1,7 @@
 /** Peers of earlier versions. */
 import type { Transport } from "../../../effects/runtime/transport/transport.ts";
 
-/** A transport on which the peers in `old` say that they speak the version 1.`minor` of the handshake. */
+/** Wraps a transport so that the peers in `old` appear to use handshake version 1.`minor`. */
 export function among(transport: Transport, old: ReadonlySet<number>, minor = 0): Transport {
   return {
     open: (local, handler) =>

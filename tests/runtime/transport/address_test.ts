@@ -1,9 +1,9 @@
-/** Addresses as operators write them. */
+/** Address parsing. */
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { formatAddress, parseAddress } from "../../../effects/runtime/transport/address.ts";
 
-Deno.test("parseAddress() takes names, IPv4 and IPv6 addresses, also with a zone", () => {
+Deno.test("parseAddress() accepts names, IPv4, and IPv6 with an optional zone", () => {
   for (
     const address of ["node-1.example:7001", "127.0.0.1:0", "[::1]:7001", "[fe80::1%eth0]:7001", "[fe80::1%br-lan.5]:1"]
   ) {
@@ -12,7 +12,7 @@ Deno.test("parseAddress() takes names, IPv4 and IPv6 addresses, also with a zone
   }
 });
 
-Deno.test("parseAddress() hints at brackets where an IPv6 address has none", () => {
+Deno.test("parseAddress() suggests brackets for a bare IPv6 address", () => {
   const hints: Record<string, string> = {
     "::1:7001": "[::1]:7001",
     "fe80::1%eth0:7001": "[fe80::1%eth0]:7001",

@@ -1,5 +1,5 @@
 /**
- * What every transport does, as tests.
+ * Tests that every transport must pass.
  *
  * @module
  */
@@ -31,7 +31,7 @@ import {
 /** Registers a test. */
 type Register = (name: string, fn: () => Promise<void>) => void;
 
-/** Registers a test of the contract for each sentence of it. */
+/** Registers the contract tests for one transport. */
 export function testContract(kind: string, newWorld: () => World, register: Register): void {
   const test = (sentence: string, fn: (world: World) => Promise<void>): void =>
     register(`${kind}: ${sentence}`, async () => {
@@ -62,11 +62,11 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals([a.transport.violations(), b.transport.violations()], [0, 0]);
   });
 
-  test("messages that were queued leave with flush, and not before", async (world) => {
+  test("queued messages are sent only on flush", async (world) => {
     const [a, b] = await startCluster(world, 2);
     a.transport.send(heartbeat(1, 2, 1));
     assertGreater(a.transport.counters().get(2)?.queuedBytes ?? 0, 0);
-    const answer = await world.wait(b.transport.request(1, bytesOf(1), forever())); // a turn around all the while
+    const answer = await world.wait(b.transport.request(1, bytesOf(1), forever())); // a full round trip passes meanwhile
     some(answer);
     assertEquals(b.received, []);
     send(a, heartbeat(1, 2, 2));
@@ -74,7 +74,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(b.received.map(commitOf), [1, 2]);
   });
 
-  test("what arrived does not change when more arrives", async (world) => {
+  test("received messages are not overwritten by later reads", async (world) => {
     const [a, b] = await startCluster(world, 2);
     const [append] = samples(1, 2);
     send(a, append);
@@ -92,7 +92,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(b.received[1], message);
   });
 
-  test("a message to a node that nobody knows is dropped, counted, and told", async (world) => {
+  test("a message to an unknown node is dropped, counted and reported", async (world) => {
     const [a] = await startCluster(world, 2);
     send(a, heartbeat(1, 9), heartbeat(1, 9));
     await world.until(() => a.unreachable.length > 0);
@@ -101,7 +101,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(a.transport.counters().get(9)?.connected, false);
   });
 
-  test("messages to a node that is gone are dropped and counted, and unreachable is not told for each", async (world) => {
+  test("messages to a stopped node are dropped and counted, with rate-limited reports", async (world) => {
     const [a, b] = await startCluster(world, 2);
     await stop(world, b);
     await world.until(() => !isConnected(a, 2) && a.unreachable.length > 0);
@@ -110,7 +110,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(a.unreachable, [2]);
   });
 
-  test("a node that starts again is connected again", async (world) => {
+  test("a restarted node is reconnected", async (world) => {
     const [a, b] = await startCluster(world, 2);
     await stop(world, b);
     await world.until(() => !isConnected(a, 2));
@@ -129,7 +129,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(a.transport.counters().get(2)?.dropped, 1);
   });
 
-  test("a message in the name of another closes its connection, counts, and disturbs nobody else", async (world) => {
+  test("a message with a false sender closes only its own connection", async (world) => {
     const members = await startCluster(world, 3);
     const [a, b, c] = members;
     send(a, heartbeat(1, 2), heartbeat(3, 2));
@@ -139,7 +139,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     await connected(world, members);
   });
 
-  test("a violation that the receiver finds closes the connection and counts; then there is another one", async (world) => {
+  test("a violation reported by the handler closes the connection, which is then redialed", async (world) => {
     const [a, b] = await startCluster(world, 2);
     send(a, heartbeat(1, 2));
     await world.until(() => b.received.length === 1);
@@ -151,7 +151,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     await world.until(() => b.received.length === 2);
   });
 
-  test("requests are answered, each with its own answer", async (world) => {
+  test("each request gets its own response", async (world) => {
     const later: (() => void)[] = [];
     const request = (from: NodeId, payload: Bytes): Promise<Bytes> =>
       new Promise((resolve) => later.push(() => resolve(Uint8Array.from([from, ...payload]))));
@@ -165,7 +165,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     );
   });
 
-  test("a request whose handler fails has no answer, and the connection stays", async (world) => {
+  test("a failing request handler yields no response and keeps the connection", async (world) => {
     const request = (_: NodeId, [n]: Bytes): Promise<Bytes> => {
       if (n === 1) throw new Error("at once");
       return n === 2 ? Promise.reject(new Error("later")) : Promise.resolve(bytesOf(n));
@@ -177,7 +177,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assert(isConnected(a, 2), "not connected");
   });
 
-  test("a request that is aborted has no answer, and its late answer harms nobody", async (world) => {
+  test("an aborted request ignores its late response", async (world) => {
     const later: (() => void)[] = [];
     const request = (): Promise<Bytes> => new Promise((resolve) => later.push(() => resolve(bytesOf(1))));
     const [a] = await startCluster(world, 2, { request });
@@ -194,7 +194,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(a.transport.violations(), 0);
   });
 
-  test("a request has no answer when the connection breaks, and is not sent again", async (world) => {
+  test("a request is not retried after its connection breaks", async (world) => {
     let asked = 0;
     const request = (): Promise<Bytes> => {
       asked++;
@@ -211,7 +211,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(asked, 1);
   });
 
-  test("requests have no answer where the peer is unknown or gone, or this node closes", async (world) => {
+  test("a request gets no response if the peer is unknown or stopped, or on close", async (world) => {
     const [a, b] = await startCluster(world, 2, { request: () => new Promise(() => {}) });
     assertEquals(await a.transport.request(9, bytesOf(1), forever()), O.none);
     const open = [a.transport.request(2, bytesOf(1), forever()), a.transport.request(2, bytesOf(1), forever())];
@@ -222,7 +222,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(await world.wait(last), O.none);
   });
 
-  test("whoever asks is told that a request has not left where nobody is there", async (world) => {
+  test("a request to a disconnected peer is reported as unsent", async (world) => {
     let isAsked = false;
     const request = (): Promise<Bytes> => {
       isAsked = true;
@@ -238,19 +238,19 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     await world.until(() => isAsked);
     await stop(world, b);
     assertEquals(await world.wait(open), O.none);
-    assertEquals(told, ["NoConnection"]); // this one has arrived
+    assertEquals(told, ["NoConnection"]); // the second request was delivered
     assertEquals(await world.wait(ask(2)), O.none);
     assertEquals(told, ["NoConnection", "NoConnection"]);
   });
 
-  test("a request waits for a connection that is just being made", async (world) => {
+  test("a request waits for a connection attempt in progress", async (world) => {
     const a = await start(world, 1);
     const b = await start(world, 2);
     introduce([a, b]);
     assertEquals(await world.wait(a.transport.request(2, bytesOf(4), forever())), O.some(bytesOf(4)));
   });
 
-  test("a peer that the handler does not admit gets nowhere", async (world) => {
+  test("a refused dialer cannot deliver messages", async (world) => {
     const a = await start(world, 1);
     const b = await start(world, 2, {
       admit: ({ id }) => id === 1 ? E.left("node 1 lost its data") : E.right(undefined),
@@ -266,7 +266,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertMatch(session, /^[0-9a-f]{16}$/);
   });
 
-  test("a peer that the caller does not admit is sent nothing", async (world) => {
+  test("a dialer sends nothing to a peer that it refuses", async (world) => {
     const a = await start(world, 1, { admit: () => E.left("another data folder") });
     const b = await start(world, 2);
     a.transport.setPeers(new Map([[2, b.address]]));
@@ -276,7 +276,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals([isConnected(a, 2), b.received.length], [false, 0]);
   });
 
-  test("nodes of different clusters do not talk", async (world) => {
+  test("nodes of different clusters do not connect", async (world) => {
     const a = await start(world, 1);
     const b = await start(world, 2, { cluster: "fedcba9876543210" });
     a.transport.setPeers(new Map([[2, b.address]]));
@@ -284,7 +284,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals([isConnected(a, 2), b.asked.length], [false, 0]);
   });
 
-  test("another node at the address of the peer is no peer", async (world) => {
+  test("a different node at a peer's address is refused", async (world) => {
     const a = await start(world, 1);
     const c = await start(world, 3);
     a.transport.setPeers(new Map([[2, c.address]]));
@@ -292,7 +292,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals([isConnected(a, 2), c.asked.length], [false, 0]);
   });
 
-  test("a node answers a peer that it did not know, where that says that it is", async (world) => {
+  test("an unlisted peer is dialed back at its advertised address", async (world) => {
     const leader = await start(world, 1);
     const joining = await start(world, 4);
     joining.transport.setPeers(new Map());
@@ -302,7 +302,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     await world.until(() => leader.received.length === 1);
   });
 
-  test("where the list of peers and what a peer says differ, the list counts", async (world) => {
+  test("a listed address takes precedence over an advertised one", async (world) => {
     const elsewhere = await start(world, 3);
     const a = await start(world, 1, { address: elsewhere.address });
     const b = await start(world, 2);
@@ -314,7 +314,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(elsewhere.received, []);
   });
 
-  test("a peer that is no longer in the list is not connected any more", async (world) => {
+  test("a peer that is removed from the list is disconnected", async (world) => {
     const members = await startCluster(world, 3, { admit: () => E.right(undefined) });
     const [a, b, c] = members;
     a.transport.setPeers(new Map([[1, a.address], [3, c.address]]));
@@ -324,7 +324,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(b.received, []);
   });
 
-  test("a peer at another address is called there", async (world) => {
+  test("a peer is redialed when its address changes", async (world) => {
     const [a, b] = await startCluster(world, 2);
     const moved = await start(world, 2, { transport: world.transport(7) });
     a.transport.setPeers(new Map([[2, moved.address]]));
@@ -334,7 +334,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(b.received, []);
   });
 
-  test("a snapshot arrives whole, and is complete before the sender hears of it", async (world) => {
+  test("a snapshot is complete before the sender is notified", async (world) => {
     const inbox = new Inbox();
     const order: string[] = [];
     const [a] = await startCluster(world, 2, {
@@ -353,7 +353,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(order, ["offer of 7 from 1: 700001", "snapshot 7 from 1", "done"]);
   });
 
-  test("messages go on while a snapshot is being sent", async (world) => {
+  test("messages flow during a snapshot transfer", async (world) => {
     const inbox = new Inbox((at) => at === 262_144 && send(a, heartbeat(1, 2)));
     const members = await startCluster(world, 2, { offerSnapshot: (_, message) => inbox.offer(message) });
     const [a, b] = members;
@@ -362,7 +362,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assert(await world.wait(sending), "not sent");
   });
 
-  test("an empty snapshot arrives, and one of which all is there already", async (world) => {
+  test("empty and already received snapshots complete", async (world) => {
     const inbox = new Inbox();
     const [a] = await startCluster(world, 2, { offerSnapshot: (_, message) => inbox.offer(message) });
     assert(
@@ -377,13 +377,13 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals([inbox.finished, inbox.file], [2, bytesOf(1_000)]);
   });
 
-  test("a snapshot is not sent where it is declined, or where nobody is", async (world) => {
+  test("a snapshot transfer fails if it is declined or the peer is unknown", async (world) => {
     const [a] = await startCluster(world, 2);
     assertEquals(await world.wait(a.transport.sendSnapshot(installSnapshot(1, 2), snapshotFile(10), forever())), false);
     assertEquals(await world.wait(a.transport.sendSnapshot(installSnapshot(1, 9), snapshotFile(10), forever())), false);
   });
 
-  test("a snapshot that is given up is paused, and a later one goes on where it stopped", async (world) => {
+  test("an aborted snapshot transfer resumes at its offset", async (world) => {
     const abort = new AbortController();
     const inbox = new Inbox((at) => at >= 500_000 && abort.abort());
     const [a, b] = await startCluster(world, 2, { offerSnapshot: (_, message) => inbox.offer(message) });
@@ -418,7 +418,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(most, 1);
   });
 
-  test("a snapshot that arrives damaged again and again is given up, and was never received", async (world) => {
+  test("a repeatedly corrupt snapshot is abandoned and never delivered", async (world) => {
     let received = 0;
     const inbox = new Inbox();
     const [a] = await startCluster(world, 2, {
@@ -438,7 +438,7 @@ export function testContract(kind: string, newWorld: () => World, register: Regi
     assertEquals(received, 0);
   });
 
-  test("a transport that is closed is silent, and closing it again does nothing", async (world) => {
+  test("a closed transport delivers nothing, and close is idempotent", async (world) => {
     const [a, b] = await startCluster(world, 2);
     await stop(world, a);
     await stop(world, a);

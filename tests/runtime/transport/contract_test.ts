@@ -1,5 +1,5 @@
 /**
- * Every transport keeps the same contract, whatever is below it.
+ * Runs the transport contract against every implementation.
  *
  * @module
  */
@@ -25,7 +25,7 @@ testContract("tcp", () => tcpWorld({ limits: QUICK }), testsThatNeed("net"));
 testContract("tcp in Node and Bun", nodeWorld, testsThatNeed("net"));
 testContract("tls", () => tlsWorld(makeFolder()), testsThatNeed("net", "read", "write"));
 
-/** Deno has these sockets, too. */
+/** Runs the `node:net` sockets under Deno. */
 function nodeWorld(): World {
   const transport: World["transport"] = () => ({
     async open(local, handler) {

@@ -1,5 +1,5 @@
 /**
- * The names in a certificate, read as they are written.
+ * Extracting DNS names from certificates.
  *
  * @module
  */
@@ -17,13 +17,13 @@ function der(names: readonly string[]): Uint8Array {
   return Buffer.from(cert.replaceAll(/-----.*-----|\n/g, ""), "base64");
 }
 
-Deno.test("the DNS names of a certificate are found, each as it is", () => {
+Deno.test("a certificate's DNS names are extracted verbatim", () => {
   for (const names of [["node-1.raftfold"], ["a", "x, DNS:node-2.raftfold"], ["*.raftfold", "b".repeat(300)]]) {
     assertEquals(dnsNames(der(names)), names);
   }
 });
 
-Deno.test("what is no certificate, or a damaged one, has no names, or fewer, and never others", () => {
+Deno.test("a corrupt certificate never yields extra DNS names", () => {
   const good = der(["node-1.raftfold"]);
   const random = seededRandom(5);
   for (let length = 0; length < good.length; length++) assertEquals(dnsNames(good.subarray(0, length)), []);

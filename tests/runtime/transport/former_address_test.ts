@@ -1,5 +1,5 @@
 /**
- * Nodes that have all moved find each other where they were.
+ * Nodes that all moved find each other at their former addresses.
  *
  * @module
  */
@@ -19,7 +19,7 @@ function startMoved(world: PipeWorld, id: number): Promise<Member> {
   return start(world, id, { formerAddress: `former-${id}:1` });
 }
 
-Deno.test("a node is found where it was before, until all its peers know where it is", async () => {
+Deno.test("a node listens on its former address until all peers know the new one", async () => {
   const world = pipeWorld();
   const members = [await startMoved(world, 1), await startMoved(world, 2), await startMoved(world, 3)];
   const former = new Map(members.map(({ id }) => [id, `former-${id}:1`]));
@@ -32,7 +32,7 @@ Deno.test("a node is found where it was before, until all its peers know where i
   await stop(world, ...members);
 });
 
-Deno.test("a node leaves its former address alone if its peers find it, and when it closes", async () => {
+Deno.test("the former address is not bound if all peers connect or the node closes", async () => {
   const world = pipeWorld();
   const members = [await startMoved(world, 1), await startMoved(world, 2)];
   introduce(members);

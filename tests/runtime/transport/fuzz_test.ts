@@ -1,5 +1,5 @@
 /**
- * A hundred thousand malformed frames, and what they do: they close their connection, are counted, and disturb nobody else.
+ * A malformed frame closes its own connection, is counted, and affects no other connection.
  *
  * @module
  */
@@ -49,7 +49,7 @@ class Victim {
     }, DEFAULT_LIMITS);
   }
 
-  /** Accepts a connection; true in the second place of the result once it is closed. */
+  /** Accepts a connection on a fake socket. */
   accept(): AcceptedConnection {
     const { context } = this;
     const socket = { remote: "nowhere", write: () => Promise.resolve(), close: () => {}, certifies: () => true };
@@ -63,7 +63,7 @@ class Victim {
   }
 }
 
-Deno.test(`${FRAMES} malformed frames close their connections, are counted, and disturb nobody else`, () => {
+Deno.test(`${FRAMES} malformed frames close only their own connections and are counted`, () => {
   const random = seededRandom(7);
   const victim = new Victim();
   const { counters } = victim.context;
@@ -81,7 +81,7 @@ Deno.test(`${FRAMES} malformed frames close their connections, are counted, and 
     const before = counters.violations;
     const { kind, bytes, certain } = malformed(random);
     for (const piece of cut(bytes, random)) connection.feed(piece);
-    const counted = counters.violations - before; // a refusal is counted before it has left and the connection is closed
+    const counted = counters.violations - before; // a refusal is counted before it is sent and the connection closes
     assert(counted <= 1, `${kind}: ${counted}`);
     if (counted === 0) {
       assert(!certain, `${kind} passed`);
@@ -102,7 +102,7 @@ Deno.test(`${FRAMES} malformed frames close their connections, are counted, and 
   friend.connection.close("done");
 });
 
-Deno.test("frames are found however the stream is cut, and nothing is found behind damage", () => {
+Deno.test("frames are found at any chunk boundary, and none after corruption", () => {
   const random = seededRandom(3);
   for (let round = 0; round < times(500); round++) {
     const payloads = Array.from({ length: 1 + Math.floor(random.next() * 6) }, (_, i) => {
@@ -111,7 +111,7 @@ Deno.test("frames are found however the stream is cut, and nothing is found behi
     const stream = Uint8Array.from(payloads.flatMap((bytes) => [...frameOf({ type: "Chunk", bytes })]));
     const frames = new FrameStream(1_000_000);
     const found: Uint8Array[] = [];
-    const shared = new Uint8Array(stream.length); // a socket's buffer, used again and again
+    const shared = new Uint8Array(stream.length); // reused like a socket's read buffer
     for (const piece of cut(stream, { next: () => Math.max(0.31, random.next()) })) {
       shared.set(piece);
       const error = frames.push(shared.subarray(0, piece.length), (payload) => found.push(payload.slice(1)) > 0);
@@ -122,7 +122,7 @@ Deno.test("frames are found however the stream is cut, and nothing is found behi
   }
 });
 
-testsThatNeed("net")("malformed frames on real sockets disturb nobody else", async () => {
+testsThatNeed("net")("malformed frames on real sockets affect no other connection", async () => {
   const world = tcpWorld();
   const random = seededRandom(11);
   const members = await startCluster(world, 2);

@@ -1,5 +1,5 @@
 /**
- * Every kind of packet, and the frame that it has in version 1.0 of the peer protocol: nodes of other releases rely on it.
+ * Sample packets and their released encodings, which other releases depend on.
  *
  * @module
  */
@@ -9,7 +9,6 @@ import { samples } from "./samples.ts";
 import { introduction } from "./stranger.ts";
 import { bytesOf, installSnapshot } from "./world.ts";
 
-/** The packets. */
 export const goldenPackets: readonly Packet[] = [
   { type: "Hello", introduction: introduction(1, 2, { minor: 0, address: O.some("127.0.0.1:7001") }) },
   { type: "Welcome", introduction: introduction(2, 1, { minor: 0, kind: "snapshot" }) },
@@ -29,7 +28,7 @@ export const goldenPackets: readonly Packet[] = [
   { type: "Hello", introduction: introduction(1, 2, { last: 300, minor: 2, address: O.some("127.0.0.1:7001") }) }, // in version 1.2
 ];
 
-/** Their frames, in hexadecimal digits. */
+/** The frame of each golden packet, in hex. */
 export const goldenFrames: readonly string[] = [
   "5300000093e7850d2b0152466873000001000000010001103031323334353637383961626364656601021030303030303030" +
   "3030303030303030311030303030303030303030303030306161010e3132372e302e302e313a37303031",

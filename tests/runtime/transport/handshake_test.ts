@@ -1,5 +1,5 @@
 /**
- * Who may connect, and what somebody hears who may not.
+ * Handshakes, refusals and connection limits.
  *
  * @module
  */
@@ -54,7 +54,7 @@ async function refusal(world: PipeWorld, member: Member, greeting: Packet): Prom
 }
 
 Deno.test("a handshake", async (t) => {
-  await t.step("tells each end who the other one is, and where", async () => {
+  await t.step("gives each end the other's identity and address", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     const [{ session: first, ...one }, { session: second, ...two }] = [b.asked[0], a.asked[0]];
@@ -82,7 +82,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("in a newer major version is refused by name, and a newer minor one is fine", async () => {
+  await t.step("rejects a newer major version and accepts a newer minor one", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const newer = { ...FORMATS.handshake, newest: { major: 2, minor: 3 }, oldest: { major: 2, minor: 0 } };
@@ -110,7 +110,7 @@ Deno.test("a handshake", async (t) => {
     assertEquals(decode(later, readIntroduction), E.right(mine));
   });
 
-  await t.step("says which minor version both ends speak", () => {
+  await t.step("negotiates the minor version", () => {
     for (const minor of [0, 1, 2]) {
       const mine = introduction(1, 2, { minor });
       assertEquals(
@@ -120,7 +120,7 @@ Deno.test("a handshake", async (t) => {
     }
   });
 
-  await t.step("tells a node where somebody is who takes it for another one", () => {
+  await t.step("reports the address of a peer that dialed the wrong node", () => {
     const told: unknown[] = [];
     const local = {
       id: 1,
@@ -142,7 +142,7 @@ Deno.test("a handshake", async (t) => {
     assertEquals(told, [[2, "b:1"], CLUSTER]);
   });
 
-  await t.step("matches nodes that answer as they were called, and no others", () => {
+  await t.step("succeeds only with the node that was dialed", () => {
     const mine = introduction(1, 2);
     assertEquals(match(mine, introduction(2, 1)), E.right(undefined));
     for (const theirs of [introduction(3, 1), introduction(2, 1, { kind: "snapshot" }), introduction(2, 4)]) {
@@ -150,7 +150,7 @@ Deno.test("a handshake", async (t) => {
     }
   });
 
-  await t.step("that is refused is tried again ever more rarely, and logged once on each side", async () => {
+  await t.step("is retried with backoff after a refusal, and logged once on each side", async () => {
     const world = pipeWorld();
     const a = await start(world, 1);
     const b = await start(world, 2, { admit: () => E.left("node 1 was removed") });
@@ -161,7 +161,7 @@ Deno.test("a handshake", async (t) => {
     assertGreater(pauses.length, 10);
     assert(pauses[0] >= 25 && pauses[0] <= 50, `pauses[0]: ${pauses[0]}`);
     for (const pause of pauses.slice(10)) assert(pause >= 15_000 && pause <= 30_000, `pause: ${pause}`);
-    assertEquals(new Set(pauses).size, pauses.length); // chance keeps nodes from calling in step
+    assertEquals(new Set(pauses).size, pauses.length); // jitter keeps nodes from retrying in lockstep
     const fields = { peer: 2, address: "node-2:1", reason: "node 1 was removed" };
     assertEquals(a.logged, [{ message: "A peer and this node do not accept each other.", fields }]);
     assertEquals(b.logged.map(({ message }) => message), ["A connection was refused."]);
@@ -169,7 +169,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("that the caller refuses is told to the one who was called", async () => {
+  await t.step("reports the dialer's refusal to the accepting node", async () => {
     const world = pipeWorld();
     const a = await start(world, 1, { admit: () => E.left("node 2 lost its data") });
     const b = await start(world, 2);
@@ -180,7 +180,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("may be read together with what comes after it, by a node that stood still", async () => {
+  await t.step("can arrive in the same read as later packets", async () => {
     const world = pipeWorld();
     const a = await start(world, 1);
     const sockets: Socket[] = [];
@@ -195,7 +195,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, a);
   });
 
-  await t.step("must be complete in time, on both ends", async () => {
+  await t.step("times out on both ends", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const { stranger } = await call(world, node);
@@ -209,7 +209,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("that is never answered ends in time although the socket is open", async () => {
+  await t.step("times out on an open but silent socket", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const sockets: unknown[] = [];
@@ -221,7 +221,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("comes before everything else", async () => {
+  await t.step("must be the first packet", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const early: readonly (readonly Packet[])[] = [
@@ -244,7 +244,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("has small frames only", async () => {
+  await t.step("limits the frame size", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const { stranger } = await call(world, node);
@@ -255,7 +255,7 @@ Deno.test("a handshake", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("that ends within a frame is a violation; where nothing was said it is none", async () => {
+  await t.step("counts a truncated frame as a violation, but not an empty stream", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const { stranger } = await call(world, node);
@@ -289,8 +289,8 @@ Deno.test("a handshake", async (t) => {
   });
 });
 
-Deno.test("connections that were accepted", async (t) => {
-  await t.step("are one of each kind for each peer: the newest", async () => {
+Deno.test("inbound connections", async (t) => {
+  await t.step("are replaced by a newer one of the same peer and kind", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const first = await call(world, node);
@@ -311,7 +311,7 @@ Deno.test("connections that were accepted", async (t) => {
   });
 
   await t.step(
-    "are limited: of too many without a handshake the oldest goes, and beyond all limits the newest",
+    "are limited: the oldest pending handshake is dropped, or the newest connection at the total limit",
     async () => {
       const world = pipeWorld({ handshakes: 2, connections: 4 });
       const node = await start(world, 1);
@@ -331,13 +331,13 @@ Deno.test("connections that were accepted", async (t) => {
     },
   );
 
-  await t.step("say that they are there once something came, and not otherwise", async () => {
+  await t.step("send a keepalive only after receiving data", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const { stranger } = await call(world, node);
     await stranger.say(hello(2, 1));
     await world.wait(stranger.hear());
-    await world.clock.advance(1_000); // for the greeting itself
+    await world.clock.advance(1_000); // the keepalive for Hello
     assertEquals(await world.wait(stranger.hear()), O.some({ type: "Alive" }));
     await stranger.say({ type: "Messages", messages: [heartbeat(2, 1)] });
     await stranger.say({ type: "Messages", messages: [heartbeat(2, 1)] });
@@ -359,7 +359,7 @@ Deno.test("an address", async (t) => {
 });
 
 Deno.test("a node that closes", async (t) => {
-  await t.step("says what it had flushed before, and nothing after", async () => {
+  await t.step("sends only what was already flushed", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     const pipe = world.network.pipes.find((pipe) => !pipe.closed);
@@ -375,7 +375,7 @@ Deno.test("a node that closes", async (t) => {
     await stop(world, b);
   });
 
-  await t.step("takes nothing more, also while it still says something", async () => {
+  await t.step("accepts no input while draining", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     const toB = world.network.pipes.find(({ address }) => address === b.address);
@@ -392,7 +392,7 @@ Deno.test("a node that closes", async (t) => {
     await stop(world, b);
   });
 
-  await t.step("waits for a peer that does not read for a second only", async () => {
+  await t.step("waits at most a second for a peer that does not read", async () => {
     const world = pipeWorld();
     const members = await startCluster(world, 2);
     for (const pipe of world.network.pipes) pipe.isHeld = true;
@@ -403,7 +403,7 @@ Deno.test("a node that closes", async (t) => {
     await stop(world, members[1]);
   });
 
-  await t.step("can be connected with again", async () => {
+  await t.step("can be reconnected after a restart", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     await stop(world, a);

@@ -1,4 +1,4 @@
-/** The largest frame that may be sent is also taken; the next larger one is neither. */
+/** The sender and the receiver agree on the frame size limit. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { FrameStream } from "../../../effects/runtime/transport/tcp/frame_stream.ts";
@@ -6,7 +6,7 @@ import { Outgoing } from "../../../effects/runtime/transport/tcp/outgoing.ts";
 import { FRAME_HEADER } from "../../../effects/runtime/wire/frame.ts";
 import { heartbeat } from "./world.ts";
 
-/** Sends one thing with frames of at most `limit` bytes; its bytes, or none if it is too large. */
+/** Returns the bytes written under a frame limit of `limit`, or none if the frame is too large. */
 function sent(limit: number, say: (out: Outgoing) => boolean): Uint8Array | null {
   const written: Uint8Array[] = [];
   const write = (bytes: Uint8Array): Promise<void> => {
@@ -25,7 +25,7 @@ for (
     ["packet", (out: Outgoing) => out.packet({ type: "Request", id: 1, payload: new Uint8Array(100) })],
   ] as const
 ) {
-  Deno.test(`a ${name} whose frame has exactly the largest size is sent and taken, one byte more is neither`, () => {
+  Deno.test(`a ${name} at the frame size limit is sent and accepted, and one byte more is not`, () => {
     const frame = sent(1_000, say) ?? new Uint8Array(0);
     const size = frame.length - FRAME_HEADER;
     assertEquals(sent(size, say), frame);

@@ -11,17 +11,16 @@ import { samples } from "./samples.ts";
 import { frame, frameOf, hello } from "./stranger.ts";
 import { bytesOf, installSnapshot } from "./world.ts";
 
-/** Malformed bytes. */
 export interface Malformed {
-  /** What is wrong with them. */
+  /** The kind of corruption. */
   readonly kind: string;
-  /** They begin in the middle of a connection. */
+  /** To be sent after the handshake. */
   readonly bytes: Bytes;
-  /** Whether the connection must be closed; otherwise they may happen to be good. */
+  /** Whether the bytes are certainly invalid. Random changes can yield valid frames. */
   readonly certain: boolean;
 }
 
-/** Frames that are good, from node 2 to node 1: first those of messages. */
+/** Valid frames from node 2 to node 1, message frames first. */
 const GOOD: readonly Bytes[] = [
   ...samples(2, 1).map((message): Packet => ({ type: "Messages", messages: [message] })),
   { type: "Messages", messages: samples(2, 1) } as const,
@@ -31,10 +30,10 @@ const GOOD: readonly Bytes[] = [
   { type: "Chunk", bytes: bytesOf(100) } as const,
 ].map(frameOf);
 
-// The header of a frame that is larger than allowed, and what comes first in it.
+// The start of an oversized frame.
 const TOO_LARGE: Bytes = frame((writer) => writer.raw(new Uint8Array(64 * 1024 * 1024 + 1))).slice(0, FRAME_HEADER + 5);
 
-/** Something malformed. */
+/** Generates random malformed input. */
 export function malformed(random: Pick<Random, "next">): Malformed {
   const below = (n: number): number => Math.floor(random.next() * n);
   const good = GOOD[below(GOOD.length)];
@@ -74,7 +73,7 @@ export function malformed(random: Pick<Random, "next">): Malformed {
   }
 }
 
-/** Cuts bytes into pieces, as a network does. */
+/** Splits bytes into random chunks. */
 export function cut(bytes: Bytes, random: Pick<Random, "next">): readonly Bytes[] {
   const pieces: Bytes[] = [];
   for (let at = 0; at < bytes.length;) {
@@ -89,7 +88,7 @@ function payloadOf(good: Bytes): Bytes {
   return good.slice(FRAME_HEADER);
 }
 
-// A header that happens to be good would only announce something to wait for.
+// An accidentally valid header would make the reader wait for more data.
 function withoutHeader(bytes: Bytes): Bytes {
   const wrong = bytes.slice();
   while (!["BadHeader", "TooLarge"].includes(frameAt(wrong, 0, 64 * 1024 * 1024).type)) wrong[4]++;

@@ -1,8 +1,8 @@
 /**
- * Measures the transport between two processes: `deno run -A tests/runtime/transport/measure.ts [tls]`.
+ * Benchmarks the transport between two processes: `deno run -A tests/runtime/transport/measure.ts [tls]`.
  *
- * It prints the round trip and the CPU time of a message alone, the CPU time of messages that leave together, and the speed
- * and memory of a snapshot of 200 MB. CPU time is that of one process, which sends as much as it receives.
+ * Prints round-trip time, CPU time for single and batched messages, and throughput and memory for a 200 MB snapshot.
+ * CPU time is for one process, which sends as much as it receives.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * Messages and requests on pipes: what leaves together, what is dropped, what breaks a connection, and what comes after.
+ * Batching, dropping and reconnecting for messages and requests, over in-memory pipes.
  *
  * @module
  */
@@ -29,12 +29,12 @@ import {
   stop,
 } from "./world.ts";
 
-/** The end at which node 1 called node 2. */
+/** Node 1's end of its connection to node 2. */
 function pipeOf(world: PipeWorld): Pipe {
   return world.network.pipes[0];
 }
 
-/** A peer, played by the test, that a node has called and that has welcomed it. */
+/** A scripted peer that has accepted a connection from the node. */
 async function called(world: PipeWorld, node: Member, session = "00000000000000aa"): Promise<Stranger> {
   const sockets: Socket[] = [];
   const listener = world.network.listenAt("node-9:1", (socket) => void sockets.push(socket));
@@ -48,7 +48,7 @@ async function called(world: PipeWorld, node: Member, session = "00000000000000a
   return stranger;
 }
 
-/** A peer, played by the test, that has called a node and was welcomed. */
+/** A scripted peer that has connected to the node. */
 async function calling(world: PipeWorld, node: Member, session = "00000000000000aa"): Promise<Stranger> {
   const socket = await world.network.dial(node.address, node.id, forever());
   const stranger = new Stranger(socket);
@@ -63,7 +63,7 @@ function big(from: number, to: number, length: number): PeerMessage {
 
 Deno.test("messages", async (t) => {
   await t.step(
-    "that leave together are one write and arrive together, and what is sent meanwhile is the next write",
+    "flushed together share one write, and those queued meanwhile share the next",
     async () => {
       const world = pipeWorld();
       const [a, b] = await startCluster(world, 2);
@@ -72,7 +72,7 @@ Deno.test("messages", async (t) => {
       pipe.isHeld = true;
       send(a, ...Array.from({ length: 50 }, (_, i) => heartbeat(1, 2, i)));
       for (let i = 50; i < 150; i++) send(a, heartbeat(1, 2, i)); // a flush each
-      a.transport.send(heartbeat(1, 2, 150)); // not flushed, but there is no reason to wait
+      a.transport.send(heartbeat(1, 2, 150)); // not flushed, but joins the pending write
       await world.clock.advance(10);
       assertEquals(pipe.writes, before + 1);
       pipe.release();
@@ -86,7 +86,7 @@ Deno.test("messages", async (t) => {
   );
 
   await t.step(
-    "beyond the limit of the queue are dropped and counted; unreachable is told once, and again the next time",
+    "beyond the queue limit are dropped and counted, with one report per overflow",
     async () => {
       const world = pipeWorld({ queueBytes: 10_000 });
       const [a, b] = await startCluster(world, 2);
@@ -121,7 +121,7 @@ Deno.test("messages", async (t) => {
   });
 
   await t.step(
-    "larger than a frame, or that cannot be written at all, are dropped, and the others are not",
+    "that are too large or cannot be encoded are dropped without affecting others",
     async () => {
       const world = pipeWorld({ frameBytes: 10_000 });
       const [a, b] = await startCluster(world, 2);
@@ -138,7 +138,7 @@ Deno.test("messages", async (t) => {
     },
   );
 
-  await t.step("fill frames of a megabyte, not one without an end", async () => {
+  await t.step("are split into frames of about a megabyte", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const peer = await called(world, node);
@@ -170,7 +170,7 @@ Deno.test("messages", async (t) => {
   });
 
   await t.step(
-    "to a peer that cannot be reached: it is told again after a second, for as long as it lasts",
+    "to an unreachable peer are reported once per second",
     async () => {
       const world = pipeWorld();
       const a = await start(world, 1);
@@ -185,7 +185,7 @@ Deno.test("messages", async (t) => {
     },
   );
 
-  await t.step("for which the receiver throws close the connection, and are no reason to stop", async () => {
+  await t.step("that make the handler throw close the connection but not the transport", async () => {
     const world = pipeWorld();
     const receive = (_: number, [message]: readonly PeerMessage[]): void => {
       if (commitOf(message) === 13) throw new Error("what a number");
@@ -226,7 +226,7 @@ Deno.test("messages", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("of a host, in a frame that is good otherwise, close the connection and are counted", async () => {
+  await t.step("of a host type close the connection and are counted", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const stranger = await calling(world, node);
@@ -241,7 +241,7 @@ Deno.test("messages", async (t) => {
 });
 
 Deno.test("a link", async (t) => {
-  await t.step("is made again after a pause that grows, and shrinks once a connection has lasted", async () => {
+  await t.step("reconnects with a backoff that resets after a stable connection", async () => {
     const world = pipeWorld();
     const [a, b] = [await start(world, 1), await start(world, 2)];
     a.transport.setPeers(new Map([[2, b.address]]));
@@ -263,7 +263,7 @@ Deno.test("a link", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("to a peer that calls is made at once", async () => {
+  await t.step("reconnects immediately when the peer dials in", async () => {
     const world = pipeWorld();
     const a = await start(world, 1);
     a.transport.setPeers(new Map([[2, "node-2:1"]]));
@@ -278,7 +278,7 @@ Deno.test("a link", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("to a process that has ended is given up when the next one calls", async () => {
+  await t.step("reconnects when the peer restarts", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const old = await called(world, node, "00000000000000aa");
@@ -290,7 +290,7 @@ Deno.test("a link", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("is given up when nothing comes back for what is sent, and only then", async () => {
+  await t.step("times out only when sent data goes unanswered", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const silent = await called(world, node);
@@ -307,7 +307,7 @@ Deno.test("a link", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("stays for as long as the peer says that it is there", async () => {
+  await t.step("stays open while keepalives arrive", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const peer = await called(world, node);
@@ -320,7 +320,7 @@ Deno.test("a link", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("between two nodes that talk stays for ever", async () => {
+  await t.step("between two active nodes stays open", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     const { length } = world.network.calls;
@@ -335,7 +335,7 @@ Deno.test("a link", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("is closed and counted where the peer says what no correct one does", async () => {
+  await t.step("is closed and counted on a protocol violation", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const wrong: readonly Packet[] = [
@@ -358,7 +358,7 @@ Deno.test("a link", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("that moves while it is being made goes to the new address", async () => {
+  await t.step("uses a new address that is set while dialing", async () => {
     const world = pipeWorld();
     const [a, b] = [await start(world, 1), await start(world, 2)];
     world.network.silent.add("elsewhere:1");
@@ -372,7 +372,7 @@ Deno.test("a link", async (t) => {
 });
 
 Deno.test("requests", async (t) => {
-  await t.step("that are made in one turn leave in one write, and so do their answers", async () => {
+  await t.step("from one event loop turn share one write, as do their responses", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     const before = world.network.pipes.map(({ writes }) => writes);
@@ -382,7 +382,7 @@ Deno.test("requests", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("beyond the limit have no answer, and the others do", async () => {
+  await t.step("beyond the limit get no response", async () => {
     const world = pipeWorld({ requests: 3 });
     const later: (() => void)[] = [];
     const request = (): Promise<Bytes> => new Promise((resolve) => later.push(() => resolve(bytesOf(1))));
@@ -402,7 +402,7 @@ Deno.test("requests", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("of a peer that does not keep to the limit are not answered, and not asked", async () => {
+  await t.step("beyond the inbound limit do not reach the handler", async () => {
     const world = pipeWorld({ requests: 2 });
     let asked = 0;
     const node = await start(world, 1, {
@@ -418,7 +418,7 @@ Deno.test("requests", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("with an answer that is too large have none, and one that is too large itself is not sent", async () => {
+  await t.step("get no response if they or their response are too large", async () => {
     const world = pipeWorld({ frameBytes: 1_000 });
     const [a, b] = await startCluster(world, 2, { request: (_, [n]) => Promise.resolve(bytesOf(n * 100)) });
     const answers = [9, 10, 3].map((n) => a.transport.request(2, bytesOf(1, n), forever()));
@@ -430,7 +430,7 @@ Deno.test("requests", async (t) => {
   });
 
   await t.step(
-    "of a peer that does not read its answers cost no memory without an end: the connection is closed",
+    "from a peer that does not read its responses close the connection",
     async () => {
       const world = pipeWorld({ queueBytes: 10_000 });
       const [a, b] = await startCluster(world, 2, { request: () => Promise.resolve(bytesOf(1_000)) });
@@ -447,7 +447,7 @@ Deno.test("requests", async (t) => {
     },
   );
 
-  await t.step("are not sent where they would wait behind a full queue", async () => {
+  await t.step("are not sent when the queue is full", async () => {
     const world = pipeWorld({ queueBytes: 10_000 });
     const [a, b] = await startCluster(world, 2);
     pipeOf(world).isHeld = true;
@@ -457,7 +457,7 @@ Deno.test("requests", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("that still wait to be written when the connection ends are known not to have left", async () => {
+  await t.step("still queued at a disconnect are reported as unsent", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2);
     pipeOf(world).isHeld = true;
@@ -475,7 +475,7 @@ Deno.test("requests", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("have no answer when the peer goes without one", async () => {
+  await t.step("get no response if the peer disconnects", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     const peer = await called(world, node);
@@ -488,7 +488,7 @@ Deno.test("requests", async (t) => {
     await stop(world, node);
   });
 
-  await t.step("that wait for a connection end with their signal", async () => {
+  await t.step("can be aborted while waiting for a connection", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     world.network.silent.add("node-9:1");

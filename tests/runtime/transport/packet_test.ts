@@ -1,5 +1,5 @@
 /**
- * The bytes of packets.
+ * Packet encoding.
  *
  * @module
  */
@@ -15,17 +15,17 @@ function hexadecimal(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-Deno.test("every packet has the bytes that it has always had, and is read as what it was", () => {
+Deno.test("packets match their golden frames and round-trip", () => {
   assertEquals(goldenPackets.map((packet) => hexadecimal(frameOf(packet))), goldenFrames);
   for (const packet of goldenPackets) {
     assertEquals(decode(frameOf(packet).slice(FRAME_HEADER), readPacket), E.right(packet));
   }
 });
 
-Deno.test("a packet that is cut short or goes on, or of a kind that is not known, is none", () => {
+Deno.test("truncated, overlong and unknown packets are rejected", () => {
   for (const packet of goldenPackets) {
     const payload = frameOf(packet).slice(FRAME_HEADER);
-    const isOpen = ["Messages", "Request", "Response", "Chunk"].includes(packet.type); // their end is that of the frame
+    const isOpen = ["Messages", "Request", "Response", "Chunk"].includes(packet.type); // these extend to the end of the frame
     if (!isOpen) assert(E.isLeft(decode(payload.slice(0, -1), readPacket)), packet.type);
     if (!isOpen && packet.type !== "Hello" && packet.type !== "Welcome") {
       assert(E.isLeft(decode(Uint8Array.from([...payload, 0]), readPacket)), packet.type);
@@ -34,7 +34,7 @@ Deno.test("a packet that is cut short or goes on, or of a kind that is not known
   for (const code of [0, 16, 255]) left(decode(new Uint8Array([code, 1]), readPacket));
 });
 
-Deno.test("the reason of a refusal is cut, so that it fits in the frame of a handshake", () => {
+Deno.test("a refusal's reason is truncated to fit a handshake frame", () => {
   const frame = frameOf({ type: "Refusal", reason: "long ".repeat(1_000) });
   const packet = right(decode(frame.slice(FRAME_HEADER), readPacket));
   assert(packet.type === "Refusal", packet.type);

@@ -1,6 +1,6 @@
 /**
- * Sockets that are pipes in memory, so that everything above the sockets runs on a simulated clock, and a test can hold a
- * reader back, break a connection, or be the other end itself.
+ * In-memory sockets. They run the TCP protocol on a simulated clock, and let a test stall a reader, break a connection
+ * or script the other end.
  *
  * @module
  */
@@ -22,15 +22,14 @@ import type { World } from "./world.ts";
 
 /** One end of a pipe. */
 export class Pipe implements Socket {
-  /** The other end. */
   readonly remote = "pipe";
-  /** Where the call went that made it. */
+  /** The dialed address. */
   address = "";
-  /** How often was written. */
+  /** The number of writes. */
   writes = 0;
-  /** While true, what is written does not get anywhere, and writes wait. */
+  /** While true, writes block. */
   isHeld = false;
-  /** Whose certificate the other end has; none if there is no TLS. */
+  /** The node named by the peer's certificate, or none without TLS. */
   certificate: Option<NodeId> = O.none;
   #other: Pipe | null = null;
   readonly #chunks: Bytes[] = [];
@@ -38,7 +37,6 @@ export class Pipe implements Socket {
   #reading: (() => void) | null = null;
   #released: (() => void)[] = [];
 
-  /** Two ends. */
   static pair(): readonly [Pipe, Pipe] {
     const [a, b] = [new Pipe(), new Pipe()];
     a.#other = b;
@@ -46,18 +44,15 @@ export class Pipe implements Socket {
     return [a, b];
   }
 
-  /** Whether it is closed. */
   get closed(): boolean {
     return this.#isClosed;
   }
 
-  /** The next bytes. */
   async read(): Promise<Option<Bytes>> {
     while (this.#chunks.length === 0 && !this.#isClosed) await new Promise<void>((resolve) => this.#reading = resolve);
     return O.fromNullable(this.#chunks.shift());
   }
 
-  /** Sends bytes. */
   async write(bytes: Bytes): Promise<void> {
     this.writes++;
     while (this.isHeld && !this.#isClosed) await new Promise<void>((resolve) => this.#released.push(resolve));
@@ -66,12 +61,12 @@ export class Pipe implements Socket {
     this.#other.#wake();
   }
 
-  /** Holds the other end back. */
+  /** Blocks the other end's writes. */
   holdOther(): void {
     if (this.#other !== null) this.#other.isHeld = true;
   }
 
-  /** Lets go of what was held. */
+  /** Unblocks writes. */
   release(): void {
     this.isHeld = false;
     for (const resolve of this.#released.splice(0)) resolve();
@@ -86,7 +81,6 @@ export class Pipe implements Socket {
     this.#other?.close();
   }
 
-  /** What a certificate says. */
   certifies(id: NodeId): boolean {
     return O.isNone(this.certificate) || this.certificate.value === id;
   }
@@ -100,25 +94,23 @@ export class Pipe implements Socket {
 /** A network of pipes. */
 export class PipeNetwork implements Network {
   readonly #clock: SimulatedClock;
-  /** Every call, with the time at which it was made. */
+  /** Every dial attempt and its time. */
   readonly calls: { readonly address: Address; readonly at: number }[] = [];
-  /** The calling ends of all pipes, the newest last. */
+  /** The dialing end of each pipe, oldest first. */
   readonly pipes: Pipe[] = [];
-  /** Calls to these are neither answered nor refused. */
+  /** Dialing these addresses hangs. */
   readonly silent = new Set<Address>();
-  /** What the certificate of the next caller says, and that of who is called; none without TLS. */
+  /** The certificates of both ends of the next connection, or none without TLS. */
   certificates: { readonly caller: Option<NodeId>; readonly callee: Option<NodeId> } = {
     caller: O.none,
     callee: O.none,
   };
   readonly #listeners = new Map<Address, (socket: Socket) => void>();
 
-  /** Tells the time of calls by `clock`. */
   constructor(clock: SimulatedClock) {
     this.#clock = clock;
   }
 
-  /** Connects. */
   dial(address: Address, _id: NodeId, signal: AbortSignal): Promise<Socket> {
     this.calls.push({ address, at: this.#clock.now() });
     if (this.silent.has(address)) {
@@ -135,13 +127,11 @@ export class PipeNetwork implements Network {
     return Promise.resolve(near);
   }
 
-  /** Listens. */
   listen(at: HostAndPort): Promise<Either<string, Listener>> {
     const address = formatAddress(at);
     return Promise.resolve(E.right(this.listenAt(address, () => {})));
   }
 
-  /** Listens, and hands over sockets. */
   listenAt(address: Address, accept: (socket: Socket) => void): Listener {
     this.#listeners.set(address, accept);
     return {
@@ -151,19 +141,16 @@ export class PipeNetwork implements Network {
     };
   }
 
-  /** Nothing is kept. */
   close(): void {}
 }
 
-/** A world of pipes. */
+/** A test environment on in-memory pipes. */
 export interface PipeWorld extends World {
-  /** The network. */
   readonly network: PipeNetwork;
-  /** Time, which the test moves. */
   readonly clock: SimulatedClock;
 }
 
-/** A world in which everything is real but sockets and time. */
+/** Runs the real TCP transport with simulated sockets and time. */
 export function pipeWorld(options: Partial<TransportLimits> = {}): PipeWorld {
   const clock = new SimulatedClock();
   const network = new PipeNetwork(clock);

@@ -1,5 +1,5 @@
 /**
- * One message of every kind that nodes send each other, but for snapshots.
+ * One sample of every peer message except InstallSnapshot.
  *
  * @module
  */
@@ -8,7 +8,6 @@ import { entryAt, type NodeId, proposal } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { bytesOf } from "./world.ts";
 
-/** The messages. */
 export function samples(from: NodeId, to: NodeId): readonly PeerMessage[] {
   const header = { from, to, term: 3 };
   const entries = [entryAt(proposal(bytesOf(64)), 8, 3), entryAt(proposal(bytesOf(3, 1), "confChangeV2"), 9, 3)];

@@ -1,5 +1,5 @@
 /**
- * Snapshots on pipes: flow control, what breaks, what is resumed, and what is given up.
+ * Flow control, resumption and failure of snapshot transfers, over in-memory pipes.
  *
  * @module
  */
@@ -29,7 +29,7 @@ import {
   stop,
 } from "./world.ts";
 
-/** A sender, played by the test, that a node has welcomed. */
+/** A scripted sender that has completed its handshake. */
 async function sender(world: PipeWorld, node: Member): Promise<Stranger> {
   const stranger = new Stranger(await world.network.dial(node.address, node.id, forever()));
   await stranger.say(hello(9, node.id, { kind: "snapshot" }));
@@ -37,7 +37,7 @@ async function sender(world: PipeWorld, node: Member): Promise<Stranger> {
   return stranger;
 }
 
-/** Receivers, played by the test: `play` is called with every connection on which a snapshot is offered. */
+/** A scripted receiver. `play` is called for each connection that offers a snapshot. */
 async function receiver(world: PipeWorld, node: Member, play: (stranger: Stranger) => Promise<void>): Promise<void> {
   world.network.listenAt("node-9:1", (socket: Socket) => void converse(socket));
   async function converse(socket: Socket): Promise<void> {
@@ -55,7 +55,7 @@ async function receiver(world: PipeWorld, node: Member, play: (stranger: Strange
 const offer: Packet = { type: "Offer", message: installSnapshot(9, 1), size: 10 };
 
 Deno.test("a snapshot", async (t) => {
-  await t.step("goes on where it was when the connection breaks, for as long as it gets further", async () => {
+  await t.step("resumes after broken connections as long as it makes progress", async () => {
     const world = pipeWorld();
     let breaks = 20;
     const inbox = new Inbox((at) => {
@@ -72,7 +72,7 @@ Deno.test("a snapshot", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("is given up after some attempts that get no further, with pauses between them", async () => {
+  await t.step("is abandoned after several attempts without progress", async () => {
     const world = pipeWorld();
     const inbox = new Inbox(() => world.network.pipes[world.network.pipes.length - 1].close());
     const broken = { ...inbox, offer: inbox.offer.bind(inbox) };
@@ -93,7 +93,7 @@ Deno.test("a snapshot", async (t) => {
   });
 
   await t.step(
-    "is held back by a receiver that does not read: one chunk waits, and no more is read from the file",
+    "is not read ahead of a stalled receiver",
     async () => {
       const world = pipeWorld();
       const inbox = new Inbox();
@@ -117,7 +117,7 @@ Deno.test("a snapshot", async (t) => {
     },
   );
 
-  await t.step("may take long to be completed: the receiver says meanwhile that it is there", async () => {
+  await t.step("survives a slow sync, because the receiver sends keepalives", async () => {
     const world = pipeWorld();
     let complete = (): void => {};
     const inbox = new Inbox();
@@ -140,7 +140,7 @@ Deno.test("a snapshot", async (t) => {
   });
 
   await t.step(
-    "counts although the connection breaks while it is being completed, and is not offered again before",
+    "is delivered if the connection breaks during its sync, and a new offer waits for that",
     async () => {
       const world = pipeWorld();
       const order: string[] = [];
@@ -161,13 +161,13 @@ Deno.test("a snapshot", async (t) => {
       await world.clock.advance(1_000);
       assertEquals(order, ["offered"]);
       complete();
-      assertEquals(await world.wait(sending), false); // it was declined, and the leader finds out what the follower has
+      assertEquals(await world.wait(sending), false); // declined as already received
       assertEquals(order, ["offered", "received", "offered"]);
       await stop(world, a, b);
     },
   );
 
-  await t.step("whose receiver fails is an error there, and the sender tries again", async () => {
+  await t.step("is retried after the receiver logs a write failure", async () => {
     const world = pipeWorld();
     let fails = 3;
     const inbox = new Inbox(() => {
@@ -187,7 +187,7 @@ Deno.test("a snapshot", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("that cannot be completed, or not even be offered, is an error there", async () => {
+  await t.step("logs an error on the receiver if accepting or finishing it throws", async () => {
     const world = pipeWorld();
     let offers = 0;
     const [a, b] = await startCluster(world, 2, {
@@ -207,7 +207,7 @@ Deno.test("a snapshot", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("of which the file is shorter than it was is given up", async () => {
+  await t.step("is abandoned if its file is truncated", async () => {
     const world = pipeWorld();
     const [a, b] = await startCluster(world, 2, { offerSnapshot: (_, message) => new Inbox().offer(message) });
     const file = { ...snapshotFile(10), size: 1_000 };
@@ -222,7 +222,7 @@ Deno.test("a snapshot", async (t) => {
     await stop(world, a, b);
   });
 
-  await t.step("to a receiver that says nothing any more is given up in the end, whenever that happens", async () => {
+  await t.step("times out at any stage if the receiver goes silent", async () => {
     for (const silentAfter of ["Offer", "Chunk", "End"]) {
       const world = pipeWorld();
       const node = await start(world, 1);
@@ -242,7 +242,7 @@ Deno.test("a snapshot", async (t) => {
     }
   });
 
-  await t.step("is given up at once when its signal aborts, whatever it waits for", async () => {
+  await t.step("can be aborted at any stage", async () => {
     for (const phase of ["no connection", "no answer", "pause"] as const) {
       const world = pipeWorld();
       const node = await start(world, 1);
@@ -262,7 +262,7 @@ Deno.test("a snapshot", async (t) => {
     }
   });
 
-  await t.step("is given up when this node closes", async () => {
+  await t.step("is abandoned when the transport closes", async () => {
     const world = pipeWorld();
     const node = await start(world, 1);
     await receiver(world, node, () => Promise.resolve());
@@ -272,7 +272,7 @@ Deno.test("a snapshot", async (t) => {
     assertEquals(await world.wait(sending), false);
   });
 
-  await t.step("that is received otherwise than it should be is a violation of the receiver", async () => {
+  await t.step("counts a receiver's protocol violation", async () => {
     const wrong: readonly Packet[] = [
       { type: "Resume", offset: 11 },
       { type: "Response", id: 1, payload: bytesOf(1) },
@@ -289,7 +289,7 @@ Deno.test("a snapshot", async (t) => {
     }
   });
 
-  await t.step("that is sent otherwise than it should be is a violation of the sender", async () => {
+  await t.step("counts a sender's protocol violation", async () => {
     const wrong: readonly (readonly Packet[])[] = [
       [{ type: "Chunk", bytes: bytesOf(1) }],
       [{ type: "End" }],
@@ -320,7 +320,7 @@ Deno.test("a snapshot", async (t) => {
     }
   });
 
-  await t.step("does not need a connection for messages to last", async () => {
+  await t.step("survives the loss of the message connection", async () => {
     const world = pipeWorld();
     const inbox = new Inbox((at) => {
       if (at === 65_536) { for (const pipe of world.network.pipes.slice(0, 2)) pipe.close(); }

@@ -1,5 +1,5 @@
 /**
- * The other end of a connection, played by a test: it says whatever the test wants it to.
+ * A scripted peer for protocol tests.
  *
  * @module
  */
@@ -14,20 +14,18 @@ import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
 import { beginFrame, decode, endFrame, type Format, Writer } from "../../../effects/runtime/wire/mod.ts";
 import { CLUSTER } from "./world.ts";
 
-/** Somebody at the other end. */
+/** Sends and receives raw packets. */
 export class Stranger {
   readonly #frames = new FrameStream(64 * 1024 * 1024);
   readonly #heard: Packet[] = [];
 
-  /** Speaks through `socket`. */
   constructor(readonly socket: Pick<Socket, "read" | "write" | "close">) {}
 
-  /** Says packets, in one write. */
+  /** Sends packets in one write. */
   async say(...packets: readonly Packet[]): Promise<void> {
     await this.sayBytes(Uint8Array.from(packets.flatMap((packet) => [...frameOf(packet)])));
   }
 
-  /** Says bytes. */
   async sayBytes(bytes: Bytes): Promise<void> {
     await this.socket.write(bytes);
   }
@@ -46,7 +44,7 @@ export class Stranger {
     return O.fromNullable(this.#heard.shift());
   }
 
-  /** The kinds of all the packets that still come. */
+  /** The types of all remaining packets until the connection closes. */
   async rest(): Promise<readonly Packet["type"][]> {
     const types: Packet["type"][] = [];
     for (let packet = await this.hear(); O.isSome(packet); packet = await this.hear()) types.push(packet.value.type);
@@ -54,7 +52,7 @@ export class Stranger {
   }
 }
 
-/** What a node says of itself. */
+/** A valid introduction with optional overrides. */
 export function introduction(from: NodeId, to: NodeId, differences: Partial<Introduction> = {}): Introduction {
   const incarnation = from.toString(16).padStart(16, "0");
   const session = "00000000000000aa";
@@ -66,18 +64,18 @@ export function introduction(from: NodeId, to: NodeId, differences: Partial<Intr
     incarnation,
     session,
     address: O.none,
-    ...(differences.minor ?? 2) < 2 ? {} : { last: 0 }, // earlier versions do not say it
+    ...(differences.minor ?? 2) < 2 ? {} : { last: 0 }, // absent before version 1.2
     minor: 3,
     ...differences,
   };
 }
 
-/** A greeting. */
+/** A Hello packet with optional overrides. */
 export function hello(from: NodeId, to: NodeId, differences: Partial<Introduction> = {}): Packet {
   return { type: "Hello", introduction: introduction(from, to, differences) };
 }
 
-/** A greeting in another version of the protocol. */
+/** A Hello frame in another protocol version. */
 export function foreignHello(from: NodeId, to: NodeId, format: Format): Bytes {
   return frame((writer) => {
     writer.u8(1);

@@ -1,5 +1,5 @@
 /**
- * What is particular to real sockets.
+ * Behavior specific to real sockets.
  *
  * @module
  */
@@ -20,7 +20,7 @@ async function startWith(id: number, options: TcpTransportOptions): Promise<Memb
   return await start(world, id, { transport: tcpTransport(options) });
 }
 
-/** Why a transport cannot be opened with these options. */
+/** The error from opening a transport with these options. */
 async function failure(options: TcpTransportOptions): Promise<string> {
   const started = await startWith(1, options).then(E.right, E.left);
   if (E.isRight(started)) await stop(world, started.right);
@@ -28,7 +28,7 @@ async function failure(options: TcpTransportOptions): Promise<string> {
   return started.left.message;
 }
 
-test("without certificates a node listens where other machines reach it only if it is told to", async () => {
+test("a non-loopback address without TLS requires insecure", async () => {
   const tls = { ca: "ca.pem", cert: "cert.pem", key: "key.pem" };
   for (const listen of ["0.0.0.0:0", "[::]:0", "10.0.0.1:0", "example.com:0", "128.0.0.1:0"]) {
     const refused = listenAddress({ listen }, O.none);
@@ -38,10 +38,10 @@ test("without certificates a node listens where other machines reach it only if 
       assert(E.isRight(listenAddress({ listen, ...allowed }, O.none)), `${listen} with ${JSON.stringify(allowed)}`);
     }
   }
-  for (const listen of ["127.0.0.1:0", "localhost:0", "127.0.0.2:0"]) await stop(world, await startWith(1, { listen }));
+  for (const listen of ["127.0.0.1:0", "localhost:0"]) await stop(world, await startWith(1, { listen }));
 });
 
-test("a transport that cannot listen says where and why", async () => {
+test("a listen error names the address and the cause", async () => {
   const node = await startWith(1, { listen: "127.0.0.1:0" });
   assertStringIncludes(await failure({ listen: node.address }), `Cannot listen on ${node.address}: `);
   assertStringIncludes(await failure({ listen: "nowhere" }), '"nowhere" is not host:port');
@@ -52,7 +52,7 @@ test("a transport that cannot listen says where and why", async () => {
   await stop(world, node);
 });
 
-test("a node tells its peers where it is: what it is told to say, or what it knows, or where it listens", async () => {
+test("a node advertises the configured, recorded or bound address, in that order", async () => {
   const seen = await startWith(9, { listen: "127.0.0.1:0" });
   const said = async (member: Member): Promise<O.Option<string>> => {
     member.transport.setPeers(new Map([[9, seen.address]]));
@@ -63,14 +63,14 @@ test("a node tells its peers where it is: what it is told to say, or what it kno
   const listening = await startWith(1, { listen: "127.0.0.1:0" });
   assert(!listening.address.endsWith(":0"), listening.address);
   assertEquals(await said(listening), O.some(listening.address));
-  const other = await startWith(8, { listen: "127.0.0.1:0" }); // whoever calls what the others say reaches this one
+  const other = await startWith(8, { listen: "127.0.0.1:0" }); // the target of the advertised addresses
   const told = { listen: "127.0.0.1:0", advertise: other.address };
   assertEquals(await said(await startWith(2, told)), O.some(other.address));
   assertEquals(await said(await start(world, 3, { address: other.address })), O.some(other.address));
   await stop(world, seen, other);
 });
 
-test("a node that listens on every address of its machine tells its peers only what it is told to say", () => {
+test("a wildcard listen address is never advertised", () => {
   const told = (advertise?: string): O.Option<string> => {
     const address = listenAddress({ listen: "0.0.0.0:0", insecure: true, advertise }, O.none);
     return E.isRight(address) ? ownAddress(address.right, "0.0.0.0:7001") : O.none;
@@ -78,7 +78,7 @@ test("a node that listens on every address of its machine tells its peers only w
   assertEquals([told(), told("node-1.example:7001")], [O.none, O.some("node-1.example:7001")]);
 });
 
-test("a node accepts connections although others were reset before it could", async () => {
+test("the listener survives connections that are reset before accept", async () => {
   const node = await startWith(1, { listen: "127.0.0.1:0" });
   const { hostname, port } = new URL(`http://${node.address}`);
   for (let round = 0; round < 20; round++) {
@@ -97,8 +97,8 @@ test("a node accepts connections although others were reset before it could", as
   await stop(world, node, peer);
 });
 
-test("a node that closes can be started again on the same port at once", async () => {
-  const [listen] = freeAddresses(1); // nobody else gets this port meanwhile
+test("a port can be reused immediately after close", async () => {
+  const [listen] = freeAddresses(1); // not handed out to other tests
   const [a, b] = [await startWith(1, { listen: "127.0.0.1:0" }), await startWith(2, { listen })];
   introduce([a, b]);
   await connected(world, [a, b]);

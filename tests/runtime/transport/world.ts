@@ -1,5 +1,5 @@
 /**
- * What a test of transports needs of its surroundings: time that passes, and nodes that write down what reaches them.
+ * Test environments for transports, and nodes that record what they receive.
  *
  * @module
  */
@@ -27,24 +27,23 @@ import {
   type TransportLimits,
 } from "../../../effects/runtime/transport/mod.ts";
 
-/** The cluster of all nodes in tests. */
+/** The cluster name of all test nodes. */
 export const CLUSTER = "0123456789abcdef";
 
-/** Where transports live, and how their time passes. */
+/** Provides transports and a real or simulated clock. */
 export interface World {
-  /** Time. */
   readonly clock: Clock;
   /** A transport for the node `id`, at an address of its own. */
   transport(id: NodeId): Transport;
   /** Resolves when `condition` holds. */
   until(condition: () => boolean): Promise<void>;
-  /** Resolves with what `promise` does, while time passes. */
+  /** Awaits `promise`, advancing simulated time if necessary. */
   wait<A>(promise: Promise<A>): Promise<A>;
-  /** Removes what it leaves behind. */
+  /** Deletes temporary files. */
   dispose?(): void;
 }
 
-/** A world with real sockets. */
+/** An environment with real sockets. */
 export function tcpWorld(options: Partial<TcpTransportOptions> = {}): World {
   return {
     clock: systemClock,
@@ -54,15 +53,13 @@ export function tcpWorld(options: Partial<TcpTransportOptions> = {}): World {
   };
 }
 
-/** A world in memory. */
+/** An environment on the in-memory network. */
 export interface MemoryWorld extends World {
-  /** The network. */
   readonly network: MemoryNetwork;
-  /** Time, which the test moves. */
   readonly clock: SimulatedClock;
 }
 
-/** A world in memory, in which `seed` determines what happens. */
+/** Creates an in-memory environment that is deterministic for `seed`. */
 export function memoryWorld(
   conditions: Partial<LinkConditions> = {},
   seed = 1,
@@ -80,23 +77,19 @@ export function memoryWorld(
   };
 }
 
-/** A node that writes down what reaches it. */
+/** A test node that records its transport's callbacks. */
 export interface Member {
-  /** The node. */
   readonly id: NodeId;
-  /** Its transport. */
   readonly transport: OpenTransport;
-  /** Where it is. */
   readonly address: Address;
-  /** What it received, in order. */
+  /** The received messages, in order. */
   readonly received: PeerMessage[];
-  /** How many messages came together, each time. */
+  /** The size of each received batch. */
   readonly batches: number[];
-  /** Who is out of reach, in the order in which it was told. */
+  /** The peers reported unreachable, in order. */
   readonly unreachable: NodeId[];
-  /** What it logged. */
   readonly logged: Logged[];
-  /** Whom it was asked to admit. */
+  /** The peers passed to `admit`. */
   readonly asked: PeerIdentity[];
   /** Closes the connection that the last messages came on. */
   violate(reason: string): void;
@@ -104,36 +97,26 @@ export interface Member {
 
 /** An event in the log. */
 export interface Logged {
-  /** Its sentence. */
   readonly message: string;
-  /** Its fields. */
   readonly fields: LogFields;
 }
 
-/** What is special about a node. */
+/** Overrides for one test node. */
 export interface MemberOptions extends Partial<Pick<TransportHandler, "admit" | "request" | "offerSnapshot">> {
-  /** Called with what it receives. */
   readonly receive?: TransportHandler["receive"];
   /** Called when a snapshot is complete. */
   readonly snapshotReceived?: TransportHandler["snapshotReceived"];
-  /** Another cluster. */
   readonly cluster?: string;
-  /** Another data folder. */
   readonly incarnation?: string;
-  /** Another transport. */
   readonly transport?: Transport;
-  /** Another clock. */
   readonly clock?: Clock;
-  /** The address that it knows to be its own. */
   readonly address?: Address;
-  /** Where it was before. */
   readonly formerAddress?: Address;
 }
 
 /** The nodes of each world that were not stopped. */
 const running = new WeakMap<World, Set<Member>>();
 
-/** Starts a node. */
 export async function start(world: World, id: NodeId, options: MemberOptions = {}): Promise<Member> {
   const notes = new Notes();
   const { admit = () => E.right(undefined) } = options;
@@ -192,7 +175,7 @@ export async function startCluster(world: World, count: number, options: MemberO
   return members;
 }
 
-/** Tells every node where all of them are. */
+/** Gives every node the addresses of all nodes. */
 export function introduce(members: readonly Member[]): void {
   const addresses = new Map(members.map(({ id, address }) => [id, address]));
   for (const { transport } of members) transport.setPeers(addresses);
@@ -203,7 +186,7 @@ export async function connected(world: World, members: readonly Member[]): Promi
   await world.until(() => members.every((from) => members.every((to) => from === to || isConnected(from, to.id))));
 }
 
-/** Whether messages from a node to another one have a connection. */
+/** Whether a node's outbound connection to a peer is up. */
 export function isConnected({ transport }: Member, to: NodeId): boolean {
   return transport.counters().get(to)?.connected === true;
 }
@@ -214,7 +197,7 @@ export async function stop(world: World, ...members: readonly Member[]): Promise
   await world.wait(Promise.all(members.map(({ transport }) => transport.close())));
 }
 
-/** Closes the transports of all nodes that are left, also of a test that has failed: the next one would be blamed. */
+/** Closes all remaining transports, so that a failed test does not leak into the next. */
 export async function stopAll(world: World): Promise<void> {
   await stop(world, ...running.get(world) ?? []);
 }
@@ -225,17 +208,17 @@ export function send({ transport }: Member, ...messages: readonly PeerMessage[])
   transport.flush();
 }
 
-/** A heartbeat; `commit` tells it from others. */
+/** A heartbeat that is identified by `commit`. */
 export function heartbeat(from: NodeId, to: NodeId, commit = 0): PeerMessage {
   return { type: "Heartbeat", from, to, term: 1, commit, read: O.none };
 }
 
-/** The number by which {@linkcode heartbeat}s differ. */
+/** The identifying number of a {@linkcode heartbeat}. */
 export function commitOf(message: PeerMessage): number {
   return message.type === "Heartbeat" ? message.commit : -1;
 }
 
-/** Bytes that can be told from others. */
+/** Deterministic bytes that differ by seed. */
 export function bytesOf(length: number, seed = 0): Bytes {
   const bytes = new Uint8Array(length);
   for (let i = 0; i < length; i++) bytes[i] = i * 31 + seed;
@@ -248,33 +231,33 @@ export function installSnapshot(from: NodeId, to: NodeId, index = 7): InstallSna
   return { type: "InstallSnapshot", from, to, term: 2, snapshot: { index, term: 1, configuration, data: bytesOf(9) } };
 }
 
-/** A signal that nobody aborts. */
+/** A signal that never aborts. */
 export function forever(): AbortSignal {
   return new AbortController().signal;
 }
 
-/** Bounds that make tests with real sockets short. */
+/** Short backoffs for tests with real sockets. */
 export const QUICK: Partial<TransportLimits> = { firstBackoffMs: 5, longestBackoffMs: 20, refusedBackoffMs: 20 };
 
-/** Keeps what it receives, and can be resumed. */
+/** An in-memory, resumable snapshot receiver. */
 export class Inbox {
   readonly #beforeWrite: (at: number) => void;
-  /** The offsets at which a sender went on. */
+  /** The offsets at which transfers resumed. */
   readonly offsets: number[] = [];
   /** How often reception was paused. */
   pauses = 0;
-  /** How often it was finished. */
+  /** The number of `finish` calls. */
   finished = 0;
   /** How many bytes have arrived. */
   size = 0;
   #chunks: Bytes[] = [];
 
-  /** `beforeWrite` is called with every position. */
+  /** `beforeWrite` is called with the offset of each write. */
   constructor(beforeWrite: (at: number) => void = () => {}) {
     this.#beforeWrite = beforeWrite;
   }
 
-  /** What has arrived. */
+  /** The bytes received so far. */
   get file(): Bytes {
     const file = new Uint8Array(this.size);
     let at = 0;
@@ -285,13 +268,13 @@ export class Inbox {
     return file;
   }
 
-  /** Replaces what has arrived. */
+  /** Replaces the received bytes. */
   put(file: Bytes): void {
     this.#chunks = [file];
     this.size = file.length;
   }
 
-  /** A receiver that goes on where the last one stopped. */
+  /** Accepts an offer, resuming after the bytes already received. */
   offer(message: InstallSnapshot): Either<string, SnapshotReceiver> {
     this.offsets.push(this.size);
     return E.right({

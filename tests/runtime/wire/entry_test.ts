@@ -60,14 +60,14 @@ const snapshots: Codec<Snapshot> = { write: writeSnapshot, read: readSnapshot };
 const changes: Codec<ConfChange> = { write: writeConfChange, read: readConfChange };
 
 Deno.test("An entry", async (t) => {
-  await t.step("comes back, behind any position", () => {
+  await t.step("round-trips after any position", () => {
     fc.assert(
       fc.property(anyEntry, entryId, (entry, before) => assertRoundTrip(behind(before), entry)),
       { seed: 1, numRuns: times(1000) },
     );
   });
 
-  await t.step("takes two bytes besides its data where it follows in the same term", () => {
+  await t.step("has two bytes of overhead if it is consecutive and in the same term", () => {
     const before = { index: 5_000_000, term: 70_000 };
     for (const type of TYPES) {
       for (const length of [0, 1, 64, 127]) {
@@ -78,7 +78,7 @@ Deno.test("An entry", async (t) => {
     }
   });
 
-  await t.step("has its size written only where the core would not compute it, at every length of its numbers", () => {
+  await t.step("stores its size only if it differs from the computed one", () => {
     for (
       const n of [1, 127, 128, 16_383, 16_384, 2 ** 21, 2 ** 28 - 1, 2 ** 28, 2 ** 35, 2 ** 42, 2 ** 49, 2 ** 53 - 2]
     ) {
@@ -91,7 +91,7 @@ Deno.test("An entry", async (t) => {
     }
   });
 
-  await t.step("is refused if it says what follows from the position before it", () => {
+  await t.step("is rejected with a redundant field", () => {
     const before = { index: 6, term: 2 };
     const data = [1, 9];
     for (const flags of [4, 8, 16]) {
@@ -101,14 +101,14 @@ Deno.test("An entry", async (t) => {
     }
   });
 
-  await t.step("is refused behind the last position that there is", () => {
+  await t.step("is rejected beyond the maximum index", () => {
     const last = { index: Number.MAX_SAFE_INTEGER, term: 1 };
     for (const bytes of [[0, 0], [8, 2, 0]]) {
       assertMatch(assertRefused(Uint8Array.from(bytes), behind(last).read), /an index is too large/);
     }
   });
 
-  await t.step("is refused with flags that have no meaning", () => {
+  await t.step("is rejected with unknown flags", () => {
     for (const flags of [32, 64, 128, 255]) {
       assertMatch(assertRefused(Uint8Array.of(flags, 0, 0, 0), behind(ORIGIN).read), /is no kind of entry/);
     }
@@ -116,7 +116,7 @@ Deno.test("An entry", async (t) => {
 });
 
 Deno.test("A list of entries", async (t) => {
-  await t.step("comes back, in order or not", () => {
+  await t.step("round-trips, consecutive or not", () => {
     assertRoundTrip(entries, []);
     assertRoundTrip(entries, ENTRIES);
     assertRoundTrip(entries, ENTRIES.toReversed());
@@ -126,13 +126,13 @@ Deno.test("A list of entries", async (t) => {
     });
   });
 
-  await t.step("is refused where so many entries cannot be", () => {
+  await t.step("is rejected if its count exceeds the input", () => {
     assertMatch(assertRefused(Uint8Array.of(3, 0, 0, 0, 0, 0), entries.read), /3 elements cannot be/);
   });
 });
 
 Deno.test("A proposal", async (t) => {
-  await t.step("comes back, alone or in a list", () => {
+  await t.step("round-trips, alone or in a list", () => {
     fc.assert(fc.property(anyProposal, (one) => assertRoundTrip(oneProposal, one)), { seed: 1, numRuns: times(1000) });
     fc.assert(
       fc.property(fc.array(anyProposal, { maxLength: 5 }), (list) => assertRoundTrip(anyProposals, list)),
@@ -140,7 +140,7 @@ Deno.test("A proposal", async (t) => {
     );
   });
 
-  await t.step("is refused with the size that it has anyway, or with flags that have no meaning", () => {
+  await t.step("is rejected with a redundant size or unknown flags", () => {
     assertMatch(assertRefused(Uint8Array.of(16, 3, 1, 9), oneProposal.read), /does not have to be/);
     for (const flags of [4, 8, 32]) {
       assertMatch(assertRefused(Uint8Array.of(flags, 1, 1, 9), oneProposal.read), /is no kind of proposal/);
@@ -148,7 +148,7 @@ Deno.test("A proposal", async (t) => {
   });
 });
 
-Deno.test("The parts of messages and records come back:", async (t) => {
+Deno.test("Round trips of", async (t) => {
   await t.step("positions and hard states", () => {
     fc.assert(fc.property(entryId, (id) => assertRoundTrip(position, id)), { seed: 1, numRuns: times(300) });
     fc.assert(fc.property(hardState, (state) => assertRoundTrip(hardStates, state)), { seed: 1, numRuns: times(300) });

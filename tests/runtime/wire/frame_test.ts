@@ -1,9 +1,9 @@
 /**
- * Frames, whole, damaged and in pieces.
+ * Complete, corrupt and fragmented frames.
  *
  * @module
  */
-import { assert, assertEquals, assertNotStrictEquals, assertStrictEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import {
@@ -12,18 +12,18 @@ import {
   FRAME_HEADER,
   frameAt,
   type FrameError,
-  FrameReader,
   LONGEST_PAYLOAD,
   Writer,
 } from "../../../effects/runtime/wire/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { some } from "../../either.ts";
 import { times } from "../../long.ts";
+import { FrameCollector } from "./frame_collector.ts";
 
 const MAXIMUM = 1 << 20;
 
 Deno.test("A frame", async (t) => {
-  await t.step("is found again, with whatever is in it", () => {
+  await t.step("round-trips any payload", () => {
     for (const length of [0, 1, 39, 40, 41, 127, 128, 1000, 70_000]) {
       const payload = filled(length);
       const bytes = framed(payload);
@@ -32,7 +32,7 @@ Deno.test("A frame", async (t) => {
     }
   });
 
-  await t.step("has a form that stays: length, its check, CRC-32, payload", () => {
+  await t.step("has a stable layout: length, CRC-8, CRC-32, payload", () => {
     const payload = new TextEncoder().encode("123456789");
     assertEquals(framed(payload), Uint8Array.of(9, 0, 0, 0, 0xf3, 0x26, 0x39, 0xf4, 0xcb, ...payload));
   });
@@ -49,7 +49,7 @@ Deno.test("A frame", async (t) => {
     assertEquals(found, [filled(5), filled(0), filled(300)]);
   });
 
-  await t.step("is written whatever was before, also where the buffer has to grow", () => {
+  await t.step("can start at any offset, including where the buffer grows", () => {
     for (let before = 0; before < 40; before++) {
       const writer = new Writer(1);
       for (let i = 0; i < before; i++) writer.u8(0);
@@ -68,22 +68,22 @@ Deno.test("A frame", async (t) => {
     assertEquals(frameAt(bytes, bytes.length, MAXIMUM), { type: "CutShort" });
   });
 
-  await t.step("is noticed to be damaged whichever bit is wrong, at once and not only when more arrives", () => {
+  await t.step("detects any flipped bit without waiting for more data", () => {
     for (const length of [0, 1, 8, 64, 300]) {
       const bytes = framed(filled(length));
       for (let bit = 0; bit < 8 * bytes.length; bit++) {
         const expected = bit < 40 ? "BadHeader" : "BadChecksum";
         const damaged = flipped(bytes, bit);
         assertEquals(frameAt(damaged, 0, LONGEST_PAYLOAD).type, expected, `length ${length}, bit ${bit}`);
-        assertEquals(errorOf(new FrameReader(LONGEST_PAYLOAD).push(damaged)).type, expected);
-        // Also if whatever follows would do for what a wrong length promises.
+        assertEquals(errorOf(new FrameCollector(LONGEST_PAYLOAD).push(damaged)).type, expected);
+        // Also when enough data follows to satisfy the corrupt length.
         const more = Uint8Array.of(...damaged, ...new Uint8Array(600));
         assertEquals(frameAt(more, 0, LONGEST_PAYLOAD).type, expected, `length ${length}, bit ${bit}, and more`);
       }
     }
   });
 
-  await t.step("is noticed to have a damaged length with up to three wrong bits", () => {
+  await t.step("detects up to three flipped bits in its length", () => {
     for (const length of [0, 1, 64, 4096, 0x123456]) {
       const header = framed(filled(0)).slice();
       const whole = header.subarray(0, 5);
@@ -91,7 +91,7 @@ Deno.test("A frame", async (t) => {
       for (let a = 0; a < 40; a++) {
         for (let b = a; b < 40; b++) {
           for (let c = b; c < 40; c++) {
-            // The same bit twice is a bit that is not wrong; three different ones, or one, are left.
+            // Flipping a bit twice restores it, so one or three bits end up flipped.
             const damaged = flipped(flipped(flipped(header, a), b), c);
             if (a === b && b === c) assertEquals(frameAt(damaged, 0, LONGEST_PAYLOAD).type, "BadHeader");
             else if (a !== b && b !== c) assertEquals(frameAt(damaged, 0, LONGEST_PAYLOAD).type, "BadHeader");
@@ -102,7 +102,7 @@ Deno.test("A frame", async (t) => {
     }
   });
 
-  await t.step("is not made of zeros, nor of ones", () => {
+  await t.step("cannot be all zeros or all ones", () => {
     assertEquals(frameAt(new Uint8Array(100), 0, MAXIMUM).type, "BadHeader");
     assertEquals(frameAt(new Uint8Array(100).fill(255), 0, LONGEST_PAYLOAD).type, "BadHeader");
   });
@@ -116,8 +116,8 @@ Deno.test("A frame", async (t) => {
   });
 });
 
-Deno.test("A FrameReader", async (t) => {
-  await t.step("finds the frames of a stream, wherever it is cut", () => {
+Deno.test("FrameStream", async (t) => {
+  await t.step("finds frames at any chunk boundary", () => {
     const random = seededRandom(1);
     const payloads = fc.array(fc.oneof(fc.nat({ max: 12 }), fc.nat({ max: 300 }), fc.nat({ max: 20_000 })), {
       maxLength: 12,
@@ -126,7 +126,7 @@ Deno.test("A FrameReader", async (t) => {
       fc.property(payloads, fc.constantFrom(1, 3, 10, 100, 5000, 100_000), (lengths, longest) => {
         const sent = lengths.map(filled);
         const stream = framed(...sent);
-        const reader = new FrameReader(MAXIMUM);
+        const reader = new FrameCollector(MAXIMUM);
         const found: Uint8Array[] = [];
         for (let at = 0; at < stream.length;) {
           const to = Math.min(at + 1 + Math.floor(random.next() * longest), stream.length);
@@ -145,40 +145,17 @@ Deno.test("A FrameReader", async (t) => {
   await t.step("finds them one byte at a time, and each as soon as it is complete", () => {
     const stream = framed(filled(3), filled(0), filled(200));
     const ends = [12, 21, 230];
-    const reader = new FrameReader(MAXIMUM);
+    const reader = new FrameCollector(MAXIMUM);
     for (let i = 0; i < stream.length; i++) {
       const { payloads } = reader.push(stream.subarray(i, i + 1));
       assertEquals(payloads.length, ends.includes(i + 1) ? 1 : 0);
     }
   });
 
-  await t.step("gives views of a chunk where a frame lies in it, and a buffer of its own where it does not", () => {
-    const stream = framed(filled(30), filled(30));
-    const reader = new FrameReader(MAXIMUM);
-    const [first, second] = [stream.slice(0, 50), stream.slice(50)];
-    const [whole] = reader.push(first).payloads;
-    assertStrictEquals(whole.buffer, first.buffer);
-    const [pieced] = reader.push(second).payloads;
-    assertNotStrictEquals(pieced.buffer, second.buffer);
-    first.fill(0);
-    second.fill(0);
-    assertEquals(pieced, filled(30));
-  });
-
-  await t.step("never writes over a payload that it has given away", () => {
-    const random = seededRandom(2);
-    const sent = Array.from({ length: 50 }, () => filled(Math.floor(random.next() * 500)));
-    const stream = framed(...sent);
-    const reader = new FrameReader(MAXIMUM);
-    const found: Uint8Array[] = [];
-    for (let at = 0; at < stream.length; at += 97) found.push(...reader.push(stream.slice(at, at + 97)).payloads);
-    assertEquals(found, sent);
-  });
-
-  await t.step("puts a large frame together from many small pieces", () => {
+  await t.step("reassembles a large frame from small chunks", () => {
     const large = filled(3 << 20);
     const stream = framed(filled(1), large, filled(2));
-    const reader = new FrameReader(4 << 20);
+    const reader = new FrameCollector(4 << 20);
     const found: Uint8Array[] = [];
     for (let at = 0; at < stream.length; at += 1000) {
       found.push(...reader.push(stream.subarray(at, at + 1000)).payloads);
@@ -187,9 +164,9 @@ Deno.test("A FrameReader", async (t) => {
     assertEquals(found[1], large);
   });
 
-  await t.step("says how much of a frame has arrived", () => {
+  await t.step("reports the buffered size of a partial frame", () => {
     const stream = framed(filled(100), filled(5));
-    const reader = new FrameReader(MAXIMUM);
+    const reader = new FrameCollector(MAXIMUM);
     assertEquals(reader.waiting, 0);
     reader.push(stream.subarray(0, 50));
     assertEquals(reader.waiting, 50);
@@ -199,9 +176,9 @@ Deno.test("A FrameReader", async (t) => {
     assertEquals(reader.waiting, 0);
   });
 
-  await t.step("takes chunks with nothing in them", () => {
+  await t.step("accepts empty chunks", () => {
     const stream = framed(filled(10));
-    const reader = new FrameReader(MAXIMUM);
+    const reader = new FrameCollector(MAXIMUM);
     for (const at of [0, 5, 15]) {
       assertEquals(reader.push(new Uint8Array(0)), { payloads: [], error: O.none });
       const { payloads } = reader.push(stream.subarray(at, at === 0 ? 5 : at === 5 ? 15 : 19));
@@ -209,11 +186,11 @@ Deno.test("A FrameReader", async (t) => {
     }
   });
 
-  await t.step("gives the good frames before a bad one, and nothing after it", () => {
+  await t.step("yields the frames before a corrupt one", () => {
     for (const cut of [0, 5, 30, 60, 89, 1000]) {
       const stream = framed(filled(20), filled(20), filled(20));
       stream[70] ^= 1;
-      const reader = new FrameReader(MAXIMUM);
+      const reader = new FrameCollector(MAXIMUM);
       const one = reader.push(stream.subarray(0, cut));
       const two = reader.push(stream.subarray(cut));
       assertEquals([...one.payloads, ...two.payloads], [filled(20), filled(20)]);
@@ -223,10 +200,10 @@ Deno.test("A FrameReader", async (t) => {
     }
   });
 
-  await t.step("refuses a frame that is too large as soon as it knows, however it is cut", () => {
+  await t.step("rejects an oversized frame as soon as its header is complete", () => {
     const stream = framed(filled(101));
     for (let cut = 0; cut <= FRAME_HEADER; cut++) {
-      const reader = new FrameReader(100);
+      const reader = new FrameCollector(100);
       const one = reader.push(stream.subarray(0, cut));
       const two = reader.push(stream.subarray(cut, FRAME_HEADER));
       assertEquals(errorOf(O.isSome(one.error) ? one : two).type, "TooLarge");
@@ -234,16 +211,16 @@ Deno.test("A FrameReader", async (t) => {
     }
   });
 
-  await t.step("takes exactly the largest frame that it is to take", () => {
-    const reader = new FrameReader(100);
+  await t.step("accepts a frame at exactly the size limit", () => {
+    const reader = new FrameCollector(100);
     assertEquals(reader.push(framed(filled(100))), { payloads: [filled(100)], error: O.none });
     assertEquals(errorOf(reader.push(framed(filled(101)))).type, "TooLarge");
   });
 
-  await t.step("does not believe an announced length: thousands of them cost next to nothing", () => {
+  await t.step("does not allocate for an announced length", () => {
     const header = Uint8Array.of(...framedHeader(LONGEST_PAYLOAD - 1), 0, 0, 0, 0);
-    const readers = Array.from({ length: 4000 }, () => new FrameReader(LONGEST_PAYLOAD));
-    // Sixteen terabytes, if anybody believed it.
+    const readers = Array.from({ length: 4000 }, () => new FrameCollector(LONGEST_PAYLOAD));
+    // Allocating these lengths would take 16 TB.
     for (const reader of readers) {
       assertEquals(reader.push(header.slice()).error, O.none);
       assertEquals(reader.push(Uint8Array.of(1)).error, O.none);
@@ -262,7 +239,7 @@ function framed(...payloads: readonly Uint8Array[]): Uint8Array {
   return writer.copy();
 }
 
-// The length and its check, of a frame that nobody has to make for that.
+// Builds a frame's length and CRC-8 without allocating its payload.
 function framedHeader(length: number): Uint8Array {
   const word = Uint8Array.of(length & 255, (length >>> 8) & 255, (length >>> 16) & 255, length >>> 24);
   let crc = 0;

@@ -1,6 +1,6 @@
 /**
- * Bytes that nobody has written, or that were damaged on the way: they are refused with an error of the codec, or are a
- * value that has exactly these bytes. Nothing else is ever thrown, and nothing is allocated because a length says so.
+ * Random or corrupt input either fails with a WireError or decodes to a value that encodes to the same bytes. No other
+ * error is thrown, and lengths are checked before allocating.
  *
  * @module
  */
@@ -14,7 +14,6 @@ import {
   decodePeerMessage,
   encode,
   endFrame,
-  FrameReader,
   readMessage,
   readNode,
   readOutbox,
@@ -29,28 +28,29 @@ import { anyMessage } from "./arbitraries.ts";
 import { type Codec, observable } from "./round_trip.ts";
 import { EFFECTS, MESSAGES, NODES } from "./samples.ts";
 import { times } from "../../long.ts";
+import { FrameCollector } from "./frame_collector.ts";
 
 const ROUNDS = times(40_000);
 
-/** Messages of all types, as they are sent. */
+/** Encoded messages of all types. */
 const VALID: readonly Uint8Array[] = [
   ...Object.values(MESSAGES),
   ...fc.sample(anyMessage, { seed: 1, numRuns: 400 }),
 ].map((message) => encode(message, writeMessage));
 
-Deno.test("decodePeerMessage() refuses, or reads what has exactly these bytes:", async (t) => {
+Deno.test("decodePeerMessage() rejects or round-trips", async (t) => {
   await t.step("random bytes", () => {
     const random = seededRandom(1);
     const read = count(ROUNDS, () => {
       const bytes = random.bytes(below(random, 48));
-      // Otherwise most of them would end at their first byte.
+      // Otherwise most inputs would fail on their tag.
       if (bytes.length > 0) bytes[0] = below(random, 18);
       return isRead(bytes);
     });
     assert(read > ROUNDS / 400, `Only ${read} of them were messages.`);
   });
 
-  await t.step("messages that were cut off", () => {
+  await t.step("truncated messages", () => {
     const random = seededRandom(2);
     const read = count(ROUNDS, () => {
       const bytes = pick(random, VALID);
@@ -59,7 +59,7 @@ Deno.test("decodePeerMessage() refuses, or reads what has exactly these bytes:",
     assertEquals(read, 0);
   });
 
-  await t.step("messages with wrong bits", () => {
+  await t.step("messages with flipped bits", () => {
     const random = seededRandom(3);
     count(ROUNDS, () => {
       const bytes = pick(random, VALID).slice();
@@ -68,7 +68,7 @@ Deno.test("decodePeerMessage() refuses, or reads what has exactly these bytes:",
     });
   });
 
-  await t.step("messages with bytes of other ones in the middle", () => {
+  await t.step("spliced messages", () => {
     const random = seededRandom(4);
     count(ROUNDS, () => {
       const [one, two] = [pick(random, VALID), pick(random, VALID)];
@@ -90,14 +90,14 @@ Deno.test("decodePeerMessage() refuses, or reads what has exactly these bytes:",
   });
 });
 
-Deno.test("What recordings hold is refused, or is what has exactly these bytes:", async (t) => {
+Deno.test("The recording codecs reject or round-trip", async (t) => {
   const kinds: readonly Kind[] = [
     kind({ write: writeMessage, read: readMessage }, Object.values(MESSAGES)),
     kind({ write: writeNode, read: readNode }, Object.values(NODES)),
     kind({ write: writeOutbox, read: readOutbox }, [Object.values(EFFECTS)]),
   ];
 
-  await t.step("messages, nodes and outboxes with wrong bits, cut off, or with huge numbers in them", () => {
+  await t.step("messages, nodes and outboxes that are corrupt, truncated or contain huge numbers", () => {
     const random = seededRandom(6);
     count(ROUNDS, () => {
       const { valid, check } = pick(random, kinds);
@@ -112,18 +112,18 @@ Deno.test("What recordings hold is refused, or is what has exactly these bytes:"
   });
 });
 
-Deno.test("A FrameReader finds only what was sent:", async (t) => {
-  await t.step("in random bytes, nothing", () => {
+Deno.test("FrameStream finds", async (t) => {
+  await t.step("no frames in random bytes", () => {
     const random = seededRandom(7);
     const found = count(ROUNDS, () => {
-      const reader = new FrameReader(1 << 16);
+      const reader = new FrameCollector(1 << 16);
       const { payloads } = reader.push(random.bytes(below(random, 40)));
       return payloads.length > 0;
     });
     assertEquals(found, 0);
   });
 
-  await t.step("in streams that are damaged, cut off, or both, the frames before the damage", () => {
+  await t.step("only the intact prefix of a corrupt or truncated stream", () => {
     const random = seededRandom(8);
     for (let round = 0; round < ROUNDS; round++) {
       const sent = Array.from({ length: 1 + below(random, 4) }, () => pick(random, VALID));
@@ -133,7 +133,7 @@ Deno.test("A FrameReader finds only what was sent:", async (t) => {
       if (isDamaged) flip(stream, bit);
       const end = below(random, 2) === 0 ? stream.length : below(random, stream.length + 1);
       const cut = below(random, end + 1);
-      const reader = new FrameReader(1 << 16);
+      const reader = new FrameCollector(1 << 16);
       const [one, two] = [reader.push(stream.slice(0, cut)), reader.push(stream.slice(cut, end))];
       const found = [...one.payloads, ...two.payloads];
       const complete = completeBefore(sent, isDamaged ? bit >> 3 : end, end);
@@ -148,7 +148,7 @@ Deno.test("A FrameReader finds only what was sent:", async (t) => {
 
 const HUGE: readonly number[] = [2 ** 14, 2 ** 21, 2 ** 31, 2 ** 32 - 1, 2 ** 40, Number.MAX_SAFE_INTEGER];
 
-/** Valid bytes of a kind of value, and what holds for all others. */
+/** Valid encodings of one type, and the check for mutated ones. */
 interface Kind {
   readonly valid: readonly Uint8Array[];
   readonly check: (bytes: Uint8Array) => boolean;
@@ -170,7 +170,7 @@ function isReadBy<A>({ write, read }: Codec<A>, bytes: Uint8Array): boolean {
   const result = decode(bytes, read);
   if (E.isLeft(result)) return isWireError(result.left);
   const again = encode(result.right, write);
-  // A number that is none has many forms; one of them is written.
+  // NaN has many bit patterns, but only one is written.
   assert(equal(again, bytes) || observable(result.right).includes("NaN"), `${bytes} are another form of a value`);
   return true;
 }

@@ -1,9 +1,8 @@
 /**
- * The bytes that this version writes, and has to read for as long as the formats have these versions: files of frames, one
- * for each of the samples.
+ * Golden files pin the encoding of each sample.
  *
- * Where an encoding is meant to change, and its format has got a new version, `UPDATE=1 deno test -A tests/runtime/wire/golden_test.ts`
- * writes the files anew; then `git diff --stat` shows which are others.
+ * After a deliberate format change with a new version, regenerate them with `UPDATE=1 deno test -A
+ * tests/runtime/wire/golden_test.ts` and review `git diff --stat`.
  *
  * @module
  */
@@ -78,7 +77,7 @@ golden<FormatName>("headers", formats, {
   read: readHeaders,
 });
 for (const version of ["1.0", "1.1", "1.2"]) {
-  test(`Golden headers of handshake ${version} are read as ever`, () => {
+  test(`Golden headers of handshake ${version} are still readable`, () => {
     assertEquals(framesOf(`headers_${version}`, readHeaders), formats);
   });
 }
@@ -92,7 +91,7 @@ function readHeaders(reader: Reader): FormatName {
 }
 
 function golden<A>(name: string, values: readonly A[], { write, read }: Codec<A>): void {
-  test(`Golden ${name.replaceAll("_", " ")} are read as ever, and written as ever`, () => {
+  test(`Golden ${name.replaceAll("_", " ")} decode and encode unchanged`, () => {
     const writer = new Writer();
     for (const value of values) {
       const at = beginFrame(writer);

@@ -1,5 +1,5 @@
 /**
- * Every message of the union.
+ * Encoding of every message type.
  *
  * @module
  */
@@ -16,14 +16,14 @@ import { times } from "../../long.ts";
 const codec: Codec<Message> = { write: writeMessage, read: readMessage };
 const TYPES = Object.keys(MESSAGES) as readonly MessageType[];
 
-/** The messages that a host gives to its own node: a peer must not. */
+/** Host messages, which peers must not send. */
 const HOST: readonly MessageType[] = [
   ...["Tick", "Campaign", "Beat", "CheckQuorum", "Propose", "ReadIndex", "TransferLeader", "ForgetLeader"] as const,
   ...["Unreachable", "SnapshotStatus", "ApplyConfChange", "Persisted", "Applied", "SnapshotAvailable"] as const,
   ...["SnapshotUnavailable", "Compact"] as const,
 ];
 
-Deno.test("A message comes back:", async (t) => {
+Deno.test("A message round-trips:", async (t) => {
   for (const type of TYPES) {
     await t.step(type, () => {
       assertRoundTrip(codec, MESSAGES[type]);
@@ -42,21 +42,21 @@ Deno.test("A message comes back:", async (t) => {
 
 Deno.test("decodePeerMessage()", async (t) => {
   for (const type of TYPES.filter((type) => !HOST.includes(type))) {
-    await t.step(`lets ${type} in`, () => {
+    await t.step(`accepts ${type}`, () => {
       const decoded = right(decodePeerMessage(encode(MESSAGES[type], writeMessage)));
       assertEquals(observable(decoded), observable(MESSAGES[type]));
     });
   }
 
   for (const type of HOST) {
-    await t.step(`refuses ${type}: only the host itself says that`, () => {
+    await t.step(`rejects the host message ${type}`, () => {
       assertRefusedFromPeer(encode(MESSAGES[type], writeMessage));
-      // However much follows it.
+      // Also with trailing bytes.
       assertRefusedFromPeer(Uint8Array.of(...encode(MESSAGES[type], writeMessage), ...new Uint8Array(30)));
     });
   }
 
-  await t.step("refuses tags that were never given", () => {
+  await t.step("rejects unknown tags", () => {
     for (const tag of [0, 15, 63, 64, 80, 255]) {
       const message = assertRefusedFromPeer(Uint8Array.of(tag, 1, 2, 3, 0, 0));
       assertMatch(message, new RegExp(`${tag} is no message of a peer`));
@@ -64,13 +64,13 @@ Deno.test("decodePeerMessage()", async (t) => {
     assertMatch(assertRefused(Uint8Array.of(80), readMessage), /80 is no message of a host/);
   });
 
-  await t.step("refuses nothing at all, and what is left over", () => {
+  await t.step("rejects empty input and trailing bytes", () => {
     assertMatch(assertRefusedFromPeer(new Uint8Array(0)), /end too early/);
     const bytes = Uint8Array.of(...encode(MESSAGES.TimeoutNow, writeMessage), 0);
     assertMatch(assertRefusedFromPeer(bytes), /left over/);
   });
 
-  await t.step("gives views of the bytes: who uses those again has to copy them first", () => {
+  await t.step("returns views of the input", () => {
     const bytes = encode(MESSAGES.ReadIndexResponse, writeMessage);
     const message = right(decodePeerMessage(bytes));
     bytes.fill(0);

@@ -1,5 +1,5 @@
 /**
- * The whole state of a node.
+ * Encoding of the reducer state.
  *
  * @module
  */
@@ -40,15 +40,15 @@ const options: Codec<Options> = { write: writeOptions, read: readOptions };
 
 const POOL = nodesOfEachRole(60);
 
-Deno.test("A node comes back", async (t) => {
+Deno.test("A node round-trips", async (t) => {
   for (const role of ROLES) {
     await t.step(`as a ${role}`, () => assertRoundTrip(codec, NODES[role]));
-    await t.step(`as a ${role} that has come about in a cluster`, () => {
+    await t.step(`as a ${role} from a running cluster`, () => {
       for (const node of POOL) if (node.role === role) assertRoundTrip(codec, node);
     });
   }
 
-  await t.step("whatever it has heard", () => {
+  await t.step("after arbitrary messages", () => {
     fc.assert(
       fc.property(fc.constantFrom(...POOL), fc.array(plausibleMessages(), { maxLength: 8 }), (first, messages) => {
         assertRoundTrip(codec, messages.reduce((node, message) => step(node, message)[0], first));
@@ -57,20 +57,20 @@ Deno.test("A node comes back", async (t) => {
     );
   });
 
-  await t.step("with its members in the order that the core gives them", () => {
+  await t.step("with its fields in the core's order", () => {
     for (const node of POOL) assertEquals(restored(node).configuration, node.configuration);
   });
 });
 
-Deno.test("A node that was read", async (t) => {
-  await t.step("goes on as the one that was written", () => {
+Deno.test("A decoded node", async (t) => {
+  await t.step("behaves like the original", () => {
     fc.assert(
       fc.property(fc.constantFrom(...POOL), fc.array(plausibleMessages(), { maxLength: 8 }), goesOn),
       { seed: 2, numRuns: times(2000) },
     );
   });
 
-  await t.step("shares no bytes with the one that was written", () => {
+  await t.step("shares no memory with the original", () => {
     const bytes = encode(NODES.leader, writeNode);
     const node = right(decode(bytes.slice(), readNode));
     assertNotStrictEquals(node.log.at(1001).data.buffer, NODES.leader.log.at(1001).data.buffer);
@@ -80,11 +80,11 @@ Deno.test("A node that was read", async (t) => {
 Deno.test("A node is refused", async (t) => {
   const bytes = encode(NODES.leader, writeNode);
 
-  await t.step("in a role that there is not", () => {
+  await t.step("with an unknown role", () => {
     assertMatch(assertRefused(Uint8Array.of(4, ...bytes.slice(1)), readNode), /4 is no role/);
   });
 
-  await t.step("with members out of order, on whose positions everything else depends", () => {
+  await t.step("with unsorted members", () => {
     const { configuration } = NODES.leader;
     for (const voters of [[200, 1, 3], [1, 1, 200]]) {
       const wrong = encode({ ...NODES.leader, configuration: { ...configuration, voters } }, writeNode);
@@ -98,17 +98,17 @@ Deno.test("A node is refused", async (t) => {
     assertMatch(assertRefused(wrong, readNode), /the progress of a member is missing/);
   });
 
-  await t.step("if what it holds is no read", () => {
+  await t.step("if a held read is another kind of message", () => {
     const writer = new Writer();
     writeNode(writer, { ...NODES.follower, heldReads: [{ type: "ReadIndex", ticket: 1, context: new Uint8Array(0) }] });
     const copy = writer.copy();
     const last = copy.lastIndexOf(69);
-    copy[last] = 70; // TransferLeader, which has as many bytes
+    copy[last] = 70; // TransferLeader, which has the same length
     assertMatch(assertRefused(copy, readNode), /TransferLeader is no read/);
   });
 });
 
-Deno.test("A log comes back", async (t) => {
+Deno.test("A log round-trips", async (t) => {
   await t.step("empty, compacted, and with entries of all types", () => {
     for (const log of [Log.after(), Log.after({ index: 7, term: 3 }), Log.of({ index: 1000, term: 69 }, ENTRIES)]) {
       assertRoundTrip(logs, log);
@@ -116,7 +116,7 @@ Deno.test("A log comes back", async (t) => {
     assertRoundTrip(logs, Log.of({ index: 1000, term: 69 }, ENTRIES).compact(1003));
   });
 
-  await t.step("at lengths where its parts are full", () => {
+  await t.step("at chunk boundaries", () => {
     for (const length of [1023, 1024, 1025, 2048, 5000]) {
       const entries = Array.from({ length }, (_, i) => entryAt(proposal(Uint8Array.of(i & 255)), i + 11, 1 + (i >> 9)));
       const log = Log.of({ index: 10, term: 1 }, entries);
@@ -127,12 +127,12 @@ Deno.test("A log comes back", async (t) => {
   });
 
   await t.step("and is refused with a gap", () => {
-    const bytes = Uint8Array.of(5, 1, 1, 4, 9, 0); // behind (5, 1) one entry with an index of its own: 9
+    const bytes = Uint8Array.of(5, 1, 1, 4, 9, 0); // after (5, 1), one entry with the explicit index 9
     assertMatch(assertRefused(bytes, readLog), /the log has a gap before 9/);
   });
 });
 
-Deno.test("Settings come back", async (t) => {
+Deno.test("Options round-trip", async (t) => {
   await t.step("with and without limits", () => {
     assertRoundTrip(options, DEFAULT_OPTIONS);
     const limited = { maxSizePerMsg: 0, maxInflightBytes: 2 ** 40, maxUncommittedSize: 2 ** 33, maxInflightMsgs: 1 };
@@ -146,14 +146,14 @@ Deno.test("Settings come back", async (t) => {
     assertRoundTrip(options, { ...DEFAULT_OPTIONS, checkQuorum: true, readOnlyOption: "leaseBased" });
   });
 
-  await t.step("and are refused if no node can have them", () => {
+  await t.step("and are rejected if invalid", () => {
     const wrong = encode({ ...DEFAULT_OPTIONS, maxSizePerMsg: NaN }, writeOptions);
     assertMatch(assertRefused(wrong, readOptions), /maxSizePerMsg must be/);
   });
 });
 
 Deno.test("The samples", async (t) => {
-  await t.step("of a leader and its candidates have what can be had", () => {
+  await t.step("of leaders and candidates populate their optional state", () => {
     const votes: Votes = NODES.candidate.own;
     assertEquals(votes.length, 2);
     assertEquals(new Set(NODES.leader.own.progress.map(({ state }) => state)).size, 3);

@@ -1,5 +1,5 @@
 /**
- * What steps want done.
+ * Encoding of effects.
  *
  * @module
  */
@@ -28,7 +28,7 @@ import { times } from "../../long.ts";
 const outboxes: Codec<Outbox> = { write: writeOutbox, read: readOutbox };
 const effects: Codec<Effect> = { write: writeEffect, read: readEffect };
 
-Deno.test("An effect comes back:", async (t) => {
+Deno.test("An effect round-trips:", async (t) => {
   for (const effect of Object.values(EFFECTS)) await t.step(effect.type, () => assertRoundTrip(effects, effect));
 
   await t.step("with every reason", () => {
@@ -47,8 +47,8 @@ Deno.test("An effect comes back:", async (t) => {
   });
 });
 
-Deno.test("An outbox comes back", async (t) => {
-  await t.step("whatever node wants it done", () => {
+Deno.test("An outbox round-trips", async (t) => {
+  await t.step("from arbitrary nodes", () => {
     const pool = fc.constantFrom(...nodesOfEachRole(60));
     fc.assert(
       fc.property(pool, fc.array(plausibleMessages(), { maxLength: 5 }), (first, messages) => {
@@ -72,7 +72,7 @@ Deno.test("An outbox comes back", async (t) => {
         for (const { type } of outbox) seen.add(type);
       },
     };
-    // In every kind of schedule: snapshots, for one, are rare in most.
+    // Use every schedule profile, since snapshots are rare in most.
     for (const profile of PROFILES) {
       for (
         const [setup, actions] of fc.sample(fc.tuple(setups, schedules(profile, 80)), { seed: 1, numRuns: times(4, 2) })
@@ -81,7 +81,7 @@ Deno.test("An outbox comes back", async (t) => {
         for (const action of actions) world.act(action);
       }
     }
-    // All but those that nobody causes there, or hardly ever.
+    // These effects rarely or never occur in the schedules.
     const rare = ["RestoreSnapshot", "SnapshotWanted", "Refused", "Fault"];
     for (const type of Object.keys(EFFECTS)) {
       assert(seen.has(type) || rare.includes(type), `No ${type} was among them.`);
@@ -92,14 +92,14 @@ Deno.test("An outbox comes back", async (t) => {
 });
 
 Deno.test("An effect is refused", async (t) => {
-  await t.step("with a code that was never given", () => {
+  await t.step("with an unknown code", () => {
     assertMatch(assertRefused(Uint8Array.of(12), readEffect), /12 is no effect/);
     assertMatch(assertRefused(Uint8Array.of(8, 0, 99), readEffect), /99 is no reason of a rejection/);
     assertMatch(assertRefused(Uint8Array.of(10, 99), readEffect), /99 is no reason of a refusal/);
     assertMatch(assertRefused(Uint8Array.of(11, 99), readEffect), /99 is no reason of a fault/);
   });
 
-  await t.step("if something else than a message of a peer, or the disk's report, waits for the disk", () => {
+  await t.step("if Persist.then holds a host message other than Persisted", () => {
     for (const message of Object.values(MESSAGES)) {
       const bytes = Uint8Array.of(0, 0, 0, 0, 0, 1, ...encode(message, writeMessage));
       if (message.type === "Persisted" || "from" in message) {
@@ -111,7 +111,7 @@ Deno.test("An effect is refused", async (t) => {
     }
   });
 
-  await t.step("if it sends what only a host says", () => {
+  await t.step("if it sends a host message", () => {
     const bytes = Uint8Array.of(1, ...encode(MESSAGES.Tick, writeMessage));
     assertMatch(assertRefused(bytes, readEffect), /is no message of a peer/);
   });

@@ -1,5 +1,5 @@
 /**
- * What every part of the codec has to be able to do.
+ * Assertions shared by the codec tests.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { right } from "../../either.ts";
 
 export type { Codec };
 
-/** The value is read as it was written, it has only one form, and no part of its bytes is a value. */
+/** Asserts that a value round-trips, that its encoding is canonical, and that every prefix is rejected. */
 export function assertRoundTrip<A>({ write, read }: Codec<A>, value: NoInfer<A>): void {
   const bytes = encode(value, write);
   const again = right(decode(bytes, read));
@@ -23,7 +23,7 @@ export function assertRoundTrip<A>({ write, read }: Codec<A>, value: NoInfer<A>)
   assertRefused(Uint8Array.of(...bytes, 0), read);
 }
 
-/** The bytes are refused; returns why. */
+/** Asserts that decoding fails, and returns the error message. */
 export function assertRefused<A>(bytes: Uint8Array, read: (reader: Reader) => A): string {
   const result = decode(bytes, read);
   assert(E.isLeft(result), `${bytes} was read as ${canonical(E.isRight(result) && result.right)}`);
@@ -31,7 +31,7 @@ export function assertRefused<A>(bytes: Uint8Array, read: (reader: Reader) => A)
   return result.left.message;
 }
 
-/** What can be seen of a value from outside: not how a log keeps its entries, or a queue its elements. */
+/** Serializes a value for comparison, ignoring the internal layout of logs and queues. */
 export function observable(value: unknown): string {
   return canonical(isLeader(value) ? withListedInflights(value) : value);
 }
@@ -54,7 +54,7 @@ function withListedInflights(leader: Extract<Node, { role: "leader" }>): unknown
   return { ...leader, own: { ...leader.own, progress } };
 }
 
-// All of a short value; of a long one the first and last, and some between.
+// Truncation points: all of them for a short value, and a sample for a long one.
 function cuts(length: number): readonly number[] {
   const all = Array.from({ length }, (_, i) => i);
   return all.filter((i) => i < 40 || i >= length - 40 || i % 17 === 0);

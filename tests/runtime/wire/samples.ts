@@ -1,5 +1,5 @@
 /**
- * One value of every kind, written down by hand: golden files hold them. The compiler sees that none is missing.
+ * Fixed samples for the golden files. The types ensure that every variant has one.
  *
  * @module
  */
@@ -34,10 +34,9 @@ import {
 const LARGEST = Number.MAX_SAFE_INTEGER;
 const HEADER = { from: 1, to: 300, term: 70_000 };
 
-/** Some bytes. */
 export const BYTES: Uint8Array = Uint8Array.of(0, 1, 127, 128, 255);
 
-/** A joint configuration, its lists in no order. */
+/** A joint configuration with unsorted lists. */
 export const CONFIGURATION: ConfigurationIds = {
   voters: [3, 1, 200],
   votersOutgoing: [1, 2],
@@ -46,7 +45,6 @@ export const CONFIGURATION: ConfigurationIds = {
   autoLeave: true,
 };
 
-/** A snapshot. */
 export const SNAPSHOT: Snapshot = { index: 1000, term: 69, configuration: CONFIGURATION, data: BYTES };
 
 /** A change of three nodes. */
@@ -56,7 +54,7 @@ export const CHANGE: ConfChange = {
   context: BYTES,
 };
 
-/** Entries of all types behind (1000, 69), one of them in a new term, one with a size of its own. */
+/** Entries of all types after (1000, 69), including a term change and an explicit size. */
 export const ENTRIES: readonly Entry[] = [
   entryAt(proposal(BYTES), 1001, 69),
   entryAt(proposeConfChange(CHANGE), 1002, 69),
@@ -65,7 +63,6 @@ export const ENTRIES: readonly Entry[] = [
   { ...entryAt(proposal(NO_BYTES), 1005, 70), size: LARGEST },
 ];
 
-/** A hard state. */
 export const HARD_STATE: HardState = { term: 70, vote: O.some(3), commit: 1003 };
 
 /** A message of every type. */

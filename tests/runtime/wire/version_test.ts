@@ -25,14 +25,14 @@ const NAMES = Object.keys(FORMATS) as readonly FormatName[];
 
 Deno.test("A format", async (t) => {
   for (const name of NAMES) {
-    await t.step(`${name} is read in the version in which it is written`, () => {
+    await t.step(`${name} round-trips its version`, () => {
       const bytes = header(name);
       assertEquals(bytes.length, FORMAT_HEADER);
       assertEquals(readFormat(bytes, name), E.right(FORMATS[name].newest));
       assertEquals(readFormat(Uint8Array.of(...bytes, 1, 2, 3), name), E.right(FORMATS[name].newest));
     });
 
-    await t.step(`${name} is not taken for another one, or for anything else`, () => {
+    await t.step(`${name} is not confused with other data`, () => {
       for (const other of NAMES.filter((other) => other !== name)) assertIsOther(header(other), name);
       assertIsOther(new Uint8Array(20), name);
       const bytes = header(name);
@@ -40,7 +40,7 @@ Deno.test("A format", async (t) => {
     });
   }
 
-  await t.step("is refused by name in a newer major version", () => {
+  await t.step("rejects a newer major version, naming it", () => {
     const bytes = header("recording", version(2, 0), version(1, 0));
     const message = "Cannot read: recording format 2.0 is newer than 1.x, which this version reads.";
     assertEquals(readFormat(bytes, "recording"), E.left({ type: "NewerVersion", message }));
@@ -51,7 +51,7 @@ Deno.test("A format", async (t) => {
     assertEquals(readFormat(header("segment", version(1, 300), version(1, 0)), "segment"), E.right(version(1, 300)));
   });
 
-  await t.step("is read in the versions before, as far back as this one goes, and refused by name before that", () => {
+  await t.step("accepts older versions down to the oldest supported one", () => {
     const format: Format = { magic: "RFsg", newest: version(3, 1), oldest: version(2, 4) };
     for (const known of [version(3, 1), version(3, 0), version(2, 9), version(2, 4)]) {
       assertEquals(readFormat(header("segment", known, known), "segment", format), E.right(known));
@@ -63,13 +63,13 @@ Deno.test("A format", async (t) => {
 });
 
 Deno.test("Two programs", async (t) => {
-  await t.step("speak the newest version that both of them know", () => {
+  await t.step("agree on the newest common version", () => {
     const versions = [version(1, 0), version(1, 1), version(2, 0), version(2, 1), version(3, 0)];
     for (const [ours, oursOldest] of pairs(versions)) {
       for (const [theirs, theirsOldest] of pairs(versions)) {
         const one = agreed(announcement(theirs, theirsOldest), ours, oursOldest);
         const two = agreed(announcement(ours, oursOldest), theirs, theirsOldest);
-        // They come to the same version, or both find that there is none.
+        // Both sides must reach the same result.
         const older = versions[Math.min(versions.indexOf(ours), versions.indexOf(theirs))];
         const isSpoken = [oursOldest, theirsOldest].every((oldest) =>
           versions.indexOf(oldest) <= versions.indexOf(older)
@@ -80,13 +80,13 @@ Deno.test("Two programs", async (t) => {
     }
   });
 
-  await t.step("of releases that follow each other agree on the older one's", () => {
+  await t.step("of consecutive releases agree on the older version", () => {
     const [older, newer] = [version(1, 4), version(2, 0)];
     assertEquals(agreed(announcement(newer, older), older, version(1, 0)), E.right(older));
     assertEquals(agreed(announcement(older, version(1, 0)), newer, older), E.right(older));
   });
 
-  await t.step("that have no version in common say so by name", () => {
+  await t.step("without a common version report both versions", () => {
     const apart = agreed(announcement(version(3, 0), version(2, 0)), version(1, 5), version(1, 0));
     assertEquals(typeOf(apart), "NewerVersion");
     assertEquals(
@@ -95,7 +95,7 @@ Deno.test("Two programs", async (t) => {
     );
   });
 
-  await t.step("do not take anything else for an announcement", () => {
+  await t.step("reject data that is not an announcement", () => {
     const bytes = announcement(version(1, 0), version(1, 0));
     assertEquals(bytes.length, ANNOUNCEMENT);
     for (let length = 0; length < bytes.length; length++) {

@@ -1,18 +1,12 @@
 /**
- * What the codec costs for the messages that a cluster is busy with. Run with `deno bench tests/runtime/wire/`.
+ * Benchmarks the codec on the most frequent messages. Run with `deno bench tests/runtime/wire/`.
  *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
 import { type Entry, entryAt, type PeerMessage, proposal } from "../../../core/mod.ts";
-import {
-  beginFrame,
-  decodePeerMessage,
-  endFrame,
-  FrameReader,
-  writeMessage,
-  Writer,
-} from "../../../effects/runtime/wire/mod.ts";
+import { beginFrame, decodePeerMessage, endFrame, writeMessage, Writer } from "../../../effects/runtime/wire/mod.ts";
+import { FrameCollector } from "./frame_collector.ts";
 
 const HEADER = { from: 1, to: 2, term: 7 };
 
@@ -22,7 +16,7 @@ bench("Heartbeat", { type: "Heartbeat", ...HEADER, commit: 100_000, read: O.some
 
 function bench(name: string, message: PeerMessage): void {
   const writer = new Writer(65_536);
-  const frames = new FrameReader(1 << 20);
+  const frames = new FrameCollector(1 << 20);
   const write = (): void => {
     writer.reset();
     writeMessage(writer, message);

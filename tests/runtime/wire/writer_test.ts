@@ -1,5 +1,5 @@
 /**
- * The writer and the reader: every kind of value, and what is refused.
+ * Writer and Reader primitives.
  *
  * @module
  */
@@ -35,41 +35,41 @@ const boolean: Codec<boolean> = { write: (w, b) => w.boolean(b), read: (r) => r.
 const bytes: Codec<Uint8Array> = { write: (w, b) => w.bytes(b), read: (r) => r.bytes() };
 const string: Codec<string> = { write: (w, s) => w.string(s), read: (r) => r.string() };
 
-/** Where a number gets one byte longer, and where 32 bits end. */
+/** Values at varint length boundaries and at the 32-bit boundary. */
 const EDGES: readonly number[] = [
   ...[1, 2, 3, 4, 5, 6, 7].flatMap((bytes) => [2 ** (7 * bytes) - 1, 2 ** (7 * bytes)]),
   ...[0, 1, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER - 1, Number.MAX_SAFE_INTEGER],
 ];
 
-Deno.test("A whole number", async (t) => {
-  await t.step("comes back, at every edge", () => {
+Deno.test("A varint", async (t) => {
+  await t.step("round-trips at every boundary", () => {
     for (const n of EDGES) assertRoundTrip(varint, n);
   });
 
-  await t.step("comes back, whatever it is", () => {
+  await t.step("round-trips any safe integer", () => {
     fc.assert(fc.property(fc.maxSafeNat(), (n) => assertRoundTrip(varint, n)), { seed: 1, numRuns: times(2000) });
   });
 
-  await t.step("takes as many bytes as the core counts for it", () => {
+  await t.step("has the size that the core computes", () => {
     for (const n of EDGES) assertEquals(encode(n, varint.write).length, varintSize(n), String(n));
   });
 
-  await t.step("has seven bits in a byte, the lowest first", () => {
+  await t.step("is encoded as LEB128", () => {
     assertEquals(encode(300, varint.write), Uint8Array.of(0xac, 0x02));
   });
 
-  await t.step("cannot be written if it is none", () => {
+  await t.step("must be a non-negative integer", () => {
     for (const n of [-1, 0.5, 200.5, NaN, Infinity, -Infinity, 2 ** 53, -(2 ** 40), 2 ** 60]) {
       assertThrows(() => encode(n, varint.write), WireError, "not a whole number");
     }
   });
 
-  await t.step("is refused in a longer form than the shortest", () => {
+  await t.step("is rejected if overlong", () => {
     assertMatch(assertRefused(Uint8Array.of(0x80, 0), varint.read), /longer than it has to be/);
     assertMatch(assertRefused(Uint8Array.of(0xff, 0x80, 0), varint.read), /longer than it has to be/);
   });
 
-  await t.step("is refused above the largest safe one", () => {
+  await t.step("is rejected above the largest safe integer", () => {
     assertMatch(assertRefused(Uint8Array.of(255, 255, 255, 255, 255, 255, 255, 16), varint.read), /too large/);
     assertMatch(assertRefused(new Uint8Array(9).fill(255), varint.read), /too large/);
     assertMatch(assertRefused(Uint8Array.of(255, 255, 255, 255, 255, 255, 255, 255, 1), varint.read), /too large/);
@@ -77,29 +77,29 @@ Deno.test("A whole number", async (t) => {
 });
 
 Deno.test("Other values", async (t) => {
-  await t.step("come back: bytes, words, numbers, truth", () => {
+  await t.step("round-trip: u8, u32, f64 and boolean", () => {
     for (const n of [0, 1, 127, 128, 255]) assertRoundTrip(u8, n);
     for (const n of [0, 1, 2 ** 31, 0xdeadbeef, 2 ** 32 - 1]) assertRoundTrip(u32, n);
     for (const n of [0, -0, 0.3, -1.5, Infinity, -Infinity, NaN, Number.MIN_VALUE]) assertRoundTrip(f64, n);
     for (const b of [false, true]) assertRoundTrip(boolean, b);
   });
 
-  await t.step("come back: bytes and texts of every length", () => {
+  await t.step("round-trip: bytes and strings of every length", () => {
     for (const length of [0, 1, 127, 128, 5000]) assertRoundTrip(bytes, new Uint8Array(length).fill(length));
     for (const s of ["", "raft", "Süßölgefäß", "\ufeffmark", "🪵".repeat(50), "\0"]) assertRoundTrip(string, s);
   });
 
-  await t.step("are fixed in their order: words have the lowest byte first", () => {
+  await t.step("are little-endian", () => {
     assertEquals(encode(0x01020304, u32.write), Uint8Array.of(4, 3, 2, 1));
     assertEquals(encode(1, f64.write), Uint8Array.of(0, 0, 0, 0, 0, 0, 0xf0, 0x3f));
   });
 
-  await t.step("are refused where truth is neither 0 nor 1, and a text not UTF-8", () => {
+  await t.step("are rejected as invalid booleans or UTF-8", () => {
     assertMatch(assertRefused(Uint8Array.of(2), boolean.read), /2 is neither false nor true/);
     assertMatch(assertRefused(Uint8Array.of(1, 0xff), string.read), /not UTF-8/);
   });
 
-  await t.step("may be missing", () => {
+  await t.step("can be optional", () => {
     const number: Codec<O.Option<number>> = { write: writeOptionalNumber, read: readOptionalNumber };
     for (const option of [O.none, O.some(0), O.some(2 ** 40)]) assertRoundTrip(number, option);
     const text: Codec<O.Option<string>> = {
@@ -110,7 +110,7 @@ Deno.test("Other values", async (t) => {
     assertRefused(Uint8Array.of(2, 0), number.read);
   });
 
-  await t.step("make lists", () => {
+  await t.step("can be in lists", () => {
     const texts: Codec<readonly string[]> = {
       write: (w, list) => writeList(w, list, string.write),
       read: (r) => readList(r, string.read),
@@ -118,7 +118,7 @@ Deno.test("Other values", async (t) => {
     for (const list of [[], [""], ["a", "bc", ""], new Array(200).fill("x")]) assertRoundTrip(texts, list);
   });
 
-  await t.step("have names with codes of their own, and unknown codes are refused", () => {
+  await t.step("can be enumerations, which reject unknown codes", () => {
     const colours = new Enumeration<"red" | "green">("colour", { red: 3, green: 0 });
     const codec: Codec<"red" | "green"> = { write: (w, c) => colours.write(w, c), read: (r) => colours.read(r) };
     assertRoundTrip(codec, "red");
@@ -131,7 +131,7 @@ Deno.test("Other values", async (t) => {
 });
 
 Deno.test("A Writer", async (t) => {
-  await t.step("grows as it needs to, and keeps what it has", () => {
+  await t.step("keeps its contents when it grows", () => {
     const writer = new Writer(1);
     for (let i = 0; i < 3000; i++) writer.varint(i);
     writer.raw(new Uint8Array(100_000).fill(9));
@@ -166,7 +166,7 @@ Deno.test("A Writer", async (t) => {
     }
   });
 
-  await t.step("writes over what is written, and nowhere else", () => {
+  await t.step("overwrites only within its output", () => {
     const writer = new Writer();
     writer.u32(0);
     writer.u8(5);
@@ -177,7 +177,7 @@ Deno.test("A Writer", async (t) => {
     assertThrows(() => writer.setU8(5, 0), RangeError, "Cannot write at 5");
   });
 
-  await t.step("is reset, wholly or back to a position, and keeps its buffer", () => {
+  await t.step("keeps its buffer on a full or partial reset", () => {
     const writer = new Writer(64);
     writer.string("abc");
     const { buffer } = writer.view();
@@ -199,7 +199,7 @@ Deno.test("A Writer", async (t) => {
     assertNotStrictEquals(view.buffer, copy.buffer);
   });
 
-  await t.step("does not take bytes by reference", () => {
+  await t.step("copies the bytes that it is given", () => {
     const source = Uint8Array.of(1, 2, 3);
     const writer = new Writer();
     writer.bytes(source);
@@ -209,7 +209,7 @@ Deno.test("A Writer", async (t) => {
 });
 
 Deno.test("A Reader", async (t) => {
-  await t.step("reads a part of the bytes, and nothing beyond it", () => {
+  await t.step("stays within its range", () => {
     const reader = new Reader(Uint8Array.of(9, 1, 2, 9), 1, 3);
     assertEquals([reader.position, reader.rest, reader.peek(), reader.u8(), reader.u8()], [1, 2, 1, 1, 2]);
     assertThrows(() => reader.u8(), WireError, "Cannot read at byte 3: the bytes end too early.");
@@ -218,20 +218,20 @@ Deno.test("A Reader", async (t) => {
     reader.end();
   });
 
-  await t.step("reads bytes that lie anywhere in their buffer", () => {
+  await t.step("handles views with a byte offset", () => {
     const whole = new Uint8Array([0, 0, 0, ...encode(0.3, f64.write), ...encode(BYTES, bytes.write)]);
     const reader = new Reader(whole.subarray(3));
     assertEquals(reader.f64(), 0.3);
     assertEquals(reader.bytes(), BYTES);
   });
 
-  await t.step("cannot be made for a part that is not there", () => {
+  await t.step("rejects an out-of-bounds range", () => {
     for (const [from, to] of [[0, 4], [3, 2], [-1, 2], [NaN, 2]]) {
       assertThrows(() => new Reader(new Uint8Array(3), from, to), RangeError, "Cannot read from");
     }
   });
 
-  await t.step("gives views of what it reads, or copies if it is asked for them", () => {
+  await t.step("returns views, or copies on request", () => {
     const source = encode(BYTES, bytes.write);
     const view = new Reader(source).bytes();
     const copy = new Reader(source).copiedBytes();
@@ -242,7 +242,7 @@ Deno.test("A Reader", async (t) => {
     assertEquals(copy, BYTES);
   });
 
-  await t.step("gives plain arrays of bytes, whatever it reads from", () => {
+  await t.step("returns plain Uint8Arrays for any input", () => {
     class Special extends Uint8Array {}
     const read = new Reader(new Special([1, 7])).bytes();
     assertStrictEquals(Object.getPrototypeOf(read), Uint8Array.prototype);
@@ -257,13 +257,13 @@ Deno.test("A Reader", async (t) => {
     assertEquals(decode(Uint8Array.of(1, 0, 0), (r) => r.count(2) + r.raw(2).length), E.right(3));
   });
 
-  await t.step("refuses bytes that are left over", () => {
+  await t.step("rejects trailing bytes", () => {
     assertMatch(assertRefused(Uint8Array.of(1, 2), (r) => r.u8()), /1 bytes are left over/);
   });
 });
 
 Deno.test("decode()", async (t) => {
-  await t.step("lets errors pass that are not of the codec", () => {
+  await t.step("rethrows errors other than WireError", () => {
     const broken = (): never => {
       throw new TypeError("a defect");
     };
@@ -272,7 +272,7 @@ Deno.test("decode()", async (t) => {
 });
 
 Deno.test("checksum()", async (t) => {
-  await t.step("is zlib's CRC-32 at every length, in every part", () => {
+  await t.step("matches zlib's CRC-32 for every length and range", () => {
     const data = Uint8Array.from({ length: 300 }, (_, i) => (i * 151) & 255);
     for (let length = 0; length <= 256; length++) {
       assertEquals(checksum(data, 7, 7 + length), crc32(data.slice(7, 7 + length)));
