@@ -178,7 +178,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       const metrics = (): readonly Metric[] => meters.metrics();
       const options = {
         clock,
-        hosts: allowedHosts(settings),
+        hosts: allowedHosts(settings), dataDir: settings.data,
         logger,
         metrics,
         node,

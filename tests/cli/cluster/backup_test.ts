@@ -81,7 +81,7 @@ Deno.test(withNodes("a file that exists is never overwritten, and nobody is aske
   assertEquals(code, 2);
   assertEquals(
     said,
-    `Cannot write ${world.path("file")}: there is such a file already. Choose another name.`,
+    `Cannot write ${world.path("file")}: the file already exists. Choose another name.`,
   );
   assertEquals(await Deno.readTextFile(world.path("file")), "precious");
 }));
@@ -120,7 +120,7 @@ Deno.test(withNodes("the token comes from a file or from the environment", async
     assertEquals(code, 2);
     assertStringIncludes(
       said,
-      "asks for a token, or for another one. Give its token with --token-file, or in RAFTFOLD_",
+      "the token is missing or wrong. Pass the token with --token-file or in RAFTFOLD_",
     );
     assert(!said.includes("wrong"), "no secret is shown");
   }
@@ -133,7 +133,7 @@ Deno.test(withNodes("the token comes from a file or from the environment", async
 
 Deno.test("a refused connection is reported", async () => {
   const parts = { ...partsWith(() => answerOf("")), ask: () => Promise.reject(new TypeError("connection refused")) };
-  assertEquals(await run(parts), [1, "Cannot ask http://127.0.0.1:1/backup: connection refused"]);
+  assertEquals(await run(parts), [1, "Cannot reach http://127.0.0.1:1/backup: connection refused"]);
 });
 
 online("what a node says instead of a backup is passed on", () =>
@@ -142,7 +142,7 @@ online("what a node says instead of a backup is passed on", () =>
     node.outcome = O.some(rejected("NoLeader"));
     assertEquals(await run(parts, { http: server.address }), [
       1,
-      `Cannot take a backup from ${server.address}: it answered 503. Cannot serve the request: no leader is known.`,
+      `Cannot take a backup from ${server.address}: it answered 503. Cannot serve the request: no leader is known. Retry later.`,
     ]);
   }));
 
@@ -150,7 +150,7 @@ Deno.test("a response from another kind of server is rejected", async () => {
   const answers: Record<string, () => Response> = {
     "it answered 404.": () => new Response("<html>", { status: 404 }),
     "it answered 500.": () => new Response('{"error": 5}', { status: 500 }),
-    "it did not answer as a node does.": () => new Response("hello"),
+    "the response is not from a RaftKV node.": () => new Response("hello"),
   };
   for (const [why, answer] of Object.entries(answers)) {
     assertEquals(await run(partsWith(answer)), [1, `Cannot take a backup from 127.0.0.1:1: ${why}`]);
@@ -164,7 +164,7 @@ Deno.test(withNodes("a redirection is not followed: the token is for the node al
   const output = new CapturedOutput();
   const given = { file: world.path("file"), http: `127.0.0.1:${server.addr.port}` };
   const code = await backupCommand.run(given, output);
-  assertEquals([code, errorIn(output).startsWith("Cannot ask ")], [1, true]);
+  assertEquals([code, errorIn(output).startsWith("Cannot reach ")], [1, true]);
   await Promise.all([thief.shutdown(), server.shutdown()]);
 }));
 
@@ -184,10 +184,10 @@ Deno.test("a truncated, oversized or corrupt download leaves no file", async () 
   const damaged = BYTES.slice();
   damaged[20_000] ^= 4;
   const bodies: Record<string, BodyInit> = {
-    "Only 40000 of ": BYTES.slice(0, 40_000),
-    "More came than the ": new Uint8Array([...BYTES, 0]),
-    "What was received is no sound backup. Cannot open file.part: at byte ": damaged,
-    "What was received is no sound backup. Cannot open file.part: at byte 0": new Uint8Array(BYTES.length),
+    "Received only 40000 of ": BYTES.slice(0, 40_000),
+    "Received more than the announced ": new Uint8Array([...BYTES, 0]),
+    "The download is not a valid backup. Cannot open file.part: at byte ": damaged,
+    "The download is not a valid backup. Cannot open file.part: at byte 0": new Uint8Array(BYTES.length),
   };
   for (const [why, body] of Object.entries(bodies)) {
     const disk = memoryDisk();
@@ -205,7 +205,7 @@ Deno.test("a stalled download times out", async () => {
   });
   const disk = memoryDisk();
   const [code, said] = await clock.waitFor(run({ ...partsWith(() => answerOf(body), disk), clock }));
-  assertEquals([code, said], [1, `Nothing came for 60 seconds, after 1000 of ${BYTES.length} bytes.`]);
+  assertEquals([code, said], [1, `No data arrived for 60 seconds, after 1000 of ${BYTES.length} bytes.`]);
   assertEquals([canceled, disk.list("")], [true, []]);
   assertGreaterOrEqual(clock.now(), 60_000);
 });
@@ -244,7 +244,7 @@ Deno.test("a file created during the download is not overwritten", async () => {
   }, { highWaterMark: 0 });
   assertEquals(await run(partsWith(() => answerOf(body), disk)), [
     1,
-    "Cannot write file: there is such a file already.",
+    "Cannot write file: the file already exists.",
   ]);
   assertEquals(disk.list(""), ["file"]);
   assertEquals(disk.open("file").size(), 0);

@@ -104,10 +104,10 @@ test(
 test("invalid options exit with code 2 and a helpful message", async (folder) => {
   const usual = ["serve", "--id", "1", "--cluster", `1=${freeAddresses(1)[0]}`, "--data", `${folder}/data`];
   const wrong: readonly (readonly [readonly string[], string])[] = [
-    [["serve", "--id", "1"], "required option '--cluster <list>' not specified"],
+    [["serve", "--id", "1"], "--data or RAFTFOLD_DATA is required"],
     [[...usual, "--elections-ms", "5"], "unknown option '--elections-ms'"],
     [[...usual, "--election-ms", "5"], "it must be at least four times --heartbeat-ms"],
-    [[...usual, "--tls-ca", "ca.pem"], "--tls-ca, --tls-cert and --tls-key belong together."],
+    [[...usual, "--tls-ca", "ca.pem"], "--tls-ca, --tls-cert and --tls-key must be given together."],
     [["start", "--nodes", "10", "--data", folder], 'Cannot use --nodes: "10" is not an integer from 1 to 9.'],
     [
       ["start", "--port", "65400", "--data", folder],
@@ -159,7 +159,7 @@ test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made
   const beside = new CapturedOutput();
   assertEquals(await main(["start", "--data", folder, "--port", `${port}`], beside), 1);
   const why =
-    `Cannot start: a cluster runs already with its data in ${folder}. Stop it, or start another one beside it`;
+    `Cannot start: a cluster is already running in ${folder}. Stop it, or start another one beside it`;
   assertStringIncludes(errorIn(beside), why);
   first.tellGroup("SIGINT");
   assertEquals(await first.ended(), [0, ""], "every node has ended with exit code 0 too");
@@ -185,7 +185,7 @@ test("if one node cannot start, all are stopped and its error is shown", async (
   assertEquals([code, out], [1, ""]);
   assertStringIncludes(err, `Node 2 has stopped (exit code 2). Its log, ${folder}/2/node.log, ends with:`);
   assertStringIncludes(err, `Cannot listen on 127.0.0.1:${port + 1}`);
-  assertStringIncludes(err, "The other nodes are stopped too.");
+  assertStringIncludes(err, "The other nodes were stopped too.");
   assertStringIncludes(err, `or choose others: --port ${port + 10}`);
 }, longTest);
 

@@ -62,12 +62,12 @@ Deno.test(withNodes("it says what may be lost, what comes true, and what to do n
   await fill(raftIn(world), 10, 7);
   assertEquals(await run(world), [0, [
     "Node 2 becomes the only member of its cluster.",
-    "Removed for good: nodes 1 and 3. They must never be started again.",
-    "Lost: whatever the others have committed behind index 10, term 5, where the log of this node ends.",
+    "Removed permanently: nodes 1 and 3. They must never be started again.",
+    "Lost: anything the others committed after index 10, term 5, where this node's log ends.",
     "Becoming committed: 3 entries, 8 to 10, which may not have been committed before.",
-    "Node 2 can be started, with the first members as before:",
+    "Start node 2 with the same initial members as before:",
     `  deno run -A effects/cli.ts serve --cluster ${LIST} --id 2 --data ${world.path("2")} --resp HOST:PORT`,
-    "Then add others, each with an id that was never used, --join and an empty folder:",
+    "Then add other nodes, each with an unused id, --join and an empty data directory:",
     `  deno run -A effects/cli.ts serve --cluster ${LIST} --id NEW --join --listen HOST:PORT --data DIR, and RAFT MEMBER ADD NEW HOST:PORT`,
   ], []]);
   assertEquals(await stateIn(raftIn(world)), [6, 12, 12]);
@@ -75,8 +75,8 @@ Deno.test(withNodes("it says what may be lost, what comes true, and what to do n
   assertEquals([code, ...out.slice(1, 4), out[5]], [
     0,
     "No other member is removed.",
-    "Lost: whatever the others have committed behind index 12, term 6, where the log of this node ends.",
-    "No entry of this node is in doubt.",
+    "Lost: anything the others committed after index 12, term 6, where this node's log ends.",
+    "All of this node's entries are known to be committed.",
     `  deno run -A effects/cli.ts serve --cluster ${LIST} --id 2 --data ${
       world.path("2")
     } --store memory --resp HOST:PORT`,
@@ -109,13 +109,13 @@ Deno.test(withNodes("somebody at a terminal has to type the id of the node", asy
   assertEquals(await stateIn(raftIn(world)), [5, 7, 10]);
   assertEquals((await run(world, { yes: false }, typing("2\n")))[0], 0);
   assertEquals(await stateIn(raftIn(world)), [6, 12, 12]);
-  assertEquals(questions[0], "Type the node's id, 2, to go on: ");
+  assertEquals(questions[0], "Type the node's id, 2, to continue: ");
 }));
 
 Deno.test(withNodes("where nobody is at a terminal, nothing is done without --yes", async (world) => {
   await fill(raftIn(world), 10, 7);
   const [code, , err] = await run(world, { yes: undefined });
-  assertEquals([code, err], [2, ["Nothing was changed: give --yes, or confirm at a terminal."]]);
+  assertEquals([code, err], [2, ["Nothing was changed: pass --yes, or confirm at a terminal."]]);
   assertEquals(await stateIn(raftIn(world)), [5, 7, 10]);
 }));
 
@@ -138,7 +138,7 @@ Deno.test(withNodes("one command is taken out of the log, and everything else st
   const skip = (skipEntry: string, more: RecoverGiven = {}) =>
     run(world, { forceNewCluster: undefined, skipEntry, ...more });
   assertEquals(await skip("4"), [0, [
-    "The command in entry 4 is taken out of the log of node 2. All others stay.",
+    "The command in entry 4 will be removed from the log of node 2. Other entries are unchanged.",
     "Do the same on every other node of the cluster before you start any of them: otherwise their data will differ.",
     "Done.",
   ], []]);
@@ -154,8 +154,8 @@ Deno.test(withNodes("one command is taken out of the log, and everything else st
   assertEquals((await skip("5", { json: true }))[1], ['{"id":2,"skipped":5}']);
   const wrong: readonly (readonly [string, RecoverGiven, string])[] = [
     ["11", {}, "Cannot skip entry 11: the log of this node ends at 10. There is nothing to do here."],
-    ["6", { id: "1" }, `Cannot recover node 1: the folder ${world.path("2")} belongs to node 2.`],
-    ["6", { yes: undefined }, "Nothing was changed: give --yes, or confirm at a terminal."],
+    ["6", { id: "1" }, `Cannot recover node 1: the directory ${world.path("2")} belongs to node 2.`],
+    ["6", { yes: undefined }, "Nothing was changed: pass --yes, or confirm at a terminal."],
     [
       "6",
       { forceNewCluster: true },
@@ -173,13 +173,13 @@ Deno.test(withNodes("a folder of another node, or of none, is refused", async (w
   assertEquals(await run(world, { id: "1" }), [
     2,
     [],
-    [`Cannot recover node 1: the folder ${world.path("2")} belongs to node 2.`],
+    [`Cannot recover node 1: the directory ${world.path("2")} belongs to node 2.`],
   ]);
   await Deno.mkdir(world.path("empty/raft"), { recursive: true });
   assertEquals(await run(world, { data: world.path("empty") }), [
     2,
     [],
-    ["Cannot recover: the folder holds no data of a node."],
+    ["Cannot recover: the directory holds no node data."],
   ]);
 }));
 
@@ -238,7 +238,7 @@ for (const store of ["sqlite", "memory"]) {
       while (server.node.status().first <= applied) await server.node.compact();
       await world.stop(server);
       const [code, out, err] = await run(world, { id: "1", data: world.path("1"), store });
-      assertEquals([code, out[1]], [0, "Removed for good: node 9. They must never be started again."], err.join());
+      assertEquals([code, out[1]], [0, "Removed permanently: node 9. They must never be started again."], err.join());
       const again = await world.start(flags);
       await leaderOf([again]);
       assertEquals(await read(again, 40), values(40));

@@ -40,7 +40,7 @@ Deno.test(
       `Node 1 has the state of ${world.path("backup")}: everything up to index ${applied}, term ${term}.`,
       "Then start it:",
       `  deno run -A effects/cli.ts serve --id 1 --cluster ${cluster} --data ${data} --resp HOST:PORT --http HOST:PORT`,
-      "The members of the old cluster must not run any more, or at least not at these addresses.",
+      "Stop the old cluster's members first, so that clients cannot reach them.",
     ]);
     const server = await world.start({ id: "1", cluster, data });
     await leaderOf([server]);
@@ -80,7 +80,7 @@ Deno.test(withNodes("a folder with anything in it is left alone", async (world) 
   assertEquals([code, err], [
     2,
     `Cannot restore into ${world.path("data")}: it is not empty. ` +
-    "Choose another folder; if an earlier attempt was cut short, remove it.",
+    "Choose another directory, or empty it if an earlier restore was interrupted.",
   ]);
   await Deno.remove(world.path("data/file"));
   assertEquals((await run(world))[0], 0, "an empty folder is good");
@@ -129,7 +129,7 @@ Deno.test(
       await Deno.writeFile(world.path("backup"), await soundBackup([new Uint8Array([1]), new Uint8Array([200])]));
       const [code, , err] = await run(world);
       assertEquals(code, 1);
-      assertStringIncludes(err, "Cannot restore: the backup is not what it should be");
+      assertStringIncludes(err, "Cannot restore: the backup is malformed");
       assertStringIncludes(err, `Remove ${world.path("data")} before you try again.`);
       assertEquals((await run(world))[0], 2);
     },

@@ -193,7 +193,7 @@ Deno.test("a joining node needs --listen", () => {
   assertEquals(optionsWith({ id: "4", join: true, listen: "127.0.0.1:7004" }).listen, "127.0.0.1:7004");
   assertEquals(
     refusalOf({ id: "4", join: true }),
-    "Cannot start node 4: it is not in --cluster; with --join, say where it listens with --listen.",
+    "Cannot start node 4: it is not in --cluster. To join an existing cluster, pass --join and --listen.",
   );
 });
 
@@ -204,13 +204,13 @@ Deno.test("member lists are validated, and omitted ids are numbered from 1", () 
   assertEquals(listOf("7=a:1,9=[::1]:2,"), E.right([[7, "a:1"], [9, "[::1]:2"]]));
   assertEquals(listOf(" 1=a:1, 2=b:2,\n3=c:3\n"), E.right([[1, "a:1"], [2, "b:2"], [3, "c:3"]]));
   const wrong: Record<string, string> = {
-    "": "Cannot use --cluster: name the first members as 1=host:port,2=host:port.",
-    ",": "Cannot use --cluster: name the first members as 1=host:port,2=host:port.",
-    "1=a:1,1=b:2": "Cannot use --cluster: node 1 is named twice.",
-    "2=a:1,b:2": "Cannot use --cluster: node 2 is named twice.",
+    "": "Cannot use --cluster: expected a list such as 1=host:port,2=host:port.",
+    ",": "Cannot use --cluster: expected a list such as 1=host:port,2=host:port.",
+    "1=a:1,1=b:2": "Cannot use --cluster: node 1 is listed twice.",
+    "2=a:1,b:2": "Cannot use --cluster: node 2 is listed twice.",
     "x=a:1": 'Cannot use --cluster: "x" is not an integer above 0.',
     "=a:1": 'Cannot use --cluster: "" is not an integer above 0.',
-    "1=::1:7001": 'Cannot use --cluster: "::1:7001" is not host:port; an IPv6 address stands in brackets: [::1]:7001.',
+    "1=::1:7001": 'Cannot use --cluster: "::1:7001" is not host:port; put an IPv6 address in brackets: [::1]:7001.',
     "1=a": 'Cannot use --cluster: "a" is not host:port.',
     "1=": 'Cannot use --cluster: "" is not host:port.',
     "1=a:1=b:2": 'Cannot use --cluster: "a:1=b:2" is not host:port.',
@@ -261,7 +261,7 @@ Deno.test("an election timeout of less than four heartbeats is refused", () => {
 
 Deno.test("the three TLS options must be given together", () => {
   for (const [name, file] of Object.entries(TLS)) {
-    const why = "Cannot use TLS: --tls-ca, --tls-cert and --tls-key belong together.";
+    const why = "Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.";
     assertEquals(refusalOf({ [name]: file }), why);
     assertEquals(refusalOf({ ...TLS, [name]: undefined }), why);
   }
@@ -305,8 +305,8 @@ Deno.test("an unknown choice is rejected", () => {
 
 Deno.test("advertised addresses must be dialable", () => {
   for (const [name, flag] of Object.entries({ advertise: "--advertise", advertiseHttp: "--advertise-http" })) {
-    const why = `Cannot use ${flag}: "0.0.0.0:7001" is no address of one machine.`;
+    const why = `Cannot use ${flag}: "0.0.0.0:7001" is a wildcard address, which cannot be dialed.`;
     assertEquals(refusalOf({ [name]: "0.0.0.0:7001" }), why);
   }
-  assertEquals(refusalOf({ advertiseResp: "127.0.0.1:0" }), 'Cannot use --advertise-resp: "127.0.0.1:0" has no port.');
+  assertEquals(refusalOf({ advertiseResp: "127.0.0.1:0" }), 'Cannot use --advertise-resp: "127.0.0.1:0" must have a port other than 0.');
 });

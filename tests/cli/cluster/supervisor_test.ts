@@ -52,12 +52,12 @@ Deno.test("a node that exits is restarted while the others keep running", async 
   assertEquals(await supervisor.begun, O.none);
   nodes[2][0].end(0);
   await clock.advance(1_000);
-  assertEquals(said.splice(0), ["3 ended with 0.\nThe other nodes go on. Node 3 is started again in 3 s."]);
+  assertEquals(said.splice(0), ["3 ended with 0.\nThe other nodes keep running. Restarting node 3 in 3 s."]);
   await clock.advance(5_000);
   assertEquals(nodes.map((lives) => lives.length), [1, 1, 2]);
   nodes[2][1].run();
   await clock.advance(0);
-  assertEquals(said.splice(0), ["Node 3 runs again."]);
+  assertEquals(said.splice(0), ["Node 3 is running again."]);
   assertEquals((await supervisor.stop()).map(({ id }) => id), [1, 2, 3]);
   assertEquals(said, []);
 });

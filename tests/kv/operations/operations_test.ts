@@ -86,7 +86,7 @@ Deno.test("restore rejects a non-empty directory and a non-member id", async () 
     assert(E.isLeft(again) && again.left.message.includes("already holds"), JSON.stringify(again));
     const empty = fileStorage("data", { disk: memoryDisk(), clock: cluster.clock });
     const stranger = await cluster.waitFor(restoreBackup(backup, empty, { id: 7, members, random: seededRandom(1) })());
-    assert(E.isLeft(stranger) && stranger.left.message.includes("none of the first members"), JSON.stringify(stranger));
+    assert(E.isLeft(stranger) && stranger.left.message.includes("not an initial member"), JSON.stringify(stranger));
     await cluster.start(1);
   });
 });
@@ -151,7 +151,7 @@ Deno.test("an empty directory cannot be recovered", async () => {
   const cluster = new Cluster(1);
   const opened = right(await cluster.waitFor(fileStorage("data", { disk: memoryDisk() }).open()));
   const plan = left(planRecovery(opened, { index: 0, configuration: NO_MEMBERS }));
-  assertStringIncludes(plan.message, "no data");
+  assertStringIncludes(plan.message, "no node data");
   await cluster.waitFor(opened.close());
   assertEquals(opened.found.identity, O.none);
 });

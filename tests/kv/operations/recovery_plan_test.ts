@@ -79,9 +79,9 @@ Deno.test("the known configuration must lie within the log", () =>
     const plan = (index: number) => planWith(storage, { index, configuration: voters(1, 2, 3) });
     assertEquals(
       plan(4),
-      E.left("Cannot recover: the log begins behind 5, and who was a member then is known only as of 4."),
+      E.left("Cannot recover: the log is compacted up to index 5, but the membership is known only as of index 4. Check --store."),
     );
-    assertEquals(plan(9), E.left("Cannot recover: the log ends at 8, and the state is one of 9."));
+    assertEquals(plan(9), E.left("Cannot recover: the log ends at 8, but the state machine has applied index 9."));
     for (const [index, commit] of [[5, 6], [6, 6], [7, 7], [8, 8]]) {
       const planned = plan(index);
       assertEquals(E.isRight(planned) && [planned.right.commit, planned.right.last], [commit, 8]);
@@ -96,5 +96,5 @@ Deno.test("a joint configuration is left, and a learner becomes a voter", () =>
     });
     assertEquals(E.isRight(planned) && [planned.right.removed, planned.right.entries.length], [[2, 3], 3]);
     const stranger = planWith(storage, { index: 8, configuration: voters(2, 3) });
-    assertEquals(stranger, E.left("Cannot recover: node 1 is no member of its cluster any more."));
+    assertEquals(stranger, E.left("Cannot recover: node 1 was removed from its cluster."));
   }));

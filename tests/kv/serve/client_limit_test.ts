@@ -28,7 +28,7 @@ test("clients are refused before descriptors run out, with one warning", async (
     await clock.advance(100);
     if (limit.hasRoom()) served.push(open);
   }
-  assertEquals([served, said], [[799, 799], ["New clients are refused"]]);
+  assertEquals([served, said], [[799, 799], ["Refusing new clients"]]);
   limit.close();
 });
 
@@ -39,7 +39,7 @@ test("idle HTTP connections are closed beyond the client limit", async () => {
     await clock.advance(300);
     assertEquals(files.open, 20);
   }
-  assertEquals(said, ["HTTP connections without a request are closed"]);
+  assertEquals(said, ["Closing idle HTTP connections"]);
   limit.close();
 });
 

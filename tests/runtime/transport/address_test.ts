@@ -19,7 +19,7 @@ Deno.test("parseAddress() suggests brackets for a bare IPv6 address", () => {
     "2001:db8::10:443": "[2001:db8::10]:443",
   };
   for (const [address, right] of Object.entries(hints)) {
-    const why = `"${address}" is not host:port; an IPv6 address stands in brackets: ${right}`;
+    const why = `"${address}" is not host:port; put an IPv6 address in brackets: ${right}`;
     assertEquals(parseAddress(address), E.left(why));
   }
   for (const address of ["", "a", "a:", ":1", "a:b:1", "[::1]", "[fe80::1%]:1", "[a%b]:x"]) {

@@ -74,8 +74,8 @@ Deno.test("a handshake", async (t) => {
       await refusal(world, node, hello(2, 1)),
     ];
     assertStringIncludes(reasons[0], "Node 2 belongs to cluster ffffffffffffffff, node 1 to 0123456789abcdef");
-    assertStringIncludes(reasons[1], "Node 3 was called, but here is node 1");
-    assertStringIncludes(reasons[2], "Another node calls itself 1 too");
+    assertStringIncludes(reasons[1], "Dialed node 3 but reached node 1");
+    assertStringIncludes(reasons[2], "Two nodes use the id 1");
     assertEquals(reasons[3], "Node 2 lost its data: remove it and add it again.");
     assertEquals(node.transport.violations(), 4);
     assertEquals(node.logged.map(({ fields }) => fields["reason"]), reasons);
@@ -163,7 +163,7 @@ Deno.test("a handshake", async (t) => {
     for (const pause of pauses.slice(10)) assert(pause >= 15_000 && pause <= 30_000, `pause: ${pause}`);
     assertEquals(new Set(pauses).size, pauses.length); // jitter keeps nodes from retrying in lockstep
     const fields = { peer: 2, address: "node-2:1", reason: "node 1 was removed" };
-    assertEquals(a.logged, [{ message: "A peer and this node do not accept each other.", fields }]);
+    assertEquals(a.logged, [{ message: "The handshake with a peer was refused.", fields }]);
     assertEquals(b.logged.map(({ message }) => message), ["A connection was refused."]);
     assertEquals(b.transport.violations(), calls.length);
     await stop(world, a, b);
@@ -204,7 +204,7 @@ Deno.test("a handshake", async (t) => {
     assertEquals(await world.wait(stranger.rest()), []);
     assertGreaterOrEqual(world.clock.now(), 5_000);
     await world.until(() => node.logged.length > 0);
-    assertEquals(node.logged[0].fields["reason"], "it did not answer in time");
+    assertEquals(node.logged[0].fields["reason"], "the handshake timed out");
     assertEquals(node.transport.violations(), 0);
     await stop(world, node);
   });
@@ -217,7 +217,7 @@ Deno.test("a handshake", async (t) => {
     node.transport.setPeers(new Map([[9, "node-9:1"]]));
     await world.until(() => sockets.length === 2);
     assert(world.network.pipes[0].closed, "the first connection is still open");
-    assertEquals(node.logged[0].fields["reason"], "it did not answer in time");
+    assertEquals(node.logged[0].fields["reason"], "the handshake timed out");
     await stop(world, node);
   });
 
@@ -251,7 +251,7 @@ Deno.test("a handshake", async (t) => {
     await stranger.sayBytes(frame((writer) => writer.raw(new Uint8Array(4097))));
     assertEquals(await world.wait(stranger.rest()), []);
     assertEquals(node.transport.violations(), 1);
-    assertStringIncludes(String(node.logged[0].fields["reason"]), "4097 bytes are more than 4096");
+    assertStringIncludes(String(node.logged[0].fields["reason"]), "4097 bytes exceed the limit of 4096");
     await stop(world, node);
   });
 
@@ -274,11 +274,11 @@ Deno.test("a handshake", async (t) => {
     world.network.certificates = { caller: O.some(3), callee: O.some(2) };
     a.transport.setPeers(new Map([[2, b.address]]));
     await world.until(() => b.logged.length > 0 && a.logged.length > 0);
-    assertEquals(b.logged[0].fields["reason"], "The certificate of the caller does not name node 1.");
+    assertEquals(b.logged[0].fields["reason"], "The dialing peer's certificate is not valid for node 1.");
     assertEquals([b.asked, b.transport.violations()], [[], 1]);
 
     world.network.certificates = { caller: O.some(1), callee: O.some(3) };
-    const reason = "The certificate of the one who answered does not name node 2.";
+    const reason = "The answering peer's certificate is not valid for node 2.";
     await world.until(() => a.logged.some(({ fields }) => fields["reason"] === reason));
     assertEquals([a.asked, isConnected(a, 2)], [[], false]);
     assertGreater(a.transport.violations(), 0);

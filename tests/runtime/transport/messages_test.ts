@@ -132,7 +132,7 @@ Deno.test("messages", async (t) => {
       assertEquals(b.received.map(commitOf), [1, -1, 2, 3]);
       assertEquals(a.transport.counters().get(2)?.dropped, 4);
       assertEquals(b.transport.violations(), 0);
-      const errors = a.logged.filter(({ message }) => message === "A message cannot be sent.");
+      const errors = a.logged.filter(({ message }) => message === "Dropped a message that is too large or cannot be encoded.");
       assertEquals(errors.map(({ fields }) => fields["type"]), ["ForwardedReadIndex", "Heartbeat"]); // each kind once
       await stop(world, a, b);
     },
@@ -197,7 +197,7 @@ Deno.test("messages", async (t) => {
     await connected(world, [a, b, c]);
     send(a, heartbeat(1, 2, 2));
     await world.until(() => b.received.length === 3);
-    const event = { message: "What arrived on a connection could not be taken.", fields: { reason: "what a number" } };
+    const event = { message: "Failed to handle data from a peer.", fields: { reason: "what a number" } };
     assertEquals(b.logged.filter(({ message }) => message === event.message), [event]);
     await stop(world, a, b, c);
   });

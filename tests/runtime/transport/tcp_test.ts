@@ -47,7 +47,7 @@ test("a listen error names the address and the cause", async () => {
   assertStringIncludes(await failure({ listen: "nowhere" }), '"nowhere" is not host:port');
   assertStringIncludes(
     await failure({ listen: "127.0.0.1:0", advertise: "x" }),
-    "Cannot tell peers where this node is",
+    "Cannot advertise this node's address",
   );
   await stop(world, node);
 });

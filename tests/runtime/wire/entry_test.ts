@@ -97,7 +97,7 @@ Deno.test("An entry", async (t) => {
     for (const flags of [4, 8, 16]) {
       const written = flags === 4 ? 7 : flags === 8 ? 2 : entryAt(proposal(Uint8Array.of(9)), 7, 2).size;
       const bytes = Uint8Array.of(flags, written, ...data);
-      assertMatch(assertRefused(bytes, behind(before).read), /longer than it has to be/);
+      assertMatch(assertRefused(bytes, behind(before).read), /redundant field/);
     }
   });
 
@@ -110,7 +110,7 @@ Deno.test("An entry", async (t) => {
 
   await t.step("is rejected with unknown flags", () => {
     for (const flags of [32, 64, 128, 255]) {
-      assertMatch(assertRefused(Uint8Array.of(flags, 0, 0, 0), behind(ORIGIN).read), /is no kind of entry/);
+      assertMatch(assertRefused(Uint8Array.of(flags, 0, 0, 0), behind(ORIGIN).read), /invalid entry flags/);
     }
   });
 });
@@ -127,7 +127,7 @@ Deno.test("A list of entries", async (t) => {
   });
 
   await t.step("is rejected if its count exceeds the input", () => {
-    assertMatch(assertRefused(Uint8Array.of(3, 0, 0, 0, 0, 0), entries.read), /3 elements cannot be/);
+    assertMatch(assertRefused(Uint8Array.of(3, 0, 0, 0, 0, 0), entries.read), /3 elements do not fit/);
   });
 });
 
@@ -141,9 +141,9 @@ Deno.test("A proposal", async (t) => {
   });
 
   await t.step("is rejected with a redundant size or unknown flags", () => {
-    assertMatch(assertRefused(Uint8Array.of(16, 3, 1, 9), oneProposal.read), /does not have to be/);
+    assertMatch(assertRefused(Uint8Array.of(16, 3, 1, 9), oneProposal.read), /redundant size/);
     for (const flags of [4, 8, 32]) {
-      assertMatch(assertRefused(Uint8Array.of(flags, 1, 1, 9), oneProposal.read), /is no kind of proposal/);
+      assertMatch(assertRefused(Uint8Array.of(flags, 1, 1, 9), oneProposal.read), /invalid proposal flags/);
     }
   });
 });
@@ -172,7 +172,7 @@ Deno.test("Round trips of", async (t) => {
       seed: 1,
       numRuns: times(500),
     });
-    assertMatch(assertRefused(Uint8Array.of(3, 0, 0), changes.read), /3 is no transition/);
-    assertMatch(assertRefused(Uint8Array.of(0, 1, 4, 1, 0), changes.read), /4 is no change/);
+    assertMatch(assertRefused(Uint8Array.of(3, 0, 0), changes.read), /unknown transition 3/);
+    assertMatch(assertRefused(Uint8Array.of(0, 1, 4, 1, 0), changes.read), /unknown change 4/);
   });
 });

@@ -110,7 +110,7 @@ Deno.test("A frame", async (t) => {
   await t.step("is refused above the limit before its payload arrives", () => {
     const header = framed(filled(101)).subarray(0, FRAME_HEADER);
     const error = frameAt(header, 0, 100);
-    const message = "Cannot read a frame: 101 bytes are more than 100.";
+    const message = "Cannot read a frame: 101 bytes exceed the limit of 100.";
     assertEquals(error, { type: "TooLarge", length: 101, message });
     assertEquals(frameAt(header, 0, 101), { type: "CutShort" });
   });

@@ -59,13 +59,13 @@ Deno.test("decodePeerMessage()", async (t) => {
   await t.step("rejects unknown tags", () => {
     for (const tag of [0, 15, 63, 64, 80, 255]) {
       const message = assertRefusedFromPeer(Uint8Array.of(tag, 1, 2, 3, 0, 0));
-      assertMatch(message, new RegExp(`${tag} is no message of a peer`));
+      assertMatch(message, new RegExp(`unknown peer message type ${tag}`));
     }
     assertMatch(assertRefused(Uint8Array.of(80), readMessage), /80 is no message of a host/);
   });
 
   await t.step("rejects empty input and trailing bytes", () => {
-    assertMatch(assertRefusedFromPeer(new Uint8Array(0)), /end too early/);
+    assertMatch(assertRefusedFromPeer(new Uint8Array(0)), /unexpected end of input/);
     const bytes = Uint8Array.of(...encode(MESSAGES.TimeoutNow, writeMessage), 0);
     assertMatch(assertRefusedFromPeer(bytes), /left over/);
   });

@@ -81,7 +81,7 @@ Deno.test("A node is refused", async (t) => {
   const bytes = encode(NODES.leader, writeNode);
 
   await t.step("with an unknown role", () => {
-    assertMatch(assertRefused(Uint8Array.of(4, ...bytes.slice(1)), readNode), /4 is no role/);
+    assertMatch(assertRefused(Uint8Array.of(4, ...bytes.slice(1)), readNode), /unknown role 4/);
   });
 
   await t.step("with unsorted members", () => {
@@ -104,7 +104,7 @@ Deno.test("A node is refused", async (t) => {
     const copy = writer.copy();
     const last = copy.lastIndexOf(69);
     copy[last] = 70; // TransferLeader, which has the same length
-    assertMatch(assertRefused(copy, readNode), /TransferLeader is no read/);
+    assertMatch(assertRefused(copy, readNode), /expected a read request/);
   });
 });
 

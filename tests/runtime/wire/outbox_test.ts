@@ -93,7 +93,7 @@ Deno.test("An outbox round-trips", async (t) => {
 
 Deno.test("An effect is refused", async (t) => {
   await t.step("with an unknown code", () => {
-    assertMatch(assertRefused(Uint8Array.of(12), readEffect), /12 is no effect/);
+    assertMatch(assertRefused(Uint8Array.of(12), readEffect), /unknown effect 12/);
     assertMatch(assertRefused(Uint8Array.of(8, 0, 99), readEffect), /99 is no reason of a rejection/);
     assertMatch(assertRefused(Uint8Array.of(10, 99), readEffect), /99 is no reason of a refusal/);
     assertMatch(assertRefused(Uint8Array.of(11, 99), readEffect), /99 is no reason of a fault/);
@@ -106,14 +106,14 @@ Deno.test("An effect is refused", async (t) => {
         const read = Uint8Array.of(1, ...bytes);
         assertEquals(encode(decodeOutbox(read), writeOutbox).length, read.length);
       } else {
-        assertMatch(assertRefused(bytes, readEffect), /does not wait for a disk/);
+        assertMatch(assertRefused(bytes, readEffect), /cannot follow a Persist/);
       }
     }
   });
 
   await t.step("if it sends a host message", () => {
     const bytes = Uint8Array.of(1, ...encode(MESSAGES.Tick, writeMessage));
-    assertMatch(assertRefused(bytes, readEffect), /is no message of a peer/);
+    assertMatch(assertRefused(bytes, readEffect), /unknown peer message type/);
   });
 });
 

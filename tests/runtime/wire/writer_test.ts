@@ -60,13 +60,13 @@ Deno.test("A varint", async (t) => {
 
   await t.step("must be a non-negative integer", () => {
     for (const n of [-1, 0.5, 200.5, NaN, Infinity, -Infinity, 2 ** 53, -(2 ** 40), 2 ** 60]) {
-      assertThrows(() => encode(n, varint.write), WireError, "not a whole number");
+      assertThrows(() => encode(n, varint.write), WireError, "non-negative safe integer");
     }
   });
 
   await t.step("is rejected if overlong", () => {
-    assertMatch(assertRefused(Uint8Array.of(0x80, 0), varint.read), /longer than it has to be/);
-    assertMatch(assertRefused(Uint8Array.of(0xff, 0x80, 0), varint.read), /longer than it has to be/);
+    assertMatch(assertRefused(Uint8Array.of(0x80, 0), varint.read), /overlong/);
+    assertMatch(assertRefused(Uint8Array.of(0xff, 0x80, 0), varint.read), /overlong/);
   });
 
   await t.step("is rejected above the largest safe integer", () => {
@@ -95,8 +95,8 @@ Deno.test("Other values", async (t) => {
   });
 
   await t.step("are rejected as invalid booleans or UTF-8", () => {
-    assertMatch(assertRefused(Uint8Array.of(2), boolean.read), /2 is neither false nor true/);
-    assertMatch(assertRefused(Uint8Array.of(1, 0xff), string.read), /not UTF-8/);
+    assertMatch(assertRefused(Uint8Array.of(2), boolean.read), /a boolean must be 0 or 1/);
+    assertMatch(assertRefused(Uint8Array.of(1, 0xff), string.read), /not valid UTF-8/);
   });
 
   await t.step("can be optional", () => {
@@ -124,7 +124,7 @@ Deno.test("Other values", async (t) => {
     assertRoundTrip(codec, "red");
     assertRoundTrip(codec, "green");
     assertEquals(encode("red", codec.write), Uint8Array.of(3));
-    for (const code of [1, 4, 255]) assertMatch(assertRefused(Uint8Array.of(code), codec.read), /is no colour/);
+    for (const code of [1, 4, 255]) assertMatch(assertRefused(Uint8Array.of(code), codec.read), /unknown colour/);
     const both = { red: 3, green: 3 };
     assertThrows(() => new Enumeration("colour", both), Error, "Cannot tell green from red: both have the code 3.");
   });
@@ -187,7 +187,7 @@ Deno.test("A Writer", async (t) => {
     assertEquals(writer.length, 0);
     writer.u8(1);
     assertStrictEquals(writer.view().buffer, buffer);
-    assertThrows(() => writer.reset(2), RangeError, "Cannot go back to 2");
+    assertThrows(() => writer.reset(2), RangeError, "Cannot truncate to 2");
   });
 
   await t.step("gives a view that shares its buffer, and a copy that does not", () => {
@@ -212,7 +212,7 @@ Deno.test("A Reader", async (t) => {
   await t.step("stays within its range", () => {
     const reader = new Reader(Uint8Array.of(9, 1, 2, 9), 1, 3);
     assertEquals([reader.position, reader.rest, reader.peek(), reader.u8(), reader.u8()], [1, 2, 1, 1, 2]);
-    assertThrows(() => reader.u8(), WireError, "Cannot read at byte 3: the bytes end too early.");
+    assertThrows(() => reader.u8(), WireError, "Cannot read at byte 3: unexpected end of input.");
     assertThrows(() => reader.peek(), WireError);
     assertThrows(() => reader.raw(1), WireError);
     reader.end();
@@ -250,10 +250,10 @@ Deno.test("A Reader", async (t) => {
 
   await t.step("refuses lengths and counts beyond what is left before it allocates anything", () => {
     const huge = encode(Number.MAX_SAFE_INTEGER, varint.write);
-    assertMatch(assertRefused(huge, (r) => r.bytes()), /end too early/);
-    assertMatch(assertRefused(huge, (r) => r.raw(r.varint())), /end too early/);
-    assertMatch(assertRefused(huge, (r) => new Array(r.count())), /elements cannot be in what is left/);
-    assertMatch(assertRefused(Uint8Array.of(2, 0, 0, 0), (r) => r.count(2)), /elements cannot be/);
+    assertMatch(assertRefused(huge, (r) => r.bytes()), /unexpected end of input/);
+    assertMatch(assertRefused(huge, (r) => r.raw(r.varint())), /unexpected end of input/);
+    assertMatch(assertRefused(huge, (r) => new Array(r.count())), /elements do not fit in what is left/);
+    assertMatch(assertRefused(Uint8Array.of(2, 0, 0, 0), (r) => r.count(2)), /elements do not fit/);
     assertEquals(decode(Uint8Array.of(1, 0, 0), (r) => r.count(2) + r.raw(2).length), E.right(3));
   });
 

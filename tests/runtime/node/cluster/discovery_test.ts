@@ -1,0 +1,160 @@
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
+import { silentLogger } from "../../../../effects/runtime/logging/logger.ts";
+import { discoverCluster, type DiscoveryOptions } from "../../../../effects/runtime/node/cluster/discover.ts";
+import { StartFailure, startNode } from "../../../../effects/runtime/node/start_node.ts";
+import { type Random, seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { memoryStorage } from "../../../../effects/runtime/storage/memory_storage.ts";
+import type { Storage } from "../../../../effects/runtime/storage/storage.ts";
+import { type MemoryNetwork, memoryNetwork } from "../../../../effects/runtime/transport/memory/memory_network.ts";
+import { right } from "../../../either.ts";
+import { isThorough } from "../../../long.ts";
+import type { CounterNode } from "../cluster.ts";
+import { Counter } from "../counter.ts";
+
+const PEERS = ["a", "b", "c"];
+
+/** Nodes that all run with the same discovery options, keyed by address. */
+class Deployment {
+  readonly clock = new SimulatedClock();
+  readonly random: Random;
+  readonly network: MemoryNetwork;
+  readonly nodes = new Map<string, CounterNode>();
+  readonly volumes = new Map<string, Storage>();
+  readonly #stops = new Map<string, () => Promise<void>>();
+
+  constructor(seed = 1) {
+    this.random = seededRandom(seed);
+    this.network = memoryNetwork(this.clock, this.random, { leastDelayMs: 0.2, mostDelayMs: 1 });
+  }
+
+  /** Starts the three listed nodes and sets the counter to 1. */
+  static async running(): Promise<Deployment> {
+    const deployment = new Deployment();
+    for (const name of PEERS) deployment.launch(name);
+    await deployment.reaches([1, 2, 3]);
+    await deployment.add("a", 1);
+    return deployment;
+  }
+
+  launch(name: string, options: Partial<DiscoveryOptions> = {}): void {
+    const common = { clock: this.clock, random: this.random, logger: silentLogger };
+    const [storage, transport] = [this.volumes.get(name) ?? memoryStorage(), this.network.transport(name)];
+    this.volumes.set(name, storage);
+    const controller = new AbortController();
+    const started = discoverCluster({ ...common, peers: PEERS, storage, transport, signal: controller.signal, ...options })
+      .then((settings) => startNode({ ...common, ...settings, stateMachine: new Counter() }))
+      .then((node) => void this.nodes.set(name, node), (error) => assertEquals(error, controller.signal.reason));
+    this.#stops.set(name, async () => {
+      controller.abort();
+      await started;
+      await this.nodes.get(name)?.close({ handOver: false });
+      this.nodes.delete(name);
+    });
+  }
+
+  async stop(name: string, { wipe = false } = {}): Promise<void> {
+    await this.clock.waitFor(this.#stops.get(name)?.() ?? Promise.resolve());
+    if (wipe) this.volumes.delete(name);
+  }
+
+  /** Waits until exactly the nodes `ids` run and each has applied a configuration with these voters. */
+  async reaches(ids: readonly number[]): Promise<void> {
+    const views = () => [...this.nodes.values()].map((node) => node.status()).map((s) => s.applied > 0 && s.configuration.voters);
+    const expected = ids.map(() => ids);
+    for (let i = 0; i < 300 && `${views()}` !== `${expected}`; i++) await this.clock.advance(100);
+    assertEquals(views(), expected);
+  }
+
+  node(name: string): CounterNode {
+    const node = this.nodes.get(name);
+    assert(node !== undefined, `${name} is not running`);
+    return node;
+  }
+
+  async add(name: string, amount: number): Promise<number> {
+    return right(await this.clock.waitFor(this.node(name).propose(amount, { timeoutMs: 20_000 })));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const name of this.#stops.keys()) await this.stop(name);
+  }
+}
+
+describe("discoverCluster", () => {
+  it("bootstraps only when all initial members answer, whatever the order of their lists", async () => {
+    await using deployment = new Deployment();
+    for (const name of ["c", "a"]) deployment.launch(name);
+    await deployment.clock.advance(5_000);
+    assertEquals(deployment.nodes.size, 0);
+    deployment.launch("b", { peers: PEERS.toReversed() });
+    await deployment.reaches([1, 2, 3]);
+    assertEquals(PEERS.map((name) => deployment.node(name).id), [1, 2, 3]);
+  });
+
+  it("forms one cluster although nodes restart at random during the bootstrap", async () => {
+    const peers = [...PEERS, "d", "e"];
+    for (let seed = 1; seed <= (isThorough ? 100 : 4); seed++) {
+      await using deployment = new Deployment(seed);
+      const restarts = Array.from({ length: 12 }, () => peers[Math.floor(deployment.random.next() * 5)]);
+      for (const name of [...restarts, ...peers]) {
+        await deployment.stop(name);
+        await deployment.clock.advance(deployment.random.next() * 300);
+        deployment.launch(name, { peers, expect: 3 });
+        await deployment.clock.advance(deployment.random.next() * 300);
+      }
+      await deployment.reaches([1, 2, 3, 4, 5]);
+      for (const [i, name] of peers.entries()) assertEquals(await deployment.add(name, 1), i + 1);
+    }
+  });
+
+  it("scales 3 to 5 to 3 to 4 without reusing an id", async () => {
+    await using deployment = await Deployment.running();
+    for (const address of ["d", "e"]) deployment.launch(address, { address });
+    await deployment.reaches([1, 2, 3, 4, 5]);
+    right(await deployment.clock.waitFor(deployment.node("a").changeMembers({ remove: [4, 5] })));
+    for (const name of ["d", "e"]) await deployment.stop(name, { wipe: true });
+    deployment.launch("d", { address: "d" });
+    await deployment.reaches([1, 2, 3, 6]);
+    assertEquals(await deployment.add("d", 1), 2);
+  });
+
+  it("replaces every lost volume under a new id, and restarts afterwards", async () => {
+    await using deployment = await Deployment.running();
+    for (const [i, name] of PEERS.entries()) {
+      await deployment.stop(name, { wipe: true });
+      deployment.launch(name);
+      await deployment.reaches([i + 2, i + 3, i + 4]);
+    }
+    for (const name of PEERS) await deployment.stop(name);
+    for (const name of PEERS) deployment.launch(name);
+    await deployment.reaches([4, 5, 6]);
+    assertEquals(await deployment.add("a", 1), 2);
+  });
+
+  it("never bootstraps again after a majority of volumes is lost", async () => {
+    await using deployment = await Deployment.running();
+    for (const name of PEERS) await deployment.stop(name, { wipe: name !== "a" });
+    for (const name of ["b", "c", "a"]) {
+      deployment.launch(name);
+      await deployment.clock.advance(5_000);
+    }
+    assertEquals([...deployment.nodes.keys()], ["a"]);
+  });
+
+  it("does not let a node that advertises a stopped member's address evict it", async () => {
+    await using deployment = await Deployment.running();
+    await deployment.stop("c");
+    deployment.launch("d", { address: "c" });
+    await deployment.clock.advance(8_000);
+    assertEquals(deployment.node("a").status().members.map(({ id }) => id), [1, 2, 3]);
+  });
+
+  it("rejects invalid options", async () => {
+    const base = { storage: memoryStorage(), transport: new Deployment().network.transport("a") };
+    await assertRejects(() => discoverCluster({ ...base, peers: [] }), StartFailure, "non-empty array");
+    await assertRejects(() => discoverCluster({ ...base, peers: ["a", "a"] }), StartFailure, "listed twice");
+    await assertRejects(() => discoverCluster({ ...base, peers: PEERS, expect: 4 }), StartFailure, "got 4");
+  });
+});

@@ -1,0 +1,149 @@
+import { assertEquals, assertGreater, assertMatch, assertNotEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import * as O from "fp-ts/lib/Option.js";
+import { type Backup, openBackup } from "../../../../effects/kv/operations/backup_file.ts";
+import { knownConfiguration } from "../../../../effects/kv/operations/known_configuration.ts";
+import { planRecovery, runRecovery } from "../../../../effects/kv/operations/recover.ts";
+import { restoreBackup } from "../../../../effects/kv/operations/restore.ts";
+import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
+import { seededRandom } from "../../../../effects/runtime/random/random.ts";
+import { right } from "../../../either.ts";
+import { Fleet } from "./fleet.ts";
+
+async function backUp(fleet: Fleet): Promise<Backup> {
+  const file = right(await fleet.waitFor(fleet.node(1).backup()));
+  const [bytes, disk] = [new Uint8Array(file.size), memoryDisk()];
+  file.read(bytes, 0);
+  file.close();
+  disk.open("backup", { create: true }).write(bytes, 0);
+  return right(openBackup(disk, "backup", fleet.clock));
+}
+
+async function restore(fleet: Fleet, backup: Backup, ids: number[]): Promise<void> {
+  await fleet.wipe(...ids);
+  for (const id of ids) {
+    const random = seededRandom(Math.floor(fleet.clock.now()) * 10 + id);
+    right(await fleet.waitFor(restoreBackup(backup, fleet.storage(id), { id, members: fleet.members, random })()));
+    await fleet.start(id);
+  }
+}
+
+describe("the cluster id", () => {
+  it("is shared by all members and survives compaction and restarts", async () => {
+    await using fleet = await Fleet.running();
+    const { clusterId = "" } = fleet.node(1).status();
+    assertMatch(clusterId, /^[0-9a-f]{16}$/);
+    await fleet.waitFor(fleet.node(1).compact());
+    for (const id of [1, 2, 3]) await fleet.restart(id);
+    await fleet.lead(1);
+    for (const node of fleet.nodes.values()) assertEquals(node.status().clusterId, clusterId);
+  });
+
+  it("separates a second cluster that formed while the survivor was down", async () => {
+    await using fleet = await Fleet.running();
+    right(await fleet.change(1, { remove: [2, 3] }));
+    await fleet.stop(1);
+    await fleet.wipe(2, 3);
+    for (const id of [2, 3]) await fleet.start(id, { compaction: { entries: 4, keep: 1 } });
+    for (let i = 0; i < 20; i++) await fleet.add(2, 100);
+    for (const id of [2, 3, 2, 3]) await fleet.lead(id);
+    await fleet.start(1);
+    await fleet.clock.advance(5_000);
+    assertEquals([await fleet.add(1, 0), await fleet.add(2, 0)], [1, 2_000]);
+  });
+});
+
+describe("empty nodes", () => {
+  for (const removed of [true, false]) {
+    it(`do not bootstrap after meeting a survivor that has ${removed ? "" : "not "}removed them`, async () => {
+      await using fleet = await Fleet.running();
+      if (removed) right(await fleet.change(1, { remove: [2, 3] }));
+      await fleet.wipe(2, 3);
+      for (const id of [2, 3]) await fleet.start(id);
+      assertEquals(await fleet.leaders(), removed ? [1] : []);
+      await fleet.stop(1);
+      for (const id of [2, 3]) await fleet.restart(id);
+      assertEquals(await fleet.leaders(), []);
+    });
+  }
+
+  it("do not bootstrap beside a listed node that has other initial members", async () => {
+    await using fleet = await Fleet.running(1);
+    for (const id of [2, 3]) await fleet.start(id, { join: false, cluster: { 1: "node-1", 2: "node-2", 3: "node-3" } });
+    assertEquals(await fleet.leaders(), [1]);
+  });
+
+  it("stop instead of electing themselves as the only initial member", async () => {
+    await using fleet = await Fleet.running(1);
+    await fleet.start(2);
+    right(await fleet.change(1, { add: new Map([[2, "node-2"]]) }));
+    await fleet.wipe(1);
+    const { stopped } = await fleet.start(1);
+    assertMatch(JSON.stringify(await fleet.waitFor(stopped)), /lost its data, but its cluster still exists/);
+  });
+
+  it("can complete a quorum as initial members that start late", async () => {
+    await using fleet = new Fleet(3);
+    for (const id of [1, 2]) await fleet.start(id);
+    await fleet.add(1, 1);
+    await fleet.stop(1);
+    await fleet.start(3);
+    assertEquals(await fleet.add(3, 1), 2);
+  });
+});
+
+describe("a new epoch", () => {
+  it("has a higher term and a new id each time the same backup is restored", async () => {
+    await using fleet = await Fleet.running();
+    const backup = await backUp(fleet);
+    for (let round = 0; round < 2; round++) {
+      for (const id of [2, 3, 1]) await fleet.lead(id);
+      const before = fleet.node(1).status();
+      await restore(fleet, backup, [1, 2, 3]);
+      assertEquals(await fleet.add(1, 1), 2);
+      const after = fleet.node(1).status();
+      assertGreater(after.term, before.term);
+      assertGreater(after.epoch ?? 0, before.epoch ?? 0);
+      assertNotEquals(after.clusterId, before.clusterId);
+    }
+  });
+
+  it("gives a gap to a watcher that resumes at an old index", async () => {
+    await using fleet = await Fleet.running();
+    const backup = await backUp(fleet);
+    await fleet.add(1, 100);
+    const after = fleet.node(1).status().applied;
+    await restore(fleet, backup, [1, 2, 3]);
+    for (let i = 0; i < 5; i++) await fleet.add(1, 1);
+    const events = fleet.node(1).watch({ after, snapshot: false })[Symbol.asyncIterator]();
+    assertEquals((await fleet.waitFor(events.next())).value.type, "Missed");
+  });
+
+  it("excludes a member that was restored from another backup", async () => {
+    await using fleet = await Fleet.running();
+    const first = await backUp(fleet);
+    await fleet.add(1, 100);
+    const second = await backUp(fleet);
+    await fleet.wipe(1, 2, 3);
+    await restore(fleet, first, [1, 2]);
+    await restore(fleet, second, [3]);
+    assertEquals(await fleet.add(1, 1), 2);
+    assertEquals([fleet.node(3).status().lead, fleet.counter(3).value], [O.none, 101]);
+  });
+
+  it("after recovery outranks and excludes the lost members, and accepts new ones", async () => {
+    await using fleet = await Fleet.running();
+    await fleet.stop(3);
+    for (const id of [2, 1, 2, 1]) await fleet.lead(id);
+    await fleet.add(1, 100);
+    const storage = right(await fleet.waitFor(fleet.storage(3).open()));
+    const plan = right(planRecovery(storage, knownConfiguration(storage.found, O.none)));
+    await fleet.waitFor(runRecovery(storage, plan, seededRandom(7), fleet.clock).then(() => storage.close()));
+    for (const id of [3, 4]) await fleet.start(id);
+    right(await fleet.waitFor(fleet.node(3).changeMembers({ add: new Map([[4, "node-4"]]) }, { timeoutMs: 30_000 })));
+    assertEquals([await fleet.add(4, 1), await fleet.add(1, 0)], [2, 101]);
+    const [lost, recovered, joined] = [1, 3, 4].map((id) => fleet.node(id).status());
+    assertGreater(recovered.term, lost.term);
+    assertEquals([joined.clusterId, joined.epoch, joined.removed], [recovered.clusterId, recovered.epoch, [1, 2]]);
+  });
+});
