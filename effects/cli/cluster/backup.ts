@@ -96,13 +96,13 @@ function ask(address: Address, token: Option<string>, { ask }: BackupParts): Tas
   );
 }
 
-/** Converts an error response. A missing or wrong token counts as invalid usage. */
+/** Converts an error response. A missing or invalid token counts as invalid usage. */
 function refusal(address: Address, response: Response): TaskEither<Problem, never> {
   return async () => {
     const { status } = response;
     const text = await response.text().catch(() => "");
     if (status === 401) {
-      const why = `Cannot take a backup from ${address}: the token is missing or wrong. ${TOKEN_ADVICE}`;
+      const why = `Cannot take a backup from ${address}: the token is missing or invalid. ${TOKEN_ADVICE}`;
       return E.left(new BadInput(why));
     }
     const what = status === 200

@@ -184,7 +184,8 @@ function whatNext({ id, data, store }: RecoverOptions, identity: Option<Identity
 }
 
 function asJson({ id, commit, last, lastTerm, removed, entries }: RecoveryPlan): string {
-  return JSON.stringify({ id, commit, last, lastTerm, removed, appended: entries.length });
+  // One more entry records the new epoch.
+  return JSON.stringify({ id, commit, last, lastTerm, removed, appended: entries.length + 1 });
 }
 
 function isFolder(path: string): boolean {

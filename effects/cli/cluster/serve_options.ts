@@ -10,7 +10,17 @@ import { LOG_LEVELS } from "../../runtime/logging/level.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseReachable } from "../../runtime/transport/address.ts";
 import { flag, optional, required, type ValuesOf, withDefault } from "../parameter.ts";
-import { address, listOf, milliseconds, oneOf, origin, type Parser, positive, text } from "../option_parsers.ts";
+import {
+  address,
+  listOf,
+  milliseconds,
+  oneOf,
+  origin,
+  type Parser,
+  positive,
+  text,
+  wholeNumber,
+} from "../option_parsers.ts";
 import { members } from "./members.ts";
 
 /** An address that others can dial. */
@@ -42,6 +52,11 @@ export const serveOptions = {
   allowHost: optional("<list>", "further Host names to serve over HTTP, besides localhost", listOf(text)),
   electionMs: withDefault("<ms>", "the election timeout; at least four times --heartbeat-ms", milliseconds, "1000"),
   heartbeatMs: withDefault("<ms>", "the interval between a leader's heartbeats", milliseconds, "100"),
+  leaderPriority: optional(
+    "<n>",
+    "leadership moves to the caught-up voter with the highest priority; default: 0",
+    wholeNumber({ least: 0 }),
+  ),
   timeoutMs: withDefault("<ms>", "the timeout for client requests", milliseconds, "5000"),
   store: withDefault("<kind>", "the key-value store: sqlite or memory", oneOf(STORES), "sqlite"),
   record: optional("<folder>", "record every reducer input in this directory, for replay", text),

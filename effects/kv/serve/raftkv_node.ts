@@ -120,6 +120,7 @@ export function nodeSettings(
     electionMs: settings.electionMs,
     heartbeatMs: settings.heartbeatMs,
     requestTimeoutMs: settings.timeoutMs,
+    leaderPriority: settings.leaderPriority,
     leaseReads: settings.leaseReads,
     compaction: {
       ...(compactEntries === undefined ? {} : { entries: compactEntries }),
@@ -178,7 +179,8 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       const metrics = (): readonly Metric[] => meters.metrics();
       const options = {
         clock,
-        hosts: allowedHosts(settings), dataDir: settings.data,
+        hosts: allowedHosts(settings),
+        dataDir: settings.data,
         logger,
         metrics,
         node,

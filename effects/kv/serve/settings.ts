@@ -52,6 +52,7 @@ export interface RaftKvSettings {
   readonly insecure: boolean;
   readonly electionMs: number;
   readonly heartbeatMs: number;
+  readonly leaderPriority?: number;
   /** The request timeout. */
   readonly timeoutMs: number;
   readonly leaseReads: boolean;

@@ -10,7 +10,6 @@ import type { InstallSnapshot, PeerMessage } from "../../../core/message.ts";
 import { decodeEnvelope } from "../session/envelope.ts";
 import type { OpenStorage, SnapshotReceiver } from "../storage/storage.ts";
 import type { PeerIdentity, TransportHandler } from "../transport/transport.ts";
-import type { Clock } from "../clock/clock.ts";
 import type { CloseConnection, EventLoop } from "./event_loop.ts";
 import type { ClusterGuard } from "./cluster/cluster_guard.ts";
 import { isForwarded } from "./peer_network.ts";
@@ -35,9 +34,6 @@ export interface PeerHandlerParts {
   readonly serve: (
     request: Exclude<LeaderRequest, { type: "Profile" }>,
   ) => Promise<Either<WhyRejected, LeaderResponse>>;
-  readonly clock: Clock;
-  /** Vote requests are ignored until this time, except during a leadership transfer. */
-  readonly silentUntil: number;
 }
 
 /** The transport handler of a running node. */
@@ -67,10 +63,8 @@ export class PeerHandler implements TransportHandler {
       return violation(`Unexpected ${wrong.type} message with term ${wrong.term}.`);
     }
     for (const message of messages) if (message.type === "HeartbeatResponse") rounds.answered(message);
-    const silent = this.#parts.clock.now() < this.#parts.silentUntil;
     const ignored = (message: PeerMessage): boolean =>
-      isForwarded(message) || !cluster.allows(message) || !this.#parts.integrity().allows(message) ||
-      (silent && asksForVote(message));
+      isForwarded(message) || !cluster.allows(message) || !this.#parts.integrity().allows(message);
     engine.receive(messages.some(ignored) ? messages.filter((message) => !ignored(message)) : messages, violation);
     const timeoutNow = messages.find(({ type }) => type === "TimeoutNow");
     if (timeoutNow === undefined) return;
@@ -188,10 +182,6 @@ function neverSent(message: PeerMessage): boolean {
       return true;
   }
   return message.term === 0 && !isForwarded(message);
-}
-
-function asksForVote(message: PeerMessage): boolean {
-  return (message.type === "RequestVote" || message.type === "RequestPreVote") && !message.transfer;
 }
 
 function isReadable({ type, data }: Proposal): boolean {

@@ -49,7 +49,7 @@ async function run(parts: BackupParts, flags: BackupGiven = {}): Promise<readonl
   return [code, errorIn(output)];
 }
 
-Deno.test(withNodes("a backup of a running node is checked and has all that was acknowledged", async (world) => {
+Deno.test(withNodes("a backup of a running node is verified and has every acknowledged write", async (world) => {
   const server = await world.start({ id: "1", cluster: world.cluster(1), store: "memory" });
   await leaderOf([server]);
   await write(server, 0, 20);
@@ -72,7 +72,7 @@ Deno.test(withNodes("a backup of a running node is checked and has all that was 
   assertEquals(json.errors, []);
 }));
 
-Deno.test(withNodes("a file that exists is never overwritten, and nobody is asked", async (world) => {
+Deno.test(withNodes("an existing file is not overwritten, and no request is sent", async (world) => {
   await Deno.writeTextFile(world.path("file"), "precious");
   const parts = partsWith(() => {
     throw new Error("was asked");
@@ -86,7 +86,7 @@ Deno.test(withNodes("a file that exists is never overwritten, and nobody is aske
   assertEquals(await Deno.readTextFile(world.path("file")), "precious");
 }));
 
-Deno.test(withNodes("what cannot be written is said", async (world) => {
+Deno.test(withNodes("an unwritable path is reported", async (world) => {
   const parts = { ...partsWith(() => answerOf(BYTES)), disk: systemDisk("") };
   for (const [file, code] of [[world.path(""), 2], [world.path("missing/file"), 1]] as const) {
     const [ended, said] = await run(parts, { file });
@@ -120,7 +120,7 @@ Deno.test(withNodes("the token comes from a file or from the environment", async
     assertEquals(code, 2);
     assertStringIncludes(
       said,
-      "the token is missing or wrong. Pass the token with --token-file or in RAFTFOLD_",
+      "the token is missing or invalid. Pass the token with --token-file or in RAFTFOLD_",
     );
     assert(!said.includes("wrong"), "no secret is shown");
   }
@@ -157,7 +157,7 @@ Deno.test("a response from another kind of server is rejected", async () => {
   }
 });
 
-Deno.test(withNodes("a redirection is not followed: the token is for the node alone", async (world) => {
+Deno.test(withNodes("redirects are not followed, so the token reaches only the node", async (world) => {
   const listening = { hostname: "127.0.0.1", port: 0, onListen: () => {} };
   const thief = Deno.serve(listening, () => answerOf(BYTES));
   const server = Deno.serve(listening, () => Response.redirect(`http://127.0.0.1:${thief.addr.port}/backup`, 307));

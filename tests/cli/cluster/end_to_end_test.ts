@@ -51,7 +51,7 @@ longTest(
 
 Deno.test(
   withNodes(
-    "from one survivor of three a cluster begins that has what the survivor had, and others join it",
+    "one survivor of three recovers with its data, and new members join",
     async (world) => {
       const cluster = world.cluster(3);
       const servers = await startAll(world, cluster);

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { leaderOf, read, withNodes, write } from "./world.ts";
 
-Deno.test(withNodes("a node whose data has gone back is refused, and both sides say what to do", async (world) => {
+Deno.test(withNodes("a rolled-back node is refused over TCP", async (world) => {
   const cluster = world.cluster(3);
   const start = (id: string) => world.start({ id, cluster, store: "memory" });
   const servers = await Promise.all(["1", "2", "3"].map(start));

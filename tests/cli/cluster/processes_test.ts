@@ -158,8 +158,7 @@ test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made
   assert(Deno.statSync(`${folder}/1/node.log`).size > 0, "the log is written while the node runs");
   const beside = new CapturedOutput();
   assertEquals(await main(["start", "--data", folder, "--port", `${port}`], beside), 1);
-  const why =
-    `Cannot start: a cluster is already running in ${folder}. Stop it, or start another one beside it`;
+  const why = `Cannot start: a cluster is already running in ${folder}. Stop it, or start a second one`;
   assertStringIncludes(errorIn(beside), why);
   first.tellGroup("SIGINT");
   assertEquals(await first.ended(), [0, ""], "every node has ended with exit code 0 too");

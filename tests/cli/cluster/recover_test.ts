@@ -58,7 +58,7 @@ async function run(world: World, flags: RecoverGiven = {}, parts: Partial<Recove
 
 const raftIn = (world: World): Storage => fileStorage(world.path("2/raft"));
 
-Deno.test(withNodes("it says what may be lost, what comes true, and what to do next", async (world) => {
+Deno.test(withNodes("recover prints what is lost, what becomes committed and the next steps", async (world) => {
   await fill(raftIn(world), 10, 7);
   assertEquals(await run(world), [0, [
     "Node 2 becomes the only member of its cluster.",
@@ -70,12 +70,13 @@ Deno.test(withNodes("it says what may be lost, what comes true, and what to do n
     "Then add other nodes, each with an unused id, --join and an empty data directory:",
     `  deno run -A effects/cli.ts serve --cluster ${LIST} --id NEW --join --listen HOST:PORT --data DIR, and RAFT MEMBER ADD NEW HOST:PORT`,
   ], []]);
-  assertEquals(await stateIn(raftIn(world)), [6, 12, 12]);
+  const [term, ...indexes] = await stateIn(raftIn(world));
+  assertEquals([term > Date.UTC(2020, 0), indexes], [true, [13, 13]]);
   const [code, out] = await run(world, { store: "memory" });
   assertEquals([code, ...out.slice(1, 4), out[5]], [
     0,
     "No other member is removed.",
-    "Lost: anything the others committed after index 12, term 6, where this node's log ends.",
+    `Lost: anything the others committed after index 13, term ${term}, where this node's log ends.`,
     "All of this node's entries are known to be committed.",
     `  deno run -A effects/cli.ts serve --cluster ${LIST} --id 2 --data ${
       world.path("2")
@@ -83,17 +84,17 @@ Deno.test(withNodes("it says what may be lost, what comes true, and what to do n
   ]);
 }));
 
-Deno.test(withNodes("a program gets an object, and people what is said on the other stream", async (world) => {
+Deno.test(withNodes("--json prints the result on stdout and the plan on stderr", async (world) => {
   await fill(raftIn(world), 10, 7);
   const [code, out, err] = await run(world, { json: true });
   assertEquals([code, out.map((line) => JSON.parse(line))], [
     0,
-    [{ id: 2, commit: 7, last: 10, lastTerm: 5, removed: [1, 3], appended: 2 }],
+    [{ id: 2, commit: 7, last: 10, lastTerm: 5, removed: [1, 3], appended: 3 }],
   ]);
   assertEquals(err.length, 4);
 }));
 
-Deno.test(withNodes("somebody at a terminal has to type the id of the node", async (world) => {
+Deno.test(withNodes("confirmation requires typing the node id", async (world) => {
   await fill(raftIn(world), 10, 7);
   const questions: string[] = [];
   const typing = (text: string): Partial<RecoverParts> => ({
@@ -108,23 +109,28 @@ Deno.test(withNodes("somebody at a terminal has to type the id of the node", asy
   }
   assertEquals(await stateIn(raftIn(world)), [5, 7, 10]);
   assertEquals((await run(world, { yes: false }, typing("2\n")))[0], 0);
-  assertEquals(await stateIn(raftIn(world)), [6, 12, 12]);
+  assertEquals((await stateIn(raftIn(world))).slice(1), [13, 13]);
   assertEquals(questions[0], "Type the node's id, 2, to continue: ");
 }));
 
-Deno.test(withNodes("where nobody is at a terminal, nothing is done without --yes", async (world) => {
+Deno.test(withNodes("without a terminal, --yes is required", async (world) => {
   await fill(raftIn(world), 10, 7);
   const [code, , err] = await run(world, { yes: undefined });
   assertEquals([code, err], [2, ["Nothing was changed: pass --yes, or confirm at a terminal."]]);
   assertEquals(await stateIn(raftIn(world)), [5, 7, 10]);
 }));
 
-Deno.test(withNodes("wrong options are refused, and no folder is made", async (world) => {
+Deno.test(withNodes("invalid options are rejected without creating a directory", async (world) => {
   const wrong: readonly (readonly [RecoverGiven, string])[] = [
     [{ forceNewCluster: undefined }, "Cannot recover without --force-new-cluster: "],
     [{ id: "0" }, 'Cannot use --id: "0" is not an integer above 0.'],
     [{ store: "redis" }, 'Cannot use --store: "redis" is not one of sqlite, memory.'],
-    [{}, `Cannot recover: there is no folder ${world.path("2")}/raft. Name the folder that the node was started with.`],
+    [
+      {},
+      `Cannot recover: ${
+        world.path("2")
+      }/raft does not exist. Pass the --data directory that the node was started with.`,
+    ],
   ];
   for (const [flags, why] of wrong) {
     const [code, out, err] = await run(world, flags);
@@ -133,7 +139,7 @@ Deno.test(withNodes("wrong options are refused, and no folder is made", async (w
   assertEquals(await Array.fromAsync(Deno.readDir(world.folder)), []);
 }));
 
-Deno.test(withNodes("one command is taken out of the log, and everything else stays", async (world) => {
+Deno.test(withNodes("--skip-entry removes one command and keeps the rest", async (world) => {
   await fill(raftIn(world), 10, 7);
   const skip = (skipEntry: string, more: RecoverGiven = {}) =>
     run(world, { forceNewCluster: undefined, skipEntry, ...more });
@@ -168,7 +174,7 @@ Deno.test(withNodes("one command is taken out of the log, and everything else st
   }
 }));
 
-Deno.test(withNodes("a folder of another node, or of none, is refused", async (world) => {
+Deno.test(withNodes("an empty directory or another node's directory is rejected", async (world) => {
   await fill(raftIn(world), 10, 7);
   assertEquals(await run(world, { id: "1" }), [
     2,
@@ -183,7 +189,7 @@ Deno.test(withNodes("a folder of another node, or of none, is refused", async (w
   ]);
 }));
 
-Deno.test(withNodes("a damaged log is refused, naming file and offset", async (world) => {
+Deno.test(withNodes("a corrupt log is rejected with its file and offset", async (world) => {
   await fill(raftIn(world), 10, 7);
   const [segment] = [...Deno.readDirSync(world.path("2/raft"))].map(({ name }) => name).filter((name) =>
     name.endsWith(".seg")
@@ -197,7 +203,7 @@ Deno.test(withNodes("a damaged log is refused, naming file and offset", async (w
   assertStringIncludes(err.join(), "at byte ");
 }));
 
-Deno.test(withNodes("a disk that fails while the plan is carried out is a failure", async (world) => {
+Deno.test(withNodes("a disk failure during recovery is reported", async (world) => {
   await Deno.mkdir(world.path("2/raft"), { recursive: true });
   const disk = memoryDisk();
   const storage = fileStorage("raft", { disk });
@@ -210,7 +216,7 @@ Deno.test(withNodes("a disk that fails while the plan is carried out is a failur
   assertEquals([code, err.join().startsWith("Cannot use the disk: ")], [1, true], err.join());
 }));
 
-Deno.test(withNodes("a node that runs is left alone", async (world) => {
+Deno.test(withNodes("a running node cannot be recovered", async (world) => {
   const server = await world.start({ id: "1", cluster: world.cluster(1) });
   await leaderOf([server]);
   const [code, out, err] = await run(world, { id: "1", data: world.path("1") });
@@ -247,7 +253,7 @@ for (const store of ["sqlite", "memory"]) {
       if (store === "memory") return;
       await Deno.remove(world.path("1/kv"), { recursive: true });
       const [refused, , why] = await run(world, { id: "1", data: world.path("1") });
-      assertEquals([refused, why.join().startsWith("Cannot recover: the log begins behind ")], [2, true], why.join());
+      assertEquals([refused, why.join().startsWith("Cannot recover: the log is compacted up to index ")], [2, true], why.join());
     }),
   );
 }

@@ -49,7 +49,7 @@ Deno.test(
   }),
 );
 
-Deno.test(withNodes("the other members are named, and a program gets an object", async (world) => {
+Deno.test(withNodes("restore lists the other members, and supports --json", async (world) => {
   await withBackup(world);
   const [code, out] = await run(world);
   assertEquals(code, 0);
@@ -72,7 +72,7 @@ Deno.test(withNodes("the other members are named, and a program gets an object",
   ]);
 }));
 
-Deno.test(withNodes("a folder with anything in it is left alone", async (world) => {
+Deno.test(withNodes("a non-empty directory is rejected, but lost+found is allowed", async (world) => {
   await withBackup(world);
   await Deno.mkdir(world.path("data"));
   await Deno.writeTextFile(world.path("data/file"), "precious");
@@ -83,13 +83,14 @@ Deno.test(withNodes("a folder with anything in it is left alone", async (world) 
     "Choose another directory, or empty it if an earlier restore was interrupted.",
   ]);
   await Deno.remove(world.path("data/file"));
-  assertEquals((await run(world))[0], 0, "an empty folder is good");
+  await Deno.mkdir(world.path("data/lost+found"));
+  assertEquals((await run(world))[0], 0, "a new volume is accepted");
   assertEquals((await run(world))[0], 2, "what was restored is not overwritten");
   const [inFile, , why] = await run(world, { data: world.path("backup") });
   assertEquals([inFile, why.startsWith("Cannot restore into ")], [2, true], why);
 }));
 
-Deno.test(withNodes("wrong options are refused, with what to do", async (world) => {
+Deno.test(withNodes("invalid options are rejected with advice", async (world) => {
   await withBackup(world);
   const wrong: readonly (readonly [RestoreGiven, string])[] = [
     [{ newCluster: undefined }, "Cannot restore without --new-cluster"],
@@ -104,7 +105,7 @@ Deno.test(withNodes("wrong options are refused, with what to do", async (world) 
   assertEquals((await Array.fromAsync(Deno.readDir(world.folder))).map(({ name }) => name), ["backup"]);
 }));
 
-Deno.test(withNodes("a missing, cut or damaged backup is refused, and nothing is left of it", async (world) => {
+Deno.test(withNodes("a missing, truncated or corrupt backup is rejected before anything is written", async (world) => {
   const [missing, , why] = await run(world);
   assertEquals([missing, why.startsWith(`Cannot open ${world.path("backup")}`)], [2, true], why);
   const changes: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
@@ -124,7 +125,7 @@ Deno.test(withNodes("a missing, cut or damaged backup is refused, and nothing is
 
 Deno.test(
   withNodes(
-    "a sound file that is no backup of a node is refused, and what is left has to be removed",
+    "a snapshot file without valid system records is rejected",
     async (world) => {
       await Deno.writeFile(world.path("backup"), await soundBackup([new Uint8Array([1]), new Uint8Array([200])]));
       const [code, , err] = await run(world);
@@ -138,7 +139,7 @@ Deno.test(
 
 Deno.test(
   withNodes(
-    "a node that was restored does not start with other first members, and is no part of the old cluster",
+    "a restored node requires the new cluster's initial members",
     async (world) => {
       await withBackup(world);
       const data = world.path("data");

@@ -51,7 +51,7 @@ Deno.test(
   }),
 );
 
-Deno.test(withNodes("--timeout-ms: a request that cannot be served is answered by then", async (world) => {
+Deno.test(withNodes("--timeout-ms bounds the wait for a request that cannot be served", async (world) => {
   // There is no leader, because the other two members are not running.
   const server = await world.start({ id: "1", cluster: world.cluster(3), store: "memory", timeoutMs: "200" });
   const [reply] = await ask(server, ["SET key value"], 3_000); // shorter than the default of 5,000 ms
@@ -60,7 +60,7 @@ Deno.test(withNodes("--timeout-ms: a request that cannot be served is answered b
 
 Deno.test(
   withNodes(
-    "clients of any node learn where they reach the others, and --advertise-resp and --advertise-http say where",
+    "every node reports the other members' advertised client addresses",
     async (world) => {
       const cluster = world.cluster(2);
       const other = { advertiseResp: "[::1]:6379", advertiseHttp: "db2.example:80" };

@@ -84,6 +84,7 @@ const ALL: ServeGiven = {
   electionMs: "400",
   heartbeatMs: "50",
   timeoutMs: "9000",
+  leaderPriority: "2",
   store: "memory",
   record: "recording",
   recordMib: "7",
@@ -148,6 +149,7 @@ Deno.test("Raft options are passed to startNode", async () => {
     electionMs: 400,
     heartbeatMs: 50,
     requestTimeoutMs: 9_000,
+    leaderPriority: 2,
     leaseReads: true,
     compaction: { entries: 1_000, bytes: 917_504, keep: 10 },
     clients: undefined,
@@ -272,8 +274,8 @@ Deno.test("a non-loopback client address needs a token or --insecure", () => {
     for (const address of ["0.0.0.0:6379", "[::]:6379", "host.example:6379", "10.0.0.1:6379"]) {
       assertEquals(
         refusalOf({ [name]: address }),
-        `Cannot listen on ${address} (${flag}): anybody could read and write. ` +
-          "Give a --token-file, a loopback address, or --insecure.",
+        `Cannot listen on ${address} (${flag}): anyone could read and write. ` +
+          "Use --token-file, a loopback address, or --insecure.",
       );
       assertEquals(optionsWith({ [name]: address, tokenFile: "token" }).tokenFile, "token");
       assertEquals(optionsWith({ [name]: address, insecure: true }).insecure, true);
@@ -308,5 +310,8 @@ Deno.test("advertised addresses must be dialable", () => {
     const why = `Cannot use ${flag}: "0.0.0.0:7001" is a wildcard address, which cannot be dialed.`;
     assertEquals(refusalOf({ [name]: "0.0.0.0:7001" }), why);
   }
-  assertEquals(refusalOf({ advertiseResp: "127.0.0.1:0" }), 'Cannot use --advertise-resp: "127.0.0.1:0" must have a port other than 0.');
+  assertEquals(
+    refusalOf({ advertiseResp: "127.0.0.1:0" }),
+    'Cannot use --advertise-resp: "127.0.0.1:0" must have a port other than 0.',
+  );
 });

@@ -44,7 +44,7 @@ export function inWorld(fn: (world: World) => Promise<void>): () => Promise<void
 }
 
 /** Raw `serve` options. */
-export type ServeFlags = Parameters<typeof serveCommand.parse>[0] & { readonly id: string; readonly cluster: string };
+export type ServeFlags = Parameters<typeof serveCommand.parse>[0];
 
 /** A temporary directory and the nodes that run in it. */
 export class World {
@@ -71,7 +71,7 @@ export class World {
   ): Promise<E.Either<Problem, RaftKvNode>> {
     const quick = { electionMs: "200", heartbeatMs: "20", http: "127.0.0.1:0", resp: "127.0.0.1:0" };
     const started = await pipe(
-      serveCommand.parse({ data: this.path(flags.id), ...quick, ...flags }),
+      serveCommand.parse({ data: this.path(`${flags.id}`), ...quick, ...flags }),
       E.flatMap(settingsOf),
       TE.fromEither,
       TE.flatMap((settings) => startRaftKvNode(settings, { logger: silentLogger })),

@@ -79,7 +79,9 @@ Deno.test("the known configuration must lie within the log", () =>
     const plan = (index: number) => planWith(storage, { index, configuration: voters(1, 2, 3) });
     assertEquals(
       plan(4),
-      E.left("Cannot recover: the log is compacted up to index 5, but the membership is known only as of index 4. Check --store."),
+      E.left(
+        "Cannot recover: the log is compacted up to index 5, but the membership is known only as of index 4. Check --store.",
+      ),
     );
     assertEquals(plan(9), E.left("Cannot recover: the log ends at 8, but the state machine has applied index 9."));
     for (const [index, commit] of [[5, 6], [6, 6], [7, 7], [8, 8]]) {

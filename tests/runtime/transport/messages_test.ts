@@ -132,7 +132,9 @@ Deno.test("messages", async (t) => {
       assertEquals(b.received.map(commitOf), [1, -1, 2, 3]);
       assertEquals(a.transport.counters().get(2)?.dropped, 4);
       assertEquals(b.transport.violations(), 0);
-      const errors = a.logged.filter(({ message }) => message === "Dropped a message that is too large or cannot be encoded.");
+      const errors = a.logged.filter(({ message }) =>
+        message === "Dropped a message that is too large or cannot be encoded."
+      );
       assertEquals(errors.map(({ fields }) => fields["type"]), ["ForwardedReadIndex", "Heartbeat"]); // each kind once
       await stop(world, a, b);
     },

@@ -61,7 +61,7 @@ Deno.test("decodePeerMessage()", async (t) => {
       const message = assertRefusedFromPeer(Uint8Array.of(tag, 1, 2, 3, 0, 0));
       assertMatch(message, new RegExp(`unknown peer message type ${tag}`));
     }
-    assertMatch(assertRefused(Uint8Array.of(80), readMessage), /80 is no message of a host/);
+    assertMatch(assertRefused(Uint8Array.of(80), readMessage), /unknown host message type 80/);
   });
 
   await t.step("rejects empty input and trailing bytes", () => {

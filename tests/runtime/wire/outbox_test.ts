@@ -94,9 +94,9 @@ Deno.test("An outbox round-trips", async (t) => {
 Deno.test("An effect is refused", async (t) => {
   await t.step("with an unknown code", () => {
     assertMatch(assertRefused(Uint8Array.of(12), readEffect), /unknown effect 12/);
-    assertMatch(assertRefused(Uint8Array.of(8, 0, 99), readEffect), /99 is no reason of a rejection/);
-    assertMatch(assertRefused(Uint8Array.of(10, 99), readEffect), /99 is no reason of a refusal/);
-    assertMatch(assertRefused(Uint8Array.of(11, 99), readEffect), /99 is no reason of a fault/);
+    assertMatch(assertRefused(Uint8Array.of(8, 0, 99), readEffect), /unknown rejection reason 99/);
+    assertMatch(assertRefused(Uint8Array.of(10, 99), readEffect), /unknown refusal reason 99/);
+    assertMatch(assertRefused(Uint8Array.of(11, 99), readEffect), /unknown fault reason 99/);
   });
 
   await t.step("if Persist.then holds a host message other than Persisted", () => {

@@ -135,5 +135,8 @@ function typeOf(result: E.Either<FormatError, Version>): string {
 }
 
 function assertIsOther(bytes: Uint8Array, name: FormatName): void {
-  assertEquals(readFormat(bytes, name), E.left({ type: "OtherFormat", message: `Cannot read: this is not a ${name}.` }));
+  assertEquals(
+    readFormat(bytes, name),
+    E.left({ type: "OtherFormat", message: `Cannot read: this is not a ${name}.` }),
+  );
 }

@@ -126,7 +126,7 @@ Deno.test("Other values", async (t) => {
     assertEquals(encode("red", codec.write), Uint8Array.of(3));
     for (const code of [1, 4, 255]) assertMatch(assertRefused(Uint8Array.of(code), codec.read), /unknown colour/);
     const both = { red: 3, green: 3 };
-    assertThrows(() => new Enumeration("colour", both), Error, "Cannot tell green from red: both have the code 3.");
+    assertThrows(() => new Enumeration("colour", both), Error, "green and red both have the code 3.");
   });
 });
 
@@ -252,7 +252,7 @@ Deno.test("A Reader", async (t) => {
     const huge = encode(Number.MAX_SAFE_INTEGER, varint.write);
     assertMatch(assertRefused(huge, (r) => r.bytes()), /unexpected end of input/);
     assertMatch(assertRefused(huge, (r) => r.raw(r.varint())), /unexpected end of input/);
-    assertMatch(assertRefused(huge, (r) => new Array(r.count())), /elements do not fit in what is left/);
+    assertMatch(assertRefused(huge, (r) => new Array(r.count())), /elements do not fit/);
     assertMatch(assertRefused(Uint8Array.of(2, 0, 0, 0), (r) => r.count(2)), /elements do not fit/);
     assertEquals(decode(Uint8Array.of(1, 0, 0), (r) => r.count(2) + r.raw(2).length), E.right(3));
   });

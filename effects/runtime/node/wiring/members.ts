@@ -53,6 +53,7 @@ export function memberParts<Command, Reply, Query, Answer>(
     connected(id, session, starts): void {
       selfWatch.connected(id, session, starts);
       clients.connected(id);
+      clocks.connected(id);
     },
   });
   const joins = new Joins({ cluster, engine, identity, membership, network, settings, system });
@@ -63,9 +64,6 @@ export function memberParts<Command, Reply, Query, Answer>(
     rounds: network.rounds,
     storage,
     serve: (request) => serveLeaderRequest(node(), request),
-    clock,
-    // After a restart a node does not remember that it has heard from a leader, whose lease may still hold.
-    silentUntil: engine.node.term > 0 ? clock.now() + electionMs : clock.now(),
   });
   const selfWatch = new SelfWatch({
     engine,

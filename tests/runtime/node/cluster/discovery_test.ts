@@ -43,7 +43,14 @@ class Deployment {
     const [storage, transport] = [this.volumes.get(name) ?? memoryStorage(), this.network.transport(name)];
     this.volumes.set(name, storage);
     const controller = new AbortController();
-    const started = discoverCluster({ ...common, peers: PEERS, storage, transport, signal: controller.signal, ...options })
+    const started = discoverCluster({
+      ...common,
+      peers: PEERS,
+      storage,
+      transport,
+      signal: controller.signal,
+      ...options,
+    })
       .then((settings) => startNode({ ...common, ...settings, stateMachine: new Counter() }))
       .then((node) => void this.nodes.set(name, node), (error) => assertEquals(error, controller.signal.reason));
     this.#stops.set(name, async () => {
@@ -61,7 +68,8 @@ class Deployment {
 
   /** Waits until exactly the nodes `ids` run and each has applied a configuration with these voters. */
   async reaches(ids: readonly number[]): Promise<void> {
-    const views = () => [...this.nodes.values()].map((node) => node.status()).map((s) => s.applied > 0 && s.configuration.voters);
+    const views = () =>
+      [...this.nodes.values()].map((node) => node.status()).map((s) => s.applied > 0 && s.configuration.voters);
     const expected = ids.map(() => ids);
     for (let i = 0; i < 300 && `${views()}` !== `${expected}`; i++) await this.clock.advance(100);
     assertEquals(views(), expected);

@@ -21,9 +21,15 @@ describe("versions", () => {
     await fleet.lead(1);
     old.clear();
     await fleet.restart(2, transport(2));
-    assertEquals([fleet.node(1).status().clusterVersion, fleet.node(1).status().clusterId], [LOG_TIME_VERSION, undefined]);
+    assertEquals([fleet.node(1).status().clusterVersion, fleet.node(1).status().clusterId], [
+      LOG_TIME_VERSION,
+      undefined,
+    ]);
     await fleet.restart(3);
-    assertEquals([fleet.node(3).status().clusterVersion, fleet.node(3).status().clusterId?.length], [RECORD_VERSION, 16]);
+    assertEquals([fleet.node(3).status().clusterVersion, fleet.node(3).status().clusterId?.length], [
+      RECORD_VERSION,
+      16,
+    ]);
     old.add(3);
     await fleet.restart(3);
     assertEquals(fleet.node(3).status().lead, O.none);
@@ -78,7 +84,11 @@ describe("a membership change", () => {
 describe("encodings", () => {
   it("an update round-trips in both forms, even with ids beyond the legacy offsets", () => {
     for (const id of [4, Date.UTC(2026), 2 ** 41 + 1, 2 ** 52]) {
-      const update = { addresses: new Map([[id, "d:4"]]), promised: new Set([id]), incarnations: new Map([[id, "ab"]]) };
+      const update = {
+        addresses: new Map([[id, "d:4"]]),
+        promised: new Set([id]),
+        incarnations: new Map([[id, "ab"]]),
+      };
       for (const version of [LOG_TIME_VERSION, RECORD_VERSION]) {
         assertEquals(factsIn(memberChange([], update, version).context), update);
       }
@@ -101,7 +111,10 @@ describe("encodings", () => {
   });
 
   it("an old peer table is unpacked", () => {
-    const table = new Map([[0, "name"], [2, "ab"], [2 ** 40 + 1, "0000000000050005"], [2 ** 40 + 2, "000000000002cdef"]]);
+    const table = new Map([[0, "name"], [2, "ab"], [2 ** 40 + 1, "0000000000050005"], [
+      2 ** 40 + 2,
+      "000000000002cdef",
+    ]]);
     assertEquals(readLegacyMetadata(table, 1), {
       name: "name",
       starts: 5,
@@ -120,7 +133,9 @@ describe("firstTermOfEpoch", () => {
 
 describe("startNode", () => {
   it("names a missing or invalid setting", async () => {
-    const invalid = [{ stateMachine: undefined }, { stateMachine: {} }, { storage: "data" }, { transport: null }, { appVersion: 1.5 }];
+    const invalid = [{ stateMachine: undefined }, { stateMachine: {} }, { storage: "data" }, { transport: null }, {
+      appVersion: 1.5,
+    }];
     for (const settings of invalid) {
       await assertRejects(() => new Fleet(1).start(1, settings as object), StartFailure, `\`${Object.keys(settings)}`);
     }
