@@ -159,9 +159,8 @@ export class PeerHandler implements TransportHandler {
 
   /** The reducer sees `InstallSnapshot` only after the file is durable. */
   snapshotReceived(from: NodeId, message: InstallSnapshot): void {
-    if (this.#parts.cluster.received(from) === null) {
-      if (isRepairSnapshot(message)) return this.#parts.integrity().repair.received(message.snapshot);
-    }
+    if (this.#parts.cluster.received(from) !== null) return;
+    if (isRepairSnapshot(message)) return this.#parts.integrity().repair.received(message.snapshot);
     this.#parts.engine.receive([message], () => {});
   }
 
