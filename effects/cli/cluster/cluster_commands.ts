@@ -13,6 +13,7 @@ import { recoverOptions } from "./recover_options.ts";
 import { restoreOptions } from "./restore_options.ts";
 import { readVariable, serveOptions } from "./serve_options.ts";
 import { startOptions } from "./start_options.ts";
+import { statusCommand } from "./status_command.ts";
 export const startCommand: CliCommand<typeof startOptions> = command({
   name: "start",
   summary: "run a RaftKV cluster on this machine",
@@ -105,6 +106,7 @@ export const doctorCommand: CliCommand<typeof doctorOptions> = command({
 export const clusterCommands: readonly AnyCommand[] = [
   startCommand,
   serveCommand,
+  statusCommand,
   doctorCommand,
   backupCommand,
   restoreCommand,
