@@ -37,14 +37,14 @@ export interface BackupParts {
 export function backup(
   options: BackupOptions,
   output: Output,
-  parts: BackupParts = usualParts(options),
+  parts: BackupParts = defaultParts(options),
 ): TaskEither<Problem, ExitCode> {
   const { clock } = parts;
   const { file, http, json } = options;
   const began = clock.now();
   return pipe(
     TE.Do,
-    TE.bindW("place", () => TE.fromEither(placeOf(file, parts))),
+    TE.bindW("place", () => TE.fromEither(resolveDestination(file, parts))),
     TE.bindW("token", () => TE.fromEither(clientToken(options.tokenFile, parts))),
     TE.bindW("sent", ({ token }) => ask(http, token, parts)),
     TE.bindW("snapshot", ({ place, sent }) => receive(sent, place, output)),
@@ -56,7 +56,7 @@ export function backup(
   );
 }
 
-function usualParts({ file }: BackupOptions): BackupParts {
+function defaultParts({ file }: BackupOptions): BackupParts {
   return {
     disk: systemDisk(file.startsWith("/") ? "" : "."),
     clock: systemClock,
@@ -66,7 +66,7 @@ function usualParts({ file }: BackupOptions): BackupParts {
 }
 
 /** Resolves the destination, which must not exist yet. */
-function placeOf(path: string, { clock, disk }: BackupParts): Either<Problem, BackupPlace> {
+function resolveDestination(path: string, { clock, disk }: BackupParts): Either<Problem, BackupPlace> {
   const cut = path.lastIndexOf("/");
   const folder = cut === 0 ? "/" : path.slice(0, Math.max(cut, 0));
   const place = { disk, clock, folder, name: path.slice(cut + 1) };
@@ -79,12 +79,12 @@ function placeOf(path: string, { clock, disk }: BackupParts): Either<Problem, Ba
 }
 
 /** A download in progress. */
-interface Sent {
+interface Download {
   readonly body: ReadableStream<Bytes>;
   readonly size: number;
 }
 
-function ask(address: Address, token: Option<string>, { ask }: BackupParts): TaskEither<Problem, Sent> {
+function ask(address: Address, token: Option<string>, { ask }: BackupParts): TaskEither<Problem, Download> {
   const url = `http://${address}/backup`;
   return pipe(
     TE.tryCatch(() => ask(url, headersWith(token)), (error) => new Failure(`Cannot reach ${url}: ${reasonOf(error)}`)),
@@ -121,7 +121,7 @@ function messageIn(body: string): string {
   }
 }
 
-function receive({ body, size }: Sent, place: BackupPlace, output: Output): TaskEither<Problem, Snapshot> {
+function receive({ body, size }: Download, place: BackupPlace, output: Output): TaskEither<Problem, Snapshot> {
   return pipe(
     withProgress(
       output,

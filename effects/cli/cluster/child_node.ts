@@ -23,13 +23,13 @@ export interface ChildNode {
   /** Resolves when the node prints its ready line. Stays pending if it exits first. */
   readonly ready: Promise<void>;
   /** Resolves when the process has exited and its log is written. */
-  readonly ended: Promise<NodeEnd>;
+  readonly ended: Promise<NodeExit>;
   /** Sends a signal if the process is still running. */
   readonly stop: (signal: Deno.Signal) => void;
 }
 
 /** The exit status of a node's process. */
-export interface NodeEnd {
+export interface NodeExit {
   readonly id: number;
   /** The path of the log file. */
   readonly log: string;
@@ -88,7 +88,7 @@ export function startChild(
 }
 
 /** Describes a node's exit, including its error if it failed. */
-export function describeEnd({ id, log, error, code, signal }: NodeEnd): string {
+export function describeExit({ id, log, error, code, signal }: NodeExit): string {
   const how = signal === null ? `exit code ${code}` : signal;
   if (code === 0 || signal !== null) return `Node ${id} has stopped (${how}). Its log is ${log}.`; // stopped deliberately
   return `Node ${id} has stopped (${how}). Its log, ${log}, reports:\n  ${error}`;

@@ -37,7 +37,7 @@ export interface RecoverParts {
 export function recover(
   options: RecoverOptions,
   output: Output,
-  { ask, storage }: RecoverParts = usualParts(),
+  { ask, storage }: RecoverParts = defaultParts(),
 ): TaskEither<Problem, ExitCode> {
   return pipe(
     TE.fromEither(checkOptions(options)),
@@ -52,7 +52,7 @@ export function recover(
   );
 }
 
-function usualParts(): RecoverParts {
+function defaultParts(): RecoverParts {
   return { ask: Deno.stdin.isTerminal() ? O.some(askAtTerminal) : O.none, storage: (folder) => fileStorage(folder) };
 }
 
@@ -89,7 +89,7 @@ function recoverIn(
 ): TaskEither<Problem, void> {
   const { found } = storage;
   return pipe(
-    durableIn(options),
+    readDurableState(options),
     TE.flatMapEither((durable) => planRecovery(storage, knownConfiguration(found, durable))),
     TE.tap((plan) => TE.fromEither(confirm(plan.id, describe(plan), options, { ask, output }))),
     TE.tap((plan) =>
@@ -97,7 +97,7 @@ function recoverIn(
     ),
     TE.map((plan) => {
       if (options.json) output.out(asJson(plan));
-      else for (const line of whatNext(options, found.identity)) output.out(line);
+      else for (const line of nextSteps(options, found.identity)) output.out(line);
     }),
   );
 }
@@ -143,7 +143,7 @@ function confirm(
 }
 
 /** Reads the applied index and system records from the SQLite store, if there is one. */
-function durableIn(
+function readDurableState(
   { data, store }: RecoverOptions,
 ): TaskEither<Problem, Option<Pick<Durability, "index" | "records">>> {
   const folder = `${data}/kv`;
@@ -159,20 +159,22 @@ function durableIn(
 }
 
 function describe({ id, commit, last, lastTerm, removed }: RecoveryPlan): readonly string[] {
-  const doubtful = last - commit;
+  const uncommitted = last - commit;
   return [
     `Node ${id} becomes the only member of its cluster.`,
     removed.length === 0
       ? "No other member is removed."
       : `Removed permanently: ${nodesInWords(removed)}. They must never be started again.`,
     `Lost: anything the others committed after index ${last}, term ${lastTerm}, where this node's log ends.`,
-    doubtful === 0
+    uncommitted === 0
       ? "All of this node's entries are known to be committed."
-      : `Becoming committed: ${doubtful} entries, ${commit + 1} to ${last}, which may not have been committed before.`,
+      : `Becoming committed: ${uncommitted} entries, ${
+        commit + 1
+      } to ${last}, which may not have been committed before.`,
   ];
 }
 
-function whatNext({ id, data, store }: RecoverOptions, identity: Option<Identity>): readonly string[] {
+function nextSteps({ id, data, store }: RecoverOptions, identity: Option<Identity>): readonly string[] {
   const first = O.isSome(identity) ? membersAsText(identity.value.members) : "";
   const serve = `deno run -A effects/cli.ts serve --cluster ${first}`;
   return [

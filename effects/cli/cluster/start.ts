@@ -20,7 +20,7 @@ import { type Problem, reasonOf } from "../../runtime/problem.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { addressesOf, describeEnd, type NodeAddresses, recordingOf, startChild } from "./child_node.ts";
+import { addressesOf, describeExit, type NodeAddresses, recordingOf, startChild } from "./child_node.ts";
 import { PORTS, type StartOptions } from "./start_options.ts";
 import { Supervisor } from "./supervisor.ts";
 
@@ -51,7 +51,7 @@ function lockFolder({ data, port }: StartOptions): Either<Problem, () => void> {
     E.flatMap(E.fromOption(() =>
       new Failure(
         `Cannot start: a cluster is already running in ${data}. Stop it, or start a second one:\n` +
-          `  deno task start --data OTHER_FOLDER --port ${port + BESIDE}`,
+          `  deno task start --data OTHER_FOLDER --port ${port + SECOND_CLUSTER_OFFSET}`,
       )
     )),
   );
@@ -60,7 +60,7 @@ function lockFolder({ data, port }: StartOptions): Either<Problem, () => void> {
 const LOCK = "start.lock";
 
 /** The port offset suggested for a second cluster. */
-const BESIDE = 10;
+const SECOND_CLUSTER_OFFSET = 10;
 
 function makeFolders({ data }: StartOptions, all: readonly NodeAddresses[]): Either<Problem, unknown> {
   return pipe(all, E.traverseArray(({ id }) => makeDataFolder(`${data}/${id}`, "--data")));
@@ -74,23 +74,23 @@ async function run(
   const signals = listenForSignals(); // Ctrl-C also reaches the nodes, which shut down on their own
   const nodes = new Supervisor(all.map((addresses) => () => startChild(addresses, all, options)), {
     clock: systemClock,
-    say: output.err,
-    describe: describeEnd,
+    print: output.err,
+    describe: describeExit,
   });
-  const first = await Promise.race([signals.first, nodes.begun]);
-  const hasBegun = typeof first !== "string" && O.isNone(first);
-  const page = hasBegun ? showCluster(all, options, { output, isOver: signals.first }) : undefined;
-  const told = hasBegun ? await signals.first : first;
+  const first = await Promise.race([signals.first, nodes.started]);
+  const hasStarted = typeof first !== "string" && O.isNone(first);
+  const page = hasStarted ? showCluster(all, options, { output, isOver: signals.first }) : undefined;
+  const received = hasStarted ? await signals.first : first;
   // The nodes may have received the signal too, and repeating it would make them exit immediately.
-  const ends = await nodes.stop(told === "SIGTERM" ? "SIGINT" : "SIGTERM");
+  const ends = await nodes.stop(received === "SIGTERM" ? "SIGINT" : "SIGTERM");
   await page;
   signals.close();
   const failed = ends.filter(({ code, signal }) => code !== 0 && signal === null);
   if (typeof first === "string" || O.isNone(first)) {
-    return failed.length === 0 ? E.right(0) : E.left(new Failure(failed.map(describeEnd).join("\n")));
+    return failed.length === 0 ? E.right(0) : E.left(new Failure(failed.map(describeExit).join("\n")));
   }
   const unexpected = [first.value, ...failed.filter((end) => end !== first.value)];
-  const lines = [...unexpected.map(describeEnd), "The other nodes were stopped too."];
+  const lines = [...unexpected.map(describeExit), "The other nodes were stopped too."];
   return E.left(new Failure([...lines, ...adviceOn(lines, options)].join("\n")));
 }
 
@@ -108,7 +108,7 @@ function adviceOn(lines: readonly string[], { nodes, port }: StartOptions): read
   const [resp, http, peer] = [PORTS.resp, PORTS.http, PORTS.peer].map((above) => `${port + above}`);
   return [
     `The ports of ${nodes} nodes begin at ${resp}, ${http} and ${peer}. Free them, or choose others: ` +
-    `--port ${port + BESIDE}`,
+    `--port ${port + SECOND_CLUSTER_OFFSET}`,
   ];
 }
 

@@ -7,19 +7,19 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { wait } from "../../runtime/clock/wait.ts";
-import type { ChildNode, NodeEnd } from "./child_node.ts";
+import type { ChildNode, NodeExit } from "./child_node.ts";
 
 /** Dependencies of {@linkcode Supervisor}. */
 export interface SupervisorParts {
   readonly clock: Pick<Clock, "after">;
   /** Prints a status line. */
-  readonly say: (line: string) => void;
-  readonly describe: (end: NodeEnd) => string;
+  readonly print: (line: string) => void;
+  readonly describe: (end: NodeExit) => string;
 }
 
 /** The initial restart delay. It doubles each time the node exits before becoming ready. */
-const FIRST_PAUSE_MS = 3_000;
-const LONGEST_PAUSE_MS = 60_000;
+const INITIAL_RESTART_MS = 3_000;
+const MAX_RESTART_MS = 60_000;
 
 /** Ctrl-C can stop a node before this process sees the signal. Waiting this long avoids announcing a restart. */
 const SIGNAL_MS = 250;
@@ -27,50 +27,50 @@ const SIGNAL_MS = 250;
 /** Keeps child nodes running until `stop` is called. */
 export class Supervisor {
   /** Resolves with none when all nodes are first ready, or with the status of a node that exits before then. */
-  readonly begun: Promise<Option<NodeEnd>>;
+  readonly started: Promise<Option<NodeExit>>;
   readonly #parts: SupervisorParts;
   readonly #nodes: ChildNode[];
-  readonly #over = new AbortController();
-  readonly #ends: Promise<Option<NodeEnd>>[];
+  readonly #stopping = new AbortController();
+  readonly #ends: Promise<Option<NodeExit>>[];
 
   /** Spawns one node per function in `starts`. */
   constructor(starts: readonly (() => ChildNode)[], parts: SupervisorParts) {
     this.#parts = parts;
     this.#nodes = starts.map((start) => start());
-    const isBegun = Promise.all(this.#nodes.map(({ ready }) => ready)).then(() => O.none);
-    this.begun = Promise.race([isBegun, ...this.#nodes.map(({ ended }) => ended.then(O.some))]);
-    this.#ends = starts.map((start, i) => this.#keep(i, start));
+    const allReady = Promise.all(this.#nodes.map(({ ready }) => ready)).then(() => O.none);
+    this.started = Promise.race([allReady, ...this.#nodes.map(({ ended }) => ended.then(O.some))]);
+    this.#ends = starts.map((start, i) => this.#supervise(i, start));
   }
 
   /** Signals all nodes and returns the exit statuses of those that were running. */
-  async stop(signal: Deno.Signal = "SIGTERM"): Promise<readonly NodeEnd[]> {
-    this.#over.abort();
+  async stop(signal: Deno.Signal = "SIGTERM"): Promise<readonly NodeExit[]> {
+    this.#stopping.abort();
     for (const node of this.#nodes) node.stop(signal);
     return (await Promise.all(this.#ends)).flatMap(O.match(() => [], (end) => [end]));
   }
 
   /** Restarts one node until shutdown. Resolves with its last exit status, or none if it was awaiting a restart. */
-  async #keep(i: number, start: () => ChildNode): Promise<Option<NodeEnd>> {
-    const { describe, say } = this.#parts;
+  async #supervise(i: number, start: () => ChildNode): Promise<Option<NodeExit>> {
+    const { describe, print } = this.#parts;
     const first = await this.#nodes[i].ended;
-    if (O.isSome(await this.begun)) return O.some(first); // startup failed, so nothing is restarted
-    for (let end = first, pause = FIRST_PAUSE_MS;;) {
+    if (O.isSome(await this.started)) return O.some(first); // startup failed, so nothing is restarted
+    for (let end = first, pause = INITIAL_RESTART_MS;;) {
       await this.#wait(SIGNAL_MS);
-      if (this.#over.signal.aborted) return O.some(end);
-      say(`${describe(end)}\nThe other nodes keep running. Restarting node ${end.id} in ${pause / 1_000} s.`);
+      if (this.#stopping.signal.aborted) return O.some(end);
+      print(`${describe(end)}\nThe other nodes keep running. Restarting node ${end.id} in ${pause / 1_000} s.`);
       await this.#wait(pause);
-      if (this.#over.signal.aborted) return O.none;
+      if (this.#stopping.signal.aborted) return O.none;
       const node = this.#nodes[i] = start();
-      pause = Math.min(2 * pause, LONGEST_PAUSE_MS);
+      pause = Math.min(2 * pause, MAX_RESTART_MS);
       void node.ready.then(() => {
-        pause = FIRST_PAUSE_MS;
-        say(`Node ${end.id} is running again.`);
+        pause = INITIAL_RESTART_MS;
+        print(`Node ${end.id} is running again.`);
       });
       end = await node.ended;
     }
   }
 
   #wait(ms: number): Promise<void> {
-    return wait(ms, this.#parts.clock, this.#over.signal);
+    return wait(ms, this.#parts.clock, this.#stopping.signal);
   }
 }

@@ -17,7 +17,7 @@ import { attempt, attemptNow, type Problem } from "../../runtime/problem.ts";
 import { openBackup } from "./backup_file.ts";
 
 /** The download fails after this long without data. */
-const SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
 /** The destination of a backup. */
 export interface BackupPlace {
@@ -129,14 +129,14 @@ async function copy(
   let at = 0;
   try {
     for (;;) {
-      const piece = await nextPiece(reader, clock);
-      if (piece === "Silence") {
-        return failed(`No data arrived for ${SILENCE_MS / 1_000} seconds, after ${at} of ${size} bytes.`);
+      const chunk = await nextChunk(reader, clock);
+      if (chunk === "Silence") {
+        return failed(`No data arrived for ${IDLE_TIMEOUT_MS / 1_000} seconds, after ${at} of ${size} bytes.`);
       }
-      if (piece === "Broken") return failed(`The connection broke after ${at} of ${size} bytes.`);
-      if (piece === "End") return at === size ? E.right(undefined) : failed(`Received only ${at} of ${size} bytes.`);
-      file.write(piece, at);
-      at += piece.length;
+      if (chunk === "Broken") return failed(`The connection broke after ${at} of ${size} bytes.`);
+      if (chunk === "End") return at === size ? E.right(undefined) : failed(`Received only ${at} of ${size} bytes.`);
+      file.write(chunk, at);
+      at += chunk.length;
       if (at > size) return failed(`Received more than the announced ${size} bytes.`);
       await progress(at);
     }
@@ -147,12 +147,12 @@ async function copy(
 }
 
 /** Reads the next chunk with an idle timeout. */
-function nextPiece(
+function nextChunk(
   reader: ReadableStreamDefaultReader<Bytes>,
   clock: Clock,
 ): Promise<Bytes | "End" | "Broken" | "Silence"> {
   return new Promise((resolve) => {
-    const cancel = clock.after(SILENCE_MS, () => resolve("Silence"));
+    const cancel = clock.after(IDLE_TIMEOUT_MS, () => resolve("Silence"));
     reader.read().then(({ done, value }) => resolve(done ? "End" : value), () => resolve("Broken")).finally(cancel);
   });
 }

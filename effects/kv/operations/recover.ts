@@ -63,7 +63,7 @@ export function planRecovery(storage: OpenStorage, known: KnownConfiguration): E
       `Cannot recover: the log ends at ${log.last.index}, but the state machine has applied index ${known.index}.`,
     );
   }
-  let current: ConfigurationIds = asOfTheEnd(log, known);
+  let current: ConfigurationIds = finalConfiguration(log, known);
   const removed = membersOf(current).filter((member) => member !== id);
   if (!membersOf(current).includes(id)) {
     return refused(`Cannot recover: node ${id} was removed from its cluster.`);
@@ -106,7 +106,7 @@ export async function runRecovery(
 }
 
 /** The configuration after every change in the log, including uncommitted ones. */
-function asOfTheEnd(log: Log, known: KnownConfiguration): ConfigurationIds {
+function finalConfiguration(log: Log, known: KnownConfiguration): ConfigurationIds {
   let current: ConfigurationIds = known.configuration;
   for (let index = Math.max(known.index, log.snapshot.index) + 1; index <= log.last.index; index++) {
     const entry = log.at(index);

@@ -82,7 +82,7 @@ async function restoreInto(
   const configuration = { ...NO_MEMBERS, voters: [...members.keys()] };
   const snapshot: Snapshot = { index, term, configuration, data };
   const chunks = backup.chunks()[Symbol.asyncIterator]();
-  const system = await systemIn(chunks);
+  const system = await readSystemState(chunks);
   // Members restore independently, so the new cluster id is left to the first leader.
   const lineage = { id: null, origin: await fingerprint(backup), epoch: 0 };
   const versions = { version: Math.max(system.cluster.version, RECORD_VERSION), appVersion: system.cluster.appVersion };
@@ -113,7 +113,7 @@ async function fingerprint(backup: Backup): Promise<string> {
 }
 
 /** Reads the system records at the start of a backup. */
-async function systemIn(chunks: AsyncIterator<Bytes>): Promise<SystemState> {
+async function readSystemState(chunks: AsyncIterator<Bytes>): Promise<SystemState> {
   const system = new SystemState();
   try {
     system.restore(await readRecords(chunks));

@@ -22,7 +22,7 @@ export interface ClientServerAddress {
 /**
  * Combines the host in `listen` with the bound port, because a DNS name outlives the IP address that it resolves to.
  */
-export function byName(listen: Address | undefined, bound: Option<Address>): Option<Address> {
+export function withConfiguredHost(listen: Address | undefined, bound: Option<Address>): Option<Address> {
   const named = pipe(O.fromNullable(listen), O.flatMap(splitAddress));
   return pipe(
     bound,

@@ -15,10 +15,10 @@ import type { OpenFiles } from "./open_files.ts";
 const RESERVED = 200;
 
 /** How long a descriptor count is cached. Counting thousands takes milliseconds. */
-const COUNT_MS = 5;
+const COUNT_CACHE_MS = 5;
 
 /** The polling interval, which shrinks with the number of free descriptors. */
-const LOOK_MS = { least: 10, most: 250, perFile: 1 / 8 };
+const POLL_MS = { min: 10, max: 250, perFile: 1 / 8 };
 
 /** Descriptors held open as a reserve for storage. */
 const SPARE = 8;
@@ -34,7 +34,7 @@ export interface ClientLimitParts {
 /** Monitors the process's file descriptors until it is closed. */
 export class ClientLimit {
   /** The maximum number of clients. */
-  readonly most: number;
+  readonly max: number;
   readonly #files: OpenFiles;
   readonly #parts: ClientLimitParts;
   #count = 0;
@@ -44,13 +44,13 @@ export class ClientLimit {
   constructor(files: OpenFiles, parts: ClientLimitParts) {
     this.#files = files;
     this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
-    this.most = files.most - Math.min(RESERVED, files.most >> 1);
-    this.#look();
+    this.max = files.max - Math.min(RESERVED, files.max >> 1);
+    this.#poll();
   }
 
   /** Whether one more client can be served. */
   hasRoom(): boolean {
-    if (this.#counted() < this.most) return true;
+    if (this.#counted() < this.max) return true;
     this.#warn("Refusing new clients");
     return false;
   }
@@ -60,21 +60,21 @@ export class ClientLimit {
     holdSpareFiles(0);
   }
 
-  #look(): void {
+  #poll(): void {
     const { clock, closeIdle } = this.#parts;
-    const left = this.#files.most - this.#counted();
+    const left = this.#files.max - this.#counted();
     // Redis clients are refused before this threshold, so they alone never cause HTTP connections to close.
-    if (left > (this.#files.most - this.most) >> 1) holdSpareFiles(SPARE);
+    if (left > (this.#files.max - this.max) >> 1) holdSpareFiles(SPARE);
     else {
       this.#warn("Closing idle HTTP connections");
       closeIdle();
     }
-    this.#cancel = clock.after(clamp(left * LOOK_MS.perFile, LOOK_MS.least, LOOK_MS.most), () => this.#look());
+    this.#cancel = clock.after(clamp(left * POLL_MS.perFile, POLL_MS.min, POLL_MS.max), () => this.#poll());
   }
 
   #counted(): number {
     const { clock } = this.#parts;
-    if (clock.now() - this.#countedAt < COUNT_MS) return this.#count;
+    if (clock.now() - this.#countedAt < COUNT_CACHE_MS) return this.#count;
     this.#countedAt = clock.now();
     return this.#count = this.#files.count();
   }
@@ -85,12 +85,12 @@ export class ClientLimit {
       `${what}: the process is close to its limit of open files (ulimit -n).`,
       {
         open: this.#count,
-        most: this.#files.most,
+        most: this.#files.max,
       },
     );
   }
 }
 
-function clamp(value: number, least: number, most: number): number {
-  return Math.min(Math.max(value, least), most);
+function clamp(value: number, min: number, max: number): number {
+  return Math.min(Math.max(value, min), max);
 }

@@ -6,10 +6,10 @@
 import { statfsSync } from "node:fs";
 
 /** The log may take one eighth of a small volume. */
-const SHARE = 8;
+const VOLUME_TO_LOG_RATIO = 8;
 
 /** Volumes of at least this many bytes use the normal limit. */
-const LARGE = 2 ** 31;
+const LARGE_VOLUME_BYTES = 2 ** 31;
 
 /** The compaction threshold in bytes if `folder` is on a small volume, otherwise undefined. */
 export function logLimitIn(folder: string): number | undefined {
@@ -23,7 +23,7 @@ export function logLimitIn(folder: string): number | undefined {
 
 /** The compaction threshold for a volume of `size` bytes. */
 export function logLimitOf(size: number): number | undefined {
-  return size > 0 && size < LARGE ? Math.floor(size / SHARE) : undefined;
+  return size > 0 && size < LARGE_VOLUME_BYTES ? Math.floor(size / VOLUME_TO_LOG_RATIO) : undefined;
 }
 
 /** Segments are deleted only as a whole, so a small log needs small segments. */

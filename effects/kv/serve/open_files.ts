@@ -9,7 +9,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 /** File descriptor usage. */
 export interface OpenFiles {
   /** The limit (`ulimit -n`). */
-  readonly most: number;
+  readonly max: number;
   /** Counts the open descriptors. */
   readonly count: () => number;
 }
@@ -19,8 +19,8 @@ export function openFiles(): Option<OpenFiles> {
   try {
     const folder = Deno.build.os === "linux" ? "/proc/self/fd" : "/dev/fd";
     const count = (): number => countIn(folder);
-    const most = Deno.build.os === "linux" ? mostOnLinux() : mostInShell();
-    return count() > 0 && most > 0 ? O.some({ most, count }) : O.none;
+    const max = Deno.build.os === "linux" ? limitFromProc() : limitFromShell();
+    return count() > 0 && max > 0 ? O.some({ max, count }) : O.none;
   } catch { // unsupported platform or missing permission
     return O.none;
   }
@@ -32,12 +32,12 @@ function countIn(folder: string): number {
   return size > 0 ? size : Array.from(Deno.readDirSync(folder)).length;
 }
 
-function mostOnLinux(): number {
+function limitFromProc(): number {
   return Number(/^Max open files\s+(\d+)/m.exec(Deno.readTextFileSync("/proc/self/limits"))?.[1]);
 }
 
 /** A child shell inherits this process's limits. */
-function mostInShell(): number {
+function limitFromShell(): number {
   const { stdout } = new Deno.Command("sh", { args: ["-c", "ulimit -n"] }).outputSync();
   return Number(new TextDecoder().decode(stdout));
 }

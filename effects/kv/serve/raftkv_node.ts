@@ -36,7 +36,7 @@ import { respServer } from "../redis/mod.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
-import { announcedAddresses, byName } from "./announced_addresses.ts";
+import { announcedAddresses, withConfiguredHost } from "./announced_addresses.ts";
 import { ClientLimit } from "./client_limit.ts";
 import { logLimitIn, segmentBytesOf } from "./log_limit.ts";
 import { NodeHistograms } from "./node_histograms.ts";
@@ -190,7 +190,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       };
       return pipe(
         keep(serverAt(settings.http, (listen) => httpServer({ ...options, listen }))),
-        TE.tapIO(({ address }) => () => bound.http = byName(settings.http, address)),
+        TE.tapIO(({ address }) => () => bound.http = withConfiguredHost(settings.http, address)),
       );
     }),
     TE.bindW("clients", ({ http }) => TE.right(clientLimitOf(logger, () => http.closeIdle?.()))),
@@ -198,11 +198,11 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     TE.bindW("resp", ({ bound, clients, node, token: password }) => {
       const limits = clients === undefined
         ? {}
-        : { maxConnections: Math.min(clients.most, DEFAULT_RESP_LIMITS.maxConnections) };
+        : { maxConnections: Math.min(clients.max, DEFAULT_RESP_LIMITS.maxConnections) };
       const options = { limits, logger, node, password, hasRoom: () => clients?.hasRoom() ?? true };
       return pipe(
         keep(serverAt(settings.resp, (listen) => respServer({ ...options, listen }))),
-        TE.tapIO(({ address }) => () => bound.resp = byName(settings.resp, address)),
+        TE.tapIO(({ address }) => () => bound.resp = withConfiguredHost(settings.resp, address)),
       );
     }),
     TE.map(({ clients, http, node, resp, store }) => ({

@@ -30,7 +30,7 @@ export function clusterOf(members: ReadonlyMap<NodeId, Address>): string {
 export function identify(claim: Claim, found: Found, random: Random): Either<string, Identity> {
   const { id, join, members } = claim;
   if (members.size === 0) return E.left("Cannot start: `cluster` must list at least one initial member.");
-  if (O.isSome(found.identity)) return returning(claim, found.identity.value);
+  if (O.isSome(found.identity)) return checkStored(claim, found.identity.value);
   if (join && members.has(id)) {
     return E.left(`Cannot join as node ${id}: it is an initial member. Start it without join.`);
   }
@@ -43,7 +43,7 @@ export function identify(claim: Claim, found: Found, random: Random): Either<str
 }
 
 /** After the first start, the settings must match the stored identity. */
-function returning({ id, members }: Claim, stored: Identity): Either<string, Identity> {
+function checkStored({ id, members }: Claim, stored: Identity): Either<string, Identity> {
   if (stored.id !== id) return E.left(`Cannot start node ${id}: the data directory belongs to node ${stored.id}.`);
   if (stored.cluster === clusterOf(members)) return E.right(stored);
   const list = [...stored.members].map(([id, address]) => `${id}=${address}`).join(",");

@@ -57,7 +57,7 @@ export class PeerHandler implements TransportHandler {
     const refusal = cluster.received(from);
     if (refusal !== null) return violation(refusal);
     if (!cluster.isConfirmed(from)) return;
-    const wrong = messages.find(neverSent);
+    const wrong = messages.find(isProtocolViolation);
     if (wrong !== undefined) {
       this.counters.violations++;
       return violation(`Unexpected ${wrong.type} message with term ${wrong.term}.`);
@@ -117,7 +117,7 @@ export class PeerHandler implements TransportHandler {
     const refusal = this.#parts.cluster.received(from);
     if (refusal !== null) return E.left(refusal);
     if (isRepairSnapshot(message)) {
-      const accepted = this.#failingStops(() => this.#parts.integrity().repair.offer(from, message.snapshot, size));
+      const accepted = this.#stopOnFailure(() => this.#parts.integrity().repair.offer(from, message.snapshot, size));
       return E.isLeft(accepted) ? accepted : E.right(this.#guarded(accepted.right));
     }
     if (message.term < node.term) return E.left(`The snapshot's leader is stale: the current term is ${node.term}.`);
@@ -127,7 +127,7 @@ export class PeerHandler implements TransportHandler {
       return E.left(`Entries up to index ${node.commit} are already committed here.`);
     }
     return E.right(
-      this.#failingStops(() => this.#guarded(this.#parts.storage.receiveSnapshot(from, { index, term }, size))),
+      this.#stopOnFailure(() => this.#guarded(this.#parts.storage.receiveSnapshot(from, { index, term }, size))),
     );
   }
 
@@ -135,7 +135,7 @@ export class PeerHandler implements TransportHandler {
   #guarded(receiver: SnapshotReceiver): SnapshotReceiver {
     return {
       offset: receiver.offset,
-      write: (bytes) => this.#failingStops(() => receiver.write(bytes)),
+      write: (bytes) => this.#stopOnFailure(() => receiver.write(bytes)),
       finish: async () => {
         try {
           return await receiver.finish();
@@ -148,7 +148,7 @@ export class PeerHandler implements TransportHandler {
     };
   }
 
-  #failingStops<A>(work: () => A): A {
+  #stopOnFailure<A>(work: () => A): A {
     try {
       return work();
     } catch (error) {
@@ -174,7 +174,7 @@ export class PeerHandler implements TransportHandler {
  * Whether no correct peer sends this message. Terms start at 1, except on forwarded requests, which older versions sent
  * when they lost leadership and which are ignored.
  */
-function neverSent(message: PeerMessage): boolean {
+function isProtocolViolation(message: PeerMessage): boolean {
   switch (message.type) {
     case "ReadIndexResponse":
     case "InstallSnapshot": // arrives on a snapshot connection instead

@@ -17,27 +17,27 @@ import { RoundPeers } from "./leader/round_peers.ts";
 import type { SystemState } from "./machine/system_state.ts";
 
 /** How long to try one of a moved member's addresses before switching to the other. */
-const TRY_MS = 2_000;
+const SWITCH_ADDRESS_MS = 2_000;
 
 /** The maximum resend delay, as a multiple of the initial one. */
-const LONGEST_PATIENCE = 8;
+const MAX_RESEND_FACTOR = 8;
 
 /** A member whose announced address differs from the recorded one. */
 interface Moved {
-  readonly says: Address;
+  readonly announced: Address;
   /** The address in the cluster record. */
-  readonly known: Address;
+  readonly recorded: Address;
   /** The address currently being dialed. */
-  readonly called: Address;
+  readonly dialed: Address;
   readonly since: number;
 }
 
 /** The last non-empty `Append` sent to a peer. */
-interface Probe {
+interface LastAppend {
   readonly term: number;
   readonly prev: number;
   /** How long repeats are suppressed. Doubles with each repeat, up to a limit. */
-  readonly patienceMs: number;
+  readonly resendMs: number;
   readonly until: number;
 }
 
@@ -47,9 +47,9 @@ export class PeerNetwork {
   readonly #system: SystemState;
   readonly #clock: Clock;
   /** The address that each node announces, including this node. */
-  readonly #said = new Map<NodeId, Address>();
+  readonly #announced = new Map<NodeId, Address>();
   readonly #moved = new Map<NodeId, Moved>();
-  readonly #probes = new Map<NodeId, Probe>();
+  readonly #lastAppends = new Map<NodeId, LastAppend>();
   readonly #resendMs: number;
   /** Null until the transport is open. */
   transport: OpenTransport | null = null;
@@ -81,26 +81,26 @@ export class PeerNetwork {
    */
   send(message: PeerMessage): void {
     if (!this.allows(message)) return;
-    if (isForwarded(message) || (message.type === "Append" && this.#isUnderWay(message))) return;
+    if (isForwarded(message) || (message.type === "Append" && this.#isInFlight(message))) return;
     this.transport?.send(message);
     this.timing.sent(message);
   }
 
   /** Call on a new connection. Entries sent on an earlier one may be lost, so they may be resent immediately. */
   connected(id: NodeId): void {
-    this.#probes.delete(id);
+    this.#lastAppends.delete(id);
   }
 
   /** Records the address that a node announced. */
   announced(id: NodeId, address: Address): void {
-    if (this.#said.get(id) === address) return;
-    this.#said.set(id, address);
+    if (this.#announced.get(id) === address) return;
+    this.#announced.set(id, address);
     this.#clock.soon(() => this.updateAddresses()); // deferred until the handshake has finished
   }
 
   /** Discards the announced address of a removed member. */
   forget(id: NodeId): void {
-    this.#said.delete(id);
+    this.#announced.delete(id);
   }
 
   /** Passes the current members and their addresses to the transport. */
@@ -108,9 +108,9 @@ export class PeerNetwork {
     const peers = new Map(this.#system.addresses);
     peers.delete(this.#id);
     for (const id of this.#moved.keys()) if (!peers.has(id)) this.#moved.delete(id);
-    for (const [id, known] of peers) {
-      const moved = this.#follow(id, known);
-      if (moved !== null) peers.set(id, moved.called);
+    for (const [id, recorded] of peers) {
+      const moved = this.#chooseAddress(id, recorded);
+      if (moved !== null) peers.set(id, moved.dialed);
     }
     this.transport?.setPeers(peers);
   }
@@ -118,10 +118,12 @@ export class PeerNetwork {
   /** Tries the other address of members that do not answer. */
   retry(): void {
     const now = this.#clock.now();
-    const lost = [...this.#moved].filter(([id, { since }]) => now - since >= TRY_MS && !this.isConnected(id));
+    const lost = [...this.#moved].filter(([id, { since }]) =>
+      now - since >= SWITCH_ADDRESS_MS && !this.isConnected(id)
+    );
     for (const [id, moved] of lost) {
-      const { called, known, says } = moved;
-      this.#moved.set(id, { ...moved, called: called === says ? known : says, since: now });
+      const { dialed, recorded, announced } = moved;
+      this.#moved.set(id, { ...moved, dialed: dialed === announced ? recorded : announced, since: now });
     }
     if (lost.length > 0) this.updateAddresses();
   }
@@ -132,11 +134,11 @@ export class PeerNetwork {
    */
   moved(): ReadonlyMap<NodeId, Address> {
     const moved = new Map<NodeId, Address>();
-    for (const [id, { called, says }] of this.#moved) {
-      if (called === says && this.isConnected(id)) moved.set(id, says);
+    for (const [id, { dialed, announced }] of this.#moved) {
+      if (dialed === announced && this.isConnected(id)) moved.set(id, announced);
     }
     const { addresses } = this.#system;
-    const own = this.#said.get(this.#id);
+    const own = this.#announced.get(this.#id);
     if (own !== undefined && addresses.size === 1 && addresses.has(this.#id) && own !== addresses.get(this.#id)) {
       moved.set(this.#id, own);
     }
@@ -144,34 +146,34 @@ export class PeerNetwork {
   }
 
   /** Chooses the address to dial: the announced one, unless a newer one has been replicated since. */
-  #follow(id: NodeId, known: Address): Moved | null {
-    const says = this.#said.get(id) ?? this.#guess(known);
-    if (says === undefined || says === known) {
+  #chooseAddress(id: NodeId, recorded: Address): Moved | null {
+    const announced = this.#announced.get(id) ?? this.#swappedAddress(recorded);
+    if (announced === undefined || announced === recorded) {
       this.#moved.delete(id);
       return null;
     }
     const before = this.#moved.get(id);
-    if (before !== undefined && before.says === says && before.known === known) return before;
-    const called = before !== undefined && before.known !== known ? known : says;
-    const moved: Moved = { says, known, called, since: this.#clock.now() };
+    if (before !== undefined && before.announced === announced && before.recorded === recorded) return before;
+    const dialed = before !== undefined && before.recorded !== recorded ? recorded : announced;
+    const moved: Moved = { announced, recorded, dialed, since: this.#clock.now() };
     this.#moved.set(id, moved);
     return moved;
   }
 
   /** If this node now has a member's recorded address, the two may have swapped addresses. */
-  #guess(known: Address): Address | undefined {
-    return known === this.#said.get(this.#id) ? this.#system.addresses.get(this.#id) : undefined;
+  #swappedAddress(recorded: Address): Address | undefined {
+    return recorded === this.#announced.get(this.#id) ? this.#system.addresses.get(this.#id) : undefined;
   }
 
   /** Whether entries from the same position were sent to the peer recently. If not, records this send. */
-  #isUnderWay({ to, term, prev, entries }: Append): boolean {
+  #isInFlight({ to, term, prev, entries }: Append): boolean {
     if (entries.length === 0) return false;
     const now = this.#clock.now();
-    const last = this.#probes.get(to);
+    const last = this.#lastAppends.get(to);
     const isRepeated = last !== undefined && last.prev === prev.index && last.term === term;
     if (isRepeated && now < last.until) return true;
-    const patienceMs = isRepeated ? Math.min(2 * last.patienceMs, LONGEST_PATIENCE * this.#resendMs) : this.#resendMs;
-    this.#probes.set(to, { term, prev: prev.index, patienceMs, until: now + patienceMs });
+    const resendMs = isRepeated ? Math.min(2 * last.resendMs, MAX_RESEND_FACTOR * this.#resendMs) : this.#resendMs;
+    this.#lastAppends.set(to, { term, prev: prev.index, resendMs, until: now + resendMs });
     return false;
   }
 

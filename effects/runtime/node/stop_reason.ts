@@ -8,7 +8,7 @@ import type { StopReason } from "./raft_node.ts";
 import { reasonOf } from "../problem.ts";
 
 /** Returns `StorageFailed` for a storage error, wherever it surfaced, and `fallback` for any other error. */
-export function stopReason(error: unknown, atWork: "StateMachineFailed" | "Failed"): StopReason {
+export function stopReason(error: unknown, fallback: "StateMachineFailed" | "Failed"): StopReason {
   const message = reasonOf(error);
-  return { type: error instanceof StorageFailure ? "StorageFailed" : atWork, message };
+  return { type: error instanceof StorageFailure ? "StorageFailed" : fallback, message };
 }

@@ -16,7 +16,7 @@ export interface HostAndPort {
 }
 
 /** Host names have at most 253 characters. */
-const LONGEST = 300;
+const MAX_LENGTH = 300;
 
 /**
  * Parses `host:port`, or returns an error message on the left.
@@ -30,8 +30,8 @@ const LONGEST = 300;
  * ```
  */
 export function parseAddress(address: Address): Either<string, HostAndPort> {
-  const found = address.length <= LONGEST ? HOST_AND_PORT.exec(address) : null;
-  if (found === null) return E.left(`"${address.slice(0, LONGEST)}" is not host:port${hintAtBrackets(address)}`);
+  const found = address.length <= MAX_LENGTH ? HOST_AND_PORT.exec(address) : null;
+  if (found === null) return E.left(`"${address.slice(0, MAX_LENGTH)}" is not host:port${bracketHint(address)}`);
   const port = Number(found[3]);
   if (port > 65_535) return E.left(`"${address}" has a port above 65535`);
   return E.right({ hostname: found[1] ?? found[2], port });
@@ -39,8 +39,8 @@ export function parseAddress(address: Address): Either<string, HostAndPort> {
 
 const HOST_AND_PORT = /^(?:\[([0-9a-fA-F:.]+(?:%[\w.-]+)?)\]|([^\s:[\]]+)):(\d{1,5})$/;
 
-function hintAtBrackets(address: string): string {
-  const bare = /^([0-9a-f]*:[0-9a-f.]*:[0-9a-f:.]*(?:%[\w.-]+)?):(\d{1,5})$/i.exec(address.slice(0, LONGEST));
+function bracketHint(address: string): string {
+  const bare = /^([0-9a-f]*:[0-9a-f.]*:[0-9a-f:.]*(?:%[\w.-]+)?):(\d{1,5})$/i.exec(address.slice(0, MAX_LENGTH));
   return bare === null ? "" : `; put an IPv6 address in brackets: [${bare[1]}]:${bare[2]}`;
 }
 

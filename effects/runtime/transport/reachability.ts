@@ -11,7 +11,7 @@ export class Reachability {
   readonly #clock: Clock;
   readonly #everyMs: number;
   readonly #unreachable: (peer: NodeId) => void;
-  readonly #toldAt = new Map<NodeId, number>();
+  readonly #reportedAt = new Map<NodeId, number>();
   #isStopped = false;
 
   /** `unreachable` is called asynchronously, at most once per peer every `everyMs`. */
@@ -28,15 +28,15 @@ export class Reachability {
   /** Call when a message to the peer is dropped or its connection breaks. */
   lost(peer: NodeId): void {
     const now = this.#clock.now();
-    const told = this.#toldAt.get(peer);
-    if (told !== undefined && now - told < this.#everyMs) return;
-    this.#toldAt.set(peer, now);
+    const reportedAt = this.#reportedAt.get(peer);
+    if (reportedAt !== undefined && now - reportedAt < this.#everyMs) return;
+    this.#reportedAt.set(peer, now);
     this.#clock.soon(() => this.#isStopped || this.#unreachable(peer));
   }
 
   /** Call when the peer is reachable again, so that the next loss is reported immediately. */
   restored(peer: NodeId): void {
-    this.#toldAt.delete(peer);
+    this.#reportedAt.delete(peer);
   }
 
   stop(): void {

@@ -46,15 +46,19 @@ export function agreeOn(
   const theirs = readVersion(reader);
   const theirOldest = readVersion(reader);
   if (isBefore(ours, theirOldest)) {
-    return apart("NewerVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, ours);
+    return incompatible("NewerVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, ours);
   }
   if (isBefore(theirs, oldest)) {
-    return apart("OlderVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, oldest);
+    return incompatible("OlderVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, oldest);
   }
   return E.right(isBefore(theirs, ours) ? theirs : ours);
 }
 
-function apart(type: FormatError["type"], theirs: string, { major, minor }: Version): Either<FormatError, Version> {
+function incompatible(
+  type: FormatError["type"],
+  theirs: string,
+  { major, minor }: Version,
+): Either<FormatError, Version> {
   const ours = type === "NewerVersion"
     ? `nothing newer than ${major}.${minor}`
     : `nothing older than ${major}.${minor}`;

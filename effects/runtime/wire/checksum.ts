@@ -6,7 +6,7 @@
 import type { Bytes } from "../../../core/entry.ts";
 
 /** Up to this many bytes, a table lookup in JavaScript is faster than creating a view and calling native code. */
-const SHORT = 64;
+const MAX_TABLE_BYTES = 64;
 
 /** Slicing-by-8 tables: table `n` is for a byte that is followed by `n` more. */
 const TABLES = Array.from({ length: 8 }, () => new Int32Array(256));
@@ -37,7 +37,7 @@ const NATIVE = nativeChecksum();
  * ```
  */
 export function checksum(bytes: Bytes, from = 0, to: number = bytes.length): number {
-  if (to - from > SHORT && NATIVE !== null) {
+  if (to - from > MAX_TABLE_BYTES && NATIVE !== null) {
     return NATIVE(new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from));
   }
   return tableChecksum(bytes, from, to);

@@ -61,8 +61,8 @@ export type Members<A> = { readonly [K in keyof A]: Codec<A[K]> };
 /** The codec of an object, which encodes its fields in order. */
 export function struct<A extends object>(members: Members<A>): Codec<A> {
   return {
-    write: (writer, value) => writeMembers(writer, value, members),
-    read: (reader) => readMembers(reader, {}, members),
+    write: (writer, value) => writeFields(writer, value, members),
+    read: (reader) => readFields(reader, {}, members),
   };
 }
 
@@ -81,22 +81,22 @@ export function union<A extends Tagged<string>>(
     variants,
     write: (writer, value) => {
       types.write(writer, value.type);
-      writeMembers(writer, value, membersOf[value.type]);
+      writeFields(writer, value, membersOf[value.type]);
     },
     read: (reader) => {
       const type = types.read(reader);
-      return readMembers(reader, { type }, membersOf[type]);
+      return readFields(reader, { type }, membersOf[type]);
     },
   };
 }
 
 type Codecs = Readonly<Record<string, Codec<unknown>>>;
 
-function writeMembers(writer: Writer, value: object, codecs: Codecs): void {
+function writeFields(writer: Writer, value: object, codecs: Codecs): void {
   for (const name in codecs) codecs[name].write(writer, Reflect.get(value, name));
 }
 
-function readMembers<A>(reader: Reader, beginning: object, codecs: Codecs): A {
+function readFields<A>(reader: Reader, beginning: object, codecs: Codecs): A {
   const value: Record<string, unknown> = { ...beginning };
   for (const name in codecs) value[name] = codecs[name].read(reader);
   return value as A; // the callers' signatures require a codec for every field of A

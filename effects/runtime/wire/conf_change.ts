@@ -13,7 +13,7 @@ const TRANSITIONS = new Enumeration<Transition>("transition", { auto: 0, jointIm
 const CHANGES = new Enumeration<ChangeType>("change", { addNode: 0, removeNode: 1, updateNode: 2, addLearnerNode: 3 });
 
 /** The minimum size of an encoded change: one byte each for the type and the node id. */
-const LEAST = 2;
+const MIN_CHANGE_BYTES = 2;
 
 export function writeConfChange(writer: Writer, { transition, changes, context }: ConfChange): void {
   TRANSITIONS.write(writer, transition);
@@ -25,7 +25,7 @@ export function writeConfChange(writer: Writer, { transition, changes, context }
 export function readConfChange(reader: Reader): ConfChange {
   return {
     transition: TRANSITIONS.read(reader),
-    changes: readList(reader, readChange, LEAST),
+    changes: readList(reader, readChange, MIN_CHANGE_BYTES),
     context: reader.bytes(),
   };
 }

@@ -55,9 +55,9 @@ export function writeEntry(writer: Writer, entry: Entry, before: EntryId = ORIGI
 /** Reads the entry that follows `before`. Its data is a view of the input. */
 export function readEntry(reader: Reader, before: EntryId = ORIGIN): Entry {
   const flags = reader.u8();
-  if (flags > TYPE_BITS) return readUnusualEntry(reader, flags, before);
+  if (flags > TYPE_BITS) return readExplicitEntry(reader, flags, before);
   const { term } = before;
-  const index = indexBehind(reader, before);
+  const index = nextIndex(reader, before);
   const type = TYPES[flags];
   const data = reader.bytes();
   return { index, term, type, data, size: entrySize(type, data, index, term) };
@@ -85,9 +85,9 @@ export function readEntries(reader: Reader, before: EntryId = ORIGIN): readonly 
 
 export function writeProposal(writer: Writer, proposal: Proposal): void {
   const { type, data, size } = proposal;
-  const asUsual = size === proposalSize(type, data);
-  writer.u8(typeCode(type) | (asUsual ? 0 : SIZE));
-  if (!asUsual) writer.varint(size);
+  const isComputedSize = size === proposalSize(type, data);
+  writer.u8(typeCode(type) | (isComputedSize ? 0 : SIZE));
+  if (!isComputedSize) writer.varint(size);
   writer.bytes(data);
 }
 
@@ -98,9 +98,9 @@ export function readProposal(reader: Reader): Proposal {
   const given = (flags & SIZE) === 0 ? -1 : reader.varint();
   const type = TYPES[flags & TYPE_BITS];
   const data = reader.bytes();
-  const usual = proposalSize(type, data);
-  if (given === usual) throw reader.failure("a proposal has a redundant size field");
-  return { type, data, size: given < 0 ? usual : given };
+  const computedSize = proposalSize(type, data);
+  if (given === computedSize) throw reader.failure("a proposal has a redundant size field");
+  return { type, data, size: given < 0 ? computedSize : given };
 }
 
 export function writeProposals(writer: Writer, proposals: readonly Proposal[]): void {
@@ -136,22 +136,22 @@ export function typeCode(type: EntryType): number {
 }
 
 // Redundant fields are rejected to keep the encoding canonical.
-function readUnusualEntry(reader: Reader, flags: number, before: EntryId): Entry {
+function readExplicitEntry(reader: Reader, flags: number, before: EntryId): Entry {
   if (flags >= 2 * SIZE) throw reader.failure(`invalid entry flags ${flags}`);
-  const index = (flags & INDEX) === 0 ? indexBehind(reader, before) : reader.varint();
+  const index = (flags & INDEX) === 0 ? nextIndex(reader, before) : reader.varint();
   const term = (flags & TERM) === 0 ? before.term : reader.varint();
   const given = (flags & SIZE) === 0 ? -1 : reader.varint();
   const type = TYPES[flags & TYPE_BITS];
   const data = reader.bytes();
-  const usual = entrySize(type, data, index, term);
-  const detour = ((flags & INDEX) !== 0 && index === before.index + 1) ||
+  const computedSize = entrySize(type, data, index, term);
+  const isRedundant = ((flags & INDEX) !== 0 && index === before.index + 1) ||
     ((flags & TERM) !== 0 && term === before.term) ||
-    given === usual;
-  if (detour) throw reader.failure("an entry has a redundant field");
-  return { index, term, type, data, size: given < 0 ? usual : given };
+    given === computedSize;
+  if (isRedundant) throw reader.failure("an entry has a redundant field");
+  return { index, term, type, data, size: given < 0 ? computedSize : given };
 }
 
-function indexBehind(reader: Reader, { index }: EntryId): number {
+function nextIndex(reader: Reader, { index }: EntryId): number {
   if (index >= Number.MAX_SAFE_INTEGER) throw reader.failure("an index is too large");
   return index + 1;
 }

@@ -12,8 +12,8 @@ export function writeList<A>(writer: Writer, list: readonly A[], write: (writer:
 }
 
 /** Reads a list. `minBytes` is the minimum element size, which bounds the allocation for a corrupt count. */
-export function readList<A>(reader: Reader, read: (reader: Reader) => A, least = 1): readonly A[] {
-  const count = reader.count(least);
+export function readList<A>(reader: Reader, read: (reader: Reader) => A, minBytes = 1): readonly A[] {
+  const count = reader.count(minBytes);
   const list = new Array<A>(count);
   for (let i = 0; i < count; i++) list[i] = read(reader);
   return list;

@@ -10,7 +10,7 @@ import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
 /** Entries are appended in batches of this size, to avoid holding a second array of the whole log. */
-const RUN = 1024;
+const BATCH_SIZE = 1024;
 
 export function writeLog(writer: Writer, log: Log): void {
   writeEntryId(writer, log.snapshot);
@@ -27,8 +27,8 @@ export function writeLog(writer: Writer, log: Log): void {
 export function readLog(reader: Reader): Log {
   let before: EntryId = readEntryId(reader);
   let log = Log.after(before);
-  for (let left = reader.count(LEAST_ENTRY); left > 0; left -= RUN) {
-    const run = new Array<Entry>(Math.min(left, RUN));
+  for (let left = reader.count(LEAST_ENTRY); left > 0; left -= BATCH_SIZE) {
+    const run = new Array<Entry>(Math.min(left, BATCH_SIZE));
     for (let i = 0; i < run.length; i++) before = run[i] = readNext(reader, before);
     log = log.append(run);
   }

@@ -33,7 +33,7 @@ const PERSISTED = MESSAGE_TYPES.code("Persisted");
 const APPLIED = MESSAGE_TYPES.code("Applied");
 
 /** Whether each tag belongs to a peer message. */
-const IS_OF_PEER: readonly boolean[] = Array.from({ length: 256 }, (_, tag) => {
+const IS_PEER_TAG: readonly boolean[] = Array.from({ length: 256 }, (_, tag) => {
   const type = MESSAGE_TYPES.name(tag);
   return type !== undefined && isPeerType(type);
 });
@@ -87,7 +87,7 @@ export function writeMessage(writer: Writer, message: Message): void {
 
 /** Reads a peer or host message. Byte fields are views of the input. */
 export function readMessage(reader: Reader): Message {
-  return IS_OF_PEER[reader.peek()] ? readPeerMessage(reader) : readHostMessage(reader);
+  return IS_PEER_TAG[reader.peek()] ? readPeerMessage(reader) : readHostMessage(reader);
 }
 
 /** Reads a peer message and rejects host messages. Byte fields are views of the input. */

@@ -12,7 +12,7 @@ import type { Writer } from "./writer.ts";
 const STATES = new Enumeration<Progress["state"]>("progress state", { probe: 0, replicate: 1, snapshot: 2 });
 
 /** The minimum size of an encoded in-flight append: one byte each for its index and size. */
-const LEAST_INFLIGHT = 2;
+const MIN_INFLIGHT_BYTES = 2;
 
 export function writeProgress(writer: Writer, progress: Progress): void {
   STATES.write(writer, progress.state);
@@ -61,7 +61,7 @@ function writeInflights(writer: Writer, inflights: Inflights): void {
 }
 
 function readInflights(reader: Reader): Inflights {
-  const count = reader.count(LEAST_INFLIGHT);
+  const count = reader.count(MIN_INFLIGHT_BYTES);
   let inflights = NO_INFLIGHTS;
   for (let i = 0; i < count; i++) inflights = addInflight(inflights, reader.varint(), reader.varint());
   return inflights;

@@ -45,13 +45,13 @@ export class Reader {
   }
 
   u8(): number {
-    if (this.#at >= this.#limit) throw this.#cutShort();
+    if (this.#at >= this.#limit) throw this.#truncated();
     return this.#source[this.#at++];
   }
 
   /** Returns the next byte without consuming it. */
   peek(): number {
-    if (this.#at >= this.#limit) throw this.#cutShort();
+    if (this.#at >= this.#limit) throw this.#truncated();
     return this.#source[this.#at];
   }
 
@@ -75,15 +75,15 @@ export class Reader {
 
   /** Reads a non-negative integer. Overlong forms are rejected to keep the encoding canonical. */
   varint(): number {
-    if (this.#at >= this.#limit) throw this.#cutShort();
+    if (this.#at >= this.#limit) throw this.#truncated();
     const first = this.#source[this.#at++];
     return first < 128 ? first : this.#longVarint(first - 128);
   }
 
   /** Reads a list length, and checks that the remaining input can hold that many elements of `minBytes` each. */
-  count(least = 1): number {
+  count(minBytes = 1): number {
     const count = this.varint();
-    if (count * least > this.#limit - this.#at) {
+    if (count * minBytes > this.#limit - this.#at) {
       throw this.failure(`${count} elements do not fit in the remaining input`);
     }
     return count;
@@ -134,12 +134,12 @@ export class Reader {
   /** Consumes `length` bytes and returns their offset. */
   #take(length: number): number {
     const at = this.#at;
-    if (length > this.#limit - at) throw this.#cutShort();
+    if (length > this.#limit - at) throw this.#truncated();
     this.#at = at + length;
     return at;
   }
 
-  #cutShort(): WireError {
+  #truncated(): WireError {
     return this.failure("unexpected end of input");
   }
 

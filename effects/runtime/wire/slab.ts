@@ -6,14 +6,14 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 
-const PIECE = 16 << 10;
+const SLAB_BYTES = 16 << 10;
 
 /** Larger arrays get their own buffer, which limits the waste at the end of a slab. */
-const LONGEST = PIECE >> 3;
+const MAX_POOLED_BYTES = SLAB_BYTES >> 3;
 
 /** A slab stays in memory while any array in it is reachable, so use it only for arrays with similar lifetimes. */
 export class Slab {
-  #piece: Uint8Array<ArrayBuffer> = new Uint8Array(0);
+  #slab: Uint8Array<ArrayBuffer> = new Uint8Array(0);
   #used = 0;
 
   /** Copies `bytes` in the range [`from`, `to`). */
@@ -25,13 +25,13 @@ export class Slab {
 
   /** Allocates `length` zeroed bytes. */
   allot(length: number): Uint8Array<ArrayBuffer> {
-    if (length > LONGEST) return new Uint8Array(length);
-    if (this.#used + length > this.#piece.length) {
-      this.#piece = new Uint8Array(PIECE);
+    if (length > MAX_POOLED_BYTES) return new Uint8Array(length);
+    if (this.#used + length > this.#slab.length) {
+      this.#slab = new Uint8Array(SLAB_BYTES);
       this.#used = 0;
     }
     const at = this.#used;
     this.#used += length;
-    return this.#piece.subarray(at, this.#used);
+    return this.#slab.subarray(at, this.#used);
   }
 }

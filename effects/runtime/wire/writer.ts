@@ -10,7 +10,7 @@ import { WireError } from "./wire_error.ts";
 const ENCODER = new TextEncoder();
 
 /** Eight groups of seven bits hold any safe integer. */
-const LONGEST_VARINT = 8;
+const MAX_VARINT_BYTES = 8;
 
 /**
  * A growable buffer that can be reused after `reset`.
@@ -32,7 +32,7 @@ export class Writer {
 
   /** `capacity` is the initial buffer size, in bytes. */
   constructor(capacity = 1024) {
-    this.#buffer = new Uint8Array(Math.max(capacity, LONGEST_VARINT));
+    this.#buffer = new Uint8Array(Math.max(capacity, MAX_VARINT_BYTES));
     this.#words = new DataView(this.#buffer.buffer);
   }
 
@@ -66,7 +66,7 @@ export class Writer {
 
   /** Writes a non-negative safe integer as LEB128. Throws {@linkcode WireError} for any other number. */
   varint(value: number): void {
-    if (this.#at + LONGEST_VARINT > this.#buffer.length) this.#grow(LONGEST_VARINT);
+    if (this.#at + MAX_VARINT_BYTES > this.#buffer.length) this.#grow(MAX_VARINT_BYTES);
     // The mask leaves a value unchanged only if it is an integer from 0 to 127.
     if ((value & 127) === value) this.#buffer[this.#at++] = value;
     else this.#longVarint(value);

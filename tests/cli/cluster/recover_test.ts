@@ -253,7 +253,11 @@ for (const store of ["sqlite", "memory"]) {
       if (store === "memory") return;
       await Deno.remove(world.path("1/kv"), { recursive: true });
       const [refused, , why] = await run(world, { id: "1", data: world.path("1") });
-      assertEquals([refused, why.join().startsWith("Cannot recover: the log is compacted up to index ")], [2, true], why.join());
+      assertEquals(
+        [refused, why.join().startsWith("Cannot recover: the log is compacted up to index ")],
+        [2, true],
+        why.join(),
+      );
     }),
   );
 }

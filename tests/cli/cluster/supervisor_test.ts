@@ -1,14 +1,14 @@
 /** `start` keeps the nodes of a cluster running. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import type { ChildNode, NodeEnd } from "../../../effects/cli/cluster/child_node.ts";
+import type { ChildNode, NodeExit } from "../../../effects/cli/cluster/child_node.ts";
 import { Supervisor } from "../../../effects/cli/cluster/supervisor.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 
 /** A child node controlled by the test. */
 class FakeNode implements ChildNode {
   readonly #ready = Promise.withResolvers<void>();
-  readonly #ended = Promise.withResolvers<NodeEnd>();
+  readonly #ended = Promise.withResolvers<NodeExit>();
   readonly ready = this.#ready.promise;
   readonly ended = this.#ended.promise;
   readonly #id: number;
@@ -37,19 +37,19 @@ function supervise(count: number) {
     lives.push(node);
     return node;
   });
-  const describe = ({ code, id }: NodeEnd): string => `${id} ended with ${code}.`;
+  const describe = ({ code, id }: NodeExit): string => `${id} ended with ${code}.`;
   return {
     clock,
     nodes,
     said,
-    supervisor: new Supervisor(starts, { clock, describe, say: (line) => said.push(line) }),
+    supervisor: new Supervisor(starts, { clock, describe, print: (line) => said.push(line) }),
   };
 }
 
 Deno.test("a node that exits is restarted while the others keep running", async () => {
   const { clock, nodes, said, supervisor } = supervise(3);
   for (const [node] of nodes) node.run();
-  assertEquals(await supervisor.begun, O.none);
+  assertEquals(await supervisor.started, O.none);
   nodes[2][0].end(0);
   await clock.advance(1_000);
   assertEquals(said.splice(0), ["3 ended with 0.\nThe other nodes keep running. Restarting node 3 in 3 s."]);
@@ -66,7 +66,7 @@ Deno.test("restarts of a failing node back off without affecting the others", as
   const { clock, nodes: [[first], lives], said, supervisor } = supervise(2);
   first.run();
   lives[0].run();
-  await supervisor.begun;
+  await supervisor.started;
   lives[0].end(1);
   for (let tries = 1; tries < 7; tries++) {
     await clock.runUntil(() => lives.length > tries, 120_000);
@@ -82,7 +82,7 @@ Deno.test("a node that exits during startup is not restarted", async () => {
   const { clock, nodes, said, supervisor } = supervise(2);
   nodes[0][0].run();
   nodes[1][0].end(2);
-  assertEquals(O.map(({ id }: NodeEnd) => id)(await supervisor.begun), O.some(2));
+  assertEquals(O.map(({ id }: NodeExit) => id)(await supervisor.started), O.some(2));
   await clock.advance(100_000);
   assertEquals((await supervisor.stop()).map(({ code }) => code), [0, 2]);
   assertEquals([nodes[1].length, said], [1, []]);

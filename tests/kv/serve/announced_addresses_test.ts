@@ -1,7 +1,7 @@
 /** The client addresses that a node announces. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { announcedAddresses, byName } from "../../../effects/kv/serve/announced_addresses.ts";
+import { announcedAddresses, withConfiguredHost } from "../../../effects/kv/serve/announced_addresses.ts";
 
 function announced(bound: string, peer?: string, advertised?: string): string | undefined {
   return announcedAddresses({ resp: { bound: O.some(bound), advertised } }, peer)["resp"];
@@ -26,6 +26,9 @@ Deno.test("a loopback address is announced only in a loopback cluster", () => {
 });
 
 Deno.test("a configured host name is announced instead of its IP address", () => {
-  assertEquals(byName("db1.example:0", O.some("10.0.0.1:6379")), O.some("db1.example:6379"));
-  assertEquals([byName(undefined, O.some("10.0.0.1:6379")), byName("a:1", O.none)], [O.none, O.none]);
+  assertEquals(withConfiguredHost("db1.example:0", O.some("10.0.0.1:6379")), O.some("db1.example:6379"));
+  assertEquals([withConfiguredHost(undefined, O.some("10.0.0.1:6379")), withConfiguredHost("a:1", O.none)], [
+    O.none,
+    O.none,
+  ]);
 });

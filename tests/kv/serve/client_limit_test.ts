@@ -9,19 +9,19 @@ import { testsThatNeed } from "../../permissions.ts";
 const test = testsThatNeed("read", "write");
 
 /** A limiter for a process with the given descriptor limit. */
-function limitOf(most: number) {
+function limitOf(max: number) {
   const clock = new SimulatedClock();
-  const files = { most, open: 20 };
+  const files = { max, open: 20 };
   const said: string[] = [];
   const logger: Logger = { log: (_level, message) => void said.push(message.split(":")[0]) };
   const closeIdle = (): void => void (files.open = 20);
-  const limit = new ClientLimit({ most, count: () => files.open }, { clock, logger, closeIdle });
+  const limit = new ClientLimit({ max, count: () => files.open }, { clock, logger, closeIdle });
   return { clock, files, limit, said };
 }
 
 test("clients are refused before descriptors run out, with one warning", async () => {
   const { clock, files, limit, said } = limitOf(1_000);
-  assertEquals([limit.most, limitOf(100).limit.most], [800, 50]);
+  assertEquals([limit.max, limitOf(100).limit.max], [800, 50]);
   const served: number[] = [];
   for (const open of [799, 800, 850, 799]) {
     files.open = open;

@@ -15,7 +15,7 @@ import { newContext, type TransportContext } from "../../../effects/runtime/tran
 import { FrameStream } from "../../../effects/runtime/transport/tcp/frame_stream.ts";
 import { DEFAULT_LIMITS } from "../../../effects/runtime/transport/limits.ts";
 import { MessageReceiver } from "../../../effects/runtime/transport/tcp/receive_messages.ts";
-import { SnapshotReceiving } from "../../../effects/runtime/transport/tcp/receive_snapshot.ts";
+import { InboundSnapshot } from "../../../effects/runtime/transport/tcp/receive_snapshot.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { cut, malformed } from "./malformed.ts";
 import { frameOf, hello, Stranger } from "./stranger.ts";
@@ -57,7 +57,7 @@ class Victim {
       admitted: ({ connection }, { from, kind }) =>
         kind === "messages"
           ? new MessageReceiver(context, from, connection)
-          : new SnapshotReceiving(context, from, connection),
+          : new InboundSnapshot(context, from, connection),
       ended: () => {},
     });
   }

@@ -15,8 +15,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { parseAddress } from "../../../effects/runtime/transport/address.ts";
 import {
-  greeted,
   match,
+  noteDialer,
   readIntroduction,
   writeIntroduction,
 } from "../../../effects/runtime/transport/tcp/handshake.ts";
@@ -136,9 +136,9 @@ Deno.test("a handshake", async (t) => {
         introduction(1, 3, { address }),
       ]
     ) {
-      greeted(local, caller);
+      noteDialer(local, caller);
     }
-    greeted(local, introduction(2, 3, { address, cluster: "ffffffffffffffff" }));
+    noteDialer(local, introduction(2, 3, { address, cluster: "ffffffffffffffff" }));
     assertEquals(told, [[2, "b:1"], CLUSTER]);
   });
 
@@ -271,19 +271,19 @@ Deno.test("a handshake", async (t) => {
   await t.step("needs a certificate that names the node, on both ends", async () => {
     const world = pipeWorld();
     const [a, b] = [await start(world, 1), await start(world, 2)];
-    world.network.certificates = { caller: O.some(3), callee: O.some(2) };
+    world.network.certificates = { caller: O.some(3), target: O.some(2) };
     a.transport.setPeers(new Map([[2, b.address]]));
     await world.until(() => b.logged.length > 0 && a.logged.length > 0);
     assertEquals(b.logged[0].fields["reason"], "The dialing peer's certificate is not valid for node 1.");
     assertEquals([b.asked, b.transport.violations()], [[], 1]);
 
-    world.network.certificates = { caller: O.some(1), callee: O.some(3) };
+    world.network.certificates = { caller: O.some(1), target: O.some(3) };
     const reason = "The answering peer's certificate is not valid for node 2.";
     await world.until(() => a.logged.some(({ fields }) => fields["reason"] === reason));
     assertEquals([a.asked, isConnected(a, 2)], [[], false]);
     assertGreater(a.transport.violations(), 0);
 
-    world.network.certificates = { caller: O.some(1), callee: O.some(2) };
+    world.network.certificates = { caller: O.some(1), target: O.some(2) };
     await world.until(() => isConnected(a, 2));
     await stop(world, a, b);
   });

@@ -101,9 +101,9 @@ export class PipeNetwork implements Network {
   /** Dialing these addresses hangs. */
   readonly silent = new Set<Address>();
   /** The certificates of both ends of the next connection, or none without TLS. */
-  certificates: { readonly caller: Option<NodeId>; readonly callee: Option<NodeId> } = {
+  certificates: { readonly caller: Option<NodeId>; readonly target: Option<NodeId> } = {
     caller: O.none,
-    callee: O.none,
+    target: O.none,
   };
   readonly #listeners = new Map<Address, (socket: Socket) => void>();
 
@@ -119,7 +119,7 @@ export class PipeNetwork implements Network {
     const accept = this.#listeners.get(address);
     if (accept === undefined) return Promise.reject(new Error("nobody is there"));
     const [near, far] = Pipe.pair();
-    near.certificate = this.certificates.callee;
+    near.certificate = this.certificates.target;
     far.certificate = this.certificates.caller;
     near.address = address;
     this.pipes.push(near);

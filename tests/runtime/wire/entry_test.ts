@@ -82,11 +82,11 @@ Deno.test("An entry", async (t) => {
     for (
       const n of [1, 127, 128, 16_383, 16_384, 2 ** 21, 2 ** 28 - 1, 2 ** 28, 2 ** 35, 2 ** 42, 2 ** 49, 2 ** 53 - 2]
     ) {
-      const usual = entryAt(proposal(Uint8Array.of(1)), n, n);
+      const computedSize = entryAt(proposal(Uint8Array.of(1)), n, n);
       const before = { index: n - 1, term: n };
-      assertEquals(encode(usual, behind(before).write).length, 3, String(n));
-      for (const size of [0, usual.size - 1, usual.size + 1]) {
-        assertRoundTrip(behind(before), { ...usual, size });
+      assertEquals(encode(computedSize, behind(before).write).length, 3, String(n));
+      for (const size of [0, computedSize.size - 1, computedSize.size + 1]) {
+        assertRoundTrip(behind(before), { ...computedSize, size });
       }
     }
   });

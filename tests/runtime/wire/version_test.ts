@@ -87,8 +87,8 @@ Deno.test("Two programs", async (t) => {
   });
 
   await t.step("without a common version report both versions", () => {
-    const apart = agreed(announcement(version(3, 0), version(2, 0)), version(1, 5), version(1, 0));
-    assertEquals(typeOf(apart), "NewerVersion");
+    const incompatible = agreed(announcement(version(3, 0), version(2, 0)), version(1, 5), version(1, 0));
+    assertEquals(typeOf(incompatible), "NewerVersion");
     assertEquals(
       typeOf(agreed(announcement(version(1, 5), version(1, 0)), version(3, 0), version(2, 0))),
       "OlderVersion",

@@ -17,9 +17,9 @@ export interface AddressChangesParts {
   /** Knows which members have new addresses. */
   readonly network: PeerNetwork;
   /** Asks the leader, which may be this node, to replicate a member's address. */
-  readonly tell: (leader: NodeId, id: NodeId, address: Address) => Promise<unknown>;
+  readonly report: (leader: NodeId, id: NodeId, address: Address) => Promise<unknown>;
   /** How long a follower waits before reporting a move, since the leader has probably seen it too. */
-  readonly patienceMs: number;
+  readonly followerDelayMs: number;
 }
 
 /** Reports moved members to the leader, one at a time. */
@@ -37,7 +37,7 @@ export class AddressChanges {
    * Call on every tick. Followers report moves too, because a moved member cannot reach a leader that has also moved.
    */
   async replicate(): Promise<void> {
-    const { clock, engine: { node }, network, patienceMs, tell } = this.#parts;
+    const { clock, engine: { node }, network, followerDelayMs, report } = this.#parts;
     network.retry();
     if (this.#isReplicating) return;
     const [moved] = network.moved();
@@ -46,10 +46,10 @@ export class AddressChanges {
       return;
     }
     this.#since ??= clock.now();
-    if (node.role !== "leader" && clock.now() - this.#since < patienceMs) return;
+    if (node.role !== "leader" && clock.now() - this.#since < followerDelayMs) return;
     this.#isReplicating = true;
     this.#since = null;
-    await tell(node.lead.value, ...moved);
+    await report(node.lead.value, ...moved);
     this.#isReplicating = false;
   }
 }

@@ -21,7 +21,7 @@ export interface ClientDirectoryParts {
   readonly engine: Engine;
   readonly client: Pick<LeaderClient, "ask">;
   /** Whether a peer is connected and supports the `Clients` request. */
-  readonly hears: (id: NodeId) => boolean;
+  readonly canReceive: (id: NodeId) => boolean;
   /** Returns this node's current client addresses. Supplied by the application. */
   readonly own: () => ClientAddresses;
   readonly logger: Logger;
@@ -32,7 +32,7 @@ export class ClientDirectory {
   readonly #parts: ClientDirectoryParts;
   readonly #addresses = new Map<NodeId, ClientAddresses>();
   /** The addresses last sent to each peer on its current connection, as JSON. */
-  readonly #told = new Map<NodeId, string>();
+  readonly #sent = new Map<NodeId, string>();
 
   constructor(parts: ClientDirectoryParts) {
     this.#parts = parts;
@@ -51,17 +51,17 @@ export class ClientDirectory {
 
   /** Call on a new connection. The peer may have restarted, so the addresses are sent again. */
   connected(id: NodeId): void {
-    this.#told.delete(id);
+    this.#sent.delete(id);
   }
 
   /** Sends this node's addresses to the members that lack them. */
   tick(): void {
-    const { engine: { node }, hears } = this.#parts;
+    const { engine: { node }, canReceive } = this.#parts;
     const addresses = this.#own();
-    const news = JSON.stringify(addresses);
+    const encoded = JSON.stringify(addresses);
     for (const id of node.configuration.members) {
-      const told = this.#told.get(id) ?? NOTHING;
-      if (id !== node.id && told !== news && hears(id)) void this.#tell(id, addresses, news);
+      const sent = this.#sent.get(id) ?? NO_ADDRESSES;
+      if (id !== node.id && sent !== encoded && canReceive(id)) void this.#report(id, addresses, encoded);
     }
   }
 
@@ -81,14 +81,14 @@ export class ClientDirectory {
     }
   }
 
-  async #tell(id: NodeId, addresses: ClientAddresses, news: string): Promise<void> {
+  async #report(id: NodeId, addresses: ClientAddresses, encoded: string): Promise<void> {
     const { client, engine: { node } } = this.#parts;
-    this.#told.set(id, news);
+    this.#sent.set(id, encoded);
     const response = await client.ask(id, { type: "Clients", id: node.id, addresses });
-    const isHeard = O.isSome(response) && E.isRight(response.value);
-    if (!isHeard && this.#told.get(id) === news) this.#told.delete(id);
+    const isDelivered = O.isSome(response) && E.isRight(response.value);
+    if (!isDelivered && this.#sent.get(id) === encoded) this.#sent.delete(id);
   }
 }
 
 /** An empty address list need not be sent. */
-const NOTHING = JSON.stringify({});
+const NO_ADDRESSES = JSON.stringify({});

@@ -76,8 +76,8 @@ export function validateChanges(
   known: Address,
   members: readonly MemberStatus[],
 ): string | null {
-  const nobody = [...add.keys(), ...learners.keys(), ...promote].find((id) => !isNodeId(id));
-  if (nobody !== undefined) return `A node id must be a positive integer, got ${nobody}.`;
+  const invalidId = [...add.keys(), ...learners.keys(), ...promote].find((id) => !isNodeId(id));
+  if (invalidId !== undefined) return `A node id must be a positive integer, got ${invalidId}.`;
   for (const [id, address] of [...add, ...learners]) {
     if (remove.includes(id)) return `Node ${id} cannot be added and removed in the same change.`;
     if (typeof address !== "string" || address === "") return `Node ${id} needs a peer address.`;

@@ -41,7 +41,7 @@ export interface MembershipParts<Reply> {
 }
 
 /** The maximum lag, in entries, at which a learner is promoted. */
-const CAUGHT_UP = 64;
+const MAX_PROMOTION_LAG = 64;
 
 /** The leader's side of membership changes. */
 export class Membership<Reply> {
@@ -232,5 +232,5 @@ function hasCaughtUp({ commit, configuration, own }: Leader, id: NodeId): boolea
   const position = positionOf(configuration, id);
   if (position < 0) return false;
   const { match } = own.progress[position];
-  return match > 0 && match + CAUGHT_UP >= commit;
+  return match > 0 && match + MAX_PROMOTION_LAG >= commit;
 }

@@ -29,7 +29,7 @@ export function memberParts<Command, Reply, Query, Answer>(
   const clients = new ClientDirectory({
     engine,
     client: leaderClient,
-    hears: (id): boolean => cluster.speaks(id, CLIENTS_SINCE_MINOR) && network.isConnected(id),
+    canReceive: (id): boolean => cluster.speaks(id, CLIENTS_SINCE_MINOR) && network.isConnected(id),
     own: () => settings.clients(system.addresses.get(identity.id)),
     logger: limitRepeats(logger, { clock, everyMs: 60_000 }),
   });
@@ -80,9 +80,9 @@ export function memberParts<Command, Reply, Query, Answer>(
     engine,
     clock,
     network,
-    tell: (leader, id, address) =>
+    report: (leader, id, address) =>
       leader === identity.id ? membership.move(id, address) : leaderClient.ask(leader, { type: "Moved", id, address }),
-    patienceMs: 2 * electionMs,
+    followerDelayMs: 2 * electionMs,
   });
 
   return { cluster, joins, peerHandler, membership, clients, addressChanges, selfWatch };

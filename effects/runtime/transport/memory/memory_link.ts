@@ -14,7 +14,7 @@ import { decodePeerMessage, writeMessage, Writer } from "../../wire/mod.ts";
 import { checkMessage } from "../check_message.ts";
 import type { LinkState } from "../counters.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
-import { greeted, identity, match } from "../tcp/handshake.ts";
+import { identity, match, noteDialer } from "../tcp/handshake.ts";
 import { PendingRequests } from "../tcp/pending_requests.ts";
 import type { WhyUnsent } from "../transport.ts";
 import type { MemoryPeer, NetworkInternals } from "./memory_parts.ts";
@@ -265,7 +265,7 @@ function handshake(
   target: MemoryPeer,
 ): E.Either<string, void> {
   const theirs = from.introduce(to, "messages");
-  greeted(target.local, theirs);
+  noteDialer(target.local, theirs);
   const answer = target.introduce(from.id, "messages");
   const accepted = firstLeft(
     () => countRefusal(target, match(answer, theirs)),

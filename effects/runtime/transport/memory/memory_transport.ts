@@ -12,7 +12,7 @@ import type { InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
 import type { Address, SnapshotFile } from "../../storage/storage.ts";
 import { FORMATS } from "../../wire/version.ts";
 import { Counters } from "../counters.ts";
-import { InOrder } from "../in_order.ts";
+import { PerPeerQueue } from "../per_peer_queue.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import { Reachability } from "../reachability.ts";
 import type { ConnectionKind, Introduction } from "../tcp/handshake.ts";
@@ -37,7 +37,7 @@ export class OpenMemoryTransport implements OpenTransport, MemoryPeer {
   readonly #links = new Map<NodeId, MemoryLink>();
   // Inbound connections, by peer.
   readonly #inbound = new Map<NodeId, InboundLink>();
-  readonly #transfers = new InOrder();
+  readonly #transfers = new PerPeerQueue();
   #peers: ReadonlyMap<NodeId, Address> = new Map();
   readonly #closing = new AbortController();
 

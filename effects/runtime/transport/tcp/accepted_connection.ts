@@ -7,10 +7,10 @@ import * as E from "fp-ts/lib/Either.js";
 import { Connection } from "./connection.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
 import {
-  greeted,
   identity,
   type Introduction,
   match,
+  noteDialer,
   PROFILE_SINCE_MINOR,
   UNASSIGNED_ID,
   type UnknownVersion,
@@ -33,7 +33,7 @@ export class AcceptedConnection {
   readonly #events: AcceptedConnectionEvents;
   readonly connection: Connection;
   #service: ConnectionService | null = null;
-  #caller = "unknown";
+  #peerName = "unknown";
 
   constructor(
     context: TransportContext,
@@ -45,7 +45,7 @@ export class AcceptedConnection {
     this.#events = events;
     this.connection = new Connection(socket, context.limits, {
       packet: (packet) => this.#packet(packet),
-      taken: () => this.#service?.taken(),
+      readDone: () => this.#service?.readDone(),
       writing: () => this.#service?.writing(),
       sent: (written, lost) => this.#service?.sent(written, lost),
       violated: (reason) => this.#violated(reason),
@@ -70,9 +70,9 @@ export class AcceptedConnection {
     const { connection } = this;
     const context = this.#context;
     const isKnown = !("unknownVersion" in theirs);
-    if (isKnown && this.#socket.certifies(theirs.from)) greeted(context.local, theirs);
+    if (isKnown && this.#socket.certifies(theirs.from)) noteDialer(context.local, theirs);
     const mine = isKnown ? introduce(context, theirs.from, theirs.kind) : introduce(context, 0, "messages");
-    if (isKnown) this.#caller = String(theirs.from);
+    if (isKnown) this.#peerName = String(theirs.from);
     const agreed = match(mine, theirs);
     if (E.isLeft(agreed)) return this.#refuse(agreed.left, isKnown ? theirs : undefined);
     if (!isKnown) return;
@@ -90,28 +90,28 @@ export class AcceptedConnection {
   #probed(payload: string): void {
     if (!this.#socket.certifies(UNASSIGNED_ID)) return this.#refuse("Discovery requires the shared peer certificate.");
     const answer = this.#context.local.probed?.(payload) ?? "";
-    this.connection.part({ type: "Probe", payload: answer }, "the probe was answered");
+    this.connection.closeWith({ type: "Probe", payload: answer }, "the probe was answered");
   }
 
   #refuse(reason: string, dialer?: Introduction): void {
     this.#context.counters.violations++;
-    this.#context.log.log("warn", "A connection was refused.", { peer: this.#caller, reason });
+    this.#context.log.log("warn", "A connection was refused.", { peer: this.#peerName, reason });
     const introduction = dialer && dialer.minor >= PROFILE_SINCE_MINOR && this.#socket.certifies(dialer.from)
       ? introduce(this.#context, dialer.from, dialer.kind)
       : undefined;
-    this.connection.part({ type: "Refusal", reason, introduction }, reason);
+    this.connection.closeWith({ type: "Refusal", reason, introduction }, reason);
   }
 
   // The dialer can still refuse after it has read the Welcome.
   #refused(reason: string): void {
-    this.#context.log.log("warn", "A peer refused this node.", { peer: this.#caller, reason });
+    this.#context.log.log("warn", "A peer refused this node.", { peer: this.#peerName, reason });
     this.connection.close(reason);
   }
 
   #violated(reason: string): void {
     this.#context.counters.violations++;
     const { remote } = this.#socket;
-    const peer = this.#service === null ? `${this.#caller} at ${remote}` : this.#caller;
+    const peer = this.#service === null ? `${this.#peerName} at ${remote}` : this.#peerName;
     this.#context.log.log("warn", "Closed a connection after a protocol violation.", { peer, reason });
   }
 

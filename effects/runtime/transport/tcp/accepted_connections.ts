@@ -11,7 +11,7 @@ import type { Introduction } from "./handshake.ts";
 import { MessageReceiver } from "./receive_messages.ts";
 import { pump } from "./pump.ts";
 import type { ConnectionService } from "./connection_service.ts";
-import { SnapshotReceiving } from "./receive_snapshot.ts";
+import { InboundSnapshot } from "./receive_snapshot.ts";
 import type { Socket } from "./socket.ts";
 
 interface Peer {
@@ -19,21 +19,21 @@ interface Peer {
   readonly snapshot: AcceptedConnection | null;
 }
 
-const NOTHING: Peer = { messages: null, snapshot: null };
+const NO_CONNECTIONS: Peer = { messages: null, snapshot: null };
 
 export class AcceptedConnections {
   readonly #context: TransportContext;
-  readonly #called: (peer: Introduction) => void;
+  readonly #onAdmitted: (peer: Introduction) => void;
   // Connections with an incomplete handshake, oldest first, each with the function that cancels its timeout.
-  readonly #strangers = new Map<AcceptedConnection, Cancel>();
+  readonly #handshaking = new Map<AcceptedConnection, Cancel>();
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pumps = new Set<Promise<void>>();
   #isClosed = false;
 
   /** `onAdmitted` receives the introduction of each admitted peer. */
-  constructor(context: TransportContext, called: (peer: Introduction) => void) {
+  constructor(context: TransportContext, onAdmitted: (peer: Introduction) => void) {
     this.#context = context;
-    this.#called = called;
+    this.#onAdmitted = onAdmitted;
   }
 
   accept(socket: Socket): void {
@@ -42,13 +42,13 @@ export class AcceptedConnections {
       if (!this.#isClosed) log.log("warn", "Closed an inbound connection: the connection limit is reached.");
       return socket.close();
     }
-    if (this.#strangers.size >= limits.handshakes) this.#dropOldestStranger();
+    if (this.#handshaking.size >= limits.handshakes) this.#dropOldestHandshake();
     const accepted = new AcceptedConnection(this.#context, socket, {
       admitted: (accepted, peer) => this.#admitted(accepted, peer),
       ended: (accepted) => this.#ended(accepted),
     });
     const { connection } = accepted;
-    this.#strangers.set(
+    this.#handshaking.set(
       accepted,
       clock.after(limits.handshakeMs, () => connection.close("the handshake timed out")),
     );
@@ -58,32 +58,32 @@ export class AcceptedConnections {
 
   /** Closes a peer's inbound connections. */
   end(peer: NodeId): void {
-    const { messages, snapshot } = this.#peers.get(peer) ?? NOTHING;
+    const { messages, snapshot } = this.#peers.get(peer) ?? NO_CONNECTIONS;
     messages?.connection.close("the peer was removed");
     snapshot?.connection.close("the peer was removed");
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const { connection } of [...this.#strangers.keys()]) connection.close("this node is shutting down");
+    for (const { connection } of [...this.#handshaking.keys()]) connection.close("this node is shutting down");
     for (const peer of [...this.#peers.keys()]) this.end(peer);
     await Promise.all(this.#pumps);
   }
 
   // A peer gets one connection of each kind. Otherwise half-open connections would accumulate.
   #admitted(accepted: AcceptedConnection, peer: Introduction): ConnectionService {
-    this.#forgetStranger(accepted);
-    const older = this.#peers.get(peer.from) ?? NOTHING;
+    this.#endHandshake(accepted);
+    const older = this.#peers.get(peer.from) ?? NO_CONNECTIONS;
     this.#peers.set(peer.from, { ...older, [peer.kind]: accepted });
     older[peer.kind]?.connection.close("the peer reconnected");
-    this.#called(peer);
+    this.#onAdmitted(peer);
     return peer.kind === "messages"
       ? new MessageReceiver(this.#context, peer.from, accepted.connection)
-      : new SnapshotReceiving(this.#context, peer.from, accepted.connection);
+      : new InboundSnapshot(this.#context, peer.from, accepted.connection);
   }
 
   #ended(accepted: AcceptedConnection): void {
-    this.#forgetStranger(accepted);
+    this.#endHandshake(accepted);
     for (const [id, { messages, snapshot }] of this.#peers) {
       if (messages !== accepted && snapshot !== accepted) continue;
       const rest: Peer = {
@@ -96,12 +96,12 @@ export class AcceptedConnections {
   }
 
   // Real peers send Hello immediately, so the oldest pending connection is the least likely to be one.
-  #dropOldestStranger(): void {
-    for (const { connection } of this.#strangers.keys()) return connection.close("too many pending handshakes");
+  #dropOldestHandshake(): void {
+    for (const { connection } of this.#handshaking.keys()) return connection.close("too many pending handshakes");
   }
 
-  #forgetStranger(accepted: AcceptedConnection): void {
-    this.#strangers.get(accepted)?.();
-    this.#strangers.delete(accepted);
+  #endHandshake(accepted: AcceptedConnection): void {
+    this.#handshaking.get(accepted)?.();
+    this.#handshaking.delete(accepted);
   }
 }

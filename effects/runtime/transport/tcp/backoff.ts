@@ -18,10 +18,10 @@ export class Backoff {
   }
 
   /** Returns the next delay in milliseconds. It doubles up to `maxMs`, and jitter shortens it by up to half. */
-  next(longest: number): number {
-    const whole = Math.min(longest, this.#first * 2 ** this.#attempts);
-    if (whole < longest) this.#attempts++;
-    return whole * (1 - this.#random.next() / 2);
+  next(maxMs: number): number {
+    const delay = Math.min(maxMs, this.#first * 2 ** this.#attempts);
+    if (delay < maxMs) this.#attempts++;
+    return delay * (1 - this.#random.next() / 2);
   }
 
   reset(): void {

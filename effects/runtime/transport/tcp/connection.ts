@@ -12,14 +12,14 @@ import type { TransportLimits } from "../limits.ts";
 import { FrameStream } from "./frame_stream.ts";
 import { Outgoing } from "./outgoing.ts";
 import type { Packet } from "./packet.ts";
-import { isUsedAtOnce, readPacket } from "./packet_codec.ts";
+import { isConsumedImmediately, readPacket } from "./packet_codec.ts";
 import type { Sink } from "./socket.ts";
 
 /** Callbacks for a connection's packets and state changes. */
 export interface ConnectionEvents {
   packet(packet: Packet): void;
   /** Called after all packets of one socket read have been delivered. */
-  taken(): void;
+  readDone(): void;
   /** Called when a socket write starts. */
   writing(): void;
   /** Reports how many messages were written and how many were lost. */
@@ -41,7 +41,7 @@ export class Connection {
   #frames: FrameStream;
   #opened: Option<FrameStream> = O.none;
   #isClosed = false;
-  #isParting = false;
+  #isClosing = false;
   #isOpen = false;
   #reason = "the connection was lost";
 
@@ -76,16 +76,16 @@ export class Connection {
 
   /** Processes received bytes. The caller may reuse `chunk` afterwards. */
   feed(chunk: Bytes): void {
-    if (this.#isClosed || this.#isParting) return;
+    if (this.#isClosed || this.#isClosing) return;
     const error = this.#frames.push(chunk, this.#take);
-    if (this.#isClosed || this.#isParting) return;
+    if (this.#isClosed || this.#isClosing) return;
     if (O.isSome(error)) return this.violate(error.value.message);
     if (O.isSome(this.#opened)) {
       if (this.#frames.waiting > 0) return this.violate(TOO_EARLY);
       this.#frames = this.#opened.value;
       this.#opened = O.none;
     }
-    this.#events.taken();
+    this.#events.readDone();
   }
 
   /**
@@ -94,7 +94,7 @@ export class Connection {
    */
   finish(reason: string): void {
     if (this.#isClosed) return;
-    if (this.#frames.waiting > 0 && !this.#isOpen && !this.#isParting) this.violate("The stream ended within a frame.");
+    if (this.#frames.waiting > 0 && !this.#isOpen && !this.#isClosing) this.violate("The stream ended within a frame.");
     else this.close(reason);
   }
 
@@ -113,9 +113,9 @@ export class Connection {
   }
 
   /** Sends a final packet and closes once it is written. Further input is ignored. */
-  part(packet: Packet, reason: string): void {
+  closeWith(packet: Packet, reason: string): void {
     if (this.#isClosed) return;
-    this.#isParting = true;
+    this.#isClosing = true;
     this.out.packet(packet);
     this.out.flush();
     this.out.drained().then(() => this.close(reason));
@@ -126,11 +126,11 @@ export class Connection {
     if (O.isSome(this.#opened)) {
       this.violate(TOO_EARLY);
     } else {
-      const packet = decode(isUsedAtOnce(payload) ? payload : payload.slice(), readPacket);
+      const packet = decode(isConsumedImmediately(payload) ? payload : payload.slice(), readPacket);
       if (E.isLeft(packet)) this.violate(packet.left.message);
       else this.#events.packet(packet.right);
     }
-    return !this.#isClosed && !this.#isParting;
+    return !this.#isClosed && !this.#isClosing;
   };
 
   #broke(lost: number, error: unknown): void {

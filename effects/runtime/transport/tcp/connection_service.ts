@@ -9,7 +9,7 @@ import type { Packet } from "./packet.ts";
 export interface ConnectionService {
   packet(packet: Packet): void;
   /** Called after all packets of one socket read have been delivered. */
-  taken(): void;
+  readDone(): void;
   /** Called when a socket write starts. */
   writing(): void;
   /** Reports how many messages were written and how many were lost. */

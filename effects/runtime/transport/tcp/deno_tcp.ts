@@ -105,7 +105,7 @@ class TcpListener implements Listener {
       try {
         take(await this.#listener.accept(), accept);
       } catch (error) {
-        if (!this.#isClosed && !isOfOneConnection(error)) await this.#pause();
+        if (!this.#isClosed && !isConnectionError(error)) await this.#pause();
       }
     }
   }
@@ -132,7 +132,7 @@ function take(conn: Deno.TcpConn, accept: (socket: Socket) => void): void {
   accept(socket);
 }
 
-function isOfOneConnection(error: unknown): boolean {
+function isConnectionError(error: unknown): boolean {
   return error instanceof Deno.errors.NotConnected || error instanceof Deno.errors.ConnectionReset ||
     error instanceof Deno.errors.ConnectionAborted;
 }

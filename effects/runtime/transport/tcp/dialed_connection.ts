@@ -17,7 +17,7 @@ import { HandshakeFailure, type Network, type Socket } from "./socket.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
 
 /** The peer to dial. */
-export interface Callee {
+export interface DialTarget {
   readonly id: NodeId;
   readonly address: Address;
   readonly kind: ConnectionKind;
@@ -34,7 +34,7 @@ export interface DialFailure {
 /** One outbound connection, including the attempt to establish it. */
 export class DialedConnection {
   readonly #context: TransportContext;
-  readonly #callee: Callee;
+  readonly #target: DialTarget;
   readonly #serve: (connection: Connection, peer: Introduction) => ConnectionService;
   /** Resolves when the handshake succeeds or fails. */
   readonly answered: Promise<Either<DialFailure, Introduction>>;
@@ -49,11 +49,11 @@ export class DialedConnection {
   /** Dials immediately. After the handshake, `serve` creates the service that handles the connection. */
   constructor(
     context: TransportContext,
-    callee: Callee,
+    target: DialTarget,
     serve: (connection: Connection, peer: Introduction) => ConnectionService,
   ) {
     this.#context = context;
-    this.#callee = callee;
+    this.#target = target;
     this.#serve = serve;
 
     const cancel = context.local.clock.after(context.limits.handshakeMs, () => this.close("the handshake timed out"));
@@ -74,12 +74,12 @@ export class DialedConnection {
   }
 
   async #run(): Promise<void> {
-    const callee = this.#callee;
+    const target = this.#target;
     const dialing = this.#dialing;
     try {
-      const socket = await callee.network.dial(callee.address, callee.id, dialing.signal);
+      const socket = await target.network.dial(target.address, target.id, dialing.signal);
       if (dialing.signal.aborted) socket.close();
-      else await this.#converse(socket);
+      else await this.#runHandshake(socket);
     } catch (error) {
       if (!dialing.signal.aborted) this.#failed(error);
     }
@@ -92,18 +92,18 @@ export class DialedConnection {
     this.#failure = { refused, reason: reasonOf(error) };
   }
 
-  async #converse(socket: Socket): Promise<void> {
+  async #runHandshake(socket: Socket): Promise<void> {
     const context = this.#context;
     const connection = new Connection(socket, context.limits, {
       packet: (packet) => this.#packet(connection, packet, socket),
-      taken: () => this.#service?.taken(),
+      readDone: () => this.#service?.readDone(),
       writing: () => this.#service?.writing(),
       sent: (written, lost) => this.#service?.sent(written, lost),
       violated: (reason) => this.#violated(reason),
       closed: (reason) => this.#closed(reason),
     });
     this.#connection = connection;
-    connection.out.packet({ type: "Hello", introduction: introduce(context, this.#callee.id, this.#callee.kind) });
+    connection.out.packet({ type: "Hello", introduction: introduce(context, this.#target.id, this.#target.kind) });
     connection.out.flush();
     await pump(socket, connection, context.log);
   }
@@ -116,7 +116,7 @@ export class DialedConnection {
   }
 
   #welcomed(connection: Connection, theirs: Introduction | UnknownVersion, socket: Socket): void {
-    const agreed = match(introduce(this.#context, this.#callee.id, this.#callee.kind), theirs);
+    const agreed = match(introduce(this.#context, this.#target.id, this.#target.kind), theirs);
     if (E.isLeft(agreed)) return this.#refuse(connection, agreed.left);
     if ("unknownVersion" in theirs) return;
     if (!socket.certifies(theirs.from)) {
@@ -132,7 +132,7 @@ export class DialedConnection {
   #refuse(connection: Connection, reason: string): void {
     this.#failure = { refused: true, reason };
     this.#context.counters.violations++;
-    connection.part({ type: "Refusal", reason }, reason);
+    connection.closeWith({ type: "Refusal", reason }, reason);
   }
 
   #refused(connection: Connection, { introduction: theirs, reason }: Refusal, socket: Socket): void {
@@ -144,7 +144,7 @@ export class DialedConnection {
   #violated(reason: string): void {
     this.#failure = { refused: true, reason };
     this.#context.counters.violations++;
-    const fields = { peer: String(this.#callee.id), reason };
+    const fields = { peer: String(this.#target.id), reason };
     this.#context.log.log("warn", "Closed a connection after a protocol violation.", fields);
   }
 

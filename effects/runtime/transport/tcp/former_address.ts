@@ -13,10 +13,10 @@ import type { Listener, Network, Socket } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
 
 /** Peers that know the new address connect within this time, so the former one is usually never bound. */
-const PATIENCE_MS = 2_000;
+const BIND_DELAY_MS = 2_000;
 
 /** Whether a former address is safe to bind: it must be a specific address that needs no DNS lookup. */
-export function isOwnable({ hostname }: HostAndPort): boolean {
+export function isBindable({ hostname }: HostAndPort): boolean {
   return isLoopback(hostname) || (isIP(hostname) !== 0 && !isWildcard(hostname));
 }
 
@@ -26,7 +26,7 @@ export class FormerAddress {
   readonly #network: Network;
   readonly #at: HostAndPort;
   readonly #accept: (socket: Socket) => void;
-  readonly #callers = new Set<NodeId>();
+  readonly #connectedPeers = new Set<NodeId>();
   readonly #cancel: Cancel;
   #peers: readonly NodeId[] = [];
   #listener: Listener | null = null;
@@ -38,7 +38,7 @@ export class FormerAddress {
     this.#network = network;
     this.#at = at;
     this.#accept = accept;
-    this.#cancel = context.local.clock.after(PATIENCE_MS, () => void this.#listen());
+    this.#cancel = context.local.clock.after(BIND_DELAY_MS, () => void this.#listen());
   }
 
   setPeers(peers: readonly NodeId[]): void {
@@ -46,9 +46,9 @@ export class FormerAddress {
   }
 
   /** Call when a peer connects. The handshake has given it the new address. */
-  called(id: NodeId): void {
-    this.#callers.add(id);
-    if (this.#peers.length > 0 && this.#peers.every((peer) => this.#callers.has(peer))) void this.close();
+  onAdmitted(id: NodeId): void {
+    this.#connectedPeers.add(id);
+    if (this.#peers.length > 0 && this.#peers.every((peer) => this.#connectedPeers.has(peer))) void this.close();
   }
 
   async close(): Promise<void> {

@@ -10,10 +10,10 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { announcedLength, FRAME_HEADER, frameAt, type FrameError } from "../../wire/frame.ts";
 
 /** The initial buffer size, in bytes. */
-const CAPACITY = 4 * 1024;
+const INITIAL_CAPACITY = 4 * 1024;
 
 /** A buffer that grows beyond this size is released after use. */
-const MOST_KEPT = 1024 * 1024;
+const MAX_RETAINED_BYTES = 1024 * 1024;
 
 /** Reads the frames of one connection. */
 export class FrameStream {
@@ -53,7 +53,7 @@ export class FrameStream {
       this.#filled = 0;
       if (frame.type !== "Frame") return frame.type === "CutShort" ? O.none : O.some(frame);
       if (!take(frame.payload)) return O.none;
-      if (this.#pending.length > MOST_KEPT) this.#pending = new Uint8Array(0);
+      if (this.#pending.length > MAX_RETAINED_BYTES) this.#pending = new Uint8Array(0);
     }
     return this.#pushWhole(chunk, at, take);
   }
@@ -78,7 +78,7 @@ export class FrameStream {
     const to = Math.min(chunk.length, from + Math.max(0, size - this.#filled));
     const filled = this.#filled + to - from;
     if (filled > this.#pending.length) {
-      const grown = new Uint8Array(Math.max(CAPACITY, filled, 2 * this.#pending.length));
+      const grown = new Uint8Array(Math.max(INITIAL_CAPACITY, filled, 2 * this.#pending.length));
       grown.set(this.#pending.subarray(0, this.#filled));
       this.#pending = grown;
     }

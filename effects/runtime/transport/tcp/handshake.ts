@@ -74,7 +74,7 @@ const DIGITS = /^[0-9a-f]{16}$/;
 export function writeIntroduction(
   writer: Writer,
   introduction: Introduction,
-  format: Format = speaking(introduction.minor),
+  format: Format = formatWithMinor(introduction.minor),
 ): void {
   writeAnnouncement(writer, "handshake", format);
   KINDS.write(writer, introduction.kind);
@@ -123,7 +123,7 @@ export function match(mine: Introduction, theirs: Introduction | UnknownVersion)
 }
 
 /** Passes a dialer's cluster name or address to the local node, even if the handshake then fails. */
-export function greeted(
+export function noteDialer(
   local: Pick<LocalNode, "id" | "cluster" | "called" | "met">,
   { address, cluster, from, to }: Introduction,
 ): void {
@@ -136,7 +136,7 @@ export function identity({ from, incarnation, address, last, minor, profile, ses
   return { id: from, incarnation, address, last, minor, session, ...profile === undefined ? {} : { profile } };
 }
 
-function speaking(minor: number): Format {
+function formatWithMinor(minor: number): Format {
   return { ...FORMATS.handshake, newest: { ...FORMATS.handshake.newest, minor } };
 }
 

@@ -23,7 +23,7 @@ export class Keepalive {
     this.#ms = ms;
   }
 
-  promise(): void {
+  schedule(): void {
     if (O.isSome(this.#cancel)) return;
     this.#cancel = O.some(this.#clock.after(this.#ms, () => {
       this.#cancel = O.none;
@@ -64,7 +64,7 @@ export class SilenceTimeout {
     if (O.isNone(this.#cancel)) this.#watch();
   }
 
-  hear(): void {
+  received(): void {
     this.#heard = true;
     this.#sent = false;
   }

@@ -27,7 +27,7 @@ export class Link implements LinkState {
   readonly #network: Pick<Network, "dial">;
   readonly #count: Count;
   readonly #backoff: Backoff;
-  #call: Option<DialedConnection> = O.none;
+  #dial: Option<DialedConnection> = O.none;
   #service: MessageSender | null = null;
   #retry: Option<Cancel> = O.none;
   #openedAt = 0;
@@ -75,8 +75,8 @@ export class Link implements LinkState {
 
   /** Sends a request. Without `unsent`, it first waits for a connection attempt in progress. */
   async request(payload: Bytes, signal: AbortSignal, unsent?: (why: WhyUnsent) => void): Promise<Option<Bytes>> {
-    if (this.#service === null && O.isSome(this.#call) && unsent === undefined) {
-      await settled(this.#call.value.answered, signal);
+    if (this.#service === null && O.isSome(this.#dial) && unsent === undefined) {
+      await settled(this.#dial.value.answered, signal);
     }
     if (this.#service !== null) return await this.#service.request(payload, signal, unsent);
     unsent?.("NoConnection");
@@ -98,7 +98,7 @@ export class Link implements LinkState {
     if (address === this.#target) return;
     this.#target = address;
     this.#backoff.reset();
-    this.#hangUp("the peer's address changed");
+    this.#disconnect("the peer's address changed");
     this.#connect();
   }
 
@@ -107,9 +107,9 @@ export class Link implements LinkState {
     this.#isClosed = true;
     this.#cancelRetry();
     if (this.#service !== null) await this.#drain(this.#service, graceMs);
-    const call = this.#call;
-    this.#hangUp("this node closed the connection");
-    if (O.isSome(call)) await call.value.ended;
+    const dial = this.#dial;
+    this.#disconnect("this node closed the connection");
+    if (O.isSome(dial)) await dial.value.ended;
   }
 
   #queue(message: PeerMessage, { out }: MessageSender): boolean {
@@ -130,16 +130,16 @@ export class Link implements LinkState {
     if (this.#isClosed) return;
     const { id } = this;
     const address = this.#target;
-    const call = new DialedConnection(
+    const dial = new DialedConnection(
       this.#context,
       { id, address, kind: "messages", network: this.#network },
       (connection, peer) => {
         return this.#opened(connection, peer);
       },
     );
-    this.#call = O.some(call);
-    call.answered.then((answer) => {
-      if (E.isLeft(answer) && this.#isCurrent(call)) this.#failed(answer.left);
+    this.#dial = O.some(dial);
+    dial.answered.then((answer) => {
+      if (E.isLeft(answer) && this.#isCurrent(dial)) this.#failed(answer.left);
     });
   }
 
@@ -164,8 +164,8 @@ export class Link implements LinkState {
     const { id } = this;
     const { log, limits } = this.#context;
     this.refusal = refused ? reason : undefined;
-    const sentence = refused ? "The handshake with a peer was refused." : "Cannot connect to a peer.";
-    log.log("warn", sentence, { peer: id, address: this.#target, reason });
+    const message = refused ? "The handshake with a peer was refused." : "Cannot connect to a peer.";
+    log.log("warn", message, { peer: id, address: this.#target, reason });
     this.#connectLater(refused ? limits.refusedBackoffMs : limits.longestBackoffMs);
   }
 
@@ -174,7 +174,7 @@ export class Link implements LinkState {
     const { id } = this;
     const { local: { logger, clock }, limits } = this.#context;
     this.#service = null;
-    this.#call = O.none;
+    this.#dial = O.none;
     if (clock.now() - this.#openedAt > 2 * limits.longestBackoffMs) this.#backoff.reset();
     if (this.#isClosed) return;
     logger.log("info", "Lost the connection to a peer.", { peer: id, address: this.#target, reason });
@@ -182,9 +182,9 @@ export class Link implements LinkState {
     this.#connectLater(limits.longestBackoffMs);
   }
 
-  #connectLater(longestMs: number): void {
-    this.#call = O.none;
-    this.#retry = O.some(this.#context.local.clock.after(this.#backoff.next(longestMs), () => this.#connect()));
+  #connectLater(maxMs: number): void {
+    this.#dial = O.none;
+    this.#retry = O.some(this.#context.local.clock.after(this.#backoff.next(maxMs), () => this.#connect()));
   }
 
   #cancelRetry(): void {
@@ -192,15 +192,15 @@ export class Link implements LinkState {
     this.#retry = O.none;
   }
 
-  #hangUp(reason: string): void {
-    const call = this.#call;
-    this.#call = O.none;
-    if (O.isSome(call)) call.value.close(reason);
+  #disconnect(reason: string): void {
+    const dial = this.#dial;
+    this.#dial = O.none;
+    if (O.isSome(dial)) dial.value.close(reason);
     this.#cancelRetry();
   }
 
-  #isCurrent(call: DialedConnection): boolean {
-    return O.isSome(this.#call) && this.#call.value === call && !this.#isClosed;
+  #isCurrent(dial: DialedConnection): boolean {
+    return O.isSome(this.#dial) && this.#dial.value === dial && !this.#isClosed;
   }
 
   #drain(service: MessageSender, graceMs: number): Promise<void> {

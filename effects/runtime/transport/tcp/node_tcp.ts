@@ -46,16 +46,16 @@ export function connected<S extends NetSocket>(
   explain: (error: Error) => Error = identity,
 ): Promise<S> {
   return new Promise((resolve, reject) => {
-    const give = (error: Error): void => {
+    const fail = (error: Error): void => {
       signal.removeEventListener("abort", abort);
       socket.destroy();
       reject(error);
     };
-    const abort = (): void => give(new Error("the connection attempt was aborted"));
+    const abort = (): void => fail(new Error("the connection attempt was aborted"));
     if (signal.aborted) abort();
     signal.addEventListener("abort", abort, { once: true });
-    socket.on("error", (error) => give(explain(error)));
-    socket.on("close", () => give(new Error("the connection was lost")));
+    socket.on("error", (error) => fail(explain(error)));
+    socket.on("close", () => fail(new Error("the connection was lost")));
     socket.once(event, () => {
       signal.removeEventListener("abort", abort);
       socket.removeAllListeners();

@@ -10,7 +10,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
 import type { Address, SnapshotFile } from "../../storage/storage.ts";
 import type { HostAndPort } from "../address.ts";
-import { InOrder } from "../in_order.ts";
+import { PerPeerQueue } from "../per_peer_queue.ts";
 import type { OpenTransport, PeerCounters, WhyUnsent } from "../transport.ts";
 import { AcceptedConnections } from "./accepted_connections.ts";
 import { FormerAddress } from "./former_address.ts";
@@ -34,10 +34,10 @@ export class OpenTcpTransport implements OpenTransport {
   readonly #links = new Map<NodeId, Link>();
   #peers: ReadonlyMap<NodeId, Address> = new Map();
   readonly #closing = new AbortController();
-  readonly #shipments = new InOrder();
+  readonly #snapshotQueue = new PerPeerQueue();
   readonly #former: FormerAddress | null;
   // Links that are still closing.
-  readonly #endings = new Set<Promise<void>>();
+  readonly #closingLinks = new Set<Promise<void>>();
 
   /** `former` is the node's previous address, if it has moved and may still listen there. */
   constructor(context: TransportContext, network: Network, listener: Listener, former: Option<HostAndPort> = O.none) {
@@ -45,7 +45,7 @@ export class OpenTcpTransport implements OpenTransport {
     this.#network = network;
     this.#listener = listener;
     this.address = listener.address;
-    this.#inbound = new AcceptedConnections(context, (peer) => this.#called(peer));
+    this.#inbound = new AcceptedConnections(context, (peer) => this.#onAdmitted(peer));
     const accept = (socket: Socket) => this.#inbound.accept(socket);
     listener.start(accept);
     this.#former = O.isSome(former) ? new FormerAddress(context, network, former.value, accept) : null;
@@ -85,7 +85,7 @@ export class OpenTcpTransport implements OpenTransport {
   /** Each snapshot gets its own connection, and a peer receives one snapshot at a time. */
   sendSnapshot(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
     const both = AbortSignal.any([signal, this.#closing.signal]);
-    return this.#shipments.run(message.to, () => this.#ship(message, file, both));
+    return this.#snapshotQueue.run(message.to, () => this.#sendSnapshotNow(message, file, both));
   }
 
   probe(address: Address, payload: string): Promise<Either<string, string>> {
@@ -107,26 +107,26 @@ export class OpenTcpTransport implements OpenTransport {
       this.#inbound.close(),
       this.#listener.close(),
       this.#former?.close(),
-      this.#shipments.done(),
-      ...this.#endings,
+      this.#snapshotQueue.done(),
+      ...this.#closingLinks,
     ]);
     this.#network.close();
     this.#context.reachability.stop();
   }
 
-  #ship(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
+  #sendSnapshotNow(message: InstallSnapshot, file: SnapshotFile, signal: AbortSignal): Promise<boolean> {
     const link = this.#links.get(message.to);
     if (link === undefined) return Promise.resolve(false);
-    const callee = { id: link.id, address: link.address, kind: "snapshot", network: this.#network } as const;
-    return sendSnapshot(this.#context, callee, { message, file }, signal);
+    const target = { id: link.id, address: link.address, kind: "snapshot", network: this.#network } as const;
+    return sendSnapshot(this.#context, target, { message, file }, signal);
   }
 
   // An unlisted peer is dialed back at the address it advertises.
-  #called({ from, address, session }: Introduction): void {
+  #onAdmitted({ from, address, session }: Introduction): void {
     if (this.#closing.signal.aborted) return;
     if (!this.#peers.has(from) && O.isSome(address)) this.#reach(from, address.value);
     this.#links.get(from)?.wake(session);
-    this.#former?.called(from);
+    this.#former?.onAdmitted(from);
   }
 
   #reach(id: NodeId, address: Address): void {
@@ -144,7 +144,7 @@ export class OpenTcpTransport implements OpenTransport {
   }
 
   #endLink(link: Link, graceMs: number): void {
-    const ending = link.close(graceMs).then(() => void this.#endings.delete(ending));
-    this.#endings.add(ending);
+    const ending = link.close(graceMs).then(() => void this.#closingLinks.delete(ending));
+    this.#closingLinks.add(ending);
   }
 }

@@ -23,10 +23,10 @@ export interface OutgoingEvents {
 const FULL_FRAME = 1024 * 1024;
 
 /** The initial buffer size, in bytes. */
-const CAPACITY = 4 * 1024;
+const INITIAL_CAPACITY = 4 * 1024;
 
 /** A buffer that grows beyond this size is released after use. */
-const MOST_KEPT = 2 * FULL_FRAME;
+const MAX_RETAINED_BYTES = 2 * FULL_FRAME;
 
 const NO_FRAME = -1;
 
@@ -35,8 +35,8 @@ export class Outgoing {
   readonly #sink: Pick<Sink, "write">;
   readonly #frameBytes: number;
   readonly #events: OutgoingEvents;
-  #gathering = new Writer(CAPACITY);
-  #writing = new Writer(CAPACITY);
+  #pending = new Writer(INITIAL_CAPACITY);
+  #writing = new Writer(INITIAL_CAPACITY);
   // The offset of the unfinished frame of messages in the pending buffer.
   #frame = NO_FRAME;
   #messages = 0;
@@ -44,7 +44,7 @@ export class Outgoing {
   #bytesInWrite = 0;
   /** The number of writes started. If it is unchanged since data was queued, that data was not sent. */
   writes = 0;
-  #wanted = false;
+  #isFlushRequested = false;
   #ended = false;
   #waiting: (() => void)[] = [];
 
@@ -61,24 +61,24 @@ export class Outgoing {
 
   /** The number of bytes that are not written yet. */
   get queued(): number {
-    return this.#gathering.length + this.#bytesInWrite;
+    return this.#pending.length + this.#bytesInWrite;
   }
 
   /** Queues a message. Returns false if it is too large or cannot be encoded. */
   message(message: PeerMessage): boolean {
     if (this.#ended) return false;
-    const gathering = this.#gathering;
-    if (this.#frame !== NO_FRAME && gathering.length - this.#frame > FULL_FRAME) this.#closeFrame();
+    const pending = this.#pending;
+    if (this.#frame !== NO_FRAME && pending.length - this.#frame > FULL_FRAME) this.#closeFrame();
     const isFirst = this.#frame === NO_FRAME;
     if (isFirst) this.#openFrame();
-    const before = gathering.length;
+    const before = pending.length;
     if (!this.#tryToWrite(message)) {
-      gathering.reset(isFirst ? this.#frame : before);
+      pending.reset(isFirst ? this.#frame : before);
       if (isFirst) this.#frame = NO_FRAME;
       return false;
     }
-    if (gathering.length - this.#frame - FRAME_HEADER > this.#frameBytes) {
-      gathering.reset(isFirst ? this.#frame : before);
+    if (pending.length - this.#frame - FRAME_HEADER > this.#frameBytes) {
+      pending.reset(isFirst ? this.#frame : before);
       if (isFirst) {
         this.#frame = NO_FRAME;
         return false;
@@ -94,26 +94,26 @@ export class Outgoing {
   packet(packet: Packet): boolean {
     if (this.#ended) return false;
     this.#closeFrame();
-    const gathering = this.#gathering;
-    const at = beginFrame(gathering);
-    writePacket(gathering, packet);
-    if (gathering.length - at - FRAME_HEADER > this.#frameBytes) {
-      gathering.reset(at);
+    const pending = this.#pending;
+    const at = beginFrame(pending);
+    writePacket(pending, packet);
+    if (pending.length - at - FRAME_HEADER > this.#frameBytes) {
+      pending.reset(at);
       return false;
     }
-    endFrame(gathering, at);
+    endFrame(pending, at);
     return true;
   }
 
   /** Writes the queued data now, or after the write in flight. */
   flush(): void {
-    this.#wanted = true;
+    this.#isFlushRequested = true;
     if (this.#bytesInWrite === 0) this.#begin();
   }
 
   /** Resolves when everything that was flushed is written, or the connection is gone. */
   drained(): Promise<void> {
-    if (this.#ended || (this.#bytesInWrite === 0 && !this.#wanted)) return Promise.resolve();
+    if (this.#ended || (this.#bytesInWrite === 0 && !this.#isFlushRequested)) return Promise.resolve();
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
@@ -123,18 +123,18 @@ export class Outgoing {
     this.#ended = true;
     const lost = this.#messages + this.#messagesInWrite;
     this.#messages = this.#messagesInWrite = this.#bytesInWrite = 0;
-    this.#gathering = new Writer(0);
+    this.#pending = new Writer(0);
     this.#frame = NO_FRAME;
     this.#wake();
     this.#events.broke(lost, error);
   }
 
   #begin(): void {
-    this.#wanted = false;
+    this.#isFlushRequested = false;
     this.#closeFrame();
-    if (this.#gathering.length === 0 || this.#ended) return this.#wake();
-    const full = this.#gathering;
-    this.#gathering = this.#writing;
+    if (this.#pending.length === 0 || this.#ended) return this.#wake();
+    const full = this.#pending;
+    this.#pending = this.#writing;
     this.#writing = full;
     this.#messagesInWrite = this.#messages;
     this.#messages = 0;
@@ -147,30 +147,30 @@ export class Outgoing {
   readonly #done = (): void => {
     if (this.#ended) return;
     const messagesInWrite = this.#messagesInWrite;
-    this.#writing = this.#bytesInWrite > MOST_KEPT ? new Writer(CAPACITY) : this.#writing;
+    this.#writing = this.#bytesInWrite > MAX_RETAINED_BYTES ? new Writer(INITIAL_CAPACITY) : this.#writing;
     this.#writing.reset();
     this.#bytesInWrite = this.#messagesInWrite = 0;
     this.#events.written(messagesInWrite);
-    if (this.#wanted) this.#begin();
+    if (this.#isFlushRequested) this.#begin();
     else this.#wake();
   };
 
   readonly #failed = (error: unknown): void => this.end(error);
 
   #openFrame(): void {
-    this.#frame = beginFrame(this.#gathering);
-    beginMessages(this.#gathering);
+    this.#frame = beginFrame(this.#pending);
+    beginMessages(this.#pending);
   }
 
   #closeFrame(): void {
     if (this.#frame === NO_FRAME) return;
-    endFrame(this.#gathering, this.#frame);
+    endFrame(this.#pending, this.#frame);
     this.#frame = NO_FRAME;
   }
 
   #tryToWrite(message: PeerMessage): boolean {
     try {
-      writeMessage(this.#gathering, message);
+      writeMessage(this.#pending, message);
       return true;
     } catch (error) {
       if (error instanceof WireError) return false;

@@ -28,7 +28,7 @@ const FAILED = 15;
 const PROBE = 16;
 
 /** Reasons are truncated to this length so that they fit in a handshake frame. */
-const LONGEST_REASON = 500;
+const MAX_REASON_LENGTH = 500;
 
 /** Starts a `Messages` packet. The caller appends the messages. */
 export function beginMessages(writer: Writer): void {
@@ -90,7 +90,7 @@ export function readPacket(reader: Reader): Packet {
     case REFUSAL:
       return {
         type: "Refusal",
-        reason: reader.string().slice(0, LONGEST_REASON),
+        reason: reader.string().slice(0, MAX_REASON_LENGTH),
         ...reader.rest > 0 ? { introduction: readIntroduction(reader) } : {},
       };
     case PROBE:
@@ -110,7 +110,7 @@ export function readPacket(reader: Reader): Packet {
     case RESUME:
       return { type: "Resume", offset: reader.varint() };
     case DECLINED:
-      return { type: "Declined", reason: reader.string().slice(0, LONGEST_REASON) };
+      return { type: "Declined", reason: reader.string().slice(0, MAX_REASON_LENGTH) };
     case CHUNK:
       return { type: "Chunk", bytes: reader.remaining() };
     case END:
@@ -118,13 +118,13 @@ export function readPacket(reader: Reader): Packet {
     case ARRIVED:
       return { type: "Arrived" };
     case FAILED:
-      return { type: "Failed", reason: reader.string().slice(0, LONGEST_REASON) };
+      return { type: "Failed", reason: reader.string().slice(0, MAX_REASON_LENGTH) };
   }
   throw reader.failure(`unknown packet type ${code}`);
 }
 
 /** Whether the packet is consumed synchronously, so that its bytes need not be copied out of the read buffer. */
-export function isUsedAtOnce(payload: Bytes): boolean {
+export function isConsumedImmediately(payload: Bytes): boolean {
   return payload.length > 0 && payload[0] === CHUNK;
 }
 
@@ -147,7 +147,7 @@ function writeIntroduced(writer: Writer, code: number, introduction: Introductio
 
 function writeReason(writer: Writer, code: number, reason: string): void {
   writer.u8(code);
-  writer.string(reason.slice(0, LONGEST_REASON));
+  writer.string(reason.slice(0, MAX_REASON_LENGTH));
 }
 
 function writeNumber(writer: Writer, code: number, value: number): void {

@@ -20,13 +20,13 @@ export class MessageReceiver implements ConnectionService {
   #batch: PeerMessage[] = [];
   #requests = 0;
   #isFlushing = false;
-  readonly #life: Keepalive;
+  readonly #keepalive: Keepalive;
 
   constructor(context: TransportContext, peer: NodeId, connection: Connection) {
     this.#context = context;
     this.#peer = peer;
     this.#connection = connection;
-    this.#life = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
+    this.#keepalive = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
   }
 
   packet(packet: Packet): void {
@@ -41,8 +41,8 @@ export class MessageReceiver implements ConnectionService {
   }
 
   /** Delivers the messages of one socket read as a batch. */
-  taken(): void {
-    this.#life.promise();
+  readDone(): void {
+    this.#keepalive.schedule();
     if (this.#batch.length === 0) return;
     const batch = this.#batch;
     this.#batch = [];
@@ -55,7 +55,7 @@ export class MessageReceiver implements ConnectionService {
   sent(): void {}
 
   closed(): void {
-    this.#life.stop();
+    this.#keepalive.stop();
   }
 
   readonly #violation = (reason: string): void => this.#connection.violate(reason);

@@ -21,18 +21,18 @@ type State =
   | { readonly type: "Finishing" };
 
 /** The accepting side of a snapshot connection. */
-export class SnapshotReceiving implements ConnectionService {
+export class InboundSnapshot implements ConnectionService {
   readonly #context: TransportContext;
   readonly #peer: NodeId;
   readonly #connection: Connection;
   #state: State = { type: "Waiting" };
-  readonly #life: Keepalive;
+  readonly #keepalive: Keepalive;
 
   constructor(context: TransportContext, peer: NodeId, connection: Connection) {
     this.#context = context;
     this.#peer = peer;
     this.#connection = connection;
-    this.#life = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
+    this.#keepalive = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
   }
 
   /** Expects Offer, any number of Chunks, then End. */
@@ -44,20 +44,20 @@ export class SnapshotReceiving implements ConnectionService {
     else this.#connection.violate(`Unexpected ${packet.type} packet on this connection.`);
   }
 
-  taken(): void {
-    this.#life.promise();
+  readDone(): void {
+    this.#keepalive.schedule();
   }
 
   /** Keeps sending keepalives while a large file is verified and synced. */
   writing(): void {
-    if (this.#state.type === "Finishing") this.#life.promise();
+    if (this.#state.type === "Finishing") this.#keepalive.schedule();
   }
 
   sent(): void {}
 
   /** Keeps the partial file, so that the transfer can resume. */
   closed(): void {
-    this.#life.stop();
+    this.#keepalive.stop();
     const state = this.#state;
     if (state.type === "Receiving") this.#guard(() => state.receiver.pause());
   }
@@ -75,11 +75,13 @@ export class SnapshotReceiving implements ConnectionService {
   #begin({ message, size }: Offer): void {
     if (this.#connection.closed) return;
     const accepted = this.#context.handler.offerSnapshot(this.#peer, message, size);
-    if (E.isLeft(accepted)) return this.#connection.part({ type: "Declined", reason: accepted.left }, accepted.left);
+    if (E.isLeft(accepted)) {
+      return this.#connection.closeWith({ type: "Declined", reason: accepted.left }, accepted.left);
+    }
     const receiver = accepted.right;
     const { offset } = receiver;
     this.#state = { type: "Receiving", message, receiver, missing: size - offset };
-    this.#say({ type: "Resume", offset });
+    this.#send({ type: "Resume", offset });
   }
 
   #chunk({ bytes }: Chunk, state: State & { type: "Receiving" }): void {
@@ -107,14 +109,14 @@ export class SnapshotReceiving implements ConnectionService {
   async #finish({ receiver, message }: State & { type: "Receiving" }): Promise<void> {
     const finished = await receiver.finish();
     if (E.isLeft(finished)) {
-      this.#connection.part({ type: "Failed", reason: finished.left }, finished.left);
+      this.#connection.closeWith({ type: "Failed", reason: finished.left }, finished.left);
     } else {
       this.#context.handler.snapshotReceived(this.#peer, message);
-      this.#connection.part({ type: "Arrived" }, "the snapshot has arrived");
+      this.#connection.closeWith({ type: "Arrived" }, "the snapshot has arrived");
     }
   }
 
-  #say(packet: Packet): void {
+  #send(packet: Packet): void {
     this.#connection.out.packet(packet);
     this.#connection.out.flush();
   }

@@ -85,8 +85,8 @@ export class MessageSender implements ConnectionService {
     }
   }
 
-  taken(): void {
-    this.#silence.hear();
+  readDone(): void {
+    this.#silence.received();
   }
 
   writing(): void {

@@ -11,7 +11,7 @@ import type { SnapshotFile } from "../../storage/storage.ts";
 import { Backoff } from "./backoff.ts";
 import type { Connection } from "./connection.ts";
 import type { ConnectionService } from "./connection_service.ts";
-import { type Callee, DialedConnection } from "./dialed_connection.ts";
+import { DialedConnection, type DialTarget } from "./dialed_connection.ts";
 import { SilenceTimeout } from "./keepalive.ts";
 import type { Packet } from "./packet.ts";
 import type { TransportContext } from "./transport_context.ts";
@@ -25,24 +25,24 @@ export interface SnapshotToSend {
 /** Sends a snapshot; resolves with whether all of it arrived. Gives up when `signal` aborts. */
 export async function sendSnapshot(
   context: TransportContext,
-  callee: Callee,
-  shipment: SnapshotToSend,
+  target: DialTarget,
+  transfer: SnapshotToSend,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { limits, local: { random, clock }, log } = context;
   const backoff = new Backoff(random, limits.firstBackoffMs);
   for (let failures = 0, furthest = -1; !signal.aborted;) {
-    const attempt = await new Attempt(context, callee, shipment).run(signal);
+    const attempt = await new Attempt(context, target, transfer).run(signal);
     if (attempt.type === "Arrived") return true;
     if (attempt.type === "Declined") {
-      log.log("info", "A peer declined a snapshot.", { peer: callee.id, reason: attempt.reason });
+      log.log("info", "A peer declined a snapshot.", { peer: target.id, reason: attempt.reason });
       return false;
     }
     failures = attempt.offset > furthest ? 1 : failures + 1;
     if (attempt.offset > furthest) backoff.reset();
     furthest = Math.max(furthest, attempt.offset);
-    const { index } = shipment.message.snapshot;
-    log.log("warn", "A snapshot could not be sent.", { peer: callee.id, index, reason: attempt.reason });
+    const { index } = transfer.message.snapshot;
+    log.log("warn", "A snapshot could not be sent.", { peer: target.id, index, reason: attempt.reason });
     if (failures >= limits.snapshotAttempts) return false;
     await wait(backoff.next(limits.longestBackoffMs), clock, signal);
   }
@@ -57,30 +57,30 @@ type AttemptOutcome =
 
 class Attempt implements ConnectionService {
   readonly #context: TransportContext;
-  readonly #callee: Callee;
-  readonly #shipment: SnapshotToSend;
+  readonly #target: DialTarget;
+  readonly #transfer: SnapshotToSend;
   readonly #silence: SilenceTimeout;
   #connection: Connection | null = null;
   #outcome: AttemptOutcome | null = null;
   #offset = -1;
 
-  constructor(context: TransportContext, callee: Callee, shipment: SnapshotToSend) {
+  constructor(context: TransportContext, target: DialTarget, transfer: SnapshotToSend) {
     this.#context = context;
-    this.#callee = callee;
-    this.#shipment = shipment;
+    this.#target = target;
+    this.#transfer = transfer;
     this.#silence = new SilenceTimeout(
       context.local.clock,
       context.limits.silenceMs,
-      () => this.#hangUp("the peer stopped responding"),
+      () => this.#disconnect("the peer stopped responding"),
     );
   }
 
   async run(signal: AbortSignal): Promise<AttemptOutcome> {
-    const call = new DialedConnection(this.#context, this.#callee, (connection) => this.#begin(connection));
-    const abort = () => call.close("the transfer was aborted");
+    const dial = new DialedConnection(this.#context, this.#target, (connection) => this.#begin(connection));
+    const abort = () => dial.close("the transfer was aborted");
     signal.addEventListener("abort", abort, { once: true });
-    const answer = await call.answered;
-    await call.ended;
+    const answer = await dial.answered;
+    await dial.ended;
     signal.removeEventListener("abort", abort);
     if (this.#outcome !== null) return this.#outcome;
     return this.#broken(E.isLeft(answer) ? answer.left.reason : "the connection was lost");
@@ -104,8 +104,8 @@ class Attempt implements ConnectionService {
   }
 
   // The peer must keep sending keepalives until it reports the outcome.
-  taken(): void {
-    this.#silence.hear();
+  readDone(): void {
+    this.#silence.received();
     if (this.#outcome === null) this.#silence.expect();
   }
 
@@ -122,7 +122,7 @@ class Attempt implements ConnectionService {
 
   #begin(connection: Connection): ConnectionService {
     this.#connection = connection;
-    const { message, file: { size } } = this.#shipment;
+    const { message, file: { size } } = this.#transfer;
     connection.out.packet({ type: "Offer", message, size });
     connection.out.flush();
     return this;
@@ -130,18 +130,18 @@ class Attempt implements ConnectionService {
 
   #resume(offset: number): void {
     const connection = this.#connection;
-    const { file: { size } } = this.#shipment;
+    const { file: { size } } = this.#transfer;
     if (connection === null) return;
     if (this.#offset >= 0 || offset > size) {
       return connection.violate(`The peer asked to resume at offset ${offset} of a ${size}-byte snapshot.`);
     }
     this.#offset = offset;
-    this.#stream(connection).catch((error) => this.#hangUp(reasonOf(error)));
+    this.#stream(connection).catch((error) => this.#disconnect(reasonOf(error)));
   }
 
   // Waiting for each chunk to be written provides backpressure and keeps at most two chunks in memory.
   async #stream({ out }: Connection): Promise<void> {
-    const { file } = this.#shipment;
+    const { file } = this.#transfer;
     const buffer = new Uint8Array(this.#context.limits.chunkBytes);
     for (let at = this.#offset; at < file.size && this.#outcome === null;) {
       const length = file.read(buffer.subarray(0, Math.min(buffer.length, file.size - at)), at);
@@ -160,7 +160,7 @@ class Attempt implements ConnectionService {
     this.#connection?.close("the snapshot transfer has ended");
   }
 
-  #hangUp(reason: string): void {
+  #disconnect(reason: string): void {
     this.#connection?.close(reason);
   }
 

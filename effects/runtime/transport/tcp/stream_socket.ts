@@ -25,7 +25,7 @@ export class StreamSocket implements Socket {
   readonly remote: string;
   readonly #chunks: Bytes[] = [];
   #reading: Reading | null = null;
-  #refuseWrite: ((error: unknown) => void) | null = null;
+  #rejectWrite: ((error: unknown) => void) | null = null;
   #end: Option<Error> | null = null;
 
   constructor(socket: NetSocket) {
@@ -48,7 +48,7 @@ export class StreamSocket implements Socket {
 
   write(bytes: Bytes): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#refuseWrite = reject;
+      this.#rejectWrite = reject;
       this.#socket.write(bytes, (error) => error ? reject(error) : resolve());
     });
   }
@@ -75,9 +75,9 @@ export class StreamSocket implements Socket {
   #ended(error: Option<Error>): void {
     this.#end ??= error;
     const reading = this.#reading;
-    const refuseWrite = this.#refuseWrite;
-    this.#reading = this.#refuseWrite = null;
+    const rejectWrite = this.#rejectWrite;
+    this.#reading = this.#rejectWrite = null;
     if (reading !== null) O.isSome(this.#end) ? reading.reject(this.#end.value) : reading.resolve(O.none);
-    refuseWrite?.(O.isSome(this.#end) ? this.#end.value : new Error("the connection is closed"));
+    rejectWrite?.(O.isSome(this.#end) ? this.#end.value : new Error("the connection is closed"));
   }
 }

@@ -16,7 +16,7 @@ import type { TlsFiles } from "../tls/credentials.ts";
 import { tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
 import { denoTcp } from "./deno_tcp.ts";
-import { isOwnable } from "./former_address.ts";
+import { isBindable } from "./former_address.ts";
 import { listenAddress, listenWhenResolved, ownAddress } from "./listen_address.ts";
 import { nodeTcp } from "./node_tcp.ts";
 import { OpenTcpTransport } from "./open_tcp_transport.ts";
@@ -99,7 +99,7 @@ function formerAddress(
     listenAddress({ listen: former, insecure, tls }, O.none),
     O.fromEither,
     O.map(({ at }) => at),
-    O.filter(isOwnable),
+    O.filter(isBindable),
   );
 }
 

@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 
 /** One task queue per peer. */
-export class InOrder {
+export class PerPeerQueue {
   readonly #last = new Map<NodeId, Promise<unknown>>();
 
   /** Runs `work` after all earlier tasks for the same peer have settled. */
