@@ -47,8 +47,9 @@ export function startMember<Command, Reply, Query, Answer>(
   stateMachine: StateMachine<Command, Reply, Query, Answer>,
 ): Promise<RaftNode<Command, Reply, Query, Answer>> {
   const { dataDir, insecure, listen, tls, ...settings } = options;
-  const { id } = options;
+  const { id, storage, transport } = options;
   const cluster = membersById(options.cluster);
+  if (storage && transport) return startNode({ ...settings, cluster, stateMachine, storage, transport });
   const address = options.address ?? cluster.get(id);
   if (typeof address !== "string") {
     const given = typeof id === "string" ? `the string "${id}"` : id;
@@ -65,8 +66,8 @@ export function startMember<Command, Reply, Query, Answer>(
     ...settings,
     cluster,
     stateMachine,
-    storage: options.storage ?? fileStorage(dataDir ?? `raftfold-data/${kind}-${id}-${port}`),
-    transport: options.transport ?? tcpTransport({ listen: listen ?? address, advertise: address, tls, insecure }),
+    storage: storage ?? fileStorage(dataDir ?? `raftfold-data/${kind}-${id}-${port}`),
+    transport: transport ?? tcpTransport({ listen: listen ?? address, advertise: address, tls, insecure }),
   });
 }
 

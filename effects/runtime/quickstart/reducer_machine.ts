@@ -5,6 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
+import { createHash } from "node:crypto";
 import type { Bytes } from "../../../core/entry.ts";
 import { jsonCodec } from "../node/json_codec.ts";
 import type { Batch, StateMachine } from "../node/state_machine.ts";
@@ -66,6 +67,11 @@ export class ReducerMachine<State, Action> implements StateMachine<ActionCommand
 
   query(): State {
     return this.#state === undefined ? this.#initial : this.#state;
+  }
+
+  /** Lets replicas detect a reducer that is not deterministic. */
+  digest(): string {
+    return createHash("sha256").update(serialize(this.#state)).digest("hex").slice(0, 32);
   }
 
   async *snapshot(): AsyncIterable<Bytes> {

@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects, assertStrictEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { StartFailure } from "../../../effects/mod.ts";
+import { discoverCluster, StartFailure } from "../../../effects/mod.ts";
 import { FrozenJson, serialize } from "../../../effects/runtime/quickstart/frozen_json.ts";
 import { replicate, StoreError } from "../../../effects/runtime/quickstart/mod.ts";
 import { simulatedWorld } from "./world.ts";
@@ -93,6 +93,23 @@ describe("replicate", () => {
       assertEquals(await run(restarted.dispatch(1)), 12);
     });
   }
+
+  it("reports a reducer that is not deterministic", async () => {
+    let calls = 0;
+    const { clock, errors, leader, run } = await started((_: number, __: null) => ++calls, 0);
+    await run(leader.dispatch(null));
+    assertEquals(await clock.runUntil(() => errors.some((error) => /deterministic/.test(error)), 120_000), true);
+  });
+
+  it("accepts the settings from discoverCluster", async () => {
+    const { ids, options, run } = simulatedWorld(3);
+    const peers = ids.map((id) => `n${id}:1`);
+    const sums = await run(Promise.all(ids.map(async (id) => {
+      const own = options(id);
+      return (await replicate({ ...own, ...await discoverCluster({ ...own, peers }) }, add, 0)).dispatch(1);
+    })));
+    assertEquals(sums.sort(), [1, 2, 3]);
+  });
 
   it("preserves shared objects and unusual keys in snapshots", () => {
     const item = JSON.parse('{"__proto__":{"a":[0]},"text":"é\\ud800","zero":-0}');

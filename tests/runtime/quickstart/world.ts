@@ -9,7 +9,7 @@ export function simulatedWorld(size: number, seed = 1) {
   const cluster = ids.map((id) => `n${id}:1`);
   const storages = ids.map(() => memoryStorage());
   const errors: string[] = [];
-  const options = (id: number): MemberOptions => ({
+  const options = (id: number): MemberOptions & Required<Pick<MemberOptions, "storage" | "transport">> => ({
     id,
     cluster,
     clock,
