@@ -27,7 +27,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../bytes.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { Codec } from "../node/state_machine.ts";
-import type { AppliedCommand, WatchEvent } from "../node/watch/watch_event.ts";
+import type { WatchEvent } from "../node/watch/watch_event.ts";
 import { reasonOf } from "../problem.ts";
 import type { ClientCodec } from "./client_codec.ts";
 import { type EventId, parseEventId } from "../http/event_id.ts";
@@ -44,26 +44,20 @@ export async function* encodeWatchEvents<Command, Reply>(
     if (type === "Snapshot") {
       for await (const chunk of event.chunks) yield { data: JSON.stringify({ type: "Chunk", bytes: toBase64(chunk) }) };
     }
-    const data = E.tryCatch(
-      () =>
-        type === "Applied"
-          ? appliedJson(event, codec)
-          : JSON.stringify(type === "Missed" ? { type } : { type, time: event.time }),
-      reasonOf,
-    );
+    const data = E.tryCatch(() => eventJson(event, codec), reasonOf);
     // The codec would fail on every node, so the client must not keep reconnecting.
     if (E.isLeft(data)) return yield { data: JSON.stringify({ type: "Failed", message: data.left }) };
     yield { id: formatId(event), data: data.right };
   }
 }
 
-function appliedJson<Command, Reply>(
-  { command, reply, time }: AppliedCommand<Command, Reply>,
-  codec: WatchedCodec<Command, Reply>,
-): string {
-  const fields = field("command", codec.command, command) +
-    (reply === undefined ? "" : field("reply", codec.reply, reply));
-  return `{"type":"Applied","time":${time}${fields}}`;
+function eventJson<Command, Reply>(event: WatchEvent<Command, Reply>, codec: WatchedCodec<Command, Reply>): string {
+  const optional = (name: string, value?: Reply): string => value === undefined ? "" : field(name, codec.reply, value);
+  let json = `{"type":"${event.type}"`;
+  if (event.type !== "Missed") json += `,"time":${event.time}`;
+  if (event.type === "Applied") json += field("command", codec.command, event.command) + optional("reply", event.reply);
+  if ("expired" in event) json += optional("expired", event.expired);
+  return `${json}}`;
 }
 
 /** Decodes the events of one connection. */
@@ -83,11 +77,12 @@ export class WatchDecoder<Command, Reply> {
 
   #read(position: EventId, json: Readonly<Record<string, unknown>>): WatchEvent<Command, Reply> | null {
     const time = Number(json.time);
+    const expired = json.expired === undefined ? {} : { expired: decodeField(this.#codec.reply, json.expired) };
     switch (json.type) {
       case "Applied": {
         const command = decodeField(this.#codec.command, json.command);
         const reply = json.reply === undefined ? {} : { reply: decodeField(this.#codec.reply, json.reply) };
-        return { type: "Applied", ...position, time, command, ...reply };
+        return { type: "Applied", ...position, time, command, ...reply, ...expired };
       }
       case "Chunk":
         this.#chunks.push(fromBase64(String(json.bytes)));
@@ -98,7 +93,7 @@ export class WatchDecoder<Command, Reply> {
         return { type: "Snapshot", ...position, time, chunks: toAsyncIterable(chunks) };
       }
       case "TimePassed":
-        return { type: "TimePassed", ...position, time };
+        return { type: "TimePassed", ...position, time, ...expired };
       case "Missed":
         return { type: "Missed", ...position };
       case "Failed":

@@ -5,6 +5,8 @@ import { readEvents } from "../../../effects/runtime/client/read_events.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { wait } from "../../../effects/runtime/clock/wait.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
+import { planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
+import { Counter } from "../node/counter.ts";
 import { left, right } from "../../either.ts";
 import { codec, ServedCluster } from "./served.ts";
 
@@ -86,6 +88,45 @@ describe("watches", () => {
     const seen = [0, 5].map((epoch) => collect(client.watch({ after: 1, epoch, snapshot: false })));
     await cluster.clock.advance(1_000);
     assertEquals(seen, [[7], ["Missed"]]);
+  });
+
+  it("report one gap after a recovery that reuses their log index", async () => {
+    const served = await ServedCluster.started(3);
+    const { cluster } = served;
+    const [leader, survivor] = [await cluster.leader(), await cluster.follower()];
+    const known = { index: 0, configuration: survivor.status().configuration };
+    const seen = collect(served.client().watch({ snapshot: false }));
+    await cluster.stop(survivor.id);
+    right(await cluster.waitFor(leader.propose(7)));
+    await cluster.clock.advance(1_000);
+    await cluster.close();
+    served.between = () => Promise.reject(new Error("ECONNREFUSED"));
+    const storage = cluster.storages.get(survivor.id);
+    assert(storage !== undefined, "the survivor has a disk");
+    const open = right(await cluster.waitFor(storage.open()));
+    await cluster.waitFor(
+      runRecovery(open, right(planRecovery(open, known)), seededRandom(1), cluster.clock).then(() => open.close()),
+    );
+    await served.start(survivor.id);
+    const propose = async (by: number) => right(await cluster.waitFor(cluster.node(survivor.id).propose(by)));
+    for (let i = 0; i < 5; i++) await propose(1);
+    served.between = (request, node) => node(request);
+    await cluster.clock.advance(3_000);
+    await cluster.stop(survivor.id);
+    await served.start(survivor.id);
+    await propose(9);
+    await cluster.clock.advance(3_000);
+    assertEquals(seen, [7, "Missed", 9]);
+  });
+
+  it("carry what a timestamp expired", async () => {
+    const served = await ServedCluster.started(1);
+    await served.cluster.stop(1);
+    await served.start(1, { stateMachine: Object.assign(new Counter(), { expiredToWatchers: () => 42 }) });
+    const client = served.client();
+    right(await served.cluster.waitFor(client.propose(7)));
+    const { value } = await served.cluster.waitFor(client.watch({ after: 0 })[Symbol.asyncIterator]().next());
+    assertEquals([value.command, value.expired], [7, 42]);
   });
 
   it("end when a lagging node is closed", async () => {

@@ -39,7 +39,7 @@ Deno.test("at the memory limit, stalled responses are aborted and active ones ar
   await reader?.read();
   assertEquals(left(replies.bytes(GET, LARGE)).status, 429);
   clock.advance(1);
-  assert(E.isRight(replies.bytes(GET, LARGE)), "the one that stood still has made room");
+  assert(E.isRight(replies.bytes(GET, LARGE)), "the stalled response was evicted");
   await assertRejects(() => still.bytes(), Error, "stopped reading");
   assertEquals((await reader?.read())?.done, false);
 });

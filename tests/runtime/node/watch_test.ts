@@ -221,3 +221,14 @@ Deno.test("a restart reports no gap for no-op entries", () => {
   const firstFor = (machine: Counter): number => new ChangeHistory({ node }, machine, { index: 5, time: 1_000 }).first;
   assertEquals([firstFor(new Counter()), firstFor(new Fading())], [2, 5]);
 });
+
+Deno.test("the ring buffer evicts its oldest values beyond the byte limit, but never the newest", () => {
+  const ring = new IndexRing<string>();
+  assertEquals([[5, 15], [7, 15], [9, 15], [10, 99]].map(([index, mib]) => ring.set(index, "x", mib << 20)), [
+    0,
+    0,
+    5,
+    9,
+  ]);
+  assertEquals([ring.get(9), ring.get(10)], [undefined, "x"]);
+});

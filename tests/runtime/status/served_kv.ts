@@ -46,7 +46,7 @@ export async function servedKv() {
       ) => (await response.text(), code = response.status));
       while (code === 0) {
         await Promise.race([done, new Promise((resolve) => setImmediate(resolve))]);
-        if (nodes[id - 1].status().waiting > 0) await clock.advance(50);
+        await clock.advance(1);
       }
       return code;
     },

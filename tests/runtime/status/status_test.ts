@@ -64,6 +64,13 @@ describe("cluster status", { ignore: !isGranted("net", "read", "write", "env") }
     assertEquals([await kv.statusCode(3, "/health"), await kv.statusCode(3, "/ready")], [200, 503]);
   });
 
+  it("resets the log time through a follower", async () => {
+    await using kv = await servedKv();
+    const before = kv.nodes[0].status().commit;
+    assertEquals(await kv.statusCode(2, "/time/reset", { method: "POST", headers: kv.headers }), 200);
+    assert(kv.nodes[0].status().commit > before, "the reset must be committed");
+  });
+
   it("is printed by the status command, with an exit code", async () => {
     await using kv = await servedKv();
     const tokenFile = await Deno.makeTempFile();

@@ -14,15 +14,17 @@ import type { Engine } from "../engine.ts";
 import type { ApplyBatch } from "../machine/apply_batch.ts";
 import type { StateMachine } from "../state_machine.ts";
 import { IndexRing } from "./index_ring.ts";
-import type { AppliedCommand, TimePassed } from "./watch_event.ts";
+import type { WatchEvent, WatchHooks } from "./watch_event.ts";
 
 /** The number of decoded changes to cache, since concurrent watchers read the same entries. */
 const CACHE_SIZE = 1024;
 
 /** The watch event for one log entry. */
-export type Change<Command, Reply> = AppliedCommand<Command, Reply> | TimePassed;
+export type Change<Command, Reply> = Extract<WatchEvent<Command, Reply>, { type: "Applied" | "TimePassed" }>;
 
-type WatchedMachine<Command, Reply> = Pick<StateMachine<Command, Reply>, "codec" | "due" | "toWatchers">;
+type WatchedMachine<Command, Reply> =
+  & Pick<StateMachine<Command, Reply>, "codec" | "due" | "toWatchers">
+  & WatchHooks<Reply>;
 
 interface TimePoint {
   readonly index: number;
@@ -40,6 +42,7 @@ export class ChangeHistory<Command, Reply> {
   #times: TimePoint[];
   /** Replies for watchers, by index. Null marks an entry that changed nothing. */
   #replies: IndexRing<Reply | null> | null = null;
+  #expired: IndexRing<Reply> | null = null;
   readonly #recent: (Change<Command, Reply> | undefined)[] = [];
   #waiting: (() => void)[] = [];
 
@@ -76,6 +79,8 @@ export class ChangeHistory<Command, Reply> {
       this.#recordTime({ index: batch.first, time: batch.time });
     }
     for (const index of batch.unchanged) this.#storeReply(index, null);
+    const expired = batch.stamped ? this.#machine.expiredToWatchers?.() : undefined;
+    if (expired !== undefined) this.#store(this.#expired ??= new IndexRing(), batch.first, expired);
     const { toWatchers } = this.#machine;
     if (toWatchers === undefined) return;
     batch.replies((index, command, reply) => {
@@ -94,7 +99,7 @@ export class ChangeHistory<Command, Reply> {
   restored({ index, time }: TimePoint): void {
     this.#begin = index;
     this.#times = [{ index, time }];
-    this.#replies = null;
+    this.#replies = this.#expired = null;
   }
 
   /** Resolves when the applied index advances or `wake` is called. */
@@ -113,7 +118,8 @@ export class ChangeHistory<Command, Reply> {
   at(index: number): Change<Command, Reply> | null {
     const recent = this.#recent[index % CACHE_SIZE];
     if (recent?.index === index) return recent;
-    const change = this.#read(index);
+    const [read, expired] = [this.#read(index), this.#expired?.get(index)];
+    const change = read === null || expired === undefined ? read : { ...read, expired };
     if (change !== null) this.#recent[index % CACHE_SIZE] = change;
     return change;
   }
@@ -139,8 +145,12 @@ export class ChangeHistory<Command, Reply> {
   }
 
   #storeReply(index: number, stored: Reply | null): void {
-    this.#replies ??= new IndexRing();
-    this.#begin = Math.max(this.#begin, this.#replies.set(index, stored));
+    this.#store(this.#replies ??= new IndexRing(), index, stored);
+  }
+
+  #store<A extends Reply | null>(ring: IndexRing<A>, index: number, value: A): void {
+    const bytes = value === null ? 0 : this.#machine.watchedBytes?.(value as Reply);
+    this.#begin = Math.max(this.#begin, ring.set(index, value, bytes));
   }
 
   #recordTime(point: TimePoint): void {

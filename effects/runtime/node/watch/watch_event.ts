@@ -22,6 +22,8 @@ export interface AppliedCommand<Command, Reply> extends Tagged<"Applied">, Watch
   readonly command: Command;
   /** The value that `StateMachine.toWatchers` returned, if any. */
   readonly reply?: Reply;
+  /** What expired just before the command, as `expiredToWatchers` returned it. */
+  readonly expired?: Reply;
 }
 
 /**
@@ -51,8 +53,12 @@ export interface MissedCommands extends Tagged<"Missed">, WatchEpoch {
   readonly index: number;
 }
 
-/** An event from `watch`. */
-export type WatchEvent<Command, Reply> = AppliedCommand<Command, Reply> | TimePassed | WatchedSnapshot | MissedCommands;
+/** An event from `watch`. `TimePassed` can have `expired`, as `Applied` does. */
+export type WatchEvent<Command, Reply> =
+  | AppliedCommand<Command, Reply>
+  | TimePassed & { readonly expired?: Reply }
+  | WatchedSnapshot
+  | MissedCommands;
 
 /** Options of `watch`. */
 export interface WatchOptions {
@@ -67,4 +73,15 @@ export interface WatchOptions {
   readonly snapshot?: boolean;
   /** Ends the watch when it aborts. */
   readonly signal?: AbortSignal;
+}
+
+/** Optional methods of a state machine that add to its watch events. */
+export interface WatchHooks<Reply> {
+  /**
+   * Called after each batch that starts with a timestamp. Returns a deterministic description of what that timestamp
+   * expired, which watchers receive as `expired`, or undefined if nothing expired.
+   */
+  expiredToWatchers?(): Reply | undefined;
+  /** The approximate size in bytes of a value kept for watchers. The oldest are dropped beyond 32 MiB. Default: 0. */
+  watchedBytes?(reply: Reply): number;
 }
