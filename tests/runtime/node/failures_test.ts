@@ -52,7 +52,7 @@ Deno.test("a node refuses to start on inconsistent storage and names the inconsi
   const cluster = new Cluster(1);
   cluster.storages.set(1, storage);
   const failure = await assertRejects(() => cluster.start(1), StartFailure);
-  assertStringIncludes(failure.message, "Cannot start: what is on the disk contradicts itself");
+  assertStringIncludes(failure.message, "Cannot start: the stored state is inconsistent");
   assertEquals(failure.reason.type === "Contradiction" && failure.reason.error, {
     type: "CommitOutOfRange",
     commit: 5,
@@ -64,7 +64,7 @@ Deno.test("a node refuses to start on inconsistent storage and names the inconsi
 
 Deno.test("a node with a missing log or missing state refuses to start and gives the remedy", async () => {
   const durability = { index: 5, records: [], durable: () => 5, sync: () => Promise.resolve(5) };
-  const remedy = "remove the node from the cluster, and add it under a new id with an empty folder.";
+  const remedy = "remove the node from the cluster, and add it under a new id with an empty data directory.";
   const noLog = await assertRejects(
     () => new Cluster(1).start(1, { stateMachine: Object.assign(new Counter(), { durability }) }),
     StartFailure,
@@ -137,5 +137,5 @@ Deno.test("the description of a data fault includes the remedy", () => {
   assertStringIncludes(older, "its data is older than it was: the log ends at 5");
   assertStringIncludes(older, '(Fault {"type":"CommitBeyondLog",');
   const odd = describeStop({ type: "Fault", reason: { type: "PersistedFromTheFuture", term: 3 } });
-  assertStringIncludes(odd, "what it has stored contradicts itself. Keep the data folder and the log for a report");
+  assertStringIncludes(odd, "its stored state is inconsistent. Keep the data directory and the logs for a bug report");
 });

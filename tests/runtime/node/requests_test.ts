@@ -268,9 +268,9 @@ Deno.test("a cluster with host:port addresses validates a new member's address",
   const node = await cluster.start(1, { cluster: { 1: at }, transport: cluster.network.transport(at) });
   const wrong = {
     "node-2": '"node-2" is not host:port',
-    "node-2:0": '"node-2:0" has no port',
-    "0.0.0.0:7001": '"0.0.0.0:7001" is no address of one machine',
-    "[::]:7001": '"[::]:7001" is no address of one machine',
+    "node-2:0": '"node-2:0" must have a port other than 0',
+    "0.0.0.0:7001": '"0.0.0.0:7001" is a wildcard address, which cannot be dialed',
+    "[::]:7001": '"[::]:7001" is a wildcard address, which cannot be dialed',
   };
   for (const [address, why] of Object.entries(wrong)) {
     const change = node.changeMembers({ learners: new Map([[2, address]]) });
