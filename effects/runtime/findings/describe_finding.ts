@@ -44,7 +44,8 @@ export function describeFault({ cause, from, to }: Omit<Finding, "effects">): st
     : to === from
     ? `at ${timeInWords(from)}`
     : `from ${timeInWords(from)} to ${timeInWords(to)} (${durationInWords(to - from)})`;
-  return `${describeCause(cause)} ${extent}${detailsOf(cause)}.`;
+  const statement = to === null ? inPresentPerfect(describeCause(cause)) : describeCause(cause);
+  return `${statement} ${extent}${detailsOf(cause)}.`;
 }
 
 /** A time of day, `00:46:16.1`, or seconds since the first step, `12.3 s`. */
@@ -114,7 +115,7 @@ function describeCause(cause: Cause): string {
     case "Alert":
       return `Node ${cause.node} had a problem`;
     case "Behind":
-      return `Node ${cause.node} did not catch up`;
+      return `Node ${cause.node} was behind the leader`;
     case "ClockDiffers":
       return cause.from === undefined
         ? `The clock of node ${cause.node} was wrong`
@@ -122,6 +123,26 @@ function describeCause(cause: Cause): string {
     case "Refused":
       return cause.stopped ? `Node ${cause.node} stopped` : `Node ${cause.node} refused an input`;
   }
+}
+
+const PRESENT_PERFECT: Readonly<Record<string, string>> = {
+  "was": "has been",
+  "were": "have been",
+  "had": "has had",
+  "ran": "has run",
+  "stalled": "has stalled",
+  "stopped": "has been stopped",
+  "failed": "have failed",
+  "reached": "has reached",
+  "locked": "have locked",
+};
+
+/** "Since" needs the present perfect. */
+function inPresentPerfect(statement: string): string {
+  return statement.replace(
+    new RegExp(`\\b(${Object.keys(PRESENT_PERFECT).join("|")})\\b`),
+    (verb) => PRESENT_PERFECT[verb],
+  );
 }
 
 function timesOf({ times }: { readonly times?: number }): string {

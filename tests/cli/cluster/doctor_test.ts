@@ -77,10 +77,10 @@ Deno.test("doctor distinguishes a dead member from a stalled one", async () => {
   const down = await run(answers);
   assertMatch(
     down.said,
-    /^Node 3 was down since 11:59:51\.0\.\n\n[^]*\nNo report from node 3 at node-3:80: connection refused\.$/,
+    /^Node 3 has been down since 11:59:51\.0\.\n\n[^]*\nNo report from node 3 at node-3:80: connection refused\.$/,
   );
   const { said } = await run(answers, { listens: true });
-  assertMatch(said, /^Node 3 stalled since 11:59:51\.0\.\n\n/);
+  assertMatch(said, /^Node 3 has stalled since 11:59:51\.0\.\n\n/);
 });
 
 Deno.test("a member that the others reach is not called down because doctor does not reach it", async () => {
@@ -106,7 +106,7 @@ Deno.test("doctor prints five findings, ongoing first, and all with --json", asy
   const { said } = await run(answers);
   const sentences = said.split("\n\n")[0].split("\n");
   assertEquals(sentences.length, 5, said);
-  assertMatch(sentences[0], /^The disk of node 1 was slow since 11:10:00\.0/);
+  assertMatch(sentences[0], /^The disk of node 1 has been slow since 11:10:00\.0/);
   assertStringIncludes(said, "2 more, ");
   const { findings, nodes } = JSON.parse((await run(answers, { json: true })).said);
   assertEquals([findings.length, findings[0].cause.type, nodes.length], [7, "SlowDisk", 3]);
@@ -115,13 +115,13 @@ Deno.test("doctor prints five findings, ongoing first, and all with --json", asy
 Deno.test("control characters in a report are escaped", async () => {
   const observations = [{ type: "Stopped", why: "\x1b[2Jgone", from: NOON, to: NOON }] as const;
   const { said } = await run({ "node-1": report(1, { observations }) });
-  assertMatch(said, /^Node 1 stopped since 12:00:00\.0: \\u001b\[2Jgone\./);
+  assertMatch(said, /^Node 1 has been stopped since 12:00:00\.0: \\u001b\[2Jgone\./);
 });
 
 for (
   const [what, answers, advice] of [
     ["nobody answers", {}, /^error: No node answered: node-1:80 \(connection refused\)\. If none is running,/],
-    ["the token is wrong", { "node-1": new Response("", { status: 401 }) }, /Give its token with --token-file/],
+    ["the token is wrong", { "node-1": new Response("", { status: 401 }) }, /Pass the token with --token-file/],
     ["there is no node", { "node-1": { hello: 1 } }, /node-1:80 \(not a node report\)/],
     [
       "nodes are of different clusters",

@@ -30,9 +30,9 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
       await world.pass(9_000);
       return { [follower]: "refused", [leader]: "refused" };
     },
-    "Node F was down since @\\.",
-    "No quorum: nodes \\d and \\d unavailable; writes waited .*; requests failed.* Leader L was down since @\\.",
-    "The cluster had no leader since @\\.",
+    "Node F has been down since @\\.",
+    "No quorum: nodes \\d and \\d unavailable; writes waited .*; requests failed.* Leader L has been down since @\\.",
+    "The cluster has had no leader since @\\.",
   ],
   "a lasting partition soon after a pause": [
     async (world, { follower }) => {
@@ -42,7 +42,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
       await world.pass(8_000);
     },
     ".*Node F stalled from @ to @ .*",
-    ".*Connectivity between node F and .* was lost since @\\.",
+    ".*Connectivity between node F and .* has been lost since @\\.",
   ],
   "a throttled leader": [
     async (world, { leader }) => {
@@ -51,7 +51,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
         await world.pass(40);
       }
     },
-    ".*Leader L stalled \\d+ times since @: .*short of CPU\\.",
+    ".*Leader L has stalled \\d+ times since @: .*short of CPU\\.",
   ],
   "a quorum lost to a crash and a pause": [
     async (world, { follower, leader }) => {
@@ -61,7 +61,7 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
       await world.pass(6_000);
       return { [6 - follower - leader]: "refused" };
     },
-    "Node \\d was down since @\\.",
+    "Node \\d has been down since @\\.",
     "No quorum: .* Node F stalled from @ to @ .*",
   ],
   "slow writes without blaming an unrelated dead follower": [
@@ -73,9 +73,9 @@ const SHORT: Readonly<Record<string, readonly [Incident, ...expected: readonly s
       await world.pass(8_000);
       return { [follower]: "refused" };
     },
-    "Node F was down since @\\.",
-    "Writes through node \\d were slow since @: .* Cause unknown\\.",
-    "Writes through node \\d were slow since @: .* Cause unknown\\.",
+    "Node F has been down since @\\.",
+    "Writes through node \\d have been slow since @: .* Cause unknown\\.",
+    "Writes through node \\d have been slow since @: .* Cause unknown\\.",
   ],
 };
 
@@ -151,7 +151,7 @@ const LONG: typeof SHORT = {
       world.cluster.nodes.delete(leader);
       return { [leader]: "mute" };
     },
-    "Writes waited .* Leader L stalled since @\\. Node \\d was elected at @\\.",
+    "Writes waited .* Leader L has stalled since @\\. Node \\d was elected at @\\.",
   ],
   "a slow link": [
     async (world, { follower, leader }) => {
@@ -160,7 +160,7 @@ const LONG: typeof SHORT = {
       }
       await world.pass(40_000);
     },
-    ".*Messages between node \\d and node \\d were slow since @: up to 4\\d\\d ms\\..*",
+    ".*Messages between node \\d and node \\d have been slow since @: up to 4\\d\\d ms\\..*",
   ],
   "repeated stalls": [
     async (world, { leader }) => {
@@ -181,14 +181,14 @@ const LONG: typeof SHORT = {
       await world.start(follower);
       await world.pass(15_000);
     },
-    ".*Node F ran on old data since @\\..*",
+    ".*Node F has run on old data since @\\..*",
   ],
   "a wrong clock": [
     async (world, { follower }) => {
       world.machine(follower).aheadMs = 5_000;
       await world.pass(30_000);
     },
-    "The clock of node F was wrong since @: it is 5.0 s ahead\\.",
+    "The clock of node F has been wrong since @: it is 5.0 s ahead\\.",
   ],
 };
 

@@ -19,7 +19,7 @@ Deno.test("a finding states the symptom, then the cause", () => {
 
 Deno.test("ongoing, instant and undated findings are formatted", () => {
   const down: Finding = { cause: { type: "Down", node: 3, leader: false }, from: at, to: null, effects: [] };
-  assertEquals(describeFinding(down), "Node 3 was down since 00:46:16.1.");
+  assertEquals(describeFinding(down), "Node 3 has been down since 00:46:16.1.");
   const failed: Finding = {
     cause: { type: "FailedRequests", node: 1, refused: 0, why: null, undecided: 1, index: 7 },
     from: at,
