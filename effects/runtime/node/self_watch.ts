@@ -43,7 +43,7 @@ export class SelfWatch {
   #successorOf: { readonly id: NodeId; readonly term: number } | null = null;
   readonly #sessions = new Map<NodeId, string>();
   /** Each member's message count, and when it last grew. */
-  readonly #heard = new Map<NodeId, { readonly received: number; readonly at: number }>();
+  readonly #heard = new Map<NodeId, { readonly received: number; readonly at: number; readonly wasLeader: boolean }>();
   /** The time of the last process pause or leader change. Silence is measured from here. */
   #listensSince: number;
   #tickAt: number;
@@ -126,14 +126,18 @@ export class SelfWatch {
       if (peer === node.id) continue;
       const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
       const before = this.#heard.get(peer);
-      if (connected && received !== before?.received) this.#heard.set(peer, { received, at: now });
+      if (connected && received !== before?.received) {
+        this.#heard.set(peer, { received, at: now, wasLeader: peer === this.#leader });
+      }
       // Only a leader and its followers exchange heartbeats, so silence between followers is normal.
       const speaks = node.role === "leader" || (O.isSome(node.lead) && node.lead.value === peer);
       const silentMs = now - Math.max(before?.at ?? now, speaks ? this.#listensSince : 0);
       if (connected ? speaks && silentMs >= electionMs : before !== undefined || !isStarting) {
+        // A former leader has been silent since its last heartbeat, not just since the election.
+        const ms = before?.wasLeader ? now - before.at : speaks ? silentMs : 0;
         journal.goesOn(
           { type: "Unreachable", peer, connected, ...refusal !== undefined && { refusal } },
-          speaks ? silentMs : 0,
+          ms,
         );
       }
       const roundTripMs = tripTo(peer) ?? 0;
