@@ -37,6 +37,18 @@ describe("replicate", () => {
     }
   });
 
+  it("applies an action once if its first attempt committed but timed out", async () => {
+    const { clock, follower, isolate, leader, network, run } = await started(add, 0);
+    const { last } = leader.node.status();
+    const result = follower.dispatch(1);
+    await clock.runUntil(() => leader.node.status().last > last, 1_000);
+    isolate(follower.node.id);
+    await clock.advance(8_000);
+    assertEquals(leader.state, 1);
+    network.healAll();
+    assertEquals([await run(result), await run(follower.read())], [1, 1]);
+  });
+
   it("distinguishes an unknown outcome from a rejection", async () => {
     const { isolate, leader, run } = await started(add, 0);
     const reason = async () => (await run(assertRejects(() => leader.dispatch(1), StoreError))).reason;
