@@ -7,7 +7,7 @@ import { Cluster, type Wishes, withCluster } from "./cluster.ts";
 const REFUSED: readonly (readonly [Wishes, string])[] = [
   [{ cluster: ["node-1"] }, "`cluster` must have positive integer ids"],
   [{ cluster: { 1: "" } }, "`cluster` must give an address for node 1"],
-  [{ cluster: {} }, "name its first members"],
+  [{ cluster: {} }, "must list at least one initial member"],
   [{ leaderPriority: -1 }, "`leaderPriority` must be a non-negative integer, got -1"],
   [{ id: 0 }, "`id` must be a positive integer, got 0"],
   [{ id: NaN }, "`id` must be a positive integer, got NaN"],
