@@ -26,6 +26,7 @@ export function tickComponents<Command, Reply, Query, Answer>(parts: NodeParts<C
   parts.expiry.poll();
   parts.succession.tick();
   parts.compaction.cutIfDue();
+  parts.integrity.tick();
 
   parts.clients.tick();
   void parts.addressChanges.replicate();
