@@ -136,7 +136,13 @@ async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): 
   await storage.sync();
 
   const founders = foundersOf(peers, expect);
-  const answer: ProbeAnswer = { incarnation, founders, hasId: false, assignedId: null, leader: null };
+  const answer = { incarnation, founders, hasId: false, sawCluster: stored.sawCluster, assignedId: null, leader: null };
+  const noteCluster = async (): Promise<void> => {
+    if (answer.sawCluster) return;
+    answer.sawCluster = true;
+    saveMetadata(storage, { ...stored, incarnation, sawCluster: true });
+    await storage.sync();
+  };
   const opened = await options.transport.open({
     ...{ id: UNASSIGNED_ID, cluster: clusterOf(founders), incarnation, address: O.none, clock, random },
     logger: silentLogger,
@@ -144,9 +150,14 @@ async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): 
   }, REFUSE_ALL);
   if (E.isLeft(opened)) throw new StartFailure({ type: "Transport", message: opened.left.message });
   try {
-    const [{ founders: members, id, incarnations }, address] = await findPlacement(opened.right, answer, options);
+    const [{ founders: members, id, incarnations }, address] = await findPlacement(
+      opened.right,
+      answer,
+      options,
+      noteCluster,
+    );
     const known = new Map([...incarnations].map(([id, incarnation]) => [id, knownPeer(incarnation, 0)]));
-    saveMetadata(storage, { ...stored, incarnation, peers: known });
+    saveMetadata(storage, { ...stored, incarnation, sawCluster: !members.has(id), peers: known });
     const identity = { cluster: clusterOf(members), id, incarnation, members };
     await storage.identify(identity);
     return [identity, address];
@@ -160,6 +171,7 @@ async function findPlacement(
   transport: OpenTransport,
   { founders, incarnation }: ProbeAnswer,
   { address, clock = systemClock, logger = errorLogger, peers, signal }: DiscoveryOptions,
+  noteCluster: () => Promise<void>,
 ): Promise<[Placement, Address?]> {
   const probe = transport.probe?.bind(transport);
   if (probe === undefined) {
@@ -187,6 +199,7 @@ async function findPlacement(
     leaders = [...answers.values()].flatMap(({ leader }) => leader ?? []);
     const step = planDiscovery({ incarnation, address: own ?? null }, founders, answers);
     if (step.type === "Start") return [step, own];
+    if ([...answers.values()].some(({ hasId }) => hasId)) await noteCluster();
     const isOverdue = clock.now() - reported.at >= REPORT_INTERVAL_MS;
     if (step.reason !== reported.reason || isOverdue) {
       reported = { reason: step.reason, at: clock.now() };

@@ -28,6 +28,8 @@ export interface ProbeAnswer {
   readonly founders: ReadonlyMap<NodeId, Address>;
   /** Whether the answering node already has an id. */
   readonly hasId: boolean;
+  /** Whether the answering node has ever met a node with an id. If so, it never takes part in a bootstrap. */
+  readonly sawCluster: boolean;
   /** The id under which the answering node knows the prober's incarnation. */
   readonly assignedId: NodeId | null;
   /** The leader's address, which need not be listed. */
@@ -48,6 +50,7 @@ export const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.type({
   incarnation: INCARNATION,
   founders: byNode(t.string),
   hasId: t.boolean,
+  sawCluster: t.boolean,
   assignedId: t.union([NATURAL, t.null]),
   leader: NULLABLE_STRING,
 });
@@ -92,6 +95,11 @@ export function planDiscovery(
   for (const [id, address] of founders) {
     const answer = answers.get(address);
     if (answer === undefined) return wait(`all ${founders.size} initial members must answer, and ${address} has not`);
+    if (answer.sawCluster) {
+      return wait(
+        `${address} has met an existing cluster; start that cluster, or stop all nodes and empty their data directories`,
+      );
+    }
     if (clusterOf(answer.founders) !== clusterOf(founders)) {
       return wait(`${address} has a different peer list or expected size`);
     }

@@ -56,6 +56,7 @@ export class Joins {
       incarnation: identity.incarnation,
       founders: identity.members,
       hasId: true,
+      sawCluster: true,
       assignedId: known?.[0] ?? null,
       leader: O.isSome(node.lead) ? system.addresses.get(node.lead.value) ?? null : null,
     }));

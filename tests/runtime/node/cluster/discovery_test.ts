@@ -149,6 +149,10 @@ describe("discoverCluster", () => {
       await deployment.clock.advance(5_000);
     }
     assertEquals([...deployment.nodes.keys()], ["a"]);
+    for (const name of PEERS) await deployment.stop(name, { wipe: name === "a" });
+    for (const name of PEERS) deployment.launch(name);
+    await deployment.clock.advance(5_000);
+    assertEquals(deployment.nodes.size, 0);
   });
 
   it("does not let a node that advertises a stopped member's address evict it", async () => {
