@@ -8,6 +8,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { Problem } from "../problem.ts";
 import type { SystemRecord } from "../session/system_record.ts";
 import type { CommandMerging } from "./clients/merging.ts";
+import type { WatchHooks } from "./watch/watch_event.ts";
 
 export type { SystemRecord };
 
@@ -78,7 +79,7 @@ export interface Batch<Command, Reply> {
  * assertEquals(counter().apply({ commands: [2, 3], index: 1, records: () => [] }), [2, 5]);
  * ```
  */
-export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown> {
+export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown> extends WatchHooks<Reply> {
   /** Encodes commands for the log, and replies for the session cache and for clients. */
   readonly codec: { readonly command: Codec<Command>; readonly reply: Codec<Reply> };
   /** Applies commands and returns a reply for each. */
