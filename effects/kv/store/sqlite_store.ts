@@ -136,7 +136,7 @@ class Sqlite implements SqliteStore {
     return O.fromNullable(this.#read(() => this.#reader.table(family).lengthOf(key)));
   }
 
-  /** SQLite reads a whole row to compare its key, so lookups among large values are handed to the worker. */
+  /** Hands the remaining lookups to the worker once they have used up a time slice. */
   lengthsOf(cf: StoredFamily, keys: readonly Bytes[]): ValueLengths | Promise<ValueLengths> {
     const lengths: Option<number>[] = [];
     const slice = new TimeSlice(systemClock);

@@ -9,7 +9,7 @@ import type { Bytes } from "../../../core/mod.ts";
 import { BLOCK, hashKey, Memtable } from "../../../effects/kv/store/sqlite/memtable.ts";
 import { Memtables } from "../../../effects/kv/store/sqlite/memtables.ts";
 import { forEachSorted } from "../../../effects/kv/store/sqlite/sorted_records.ts";
-import { compareBytes } from "../../../effects/runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../../effects/runtime/bytes.ts";
 import { bytes } from "../../bytes.ts";
 import { record } from "./kv_support.ts";
 import { times } from "../../long.ts";
@@ -146,7 +146,7 @@ function hash({ family, key }: Change): number {
 
 function inOrder(memtable: Memtable): readonly Change[] {
   const changes: Change[] = [];
-  forEachSorted([...memtable.copies()], (family, key, value) => {
+  forEachSorted(concatBytes([...memtable.copies()]), (family, key, value) => {
     changes.push({ family, key: key.slice(), value: value === null ? null : value.slice() });
   });
   return changes;

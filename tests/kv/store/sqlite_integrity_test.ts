@@ -121,9 +121,9 @@ describe("a SQLite store", { ignore: !isGranted("read", "write") }, () => {
       const reader = new DatabaseSync(path);
       try {
         reader.exec("BEGIN; SELECT * FROM facts"); // Blocks checkpoints, so that `sync` must fsync the WAL.
-        writer.commit([], { cleared: [], index: 2, records: [] });
+        writer.commit(new Uint8Array(), { cleared: [], index: 2, records: [] });
         writer.sync(true);
-        writer.commit([], { cleared: [], index: 3, records: [] });
+        writer.commit(new Uint8Array(), { cleared: [], index: 3, records: [] });
       } finally {
         DatabaseSync.prototype.exec = exec;
         reader.close();

@@ -15,6 +15,7 @@ import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { Slab } from "../../../runtime/wire/slab.ts";
 import { OrderedMap } from "../ordered_map.ts";
 import { RECORD_HEADER, REMOVED, sortedKeys, SUPERSEDED } from "./sorted_records.ts";
+import { free } from "./blob.ts";
 
 /** The default block size in bytes. A larger record gets a block of its own. */
 export const BLOCK = 1 << 20;
@@ -152,6 +153,11 @@ export class Memtable {
   /** Yields copies of the blocks, which can be transferred to the worker. */
   *copies(): Generator<Uint8Array<ArrayBuffer>, void> {
     for (const { bytes, used } of this.#blocks) yield bytes.slice(0, used);
+  }
+
+  /** Frees the blocks. The memtable must not be used afterwards. */
+  release(): void {
+    for (const { bytes } of this.#blocks) free(bytes);
   }
 
   changedRecords(): readonly SystemRecord[] {

@@ -131,6 +131,7 @@ export class Memtables {
   /** Call when the oldest frozen memtable has been flushed. */
   markFlushed(memtable: Memtable): void {
     this.#frozen.shift();
+    this.#lastFlushed?.release();
     this.#lastFlushed = memtable;
   }
 

@@ -7,6 +7,7 @@ import type { DatabaseSync } from "node:sqlite";
 import { SnapshotEncoder } from "../snapshot_encoder.ts";
 import { pagesOf } from "./page_reader.ts";
 import { connect } from "./schema.ts";
+import { free } from "./blob.ts";
 
 /** Holds a read transaction, which in WAL mode does not see later commits. */
 export class PinnedSnapshot {
@@ -36,8 +37,7 @@ function* chunksOf(database: DatabaseSync): Generator<Uint8Array<ArrayBuffer>, v
   const encoder = new SnapshotEncoder();
   for (const { family, bytes, lengths } of pagesOf(database)) {
     encoder.addMany(family, bytes, lengths);
-    // Free the page now: a large snapshot creates garbage faster than it is collected.
-    if (bytes.buffer instanceof ArrayBuffer) bytes.buffer.transfer(0);
+    free(bytes);
     yield* encoder.ready.splice(0);
   }
   encoder.end();

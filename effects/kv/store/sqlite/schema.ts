@@ -22,12 +22,12 @@ const VERSION = `${MAJOR}.0`;
 /** How long a connection waits for another connection's lock. */
 export const BUSY_TIMEOUT_MS = 5000;
 
-/** The page size in bytes. Rows above a quarter of it overflow, but larger pages would make random writes costlier. */
+/** The page size in bytes. Larger pages would overflow less often, but make random writes costlier. */
 export const PAGE = 8192;
 
 // REAL makes a corrupt checksum read as a wrong number, where a large INTEGER would throw. The column precedes the
 // value, so that reading it does not touch the value's overflow pages.
-const COLUMNS = "(key BLOB PRIMARY KEY, checksum REAL NOT NULL, value BLOB NOT NULL) WITHOUT ROWID";
+const COLUMNS = "(key BLOB PRIMARY KEY, checksum REAL NOT NULL, value BLOB NOT NULL)";
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -62,7 +62,10 @@ export function connect(path: string, cacheKiB: number, setUp: (database: Databa
 export function createTables(database: DatabaseSync): void {
   database.exec("PRAGMA auto_vacuum = INCREMENTAL; BEGIN IMMEDIATE");
   for (const table of [...STORED_FAMILIES.keys(), RECORDS]) {
-    database.exec(`CREATE TABLE ${tableName(table)} ${COLUMNS}`);
+    // Client values go into a rowid table, where a new row is appended and only the small key index is written at
+    // random. Clustering them by key would rewrite a whole page of values per insert.
+    const layout = STORED_FAMILIES[table] === "default" ? "" : "WITHOUT ROWID";
+    database.exec(`CREATE TABLE ${tableName(table)} ${COLUMNS} ${layout}`);
   }
   database.exec("CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID");
   database.exec(`INSERT INTO facts VALUES ('version', '${VERSION}')`);

@@ -9,6 +9,7 @@ import type { Restored } from "../../../runtime/node/state_machine.ts";
 import { SnapshotDecoder } from "../snapshot_decoder.ts";
 import { completePart, partPath, removeOthers } from "./database_files.ts";
 import { connect, createTables, Tables } from "./schema.ts";
+import { free } from "./blob.ts";
 
 export class SnapshotLoader {
   readonly #folder: string;
@@ -34,8 +35,7 @@ export class SnapshotLoader {
   load(chunk: Bytes): void {
     this.#decoder.push(chunk);
     for (const table of this.#tables.families) table.flush(); // Buffered rows are views into the chunk.
-    // Free the chunk now, or a gigabyte of chunks could pile up before the next garbage collection.
-    if (chunk.buffer instanceof ArrayBuffer) chunk.buffer.transfer(0);
+    free(chunk);
   }
 
   /** Makes the new database the current one. Throws if the snapshot is truncated. */

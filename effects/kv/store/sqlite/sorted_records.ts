@@ -19,9 +19,9 @@ export const RECORD_HEADER = 13;
 /** Receives views of a record's key and value. `value` is null for a tombstone. */
 export type RecordCallback = (family: number, key: Bytes, value: Bytes | null) => void;
 
-/** Visits the live records of `blocks`, ordered by family and key. */
-export function forEachSorted(blocks: readonly Bytes[], visit: RecordCallback): void {
-  const records = new Records(concatBytes(blocks));
+/** Visits the live records of concatenated blocks, ordered by family and key. */
+export function forEachSorted(bytes: Uint8Array<ArrayBuffer>, visit: RecordCallback): void {
+  const records = new Records(bytes);
   for (let family = 0; family < STORED_FAMILIES.length; family++) {
     for (const at of records.sorted(family)) visit(family, records.key(at), records.value(at));
   }

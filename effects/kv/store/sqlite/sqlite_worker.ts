@@ -17,6 +17,8 @@ import { storeError } from "./row_checksum.ts";
 import { SnapshotLoader } from "./snapshot_loader.ts";
 import type { Open, Opened, ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts";
 import { WritingConnection } from "./writing_connection.ts";
+import { concatBytes } from "../../../runtime/bytes.ts";
+import { free } from "./blob.ts";
 
 class DatabaseWorker {
   #folder = "";
@@ -35,10 +37,10 @@ class DatabaseWorker {
       case "Stage":
         return void this.#staged.push(request.block);
       case "Commit":
-        this.#writer.commit(this.#staged.splice(0), request);
+        this.#withStaged((blocks) => this.#writer.commit(blocks, request));
         return this.#writer.status;
       case "Count":
-        return this.#writer.countWith(this.#staged.splice(0), request.family, request.isCleared);
+        return this.#withStaged((blocks) => this.#writer.countWith(blocks, request.family, request.isCleared));
       case "Checkpoint":
         this.#writer.sync(request.complete);
         return this.#writer.status;
@@ -65,6 +67,14 @@ class DatabaseWorker {
       case "Close":
         return this.#close();
     }
+  }
+
+  #withStaged<A>(work: (blocks: Uint8Array<ArrayBuffer>) => A): A {
+    const blocks = concatBytes(this.#staged);
+    this.#staged.splice(0).forEach(free);
+    const result = work(blocks);
+    free(blocks);
+    return result;
   }
 
   #openFolder(request: Open): Opened {

@@ -60,7 +60,7 @@ export class WritingConnection {
   }
 
   /** Returns the number of keys that a family would have after committing `blocks`. */
-  countWith(blocks: readonly Bytes[], family: number, isCleared: boolean): number {
+  countWith(blocks: Uint8Array<ArrayBuffer>, family: number, isCleared: boolean): number {
     let count = isCleared ? 0 : this.#tables.families[family].count;
     const isEmpty = count === 0;
     this.#database.exec("BEGIN");
@@ -72,7 +72,7 @@ export class WritingConnection {
   }
 
   /** Atomically writes a memtable's blocks and metadata. */
-  commit(blocks: readonly Bytes[], { cleared, index, records }: Omit<Commit, "type">): void {
+  commit(blocks: Uint8Array<ArrayBuffer>, { cleared, index, records }: Omit<Commit, "type">): void {
     const { families } = this.#tables;
     this.#database.exec("BEGIN IMMEDIATE");
     for (const family of cleared) families[family].clear();
