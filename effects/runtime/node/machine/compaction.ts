@@ -50,16 +50,16 @@ const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
-  /** Bytes of entries applied since the last compaction. */
+  /** The size of the applied entries in the log. */
   #bytes: number;
+  /** The index of the last requested compaction, which the reducer may not have processed yet. */
+  #compacted = 0;
   #isSyncing = false;
 
   /** Counts the recovered entries too, so that a node that restarts often still compacts. */
   constructor(parts: CompactionParts<Command, Reply, Query, Answer>) {
     this.#parts = parts;
-    const { log } = parts.engine.node;
-    this.#bytes = 0;
-    for (let index = log.first; index <= parts.applied(); index++) this.#bytes += log.at(index).data.length;
+    this.#bytes = this.#bytesAfter(parts.engine.node.log.snapshot.index);
   }
 
   /** Call after each batch with the size of its entries. */
@@ -78,7 +78,7 @@ export class Compaction<Command, Reply, Query, Answer> {
    */
   cutIfDue(): void {
     const { applied, engine, limits, machine, snapshots } = this.#parts;
-    const { index } = engine.node.log.snapshot;
+    const index = Math.max(engine.node.log.snapshot.index, this.#compacted);
     if (applied() - index < limits.entries && this.#bytes < limits.bytes) return;
     if (this.#parts.isSuspended() || this.#compactableIndex(applied()) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
@@ -104,8 +104,8 @@ export class Compaction<Command, Reply, Query, Answer> {
   }
 
   #compactDurable(durable: number): void {
-    const { applied, engine, limits, logger, machine } = this.#parts;
-    if (durable - this.#retainedEntries() > engine.node.log.snapshot.index) this.#compactTo(durable);
+    const { applied, limits, logger, machine } = this.#parts;
+    this.#compactTo(durable);
     const isBehind = applied() - durable >= limits.entries / 2 || this.#bytes >= limits.bytes;
     if (!isBehind || this.#isSyncing || machine.durability === undefined) return;
     this.#isSyncing = true;
@@ -127,13 +127,14 @@ export class Compaction<Command, Reply, Query, Answer> {
     const { emit, engine, snapshots } = this.#parts;
     const { log, applied, configuration } = engine.node;
     const to = this.#compactableIndex(Math.min(covered, applied));
-    if (to <= log.snapshot.index) return;
+    if (to <= Math.max(log.snapshot.index, this.#compacted)) return;
     const id = log.idAt(Math.min(covered, applied));
     // The reducer compacts only up to a snapshot, so report the durable state as one, although it cannot be sent.
     engine.deliver({ type: "SnapshotAvailable", index: id.index, term: id.term, configuration, data: NO_BYTES });
     engine.deliver({ type: "Compact", index: to });
     snapshots.compactedTo(to);
-    this.#bytes = 0;
+    this.#compacted = to;
+    this.#bytes = this.#bytesAfter(to);
     emit({ type: "Compacted", index: to });
   }
 
@@ -149,10 +150,19 @@ export class Compaction<Command, Reply, Query, Answer> {
     return to;
   }
 
+  /** Retains at most half of the byte limit, assuming entries of average size. */
   #retainedEntries(): number {
     const { applied, engine, limits } = this.#parts;
-    return this.#bytes >= limits.bytes
-      ? Math.min(limits.keep, (applied() - engine.node.log.snapshot.index) >> 1)
-      : limits.keep;
+    const entries = applied() - Math.max(engine.node.log.snapshot.index, this.#compacted);
+    return 2 * this.#bytes < limits.bytes
+      ? limits.keep
+      : Math.min(limits.keep, Math.floor(entries * limits.bytes / this.#bytes / 2));
+  }
+
+  #bytesAfter(compacted: number): number {
+    const { applied, engine: { node: { log } } } = this.#parts;
+    let bytes = 0;
+    for (let index = compacted + 1; index <= applied(); index++) bytes += log.at(index).data.length;
+    return bytes;
   }
 }
