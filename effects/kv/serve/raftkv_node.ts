@@ -97,9 +97,10 @@ export async function place(settings: RaftKvSettings, { logger, signal }: NodeCo
     storage: fileStorage(`${data}/raft`, { segmentBytes: segmentBytesOf(compactBytes) }),
     transport: tcpTransport({ listen, advertise, tls, insecure, signal }),
   };
-  return "id" in placement
-    ? { ...local, ...placement }
-    : await discoverCluster({ ...local, ...placement, logger, signal });
+  if ("id" in placement) return { ...local, ...placement };
+  const discovered = await discoverCluster({ ...local, ...placement, logger, signal });
+  // A restart must not replace the recorded DNS name with the listen address.
+  return { ...discovered, address: advertise ?? placement.peers.find((peer) => peer === discovered.address) };
 }
 
 /** Converts RaftKV settings to the remaining `startNode` settings. */
