@@ -78,8 +78,8 @@ async function fetchStatus(url: string, headers: HeadersInit): Promise<Either<st
     const value: unknown = JSON.parse(new TextDecoder().decode(O.toUndefined(body)));
     return ClusterStatus.is(value) ? E.right(value) : notStatus;
   } catch (error) {
-    if (error instanceof SyntaxError) return notStatus;
     const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
+    if (error instanceof SyntaxError || /invalid HTTP/i.test(why)) return notStatus;
     return E.left(/refused/i.test(why) ? "connection refused" : why);
   }
 }
