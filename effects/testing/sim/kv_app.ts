@@ -80,10 +80,16 @@ function inAnyForm(request: OperationRequest): KvCommand {
   return form % 4 === 1 ? asTransaction(command) : command;
 }
 
-/** Any write. No value is written twice, so that a read tells which write it has seen. */
+/** Most keys get unique values, which identify the write that a read saw. Key "d" repeats values, which exposes ABA bugs. */
 function anyWrite(random: Random): OperationRequest {
   const [key, what, value] = [anyKey(random), random.next(), Math.floor(random.next() * 36 ** 5).toString(36)];
   if (key === "n") return { op: "incr", key, value: String(Math.floor(what * 10)), expect: null };
+  if (key === "d" && what < 0.7) {
+    const digit = (): string => String(Math.floor(random.next() * 3));
+    return what < 0.35
+      ? { op: "put", key, value: digit(), expect: null }
+      : { op: "cas", key, value: digit(), expect: digit() };
+  }
   if (what < 0.45) return { op: "put", key, value, expect: null };
   if (what < 0.7) return { op: "append", key, value: `,${value}`, expect: null };
   if (what < 0.85) return { op: "delete", key, value: null, expect: null };

@@ -31,7 +31,7 @@ export function runPlan<Command, Reply, Query = unknown, Answer = unknown>(
   plan: Plan,
   hooks: RunHooks<Command, Reply, Query, Answer> = {},
 ): Promise<RunOutcome> {
-  const limitMs = plan.ms + 10 * STEP_TIMEOUTS * plan.electionMs + 10 * SLACK_MS;
+  const limitMs = plan.ms + 10 * STEP_TIMEOUTS * plan.electionMs + 60 * SLACK_MS;
   return runWorld(new World(app, plan, hooks), (world) => simulatePlan(world, hooks), limitMs);
 }
 
@@ -69,7 +69,8 @@ async function simulatePlan<Command, Reply, Query, Answer>(
   await world.sleep(world.plan.ms - world.clock.now());
   world.tell("The faults are over.");
   nemesis.heal();
-  await until(world, "a leader", LEADER_TIMEOUTS, () => world.leader !== null);
+  const slowest = Math.max(1, ...world.hosts.map(({ timeScale }) => timeScale));
+  await until(world, "a leader", slowest * LEADER_TIMEOUTS, () => world.leader !== null);
   await until(world, "the operator's changes to finish", STEP_TIMEOUTS, () => nemesis.idle);
   await conclude(world, workload);
 }
@@ -77,10 +78,11 @@ async function simulatePlan<Command, Reply, Query, Answer>(
 /** Waits for the healed cluster to serve clients and converge, then runs the workload's final checks. */
 export async function conclude<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
-  workload: Pick<Workload<Command, Reply, Query, Answer>, "settle" | "conclude">,
+  workload: Pick<Workload<Command, Reply, Query, Answer>, "settle" | "checkLiveness" | "conclude">,
 ): Promise<void> {
   await until(world, "every member to run", STEP_TIMEOUTS, () => everyMember(world).length > 0);
   await limited(world, "every request to be answered", workload.settle());
+  await workload.checkLiveness?.();
   await until(world, "the replicas to converge", STEP_TIMEOUTS, () => allEqual(world));
   await workload.conclude();
 }

@@ -22,6 +22,8 @@ export interface SimHost<Command, Reply, Query, Answer> extends HostView {
   readonly machine: StateMachine<Command, Reply, Query, Answer> | null;
   /** Whether the process is paused. */
   readonly frozen: boolean;
+  /** Whether timers and messages reach the process late, because it is or just was paused or slow. */
+  readonly delayed?: boolean;
   /** Whether the host was removed from the cluster or lost its disk. */
   readonly gone: boolean;
 }
@@ -62,6 +64,8 @@ export interface Workload<Command, Reply, Query, Answer> {
   start(world: SimWorld<Command, Reply, Query, Answer>): void;
   /** Stops the clients and waits for outstanding responses. Called after healing. */
   settle(): Promise<void>;
+  /** Checks that background services make progress. Called after `settle`; must enforce its own time limits. */
+  checkLiveness?(): Promise<void>;
   /** Runs the final checks once the replicas have converged. May throw a `Violation`. */
   conclude(): Promise<void>;
   /** The number of client requests by outcome. */

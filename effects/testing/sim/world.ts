@@ -12,6 +12,8 @@ import { Violation } from "../../replay/check.ts";
 import type { RaftNode } from "../../runtime/node/raft_node.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
+import { sentenceOf } from "../trials/describe_event.ts";
+import type { PlannedEvent } from "../trials/events.ts";
 import type { App } from "./app.ts";
 import { chanceOf } from "../trials/chance.ts";
 import { Trace } from "./observe/trace.ts";
@@ -129,6 +131,10 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   fault(name: FaultName, sentence: string): void {
     this.observer.fault(name);
     this.tell(sentence);
+  }
+
+  note(event: PlannedEvent): void {
+    this.fault(event.type, sentenceOf(event, this.hosts.length));
   }
 
   countRetry(): void {

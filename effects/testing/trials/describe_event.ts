@@ -47,6 +47,20 @@ export function describeEvent(event: PlannedEvent, nodes: number): string {
       return `leadership is transferred to ${name(event.to)}`;
     case "snapshots":
       return `${name(event.node)} takes a snapshot and compacts its log`;
+    case "failedTransfers":
+      return `leadership is transferred to ${name(event.node)}, which is unreachable for ${inSeconds(event.forMs)}`;
+    case "hungDisks":
+      return `the disk of ${name(event.node)} hangs for ${inSeconds(event.forMs)}`;
+    case "hungMachines":
+      return `the state machine of ${name(event.node)} hangs for ${inSeconds(event.forMs)}`;
+    case "wrongClocks":
+      return `the clock of ${name(event.node)} is off by ${inSeconds(event.offsetMs)} for ${inSeconds(event.forMs)}`;
+    case "settingChanges":
+      return `${name(event.node)} restarts with ${event.timeScale} times the planned timeouts`;
+    case "unsafeRemovals":
+      return `the operator tries to remove live voters while ${name(event.node)} is down`;
+    case "scaleIns":
+      return `all members but ${name(event.node)} are removed, and run with empty disks for ${inSeconds(event.forMs)}`;
   }
 }
 

@@ -34,7 +34,18 @@ export type PlannedEvent =
     | { readonly type: "memberChanges"; readonly node: Target; readonly change: "remove" | "demote" | "add" | "swap" }
     | { readonly type: "transfers"; readonly to: Target }
     | { readonly type: "snapshots"; readonly node: Target }
+    | { readonly type: "failedTransfers"; readonly node: Target; readonly forMs: number }
+    | { readonly type: "hungDisks"; readonly node: Target; readonly forMs: number }
+    | { readonly type: "hungMachines"; readonly node: Target; readonly forMs: number }
+    | { readonly type: "wrongClocks"; readonly node: Target; readonly offsetMs: number; readonly forMs: number }
+    /** `timeScale` multiplies the plan's election timeout, heartbeat interval and request timeout. */
+    | { readonly type: "settingChanges"; readonly node: Target; readonly timeScale: number }
+    | { readonly type: "unsafeRemovals"; readonly node: Target }
+    | { readonly type: "scaleIns"; readonly node: Target; readonly forMs: number }
   );
+
+/** The events of the given kinds. */
+export type EventOf<Name extends EventName> = Extract<PlannedEvent, { readonly type: Name }>;
 
 /** The name of a scheduled fault, as opposed to a continuous one such as message loss. */
 export type EventName = PlannedEvent["type"];
@@ -52,6 +63,9 @@ export interface ScheduleOptions {
 
 /** No fault begins in the last tenth of a run, so that the effects of the earlier ones show. */
 const ACTIVE_FRACTION = 0.9;
+
+/** Five minutes, a day and a year. */
+const CLOCK_ERRORS_MS = [300_000, 86_400_000, 31_536_000_000];
 
 /** Faults that are continuous or a side effect of another fault. */
 const CONTINUOUS: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
@@ -91,6 +105,7 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
   const any = (): number => 1 + Math.floor(random.next() * nodes);
   const target = (leaders: number): Target => random.next() < leaders ? "leader" : any();
   const ms = (min: number, max: number): number => Math.round(electionMs * (min + random.next() * (max - min)));
+  const pick = (...values: readonly number[]): number => values[Math.floor(random.next() * values.length)];
   switch (type) {
     case "slowLinks":
       return { type, at, node: target(0.5), delayMs: ms(0.05, 1.5), forMs: ms(2, 10) };
@@ -129,6 +144,19 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
       return { type, at, to: any() };
     case "snapshots":
       return { type, at, node: target(0.4) };
+    case "failedTransfers":
+      return { type, at, node: any(), forMs: ms(0.3, 3) };
+    case "hungDisks":
+    case "hungMachines":
+      return { type, at, node: target(0.6), forMs: random.next() < 0.6 ? ms(0.2, 4) : ms(4, 40) };
+    case "wrongClocks":
+      return { type, at, node: target(0.6), offsetMs: pick(1, -1) * pick(...CLOCK_ERRORS_MS), forMs: ms(1, 12) };
+    case "settingChanges":
+      return { type, at, node: target(0.3), timeScale: pick(0.4, 1, 2) };
+    case "unsafeRemovals":
+      return { type, at, node: any() };
+    case "scaleIns":
+      return { type, at, node: target(0.5), forMs: ms(4, 10) };
   }
 }
 

@@ -60,6 +60,20 @@ export interface Faults extends ClusterFaults {
   readonly snapshots: number;
   /** The probability that a client resends an in-flight request to another node. */
   readonly clientRetries: number;
+  /** Leadership is transferred to a node that the leader cannot reach. Events per minute; default: 0. */
+  readonly failedTransfers?: number;
+  /** A node's fsync calls do not return for a while. Events per minute; default: 0. */
+  readonly hungDisks?: number;
+  /** A node's `apply` does not return for a while. Events per minute; default: 0. */
+  readonly hungMachines?: number;
+  /** One wall clock is wrong by up to a year in either direction. Events per minute; default: 0. */
+  readonly wrongClocks?: number;
+  /** A node restarts gracefully with timeouts that may differ from its peers'. Events per minute; default: 0. */
+  readonly settingChanges?: number;
+  /** An operator tries to remove live voters while another voter is down. Events per minute; default: 0. */
+  readonly unsafeRemovals?: number;
+  /** The cluster is scaled to one node, and the removed nodes return with empty disks. Events per minute; default: 0. */
+  readonly scaleIns?: number;
 }
 
 /** The name of a fault that every cluster can have. */
@@ -69,7 +83,7 @@ export type ClusterFault = keyof ClusterFaults;
 export type FaultName = keyof Omit<Faults, "delayMs" | "syncMs"> | "lostWrites";
 
 /** No faults. */
-export const CALM: Faults = {
+export const CALM: Required<Faults> = {
   loss: 0,
   duplication: 0,
   reordering: 0,
@@ -93,6 +107,13 @@ export const CALM: Faults = {
   transfers: 0,
   snapshots: 0,
   clientRetries: 0,
+  failedTransfers: 0,
+  hungDisks: 0,
+  hungMachines: 0,
+  wrongClocks: 0,
+  settingChanges: 0,
+  unsafeRemovals: 0,
+  scaleIns: 0,
 };
 
 /** The faults that apply to both simulated nodes and processes. */

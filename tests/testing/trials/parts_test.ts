@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertGreater, assertLess, assertStringIncludes, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows } from "@std/assert";
 import type { TortureOptions } from "../../../effects/cli/testing/torture_options.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/mod.ts";

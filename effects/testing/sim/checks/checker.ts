@@ -15,6 +15,7 @@ import { checkRecovery } from "./recovery.ts";
 import { Replicas } from "./replicas.ts";
 import { checkAllReplies, checkReplies } from "./replies.ts";
 import { checkAgainstReference } from "./reference_machine.ts";
+import type { Sequence } from "./sequence.ts";
 import { checkFinalStates } from "./states.ts";
 
 export class Checker<Command, Reply, Query, Answer> {
@@ -38,6 +39,10 @@ export class Checker<Command, Reply, Query, Answer> {
         if (first) this.#order.answered(operation);
       },
     });
+  }
+
+  get sequence(): Sequence<Command> {
+    return this.#replicas.sequence;
   }
 
   /** Instruments a node's state machine so that the checker sees every command it applies. */

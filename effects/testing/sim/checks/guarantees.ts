@@ -16,6 +16,9 @@ export const JUDGEMENTS = {
   "Session Order": "The commands of a session are applied in the order of the calls.",
   "Timely Answers": "Every request is answered by its deadline.",
   "Recovery": "After the last fault, every node soon serves every client again.",
+  "Leader Work": "`whileLeader` runs on at most one node, after the log is applied, and resumes after healing.",
+  "Complete Watches": "A watch delivers every command once and in order, or reports a gap.",
+  "Log Time": "One wrong clock does not advance log time, and deadlines fire in an idle cluster.",
   "Application": "The `judge` of the application finds nothing wrong.",
 } as const;
 

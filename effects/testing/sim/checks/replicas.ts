@@ -11,6 +11,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
+import { numbered, numberedOf } from "./numbered.ts";
 import { copyOf } from "./values.ts";
 import { Sequence } from "./sequence.ts";
 
@@ -110,10 +111,9 @@ export class Replicas<Command, Reply, Query, Answer> {
     const count = this.sequence.countAt(index);
     const watched: Watched<Command, Reply, Query, Answer> = { machine, done: count, begun: count, index };
     this.#newest.set(id, watched);
-    const operations: number[] = [];
     return {
-      codec: { command: this.#numbered(id, machine.codec.command, operations), reply: machine.codec.reply },
-      apply: (batch) => this.#apply(id, watched, batch, operations.splice(0)),
+      codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
+      apply: (batch) => this.#apply(id, watched, batch),
       query: (query, at) => this.#query(id, watched, { query, at }),
       snapshot: () => withCount(watched.done, machine.snapshot()),
       restore: (chunks, at) => this.#restore(id, watched, chunks, at),
@@ -124,16 +124,15 @@ export class Replicas<Command, Reply, Query, Answer> {
     };
   }
 
-  #numbered(id: NodeId, codec: Codec<Command>, operations: number[]): Codec<Command> {
+  #numbered(id: NodeId, codec: Codec<Command>): Codec<Command> {
     return {
       encode: (command) => withNumber(this.#operationOf(id, command), codec.encode(command)),
       decode: (bytes) => {
         if (bytes.length < NUMBER_BYTES) return E.left("The command lacks its operation number.");
         const decoded = codec.decode(bytes.subarray(NUMBER_BYTES));
-        if (E.isRight(decoded)) operations.push(numberIn(bytes));
-        return decoded;
+        return E.isLeft(decoded) ? decoded : E.right(numbered(decoded.right, numberIn(bytes)));
       },
-      readsWhatItWrites: true, // the node then decodes commands only to apply them, so `operations` is in log order
+      readsWhatItWrites: true,
     };
   }
 
@@ -149,10 +148,17 @@ export class Replicas<Command, Reply, Query, Answer> {
   #apply(
     id: NodeId,
     watched: Watched<Command, Reply, Query, Answer>,
-    batch: Batch<Command, Reply>,
-    operations: readonly number[],
+    given: Batch<Command, Reply>,
   ): readonly Reply[] | Promise<readonly Reply[]> {
     const { machine } = watched;
+    const operations = given.commands.map((command) => numberedOf(command).operation);
+    const commands = given.commands.map((command) => numberedOf(command).command);
+    const batch: Batch<Command, Reply> = {
+      commands,
+      index: given.index,
+      time: given.time,
+      records: (replies) => given.records(replies),
+    };
     watched.begun += batch.commands.length;
     const applied = (replies: readonly Reply[]): readonly Reply[] => {
       for (let i = 0; i < replies.length && i < operations.length; i++) {
@@ -210,10 +216,10 @@ export class Replicas<Command, Reply, Query, Answer> {
 const NUMBER_BYTES = 4;
 
 function withNumber(number: number, bytes: Bytes): Bytes {
-  const numbered = new Uint8Array(NUMBER_BYTES + bytes.length);
-  new DataView(numbered.buffer).setUint32(0, number);
-  numbered.set(bytes, NUMBER_BYTES);
-  return numbered;
+  const prefixed = new Uint8Array(NUMBER_BYTES + bytes.length);
+  new DataView(prefixed.buffer).setUint32(0, number);
+  prefixed.set(bytes, NUMBER_BYTES);
+  return prefixed;
 }
 
 function numberIn(bytes: Bytes): number {

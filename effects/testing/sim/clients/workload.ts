@@ -6,6 +6,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import { Checker } from "../checks/checker.ts";
+import { monitorServices } from "../checks/services.ts";
 import type { Tally } from "../observe/outcome.ts";
 import type { SimWorld, Workload } from "../workload.ts";
 import { type ClientContext, simulatedClient } from "./simulated_nodes.ts";
@@ -22,17 +23,21 @@ export interface ClientWorkload<Command, Reply, Query, Answer> extends Workload<
 export function clientWorkload<Command, Reply, Query, Answer>(
   world: SimWorld<Command, Reply, Query, Answer>,
 ): ClientWorkload<Command, Reply, Query, Answer> {
-  return new Clients(world);
+  return new Clients(world, monitorServices);
 }
 
-class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Command, Reply, Query, Answer> {
+export class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Command, Reply, Query, Answer> {
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
   readonly #checker: Checker<Command, Reply, Query, Answer>;
+  readonly #monitor?: typeof monitorServices;
+  #checkLiveness?: () => Promise<void>;
   #context: ClientContext<Command, Reply, Query, Answer> | null = null;
   #working: readonly Promise<void>[] = [];
   #over = false;
 
-  constructor(world: SimWorld<Command, Reply, Query, Answer>) {
+  /** Without `monitor`, only requests are checked. */
+  constructor(world: SimWorld<Command, Reply, Query, Answer>, monitor?: typeof monitorServices) {
+    this.#monitor = monitor;
     this.#world = world;
     this.#checker = new Checker(world);
   }
@@ -51,6 +56,7 @@ class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Command, 
   start(): void {
     const context = this.#checker.openRequests();
     this.#context = context;
+    this.#checkLiveness = this.#monitor?.(this.#world, this.#checker.sequence);
     this.#working = Array.from({ length: this.#world.plan.clients }, (_, i) => {
       const work = simulatedClient(i + 1, WRITE_MODES[i % WRITE_MODES.length], context).client
         .work(() => this.#over || this.#world.failed);
@@ -63,6 +69,10 @@ class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Command, 
     this.#over = true;
     await Promise.all(this.#working);
     if (this.#context !== null && !this.#world.failed) await this.#checker.checkRecovery(this.#context);
+  }
+
+  async checkLiveness(): Promise<void> {
+    await this.#checkLiveness?.();
   }
 
   async conclude(): Promise<void> {

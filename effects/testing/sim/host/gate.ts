@@ -30,9 +30,14 @@ export class Gate {
     return this.#frozen;
   }
 
+  /** Whether work would be queued. */
+  get delayed(): boolean {
+    return this.#frozen || this.#slowMs > 0 || this.#waiting.length > 0;
+  }
+
   /** Runs `work` now, or later if the process is paused or slow. Preserves call order. */
   pass(work: () => void): void {
-    if (!this.#frozen && this.#slowMs === 0 && this.#waiting.length === 0) return work();
+    if (!this.delayed) return work();
     const late = this.#slowMs > 0 ? this.#random.next() * this.#slowMs : 0;
     this.#last = Math.max(this.#last, this.#clock.now() + late);
     this.#waiting.push({ at: this.#last, work });

@@ -4,7 +4,6 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
@@ -16,9 +15,10 @@ import type { Random } from "../../../runtime/random/random.ts";
 import type { Found } from "../../../runtime/storage/storage.ts";
 import { wait } from "../../../runtime/clock/wait.ts";
 import { Gate } from "./gate.ts";
+import { Hang, hangingMachine } from "./hang.ts";
 import { KnownMembers } from "./known_members.ts";
 import { firstAlteredIndex, hasLostState, haveSameFiles, placeOf } from "./damage.ts";
-import { inspect } from "./inspect.ts";
+import { commitOf, inspect } from "./inspect.ts";
 import { HostClock } from "./host_clock.ts";
 import { Process } from "./process.ts";
 import type { HostEnvironment } from "./environment.ts";
@@ -35,6 +35,9 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   readonly diskFaults: Set<DiskFault> = new Set();
   /** Whether the disk is too corrupt for the node to restart. */
   lost = false;
+  timeScale = 1;
+  clockErrorMs = 0;
+  readonly hangs = { hungDisks: new Hang(), hungMachines: new Hang() };
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
   readonly #name: string;
   readonly #random: Random;
@@ -51,6 +54,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   #bare: StateMachine<Command, Reply, Query, Answer> | null = null;
   /** The number of disk operations until a scheduled crash; negative if none is scheduled. */
   #operationsLeft = -1;
+  /** The number of active `whileDown` calls. */
+  #holds = 0;
 
   /** Creates a stopped host with an empty disk. */
   constructor(
@@ -75,13 +80,17 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     return this.#process !== null && this.#gate.frozen;
   }
 
+  get delayed(): boolean {
+    return this.#gate.delayed;
+  }
+
   /** Whether the host has a process, including one that is starting or stopping. */
   get up(): boolean {
     return this.#process !== null;
   }
 
   get startable(): boolean {
-    return !this.up && !this.gone && !this.lost;
+    return !this.up && !this.gone && !this.lost && this.#holds === 0;
   }
 
   /** The node's log, or the log on disk while the node is down. */
@@ -92,9 +101,13 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   /** Starts the node on its existing data, unless it is running. */
   async start(): Promise<void> {
     await this.#over;
-    if (this.#process !== null || this.gone || this.lost) return;
+    if (!this.startable) return;
     if (++this.incarnation === 1 && this.#rate !== 1) this.#environment.observer.fault("clockDrift");
-    const clock = new HostClock(this.#environment.clock, this.#gate, { machine: this.id, rate: this.#rate });
+    const clock = new HostClock(this.#environment.clock, this.#gate, {
+      machine: this.id,
+      rate: this.#rate,
+      errorMs: () => this.clockErrorMs,
+    });
     const machineContext = { clock, random: this.#environment.chance(`${this.#name} start ${this.incarnation}`) };
     const { app, wrap } = this.#environment;
     const bare = this.#bare ?? app.machine(machineContext);
@@ -102,7 +115,10 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.machine = wrap(this.id, bare);
     const process: Process<Command, Reply, Query, Answer> = new Process(this.#environment, {
       host: this,
-      machine: this.machine,
+      machine: hangingMachine(this.machine, this.hangs.hungMachines, {
+        overlapped: () => this.#environment.fail("Queries do not overlap apply", `node ${this.id} runs both at once`),
+        resumed: () => this.#gate.passed(),
+      }),
       machineContext,
       gate: this.#gate,
       disk: this.#disk,
@@ -133,6 +149,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     const left = this.#disk.crash(this.#random, this.#diskOptions(gate));
     if (!haveSameFiles(this.#disk, left)) this.#environment.observer.fault("lostWrites");
     const ended = process.kill();
+    this.#endHangs();
     this.#bare = this.#machineAfterCrash();
     this.#gate = gate;
     this.#disk = left;
@@ -150,6 +167,43 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
       await wait(plan.electionMs / 4, clock);
     }
     this.crash();
+  }
+
+  async whileDown(work: () => Promise<void>): Promise<void> {
+    this.crash();
+    this.#holds++;
+    await work();
+    this.#holds--;
+    await this.start();
+  }
+
+  async restartWith(timeScale: number): Promise<void> {
+    const { raft } = this;
+    await raft?.close();
+    if (this.raft !== raft) return;
+    this.crash();
+    this.timeScale = timeScale;
+    await this.start();
+  }
+
+  heal(): void {
+    this.slow(0);
+    this.thaw();
+    this.makeRoom();
+    this.#endHangs();
+    this.clockErrorMs = 0;
+  }
+
+  #endHangs(): void {
+    for (const hang of Object.values(this.hangs)) hang.end();
+  }
+
+  async storeCommit(index: number): Promise<boolean> {
+    const found = await inspect(this.#disk, this.#environment.clock);
+    if (E.isRight(found) && commitOf(found.right) >= index) return true;
+    // The commit index is not synced by itself, but a new session's entry forces an fsync.
+    await this.raft?.openSession();
+    return false;
   }
 
   freeze(): void {
@@ -209,9 +263,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     if (E.isLeft(found)) return false;
     if (this.node !== null) this.#knownMembers.processEnded(this.node);
     this.#checkKnownMembers(found.right);
-    const { hardState, log, peers } = found.right;
-    const known = O.isSome(hardState) ? hardState.value.commit : 0;
-    return peers.has(peer) && Math.max(known, log.snapshot.index) >= commit;
+    return found.right.peers.has(peer) && commitOf(found.right) >= commit;
   }
 
   /** Shuts the host down permanently. */
@@ -223,8 +275,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   /** Shuts the node down gracefully. */
   async close(): Promise<void> {
     const process = this.#process;
-    this.#gate.slow(0);
-    this.#gate.thaw();
+    this.heal();
     await process?.close();
     await this.#over;
   }
@@ -296,7 +347,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     return {
       onSync: () =>
         new Promise((resolve) => {
-          clock.after(min + this.#random.next() * (max - min), () => gate.pass(resolve));
+          clock.after(min + this.#random.next() * (max - min), () =>
+            gate === this.#gate ? this.hangs.hungDisks.pass(() => gate.pass(resolve)) : resolve());
         }),
       onOperation: () => {
         if (gate === this.#gate && this.#operationsLeft >= 0 && this.#operationsLeft-- === 0) this.crash();

@@ -13,18 +13,32 @@ const START_DATE = 1_700_000_000_000;
 const CORRECTED_EVERY_MS = 4_000;
 const MAX_OFFSET_MS = 3_000;
 
+/** The correct Unix time in milliseconds. */
+export function trueDate(world: Clock): number {
+  return START_DATE + world.now();
+}
+
+interface HostClockOptions {
+  readonly machine: number;
+  readonly rate: number;
+  /** An injected error of the wall clock. */
+  readonly errorMs?: () => number;
+}
+
 /** A clock whose monotonic time starts at 0 with its process. */
 export class HostClock implements Clock {
   readonly #world: Clock;
   readonly #gate: Gate;
   readonly #rate: number;
   readonly #machine: number;
+  readonly #errorMs: () => number;
   readonly #origin: number;
 
   /**
    * Runs at `rate` times the speed of `world`. Timers pass through `gate`; `machine` selects the wall clock's offsets.
    */
-  constructor(world: Clock, gate: Gate, { machine, rate }: { readonly machine: number; readonly rate: number }) {
+  constructor(world: Clock, gate: Gate, { errorMs = () => 0, machine, rate }: HostClockOptions) {
+    this.#errorMs = errorMs;
     this.#machine = machine;
     this.#world = world;
     this.#gate = gate;
@@ -39,7 +53,7 @@ export class HostClock implements Clock {
   /** Wall time, with a per-host error that jumps forward and backward. */
   date(): number {
     const corrections = Math.floor(this.#world.now() / CORRECTED_EVERY_MS);
-    return START_DATE + this.#world.now() + MAX_OFFSET_MS * Math.sin(this.#machine * 7 + corrections * 5);
+    return trueDate(this.#world) + this.#errorMs() + MAX_OFFSET_MS * Math.sin(this.#machine * 7 + corrections * 5);
   }
 
   after(ms: number, callback: () => void): Cancel {

@@ -5,6 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../runtime/random/random.ts";
@@ -25,4 +26,9 @@ export async function inspect(disk: MemoryDisk, clock: Clock): Promise<Either<St
   const { found } = opened.right;
   await opened.right.close();
   return E.right(found);
+}
+
+/** The highest index that a restarted node knows to be committed. */
+export function commitOf({ hardState, log }: Found): number {
+  return Math.max(O.isSome(hardState) ? hardState.value.commit : 0, log.snapshot.index);
 }

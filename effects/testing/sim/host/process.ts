@@ -23,7 +23,7 @@ import { FOLDER, SEGMENT_BYTES } from "./inspect.ts";
 import { addressOf, type HostEnvironment } from "./environment.ts";
 
 export interface ProcessParts<Command, Reply, Query, Answer> {
-  readonly host: HostView & { node: Node | null };
+  readonly host: HostView & { node: Node | null; readonly timeScale: number };
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly machineContext: MachineContext;
   readonly gate: Gate;
@@ -53,7 +53,7 @@ export class Process<Command, Reply, Query, Answer> {
 
   async start(): Promise<void> {
     const { members, plan } = this.#environment;
-    const { disk, gate, host: { id }, machine, machineContext, stopped } = this.#parts;
+    const { disk, gate, host: { id, timeScale }, machine, machineContext, stopped } = this.#parts;
     this.#starting = startNode({
       id,
       cluster: members,
@@ -65,9 +65,9 @@ export class Process<Command, Reply, Query, Answer> {
       clock: machineContext.clock,
       random: machineContext.random,
       logger: silentLogger, // the checks report failures
-      electionMs: plan.electionMs,
-      heartbeatMs: plan.heartbeatMs,
-      requestTimeoutMs: 4 * plan.electionMs,
+      electionMs: timeScale * plan.electionMs,
+      heartbeatMs: timeScale * plan.heartbeatMs,
+      requestTimeoutMs: 4 * timeScale * plan.electionMs,
       leaseReads: plan.leaseReads,
       compaction: plan.compaction,
     });

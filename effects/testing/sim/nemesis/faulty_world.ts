@@ -9,7 +9,9 @@ import type { HostView } from "../../../replay/check.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";
+import type { PlannedEvent } from "../../trials/events.ts";
 import type { FaultyCluster, FaultyHost } from "../../trials/nemesis.ts";
+import type { Hang } from "../host/hang.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { DiskFault } from "../host/host.ts";
 
@@ -22,6 +24,21 @@ export interface SimulatedHost extends FaultyHost, HostView {
   /** Whether the disk is too corrupt for the node to restart. */
   readonly lost: boolean;
   readonly diskFaults: ReadonlySet<DiskFault>;
+  /** Whether timers and messages reach the process late. */
+  readonly delayed: boolean;
+  /** The factor between this node's timeouts and the plan's. */
+  readonly timeScale: number;
+  /** The injected error of the wall clock. */
+  clockErrorMs: number;
+  readonly hangs: Readonly<Record<"hungDisks" | "hungMachines", Hang>>;
+  /** Crashes the host, keeps it down during `work` and restarts it. */
+  whileDown(work: () => Promise<void>): Promise<void>;
+  /** Shuts the node down gracefully and restarts it with scaled timeouts. */
+  restartWith(timeScale: number): Promise<void>;
+  /** Returns whether a commit index of at least `index` is on disk, and provokes an fsync if not. */
+  storeCommit(index: number): Promise<boolean>;
+  /** Ends all temporary faults. */
+  heal(): void;
   /** Delays every event by up to `ms` milliseconds. */
   slow(ms: number): void;
   /** Makes the next fsync fail. */
@@ -46,6 +63,9 @@ export interface FaultyWorld extends FaultyCluster<SimulatedHost> {
   readonly failed: boolean;
   /** Fails the run if the background task rejects. */
   watch(work: Promise<unknown>): void;
+  fail(check: string, sentence: string): void;
+  /** Counts an event and adds it to the trace. */
+  note(event: PlannedEvent): void;
   /** Adds a host with a new ID and an empty disk. */
   newHost(): SimulatedHost;
   /**

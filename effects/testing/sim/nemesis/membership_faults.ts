@@ -22,6 +22,7 @@ export class Membership {
    * previous data directory IDs.
    */
   readonly #withoutData = new Set<NodeId>();
+  #isLocked = false;
 
   constructor(cluster: FaultyWorld) {
     this.#cluster = cluster;
@@ -30,7 +31,34 @@ export class Membership {
 
   /** Whether all membership changes and replacements have finished. */
   get idle(): boolean {
-    return this.#losses.size === 0 && this.#operator.idle;
+    return this.#losses.size === 0 && this.#operator.idle && !this.#isLocked;
+  }
+
+  /** Runs `work` with all other membership faults suspended. Skips it if one is active or there are fewer than three voters. */
+  async exclusively(work: () => Promise<void>): Promise<void> {
+    const { configuration, up } = this.#cluster;
+    if (!this.idle || configuration === null || configuration.voters.length < 3) return;
+    if (up.some(({ node }) => (node?.applied ?? 0) < this.#operator.changedAt)) return;
+    this.#isLocked = true;
+    await work();
+    this.#isLocked = false;
+  }
+
+  /** Removes members in one change and resolves with an index at which the change is applied. */
+  async removeAll(remove: readonly NodeId[]): Promise<number> {
+    const changes = ({ members }: Configuration) => members.includes(remove[0]) ? { remove } : null;
+    await new Promise<void>((done) => this.#begin(`nodes ${remove.join(", ")} are removed`, changes, done));
+    return this.#operator.changedAt;
+  }
+
+  /** Starts new nodes and adds them as voters in one change. */
+  addVoters(count: number): Promise<void> {
+    const ids = Array.from({ length: count }, () => this.#newcomer().id);
+    const changes = ({ voters }: Configuration) => {
+      const add = new Map(ids.filter((id) => !voters.includes(id)).map((id) => [id, addressOf(id)]));
+      return add.size === 0 ? null : { add };
+    };
+    return new Promise((done) => this.#begin(`node ${ids.join(", ")} is added`, changes, done));
   }
 
   /** Whether the cluster can survive losing this host's disk, and would refuse the node if it returned empty. */
@@ -41,7 +69,9 @@ export class Membership {
 
   #canSpare({ gone, id, lost }: SimulatedHost): boolean {
     const { configuration } = this.#cluster;
-    if (gone || lost || configuration === null || isJoint(configuration) || !this.#operator.idle) return false;
+    if (gone || lost || this.#isLocked || configuration === null || isJoint(configuration) || !this.#operator.idle) {
+      return false;
+    }
     return !this.#losses.has(id) && this.#losses.size + 1 <= Math.floor((configuration.voters.length - 1) / 2);
   }
 
@@ -104,11 +134,7 @@ export class Membership {
       const changes = (now: Configuration) => now.voters.includes(learner) ? null : { promote: [learner] };
       return this.#begin(`node ${learner} becomes a voter`, changes);
     }
-    if (voters.length >= this.#cluster.plan.nodes) return;
-    const { id } = this.#newcomer();
-    this.#begin(`node ${id} is added`, (now) => {
-      return now.voters.includes(id) ? null : { add: new Map([[id, addressOf(id)]]) };
-    });
+    if (voters.length < this.#cluster.plan.nodes) void this.addVoters(1);
   }
 
   #swap(id: NodeId): void {

@@ -8,6 +8,8 @@ import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
 import { continuousFaults, HEALED_NETWORK } from "./conditions.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { Membership } from "./membership_faults.ts";
+import { failTransfer, hang, setWrongClock } from "./node_faults.ts";
+import { removeLiveVoters, scaleInAndReturnEmpty } from "./operator_mistakes.ts";
 
 /** Election timeouts after which a disk on which a bit has flipped is replaced. */
 const REPLACE_AFTER_TIMEOUTS = 10;
@@ -53,11 +55,7 @@ export class SimulatedNemesis {
     const { hosts, links, network, watch } = this.#cluster;
     links.heal();
     network.set(HEALED_NETWORK);
-    for (const host of hosts) {
-      host.slow(0);
-      host.thaw();
-      host.makeRoom();
-    }
+    for (const host of hosts) host.heal();
     watch(this.#keepUp());
   }
 
@@ -92,6 +90,23 @@ export class SimulatedNemesis {
         return this.#membership.change(host, event.change);
       case "snapshots":
         return this.#compact(host);
+      case "failedTransfers":
+        return await failTransfer(this.#cluster, host, event);
+      case "hungDisks":
+      case "hungMachines":
+        return await hang(this.#cluster, host, event);
+      case "wrongClocks":
+        return await this.#membership.exclusively(() => setWrongClock(this.#cluster, host, event));
+      case "settingChanges":
+        if (host.raft === null || host.frozen) return;
+        this.#cluster.note({ ...event, node: host.id });
+        return await host.restartWith(event.timeScale);
+      case "unsafeRemovals":
+        return await this.#membership.exclusively(() => removeLiveVoters(this.#cluster, host, event));
+      case "scaleIns":
+        return await this.#membership.exclusively(() =>
+          scaleInAndReturnEmpty(this.#cluster, this.#membership, host, event)
+        );
     }
   }
 

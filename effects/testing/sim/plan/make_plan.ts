@@ -11,7 +11,7 @@ import { checkPlanOptions, type PlanOptions } from "./plan_options.ts";
 export type { PlanOptions } from "./plan_options.ts";
 
 /** The maximum clock drift with lease reads, which assume that two clocks' rates differ by at most a tenth. */
-const LEASE_DRIFT = 0.05;
+export const LEASE_DRIFT = 0.05;
 
 /** The plan of the run with this seed. Throws a `RangeError` if an option is out of range. */
 export function makePlan(seed: number, options: PlanOptions): Plan {

@@ -87,7 +87,7 @@ function checkFaults(faults: Faults): void {
         break;
       default:
         if (!Object.hasOwn(CALM, name)) refuse("faults", name, `one of ${Object.keys(CALM).join(", ")}`);
-        checkNumber(option, value, RATE);
+        checkNumber(option, value === undefined ? 0 : value, RATE);
     }
   }
 }

@@ -184,16 +184,7 @@ function referencedNodes(event: PlannedEvent): readonly number[] {
     case "partitions":
     case "blackouts":
       return [];
-    case "slowLinks":
-    case "freezes":
-    case "slowNodes":
-    case "crashes":
-    case "failedSyncs":
-    case "fullDisks":
-    case "flippedBits":
-    case "wipedDisks":
-    case "memberChanges":
-    case "snapshots":
+    default:
       return numbers(event.node);
   }
 }

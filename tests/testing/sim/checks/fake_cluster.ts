@@ -20,7 +20,7 @@ import type {
 import type { StateMachine } from "../../../../effects/runtime/node/state_machine.ts";
 import type { Random } from "../../../../effects/runtime/random/random.ts";
 import { chanceOf } from "../../../../effects/testing/trials/chance.ts";
-import { type ClientWorkload, clientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
+import { Clients, type ClientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";
 import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
 import type { SimHost, SimWorld } from "../../../../effects/testing/sim/workload.ts";
@@ -87,7 +87,7 @@ export class FakeCluster implements SimWorld<number, number, null, number> {
 
   constructor(bug: PlantedBug | null) {
     this.#bug = bug;
-    this.workload = clientWorkload(this);
+    this.workload = new Clients(this);
     this.hosts = [1, 2, 3].map((id) => {
       const bare = this.app.machine({ clock: this.clock, random: this.chance("machine") });
       return new Host(id, this, this.workload.machine?.(id, bare) ?? bare);

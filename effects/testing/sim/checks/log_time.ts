@@ -1,0 +1,33 @@
+/**
+ * Checks that log time follows true time despite one wrong clock, and that deadlines fire without writes.
+ *
+ * @module
+ */
+import { trueDate } from "../host/host_clock.ts";
+import type { SimWorld } from "../workload.ts";
+import { eventually } from "./eventually.ts";
+
+/** The allowed error of log time: well above the usual offsets of wall clocks, and well below that of a wrong clock. */
+const TOLERANCE_MS = 30_000;
+
+/** Deadlines further away than this are not waited for. */
+const MAX_EXPIRY_WAIT_MS = 10_000;
+
+/** Log time must never run ahead of true time, because that expires keys early and cannot be undone. */
+export function checkNotAhead<C, R, Q, A>(world: SimWorld<C, R, Q, A>): void {
+  const status = world.leader?.raft?.status();
+  const aheadMs = Math.round((status?.time ?? 0) - trueDate(world.clock));
+  if (aheadMs > TOLERANCE_MS) world.fail("Log Time", `log time on node ${status?.id} is ${aheadMs} ms ahead`);
+}
+
+/** In a healed, idle cluster, log time must reach the state machine's next deadline on every node. */
+export async function checkExpiry<C, R, Q, A>(world: SimWorld<C, R, Q, A>): Promise<void> {
+  const due = world.leader?.machine?.due?.() ?? null;
+  if (due === null || due > trueDate(world.clock) + MAX_EXPIRY_WAIT_MS) return;
+  const overdue = () =>
+    world.hosts.find(({ machine, raft }) =>
+      raft !== null && machine?.due?.() === due && (raft.status().time ?? 0) < due
+    );
+  if (await eventually(world, () => overdue() === undefined, MAX_EXPIRY_WAIT_MS + TOLERANCE_MS)) return;
+  world.fail("Log Time", `the deadline ${due} has not fired on node ${overdue()?.id} after healing`);
+}

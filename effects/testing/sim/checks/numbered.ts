@@ -1,0 +1,20 @@
+/**
+ * Carries an operation number with a decoded command, through the node to `apply` or `watch`. Commands may be primitives, so the
+ * number cannot be kept in a `WeakMap`.
+ *
+ * @module
+ */
+
+class Numbered<Command> {
+  constructor(readonly command: Command, readonly operation: number) {}
+}
+
+/** Wraps a command. The cast is safe because nodes never look inside a command. */
+export function numbered<Command>(command: Command, operation: number): Command {
+  return new Numbered(command, operation) as Command;
+}
+
+/** Undoes {@linkcode numbered}. A plain command has operation number 0. */
+export function numberedOf<Command>(command: Command): { readonly command: Command; readonly operation: number } {
+  return command instanceof Numbered ? command : { command, operation: 0 };
+}

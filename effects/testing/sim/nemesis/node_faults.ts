@@ -1,0 +1,71 @@
+/**
+ * Faults that leave a node running: hangs, wrong clocks and failed leadership transfers.
+ *
+ * @module
+ */
+import type { EventOf } from "../../trials/events.ts";
+import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
+
+/** The longest that a hung node may keep leading a healthy quorum, in its own election timeouts. */
+const STEP_DOWN_TIMEOUTS = 20;
+
+/** Hangs a node's disk or state machine, and checks that the node does not keep leading. */
+export async function hang(
+  world: FaultyWorld,
+  host: SimulatedHost,
+  event: EventOf<"hungDisks" | "hungMachines">,
+): Promise<void> {
+  const { clock, plan } = world;
+  const component = host.hangs[event.type];
+  if (!host.up || component.active) return;
+  world.note({ ...event, node: host.id });
+  component.begin();
+  const { incarnation } = host;
+  const end = clock.now() + event.forMs;
+  for (let since = clock.now(); component.active && clock.now() < end;) {
+    await world.sleep(plan.heartbeatMs);
+    if (host.incarnation !== incarnation) return;
+    if (!component.isBlocking || world.leader !== host || host.delayed || !hasHealthyQuorumWithout(world, host)) {
+      since = clock.now();
+    } else if (clock.now() - since > STEP_DOWN_TIMEOUTS * host.timeScale * plan.electionMs) {
+      world.fail("A hung leader steps down", `node ${host.id} still leads after ${clock.now() - since} ms`);
+    }
+  }
+  component.end();
+}
+
+function hasHealthyQuorumWithout({ configuration, links, up }: FaultyWorld, hung: SimulatedHost): boolean {
+  if (configuration === null || configuration.votersOutgoing.length > 0) return false;
+  const healthy = up.filter(({ delayed, hangs, id }) =>
+    configuration.voters.includes(id) && !delayed && !hangs.hungDisks.active && !hangs.hungMachines.active &&
+    !links.get(id, hung.id).isCut && !links.get(hung.id, id).isCut
+  );
+  return healthy.length > configuration.voters.length / 2;
+}
+
+/** Sets one wall clock wrong. The caller ensures that the other voters are a majority throughout. */
+export async function setWrongClock(
+  world: FaultyWorld,
+  host: SimulatedHost,
+  event: EventOf<"wrongClocks">,
+): Promise<void> {
+  world.note({ ...event, node: host.id });
+  host.clockErrorMs = event.offsetMs;
+  await world.sleep(event.forMs);
+  host.clockErrorMs = 0;
+}
+
+/** Transfers leadership to a node that does not receive the leader's messages. */
+export async function failTransfer(
+  world: FaultyWorld,
+  target: SimulatedHost,
+  event: EventOf<"failedTransfers">,
+): Promise<void> {
+  const { leader, links } = world;
+  if (leader === null || leader.raft === null || leader === target) return;
+  world.note({ ...event, node: target.id });
+  const heal = links.begin((from, to) => from === leader.id && to === target.id ? { isCut: true } : {});
+  world.watch(leader.raft.transferLeadership(target.id));
+  await world.sleep(event.forMs);
+  heal();
+}
