@@ -31,7 +31,7 @@ const FAULTS: readonly Fault[] = [
       "2. The RequestVote of node 1 for term 1 reaches node 2: it grants its vote to 1 in term 1 and it is a follower in term 1.",
       "3. The election timeout of node 3 fires: it campaigns in term 1.",
       "4. The RequestVote of node 3 for term 1 reaches node 2.",
-      "Then A node votes once in a term: in term 1 the vote of 2 went from 1 to 3.",
+      "Then A node votes once in a term: in term 1, node 2 changed its vote from 1 to 3.",
     ],
   },
   {
@@ -57,7 +57,7 @@ const FAULTS: readonly Fault[] = [
       "2. The RequestVote of node 1 for term 1 reaches node 2: it grants its vote to 1 in term 1 and it is a follower in term 1.",
       "3. The granted vote of node 2 in term 1 reaches node 1: it is elected in term 1 and its log ends at 1/1.",
       "4. The Append of node 1 in term 1 (1/1 after 0, commit 0) reaches node 3: it is a follower in term 1 and its log ends at 1/1.",
-      "Then Promises are durable before they are made: 3 acknowledges 1 and its disk holds the log up to 0/0.",
+      "Then Promises are durable before they are made: node 3 acknowledged index 1, but its log on disk ends at 0/0.",
     ],
   },
   {

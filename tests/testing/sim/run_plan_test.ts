@@ -80,7 +80,7 @@ Deno.test("an unbounded request queue is a failure", async () => {
   const outcome = await run({ workload: (world) => ({ ...proposals(world), start: many }) });
   assertEquals(
     sentenceOf(outcome),
-    "Every queue has an end: 1 holds 200 requests that wait, and at most 28 are allowed",
+    "Every queue has an end: node 1 holds 200 pending requests; the limit is 28",
   );
 });
 

@@ -58,7 +58,9 @@ export class HostClock implements Clock {
 
   after(ms: number, callback: () => void): Cancel {
     let live: (() => void) | null = callback;
-    const cancel = this.#world.after(ms / this.#rate, () => this.#gate.pass(() => live?.()));
+    // A tiny delay could round to no time at all, and a timer that rearms until its deadline would then spin forever.
+    const delayMs = ms > 0 ? Math.max(ms / this.#rate, 0.001) : 0;
+    const cancel = this.#world.after(delayMs, () => this.#gate.pass(() => live?.()));
     return () => {
       live = null;
       cancel();
