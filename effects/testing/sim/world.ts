@@ -7,6 +7,7 @@ import type { Configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../runtime/clock/simulated_clock.ts";
 import { wait } from "../../runtime/clock/wait.ts";
+import type { MemoryDisk } from "../../runtime/disk/memory_disk.ts";
 import { allChecks } from "../invariants/mod.ts";
 import { Violation } from "../../replay/check.ts";
 import type { RaftNode } from "../../runtime/node/raft_node.ts";
@@ -64,6 +65,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
       recorder: (id) => hooks.recorder?.(id),
       watch: (work) => this.watch(work),
       fail,
+      isOutcast: (id) => this.hosts[id - 1].gone,
       tell: (line) => this.tell(line),
     };
     for (const id of ids) this.hosts.push(new Host(id, this.#environment));
@@ -155,18 +157,23 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     return true;
   }
 
-  async lose(id: NodeId, afterMs: number, ms: number): Promise<void> {
+  async lose(id: NodeId, afterMs: number, ms: number, disk?: MemoryDisk): Promise<void> {
     const host = this.hosts[id - 1];
     host.retire();
     this.observer.wiped(host);
     await this.sleep(afterMs);
     await host.close();
-    const wiped = this.#hostWithoutData(id);
-    this.tell(`Node ${id} restarts with an empty disk.`);
-    await wiped.start();
-    await this.sleep(ms);
+    const outcast = this.#outcast(id);
+    if (disk !== undefined) outcast.replaceDisk(disk);
+    this.tell(`Node ${id} restarts with an ${disk === undefined ? "empty" : "old"} disk.`);
+    // A refusal must survive restarts of the refused node.
+    for (const share of [0.7, 0.15, 0.15]) {
+      outcast.crash();
+      await outcast.start();
+      await this.sleep(share * ms);
+    }
     this.tell(`Node ${id} is switched off.`);
-    await wiped.close();
+    await outcast.close();
   }
 
   retire(id: NodeId): void {
@@ -182,13 +189,15 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     this.network.set({ leastDelayMs, mostDelayMs: max + delayMs }, { from, to });
   }
 
-  /** A host that reuses a member's ID with an empty disk. Its peers must refuse it. */
-  #hostWithoutData(id: NodeId): Host<Command, Reply, Query, Answer> {
+  /** A host that reuses a member's ID without its data. Its peers must refuse it. */
+  #outcast(id: NodeId): Host<Command, Reply, Query, Answer> {
     const fail = (check: string, sentence: string): void => this.fail(check, sentence);
     const trace = new Trace(this.clock, false);
     return new Host(id, {
       ...this.#environment,
       observer: new Observer({ checks: [], cluster: this, trace, fail }),
+      // The checks of correct nodes do not apply: an outcast may stop, or be refused by another outcast.
+      fail: (_, sentence) => this.tell(`Outcast ${sentence}`),
       wrap: (_, machine) => machine,
       recorder: () => undefined,
       arrived: (from) => {

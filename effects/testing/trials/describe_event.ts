@@ -59,6 +59,10 @@ export function describeEvent(event: PlannedEvent, nodes: number): string {
       return `${name(event.node)} restarts with ${event.timeScale} times the planned timeouts`;
     case "unsafeRemovals":
       return `the operator tries to remove live voters while ${name(event.node)} is down`;
+    case "staleDisks":
+      return `${name(event.node)} is started from an old copy of its data directory`;
+    case "recoveries":
+      return `one node is recovered as a new cluster, and the others keep running for ${inSeconds(event.forMs)}`;
     case "scaleIns":
       return `all members but ${name(event.node)} are removed, and run with empty disks for ${inSeconds(event.forMs)}`;
   }

@@ -42,6 +42,8 @@ export type PlannedEvent =
     | { readonly type: "settingChanges"; readonly node: Target; readonly timeScale: number }
     | { readonly type: "unsafeRemovals"; readonly node: Target }
     | { readonly type: "scaleIns"; readonly node: Target; readonly forMs: number }
+    | { readonly type: "staleDisks"; readonly node: Target }
+    | { readonly type: "recoveries"; readonly forMs: number }
   );
 
 /** The events of the given kinds. */
@@ -153,6 +155,9 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
       return { type, at, node: target(0.6), offsetMs: pick(1, -1) * pick(...CLOCK_ERRORS_MS), forMs: ms(1, 12) };
     case "settingChanges":
       return { type, at, node: target(0.3), timeScale: pick(0.4, 1, 2) };
+    case "recoveries":
+      return { type, at, forMs: ms(4, 10) };
+    case "staleDisks":
     case "unsafeRemovals":
       return { type, at, node: any() };
     case "scaleIns":

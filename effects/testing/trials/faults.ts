@@ -74,6 +74,10 @@ export interface Faults extends ClusterFaults {
   readonly unsafeRemovals?: number;
   /** The cluster is scaled to one node, and the removed nodes return with empty disks. Events per minute; default: 0. */
   readonly scaleIns?: number;
+  /** A node is started from an old copy of its data directory. Events per minute; default: 0. */
+  readonly staleDisks?: number;
+  /** One node is recovered as a new cluster while the old members keep running. Events per minute; default: 0. */
+  readonly recoveries?: number;
 }
 
 /** The name of a fault that every cluster can have. */
@@ -114,6 +118,8 @@ export const CALM: Required<Faults> = {
   settingChanges: 0,
   unsafeRemovals: 0,
   scaleIns: 0,
+  staleDisks: 0,
+  recoveries: 0,
 };
 
 /** The faults that apply to both simulated nodes and processes. */

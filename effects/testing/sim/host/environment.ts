@@ -35,6 +35,8 @@ export interface HostEnvironment<Command, Reply, Query, Answer> {
   readonly arrived?: (from: NodeId) => void;
   /** Fails the run if the background task rejects. */
   readonly watch: (work: Promise<unknown>) => void;
+  /** Whether node `id` has left the cluster, so that refusing it is correct. */
+  readonly isOutcast: (id: NodeId) => boolean;
   readonly fail: (check: string, sentence: string) => void;
   readonly tell: (line: string) => void;
 }

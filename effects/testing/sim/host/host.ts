@@ -8,6 +8,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
 import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../runtime/disk/memory_disk.ts";
+import { loadMetadata } from "../../../runtime/node/cluster/metadata.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
 import { StartFailure } from "../../../runtime/node/start_node.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
@@ -54,7 +55,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   #bare: StateMachine<Command, Reply, Query, Answer> | null = null;
   /** The number of disk operations until a scheduled crash; negative if none is scheduled. */
   #operationsLeft = -1;
-  /** The number of active `whileDown` calls. */
+  /** The number of active `holdDown` calls. */
   #holds = 0;
 
   /** Creates a stopped host with an empty disk. */
@@ -169,12 +170,21 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.crash();
   }
 
-  async whileDown(work: () => Promise<void>): Promise<void> {
+  holdDown(): () => Promise<void> {
     this.crash();
     this.#holds++;
-    await work();
-    this.#holds--;
-    await this.start();
+    return () => {
+      this.#holds--;
+      return this.start();
+    };
+  }
+
+  get disk(): MemoryDisk {
+    return this.#disk;
+  }
+
+  replaceDisk(source: MemoryDisk): void {
+    this.#disk = source.crash(this.#random, this.#diskOptions(this.#gate));
   }
 
   async restartWith(timeScale: number): Promise<void> {
@@ -196,14 +206,6 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
 
   #endHangs(): void {
     for (const hang of Object.values(this.hangs)) hang.end();
-  }
-
-  async storeCommit(index: number): Promise<boolean> {
-    const found = await inspect(this.#disk, this.#environment.clock);
-    if (E.isRight(found) && commitOf(found.right) >= index) return true;
-    // The commit index is not synced by itself, but a new session's entry forces an fsync.
-    await this.raft?.openSession();
-    return false;
   }
 
   freeze(): void {
@@ -263,7 +265,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     if (E.isLeft(found)) return false;
     if (this.node !== null) this.#knownMembers.processEnded(this.node);
     this.#checkKnownMembers(found.right);
-    return found.right.peers.has(peer) && commitOf(found.right) >= commit;
+    return loadMetadata(found.right).peers.has(peer) && commitOf(found.right) >= commit;
   }
 
   /** Shuts the host down permanently. */
@@ -293,8 +295,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     }
   }
 
-  #checkKnownMembers({ peers }: Found): void {
-    const [forgotten] = this.#knownMembers.forgotten(peers.keys());
+  #checkKnownMembers(found: Found): void {
+    const [forgotten] = this.#knownMembers.forgotten(loadMetadata(found).peers.keys());
     if (forgotten === undefined || this.diskFaults.has("flippedBits")) return;
     this.#environment.fail(
       "Members are remembered",

@@ -10,7 +10,7 @@ import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../runtime/random/random.ts";
 import { fileStorage } from "../../../runtime/storage/file_storage.ts";
-import type { Found, StorageError } from "../../../runtime/storage/storage.ts";
+import type { Found, OpenStorage, StorageError } from "../../../runtime/storage/storage.ts";
 
 /** The data directory of every simulated node. */
 export const FOLDER = "data";
@@ -18,10 +18,14 @@ export const FOLDER = "data";
 /** Log segments are small, so that runs create and delete many of them. */
 export const SEGMENT_BYTES = 16_384;
 
+export function openStorage(disk: MemoryDisk, clock: Clock): Promise<Either<StorageError, OpenStorage>> {
+  return fileStorage(FOLDER, { disk, clock, segmentBytes: SEGMENT_BYTES }).open();
+}
+
 /** Opens a copy of `disk` and returns the recovered state. */
 export async function inspect(disk: MemoryDisk, clock: Clock): Promise<Either<StorageError, Found>> {
   const copy = disk.crash(seededRandom(1)); // an exact copy unless there are unsynced writes
-  const opened = await fileStorage(FOLDER, { disk: copy, clock, segmentBytes: SEGMENT_BYTES }).open();
+  const opened = await openStorage(copy, clock);
   if (E.isLeft(opened)) return opened;
   const { found } = opened.right;
   await opened.right.close();

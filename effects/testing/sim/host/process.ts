@@ -94,14 +94,14 @@ export class Process<Command, Reply, Query, Answer> {
   }
 
   #network(): Transport {
-    const { arrived, fail, network, observer } = this.#environment;
+    const { arrived, fail, isOutcast, network, observer } = this.#environment;
     const { gate, host } = this.#parts;
     return gatedTransport(network.transport(addressOf(host.id)), gate, {
       dead: () => this.#dead,
       released: (message) => observer.released(message, host),
       arrived: (from) => arrived?.(from),
       accused: (from, reason) =>
-        fail(
+        isOutcast(from) || fail(
           "Correct nodes accept each other's messages",
           `node ${host.id} ends its connection with node ${from}: ${reason}`,
         ),

@@ -7,6 +7,7 @@ import type { Configuration } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { HostView } from "../../../replay/check.ts";
 import type { Clock } from "../../../runtime/clock/clock.ts";
+import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";
 import type { PlannedEvent } from "../../trials/events.ts";
@@ -19,7 +20,10 @@ import type { DiskFault } from "../host/host.ts";
 export interface SimulatedHost extends FaultyHost, HostView {
   /** The client API, or null while the node is down. */
   readonly raft:
-    | Pick<RaftNode<never, never, never, never>, "transferLeadership" | "changeMembers" | "compact" | "stopped">
+    | Pick<
+      RaftNode<never, never, never, never>,
+      "transferLeadership" | "changeMembers" | "compact" | "openSession" | "stopped"
+    >
     | null;
   /** Whether the disk is too corrupt for the node to restart. */
   readonly lost: boolean;
@@ -31,12 +35,13 @@ export interface SimulatedHost extends FaultyHost, HostView {
   /** The injected error of the wall clock. */
   clockErrorMs: number;
   readonly hangs: Readonly<Record<"hungDisks" | "hungMachines", Hang>>;
-  /** Crashes the host, keeps it down during `work` and restarts it. */
-  whileDown(work: () => Promise<void>): Promise<void>;
+  readonly disk: MemoryDisk;
+  /** Replaces a stopped host's disk with a copy of `source`. */
+  replaceDisk(source: MemoryDisk): void;
+  /** Crashes the host and keeps it down until the returned function restarts it. */
+  holdDown(): () => Promise<void>;
   /** Shuts the node down gracefully and restarts it with scaled timeouts. */
   restartWith(timeScale: number): Promise<void>;
-  /** Returns whether a commit index of at least `index` is on disk, and provokes an fsync if not. */
-  storeCommit(index: number): Promise<boolean>;
   /** Ends all temporary faults. */
   heal(): void;
   /** Delays every event by up to `ms` milliseconds. */
@@ -73,8 +78,8 @@ export interface FaultyWorld extends FaultyCluster<SimulatedHost> {
    * and a commit index of at least `commit`.
    */
   canDetectWipe(id: NodeId, commit: number): Promise<boolean>;
-  /** Wipes a host's disk. After `afterMs`, the node runs with the empty disk for `ms`. */
-  lose(id: NodeId, afterMs: number, ms: number): Promise<void>;
+  /** Retires a host. After `afterMs`, its node returns for `ms` on `disk` (default: an empty one) and must be refused. */
+  lose(id: NodeId, afterMs: number, ms: number, disk?: MemoryDisk): Promise<void>;
   /** Shuts a host down permanently. */
   retire(id: NodeId): void;
 }

@@ -7,6 +7,7 @@
  */
 import { type Configuration, isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
+import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { Operator } from "./operator.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { addressOf } from "../host/environment.ts";
@@ -63,8 +64,13 @@ export class Membership {
 
   /** Whether the cluster can survive losing this host's disk, and would refuse the node if it returned empty. */
   async canLose(host: SimulatedHost): Promise<boolean> {
-    return this.#canSpare(host) && await this.#cluster.canDetectWipe(host.id, this.#operator.changedAt) &&
+    return this.#canSpare(host) && await this.isDurable(host) &&
       this.#canSpare(host);
+  }
+
+  /** Whether all other members have stored this host's identity and the last membership change. */
+  isDurable({ id }: SimulatedHost): Promise<boolean> {
+    return this.#cluster.canDetectWipe(id, this.#operator.changedAt);
   }
 
   #canSpare({ gone, id, lost }: SimulatedHost): boolean {
@@ -86,13 +92,13 @@ export class Membership {
     this.#withoutData.delete(id);
   }
 
-  /** Wipes the host's disk. The node tries to rejoin after `forMs`, and a new node then replaces it. */
-  replace(host: SimulatedHost, forMs: number): void {
+  /** Wipes the host's disk, or rolls it back to `disk`. The node tries to rejoin after `forMs`, and a new node then replaces it. */
+  replace(host: SimulatedHost, forMs: number, disk?: MemoryDisk): void {
     const { id } = host;
     if (this.#replaced.has(id)) return;
     this.#replaced.add(id);
     this.#losses.add(id);
-    this.#cluster.watch(this.#replace(id, forMs));
+    this.#cluster.watch(this.#replace(id, forMs, disk));
   }
 
   /** Starts a membership change, unless one is in progress or too few voters would remain. */
@@ -141,10 +147,10 @@ export class Membership {
     this.#begin(...this.#exchange(id), () => this.#cluster.retire(id));
   }
 
-  async #replace(id: NodeId, forMs: number): Promise<void> {
+  async #replace(id: NodeId, forMs: number, disk?: MemoryDisk): Promise<void> {
     const { electionMs } = this.#cluster.plan;
     this.#withoutData.add(id);
-    await this.#cluster.lose(id, forMs, 3 * electionMs);
+    await this.#cluster.lose(id, forMs, 4 * electionMs, disk);
     this.#withoutData.delete(id);
     while (this.#withoutData.size > 0 && !this.#cluster.failed) await this.#cluster.sleep(electionMs / 4);
     const [name, changes] = this.#exchange(id);

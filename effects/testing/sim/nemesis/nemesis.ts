@@ -6,10 +6,11 @@
 import type { PlannedEvent, Target } from "../../trials/events.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
 import { continuousFaults, HEALED_NETWORK } from "./conditions.ts";
+import { recoverOneNode } from "./disaster_recovery.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { Membership } from "./membership_faults.ts";
 import { failTransfer, hang, setWrongClock } from "./node_faults.ts";
-import { removeLiveVoters, scaleInAndReturnEmpty } from "./operator_mistakes.ts";
+import { removeLiveVoters, scaleInAndReturnEmpty, startFromOldCopy } from "./operator_mistakes.ts";
 
 /** Election timeouts after which a disk on which a bit has flipped is replaced. */
 const REPLACE_AFTER_TIMEOUTS = 10;
@@ -73,6 +74,9 @@ export class SimulatedNemesis {
   async #inject(event: PlannedEvent): Promise<void> {
     if (isClusterEvent(event)) return await this.#nemesis.inject(event);
     if (event.type === "transfers") return await this.#transfer(event.to);
+    if (event.type === "recoveries") {
+      return await this.#membership.exclusively(() => recoverOneNode(this.#cluster, this.#membership, event));
+    }
     const host = await this.#nemesis.find(event.node);
     if (host === null || host.gone) return;
     switch (event.type) {
@@ -103,6 +107,8 @@ export class SimulatedNemesis {
         return await host.restartWith(event.timeScale);
       case "unsafeRemovals":
         return await this.#membership.exclusively(() => removeLiveVoters(this.#cluster, host, event));
+      case "staleDisks":
+        return await this.#membership.exclusively(() => startFromOldCopy(this.#cluster, this.#membership, host, event));
       case "scaleIns":
         return await this.#membership.exclusively(() =>
           scaleInAndReturnEmpty(this.#cluster, this.#membership, host, event)

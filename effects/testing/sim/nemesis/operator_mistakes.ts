@@ -3,8 +3,11 @@
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import { loadMetadata } from "../../../runtime/node/cluster/metadata.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
+import { commitOf, inspect } from "../host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import type { Membership } from "./membership_faults.ts";
 
@@ -20,19 +23,42 @@ export async function removeLiveVoters(
   const { electionMs } = world.plan;
   const voters = world.configuration?.voters ?? [];
   if (!voters.includes(down.id)) return;
-  await down.whileDown(async () => {
-    await world.sleep(DETECTION_TIMEOUTS * electionMs);
-    const { leader } = world;
-    if (leader === null || leader.raft === null || leader.delayed) return;
+  const restart = down.holdDown();
+  await world.sleep(DETECTION_TIMEOUTS * electionMs);
+  const { leader } = world;
+  if (leader !== null && leader.raft !== null && !leader.delayed) {
     world.note({ ...event, node: down.id });
     const remove = voters.filter((id) => id !== down.id && id !== leader.id);
     await leader.raft.changeMembers({ remove }, { timeoutMs: 2 * electionMs });
-    if (
-      leader.node === null ||
-      leader.node.configuration.voters.join() !== voters.filter((id) => !remove.includes(id)).join()
-    ) return;
-    world.fail("Membership changes keep a live quorum", `${remove.join(", ")} removed while node ${down.id} is down`);
-  });
+    if (world.configuration?.voters.length === 2) {
+      world.fail("Membership changes keep a live quorum", `${remove.join(", ")} removed while node ${down.id} is down`);
+    }
+  }
+  await restart();
+}
+
+/** Copies a stopped node's disk, lets the node run again, and then starts it from the copy. */
+export async function startFromOldCopy(
+  world: FaultyWorld,
+  membership: Membership,
+  host: SimulatedHost,
+  event: EventOf<"staleDisks">,
+): Promise<void> {
+  const restart = host.holdDown();
+  const copy = host.disk.crash(world.chance("copy"));
+  const found = await inspect(copy, world.clock);
+  await restart();
+  await world.sleep(DETECTION_TIMEOUTS * world.plan.electionMs);
+  if (E.isLeft(found)) return;
+  // Only a peer that has recorded a later start can detect the rollback.
+  for (const { disk } of world.hosts.filter((peer) => peer !== host && !peer.gone)) {
+    const peer = await inspect(disk, world.clock);
+    const starts = E.isRight(peer) ? loadMetadata(peer.right).peers.get(host.id)?.starts ?? 0 : 0;
+    if (starts <= loadMetadata(found.right).starts) return;
+  }
+  if (!await membership.isDurable(host)) return;
+  world.note({ ...event, node: host.id });
+  membership.replace(host, 0, copy);
 }
 
 /**
@@ -51,7 +77,15 @@ export async function scaleInAndReturnEmpty(
   const removed = configuration.members.filter((id) => id !== survivor.id);
   const changedAt = await membership.removeAll(removed);
   // Until the survivor has stored the new configuration, it needs the others for a quorum.
-  await eventually(world, () => survivor.storeCommit(changedAt), world.plan.ms);
+  await eventually(world, () => storesCommit(world, survivor, changedAt), world.plan.ms);
   await Promise.all(removed.map((id) => world.lose(id, 0, event.forMs)));
   await membership.addVoters(configuration.voters.length - 1);
+}
+
+async function storesCommit({ clock }: FaultyWorld, host: SimulatedHost, index: number): Promise<boolean> {
+  const found = await inspect(host.disk, clock);
+  if (E.isRight(found) && commitOf(found.right) >= index) return true;
+  // The commit index is not synced by itself, but a new session's entry forces an fsync.
+  await host.raft?.openSession();
+  return false;
 }

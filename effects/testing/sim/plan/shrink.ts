@@ -183,6 +183,7 @@ function referencedNodes(event: PlannedEvent): readonly number[] {
       return numbers(event.to);
     case "partitions":
     case "blackouts":
+    case "recoveries":
       return [];
     default:
       return numbers(event.node);

@@ -23,9 +23,9 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "obeys-stale-leaders",
     area: "protocol",
     file: "core/step.ts",
-    find: "  if (message.term < node.term) return answerStale(node, message);",
+    find: "  if (message.term < node.term) return stepStaleTerm(node, message);",
     replace: `  const obeyed = message.type === "Append" || message.type === "Heartbeat";
-  if (message.term < node.term && !obeyed) return answerStale(node, message);`,
+  if (message.term < node.term && !obeyed) return stepStaleTerm(node, message);`,
     description:
       "A node follows a leader of an earlier term, and goes back to that term: it can vote twice in a term. " +
       "A popular solution of the TinyKV course does it, and passes all 75 of its tests.",
@@ -36,9 +36,9 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "counts-stale-votes",
     area: "protocol",
     file: "core/step.ts",
-    find: "  if (message.term < node.term) return answerStale(node, message);",
+    find: "  if (message.term < node.term) return stepStaleTerm(node, message);",
     replace: `  if (message.term < node.term) {
-    return message.type === "RequestVoteResponse" ? stepRole(node, message) : answerStale(node, message);
+    return message.type === "RequestVoteResponse" ? stepRole(node, message) : stepStaleTerm(node, message);
   }`,
     description: "A vote from an earlier term counts in the current one: a leader without a majority. The same " +
       "solution of the TinyKV course does it; no test of the course notices.",
@@ -49,21 +49,12 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "learners-elect",
     area: "protocol",
     file: "core/vote.ts",
-    find: "  const result = voteResult(configuration, byPosition);",
-    replace: `  const everybody = configuration.members.map((_, position) => position);
-  const result = voteResult({ ...configuration, incoming: everybody }, byPosition);`,
+    find: "voteResult(configuration, byMember)",
+    replace: "voteResult({ ...configuration, incoming: byMember.map((_, i) => i) }, byMember)",
     also: [{
       file: "core/campaign.ts",
-      find: `      if (to === from || !isVoter(configuration, to)) continue;
-      asked.push`,
-      replace: `      if (to === from) continue;
-      asked.push`,
-    }, {
-      file: "core/campaign.ts",
-      find: `    if (to === from || !isVoter(configuration, to)) continue;
-    waiting.push`,
-      replace: `    if (to === from) continue;
-    waiting.push`,
+      find: " && isVoter(configuration, member)",
+      replace: "",
     }],
     description: "Votes of nodes that are not voters are counted. A popular solution of the TinyKV course counts " +
       "even those of strangers; no test of the course notices.",
@@ -74,9 +65,9 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "votes-in-the-past",
     area: "protocol",
     file: "core/step.ts",
-    find: "  if (message.term < node.term) return answerStale(node, message);",
+    find: "  if (message.term < node.term) return stepStaleTerm(node, message);",
     replace: `  if (message.term < node.term) {
-    return message.type === "RequestVote" ? stepRequestVote(node, message) : answerStale(node, message);
+    return message.type === "RequestVote" ? stepRequestVote(node, message) : stepStaleTerm(node, message);
   }`,
     description: "A candidate of an earlier term gets a vote for the current term: two leaders in one term. From the " +
       "same solution of the TinyKV course.",
@@ -110,12 +101,12 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "counts-votes-twice",
     area: "protocol",
     file: "core/vote.ts",
-    find: "  for (let i = 0; i < votes.length; i++) if (votes[i].from === from) return votes;\n",
+    find: "votes.some((vote) => vote.from === from) ? votes : ",
     replace: "",
     also: [{
       file: "core/vote.ts",
-      find: "const position = positionOf(configuration, votes[i].from); // strangers have none",
-      replace: "const position = positionOf(configuration, votes[i].from) < 0 ? -1 : i;",
+      find: "(id) => votes.find(({ from }) => from === id)?.granted",
+      replace: "(_, i) => votes[i]?.granted",
     }],
     description: "Responses are counted instead of voters: a duplicated vote counts twice.",
     detector: NETWORK,
@@ -141,7 +132,7 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "voters-do-not-wait",
     area: "protocol",
     file: "core/vote.ts",
-    find: "  voter.electionElapsed = 0;\n",
+    find: ", electionElapsed: 0",
     replace: "",
     description: "Granting a vote does not restart the election timer (Figure 2, Rules for Followers): needless " +
       "elections. Seen in a solution of the TinyKV course.",
@@ -152,8 +143,8 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "votes-against-a-known-leader",
     area: "protocol",
     file: "core/vote.ts",
-    find: `    if (O.isSome(node.lead)) return E.left({ type: "LeaderKnown", lead: node.lead.value });\n`,
-    replace: "",
+    find: "leaderKnown(node.lead)",
+    replace: "O.none",
     description: "A follower that has not voted in this term grants a vote although it knows the leader of the term. " +
       "Not unsafe by itself, since the leader has a majority already; it disturbs. Seen in a solution " +
       "of the TinyKV course, where leaders are forgotten.",
@@ -164,8 +155,8 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "vote-erased-on-step-down",
     area: "protocol",
     file: "core/roles.ts",
-    find: "  if (term !== node.term) follower.vote = O.none;",
-    replace: "  follower.vote = O.none;",
+    find: "term === node.term ? node.vote : O.none",
+    replace: "O.none",
     description: "A candidate that steps down forgets its vote and votes again in the same term: two leaders in one " +
       "term.",
     detector: NETWORK_OF_THREE,
@@ -187,23 +178,8 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "asks-before-its-own-vote-is-durable",
     area: "protocol",
     file: "core/campaign.ts",
-    find: `    waiting.push({ type: "RequestVote", from, to, term, last, transfer });
-  }
-  const persist = persisting(node, null);
-  for (const report of persist.then) waiting.push(report); // the node's own report stays the last
-  persist.then = waiting;
-  return [node, [persist]];`,
-    replace: `    early.push(send(node, { type: "RequestVote", from, to, term, last, transfer }));
-  }
-  const persist = persisting(node, null);
-  for (const report of persist.then) waiting.push(report);
-  persist.then = waiting;
-  return [node, [persist, ...early]];`,
-    also: [{
-      file: "core/campaign.ts",
-      find: '  const waiting: Persist["then"][number][] = [];',
-      replace: '  const waiting: Persist["then"][number][] = [];\n  const early: Effect[] = [];',
-    }],
+    find: "...requests, ...persist.then] }]",
+    replace: "...persist.then] }, ...requests.map((request) => send(candidate, request))]",
     description: "A candidate asks for votes before its own vote is durable: after a crash it can vote for another, " +
       "and still be elected (thesis §3.8).",
     detector: SLOWER_DISKS,
@@ -236,8 +212,8 @@ export const ELECTIONS: readonly Mutant[] = [
     area: "protocol",
     file: "core/term.ts",
     find:
-      `return acknowledging(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });`,
-    replace: "return silently(node);",
+      `return ackWhenDurable(node, { type: "RequestPreVoteResponse", from: id, to: message.from, term, granted: false });`,
+    replace: "return noEffects(node);",
     preconditions: [{
       file: "effects/runtime/node/start_node.ts",
       find: "    start({ id, options }, {",
@@ -263,9 +239,9 @@ export const ELECTIONS: readonly Mutant[] = [
     name: "heartbeats-reset-everything",
     area: "protocol",
     file: "core/heartbeat.ts",
-    find: `  const after = heard(follower, from);
+    find: `  const after = heardFromLeader(follower, from);
   after.commit`,
-    replace: `  const after = heard(follower, from);
+    replace: `  const after = heardFromLeader(follower, from);
   after.lead = O.none;
   after.vote = O.none;
   after.commit`,

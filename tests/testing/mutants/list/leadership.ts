@@ -36,7 +36,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/quorum.ts",
     find: `  return configuration.outgoing.length === 0
     ? incoming
-    : Math.min(incoming, majorityMatch(configuration.outgoing, reached, least));`,
+    : Math.min(incoming, majorityMatch(configuration.outgoing, reached, min));`,
     replace: "  return incoming;",
     description: "In a joint configuration, only the new majority has to acknowledge an entry (§6).",
     detector: TWO_LEAVE_TOGETHER,
@@ -46,8 +46,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     name: "never-leaves-the-joint-configuration",
     area: "protocol",
     file: "core/propose.ts",
-    find: "  if (!configuration.autoLeave || applied < own.pendingConfIndex) return silently(leader);",
-    replace: "  if (applied >= 0 || configuration.autoLeave || own.pendingConfIndex < 0) return silently(leader);",
+    find: "  if (!configuration.autoLeave || applied < own.pendingConfIndex) return noEffects(leader);",
+    replace: "  if (applied >= 0 || configuration.autoLeave || own.pendingConfIndex < 0) return noEffects(leader);",
     description: "Nobody proposes to leave a joint configuration: no further change is possible.",
     detector: MEMBERS,
     expected: ["The cluster recovers"],
@@ -82,8 +82,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: '    case "leaseBased": {',
     also: [{
       file: "core/read_index.ts",
-      find: '    case "leaseBased": // thesis',
-      replace: '    case "safe": // thesis',
+      find: '    case "leaseBased": // trusts',
+      replace: '    case "safe": // trusts',
     }],
     description:
       "A leader answers reads without confirming that it still leads: a leader that was cut off returns old " +
@@ -115,9 +115,9 @@ export const LEADERSHIP: readonly Mutant[] = [
     name: "read-context-reused",
     area: "protocol",
     file: "core/step.ts",
-    find: "  if (message.term < node.term) return answerStale(node, message);",
+    find: "  if (message.term < node.term) return stepStaleTerm(node, message);",
     replace: `  if (message.term < node.term) {
-    return message.type === "HeartbeatResponse" && node.role === "leader" ? stepRole(node, message) : answerStale(node, message);
+    return message.type === "HeartbeatResponse" && node.role === "leader" ? stepRole(node, message) : stepStaleTerm(node, message);
   }`,
     description: "After a restart, a leader numbers its reads from 1 again, and takes responses to earlier reads for " +
       "confirmations. In etcd it was a read that was tried again under the same name (issue 20418).",

@@ -25,9 +25,8 @@ export const REPLICATION: readonly Mutant[] = [
     name: "heartbeats-unanswered",
     area: "protocol",
     file: "core/heartbeat.ts",
-    find:
-      `  return saying(followed(follower, message), send(follower, { type: "HeartbeatResponse", from, to, term, read }));`,
-    replace: "  void [from, to, term, read];\n  return [followed(follower, message), []];",
+    find: "  return withEffect(",
+    replace: "  return noEffects(",
     description: "Followers do not answer heartbeats: the leader cannot confirm that it still leads. A popular " +
       "solution of the TinyKV course does it.",
     detector: NETWORK_OF_THREE,
@@ -38,7 +37,7 @@ export const REPLICATION: readonly Mutant[] = [
     area: "protocol",
     file: "core/candidate.ts",
     find: "  return appendNoop(becomeLeader(candidate));",
-    replace: "  return silently(becomeLeader(candidate));",
+    replace: "  return noEffects(becomeLeader(candidate));",
     description: "A new leader appends no empty entry: entries of earlier terms are not committed until a client " +
       "writes (§8). Seen in a solution of the TinyKV course.",
     detector: A_READ,
@@ -58,8 +57,8 @@ export const REPLICATION: readonly Mutant[] = [
     name: "proposals-vanish",
     area: "protocol",
     file: "core/propose.ts",
-    find: `  return saying(node, rejection(request, "NoLeader"));`,
-    replace: "  void request;\n  return silently(node);",
+    find: `  return withEffect(node, rejection(request, "NoLeader"));`,
+    replace: "  void request;\n  return noEffects(node);",
     description: "A proposal is dropped silently while there is no leader: its client never gets an answer. From the " +
       "same solution of the TinyKV course.",
     detector: BUSY,
@@ -90,8 +89,8 @@ export const REPLICATION: readonly Mutant[] = [
     name: "acknowledges-its-whole-log",
     area: "protocol",
     file: "core/append.ts",
-    find: "  return acknowledging(after, accepted(follower, from, last));",
-    replace: "  return acknowledging(after, accepted(follower, from, after.log.last.index));",
+    find: "  return ackWhenDurable(after, accepted(follower, from, last));",
+    replace: "  return ackWhenDurable(after, accepted(follower, from, after.log.last.index));",
     description:
       "A follower acknowledges its log up to the end, where it may have entries that the leader never had. " +
       "No test of the TinyKV course notices.",
@@ -176,10 +175,10 @@ export const REPLICATION: readonly Mutant[] = [
     name: "acknowledgement-overtakes-the-disk",
     area: "protocol",
     file: "core/append.ts",
-    find: "  return acknowledging(after, accepted(follower, from, last));",
+    find: "  return ackWhenDurable(after, accepted(follower, from, last));",
     replace:
       `  if (held === entries.length) return [after, [{ type: "Send", message: accepted(follower, from, last) }]];
-  return acknowledging(after, accepted(follower, from, last));`,
+  return ackWhenDurable(after, accepted(follower, from, last));`,
     description: "An Append that repeats known entries is acknowledged although these entries are not durable yet. " +
       "Whoever writes in the background has to rule it out.",
     detector: DELAYED_WRITES,
@@ -224,9 +223,9 @@ export const REPLICATION: readonly Mutant[] = [
     name: "accepts-stale-acknowledgements",
     area: "protocol",
     file: "core/step.ts",
-    find: "  if (message.term < node.term) return answerStale(node, message);",
+    find: "  if (message.term < node.term) return stepStaleTerm(node, message);",
     replace: `  if (message.term < node.term) {
-    return message.type === "AppendResponse" && node.role === "leader" ? stepRole(node, message) : answerStale(node, message);
+    return message.type === "AppendResponse" && node.role === "leader" ? stepRole(node, message) : stepStaleTerm(node, message);
   }`,
     description: "An acknowledgement from an earlier term counts in the current one: commits without a majority. No " +
       "test of the TinyKV course notices.",

@@ -1,0 +1,51 @@
+/**
+ * Runs `recover` on one node while the rest of the old cluster comes back.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { planRecovery, runRecovery } from "../../../kv/operations/recover.ts";
+import { seededRandom } from "../../../runtime/random/random.ts";
+import type { EventOf } from "../../trials/events.ts";
+import { trueDate } from "../host/host_clock.ts";
+import { openStorage } from "../host/inspect.ts";
+import type { FaultyWorld } from "./faulty_world.ts";
+import type { Membership } from "./membership_faults.ts";
+
+/**
+ * Crashes all members and recovers the one with the most up-to-date log, so that no acknowledged write may be lost. The others
+ * restart on their old data and must be refused. New voters then replace them.
+ */
+export async function recoverOneNode(
+  world: FaultyWorld,
+  membership: Membership,
+  event: EventOf<"recoveries">,
+): Promise<void> {
+  const { clock, configuration } = world;
+  const members = world.up.flatMap((host) => host.node === null ? [] : [{ host, node: host.node }]);
+  if (members.length !== configuration?.members.length) return;
+  world.note(event);
+  const restarts = members.map(({ host }) => host.holdDown());
+  await world.sleep(world.plan.heartbeatMs); // after a crash, `log` returns the log on disk
+  const { host, node } = members.reduce((a, b) => a.host.log().isUpToDate(b.host.log().last) ? b : a);
+
+  const disk = host.disk.crash(seededRandom(1));
+  const storage = orThrow(await openStorage(disk, clock));
+  const [{ snapshot }, applied] = [storage.found, { index: node.applied, configuration: node.configuration }];
+  const known = O.isSome(snapshot) && snapshot.value.index > applied.index ? snapshot.value : applied;
+  const wallClock = { now: () => clock.now(), date: () => trueDate(clock) };
+  await runRecovery(storage, orThrow(planRecovery(storage, known)), world.chance(`recover ${event.at}`), wallClock);
+  await storage.close();
+  host.replaceDisk(disk);
+
+  const others = members.map((member) => member.host).filter((other) => other !== host);
+  const refused = others.map(({ disk, id }) => world.lose(id, 0, event.forMs, disk));
+  await Promise.all([...refused, ...restarts.map((restart) => restart())]);
+  await membership.addVoters(configuration.voters.length - 1);
+}
+
+function orThrow<A>(result: E.Either<{ readonly message: string }, A>): A {
+  if (E.isLeft(result)) throw new Error(result.left.message);
+  return result.right;
+}
