@@ -56,7 +56,9 @@ export function describeEvent(event: PlannedEvent, nodes: number): string {
     case "wrongClocks":
       return `the clock of ${name(event.node)} is off by ${inSeconds(event.offsetMs)} for ${inSeconds(event.forMs)}`;
     case "settingChanges":
-      return `${name(event.node)} restarts with ${event.timeScale} times the planned timeouts`;
+      return `${
+        name(event.node)
+      } restarts with ${event.timeScale} times the planned timeouts and priority ${event.priority}`;
     case "unsafeRemovals":
       return `the operator tries to remove live voters while ${name(event.node)} is down`;
     case "staleDisks":

@@ -38,8 +38,8 @@ export type PlannedEvent =
     | { readonly type: "hungDisks"; readonly node: Target; readonly forMs: number }
     | { readonly type: "hungMachines"; readonly node: Target; readonly forMs: number }
     | { readonly type: "wrongClocks"; readonly node: Target; readonly offsetMs: number; readonly forMs: number }
-    /** `timeScale` multiplies the plan's election timeout, heartbeat interval and request timeout. */
-    | { readonly type: "settingChanges"; readonly node: Target; readonly timeScale: number }
+    /** `timeScale` multiplies the plan's election timeout, heartbeat interval and request timeout. `priority` is `leaderPriority`. */
+    | { readonly type: "settingChanges"; readonly node: Target; readonly timeScale: number; readonly priority: number }
     | { readonly type: "unsafeRemovals"; readonly node: Target }
     | { readonly type: "scaleIns"; readonly node: Target; readonly forMs: number }
     | { readonly type: "staleDisks"; readonly node: Target }
@@ -154,7 +154,7 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
     case "wrongClocks":
       return { type, at, node: target(0.6), offsetMs: pick(1, -1) * pick(...CLOCK_ERRORS_MS), forMs: ms(1, 12) };
     case "settingChanges":
-      return { type, at, node: target(0.3), timeScale: pick(0.4, 1, 2) };
+      return { type, at, node: target(0.3), timeScale: pick(0.4, 1, 2), priority: pick(0, 0, 1, 2) };
     case "recoveries":
       return { type, at, forMs: ms(4, 10) };
     case "staleDisks":

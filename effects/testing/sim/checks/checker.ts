@@ -73,8 +73,10 @@ export class Checker<Command, Reply, Query, Answer> {
     checkAllReplies(operations, sequence, report);
     this.#order.end(operations);
     const reference = app.machine({ clock, random: this.#world.chance("a machine alone") });
-    await checkAgainstReference(reference, sequence.commands, operations, report, sequence.passed);
-    await checkFinalStates(this.#world, this.#replicas, reference, report);
+    await this.#replicas.whilePaused(async () => {
+      await checkAgainstReference(reference, sequence.commands, operations, report, sequence.passed);
+      await checkFinalStates(this.#world, this.#replicas, reference, report);
+    });
     const sentence = app.judge?.(operations) ?? null;
     if (sentence !== null) report("Application", sentence);
   }

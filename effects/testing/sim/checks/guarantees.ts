@@ -18,7 +18,8 @@ export const JUDGEMENTS = {
   "Recovery": "After the last fault, every node soon serves every client again.",
   "Leader Work": "`whileLeader` runs on at most one node, after the log is applied, and resumes after healing.",
   "Complete Watches": "A watch delivers every command once and in order, or reports a gap.",
-  "Log Time": "One wrong clock does not advance log time, and deadlines fire in an idle cluster.",
+  "Log Time":
+    "One wrong clock does not advance log time, reads see no expired state, and deadlines fire in an idle cluster.",
   "Application": "The `judge` of the application finds nothing wrong.",
 } as const;
 

@@ -6,9 +6,11 @@
 import { trueDate } from "../host/host_clock.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";
+import type { ReportViolation } from "./guarantees.ts";
+import type { Pending } from "./replicas.ts";
 
 /** The allowed error of log time: well above the usual offsets of wall clocks, and well below that of a wrong clock. */
-const TOLERANCE_MS = 30_000;
+const TOLERANCE_MS = 10_000;
 
 /** Deadlines further away than this are not waited for. */
 const MAX_EXPIRY_WAIT_MS = 10_000;
@@ -30,4 +32,14 @@ export async function checkExpiry<C, R, Q, A>(world: SimWorld<C, R, Q, A>): Prom
     );
   if (await eventually(world, () => overdue() === undefined, MAX_EXPIRY_WAIT_MS + TOLERANCE_MS)) return;
   world.fail("Log Time", `the deadline ${due} has not fired on node ${overdue()?.id} after healing`);
+}
+
+/** A linearizable read must not see a state whose deadline had passed when the read was called. */
+export function checkNotExpired<Q, A>(
+  { due, node, seen }: Pending<Q, A>,
+  calledAt: number,
+  report: ReportViolation,
+): void {
+  if (typeof due !== "number" || due <= (seen?.at?.time ?? 0) || calledAt - due <= TOLERANCE_MS) return;
+  report("Log Time", `node ${node} answers a read from a state that expired ${Math.round(calledAt - due)} ms ago`);
 }

@@ -22,6 +22,8 @@ export interface Pending<Query, Answer> {
   /** Identifies the read, so a node must not have two reads in flight with the same query. */
   readonly query: Query;
   seen: ObservedAnswer<Answer> | null;
+  /** The state machine's next deadline when it answered. */
+  due?: number | null;
 }
 
 /** A proposed command that the node has not encoded yet. */
@@ -49,10 +51,18 @@ export class Replicas<Command, Reply, Query, Answer> {
   readonly #newest = new Map<NodeId, Watched<Command, Reply, Query, Answer>>();
   readonly #pending = new Set<Pending<Query, Answer>>();
   readonly #proposed = new Set<Proposed<Command>>();
+  #paused: Promise<void> | null = null;
 
   constructor(report: ReportViolation) {
     this.#report = report;
     this.sequence = new Sequence(report);
+  }
+
+  /** Holds back every `apply` during `work`, so that no deadline fires while replicas are compared. */
+  async whilePaused(work: () => Promise<void>): Promise<void> {
+    const working = work();
+    this.#paused = working.catch(() => {}).then(() => void (this.#paused = null));
+    await working;
   }
 
   /** The most recent state machine of node `id`. */
@@ -113,7 +123,7 @@ export class Replicas<Command, Reply, Query, Answer> {
     this.#newest.set(id, watched);
     return {
       codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
-      apply: (batch) => this.#apply(id, watched, batch),
+      apply: (batch) => this.#paused?.then(() => this.#apply(id, watched, batch)) ?? this.#apply(id, watched, batch),
       query: (query, at) => this.#query(id, watched, { query, at }),
       snapshot: () => withCount(watched.done, machine.snapshot()),
       restore: (chunks, at) => this.#restore(id, watched, chunks, at),
@@ -182,6 +192,7 @@ export class Replicas<Command, Reply, Query, Answer> {
   ): Answer | Promise<Answer> {
     const pending = [...this.#pending].find((one) => one.node === id && Object.is(one.query, query));
     const from = watched.done;
+    if (pending !== undefined) pending.due = watched.machine.due?.();
     const answered = (answer: Answer): Answer => {
       if (pending !== undefined) pending.seen = { answer: copyOf(answer), from, to: watched.begun, ...(at && { at }) };
       return answer;

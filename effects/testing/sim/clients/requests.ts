@@ -9,8 +9,10 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { ProposeError, RaftNode } from "../../../runtime/node/raft_node.ts";
 import type { ReportViolation } from "../checks/guarantees.ts";
+import { checkNotExpired } from "../checks/log_time.ts";
 import type { Replicas } from "../checks/replicas.ts";
 import { isSame, show } from "../checks/values.ts";
+import { trueDate } from "../host/host_clock.ts";
 import type { SimWorld } from "../workload.ts";
 import { Deadlines } from "./deadlines.ts";
 import type { OperationLog, WriteCall } from "../../history/operation_log.ts";
@@ -60,6 +62,7 @@ export class Requests<Command, Reply, Query, Answer> {
   ): Promise<Either<NoAnswer, Answer>> {
     const { log, replicas, report, world } = this.#parts;
     const pending = replicas.expect(node.id, query);
+    const calledAt = trueDate(world.clock);
     const call = log.read(client, node.id, query);
     const what = () => `a read of ${show(query)}`;
     const answer = await this.#deadlines.request({ node, timeoutMs, what, ask: () => node.read(query, { timeoutMs }) });
@@ -75,6 +78,7 @@ export class Requests<Command, Reply, Query, Answer> {
       } for ${what()}, but its state machine did not give that answer`;
       report("Right Replies", sentence);
     }
+    checkNotExpired(pending, calledAt, report);
     call.over(pending.seen);
     world.tell(`client ${client} reads ${show(query)} on node ${node.id}: ${show(right)}`);
     return E.right(right);

@@ -37,6 +37,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   /** Whether the disk is too corrupt for the node to restart. */
   lost = false;
   timeScale = 1;
+  priority = 0;
   clockErrorMs = 0;
   readonly hangs = { hungDisks: new Hang(), hungMachines: new Hang() };
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
@@ -187,12 +188,13 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#disk = source.crash(this.#random, this.#diskOptions(this.#gate));
   }
 
-  async restartWith(timeScale: number): Promise<void> {
+  async restartWith(timeScale: number, priority: number): Promise<void> {
     const { raft } = this;
     await raft?.close();
     if (this.raft !== raft) return;
     this.crash();
     this.timeScale = timeScale;
+    this.priority = priority;
     await this.start();
   }
 

@@ -23,7 +23,7 @@ import { FOLDER, SEGMENT_BYTES } from "./inspect.ts";
 import { addressOf, type HostEnvironment } from "./environment.ts";
 
 export interface ProcessParts<Command, Reply, Query, Answer> {
-  readonly host: HostView & { node: Node | null; readonly timeScale: number };
+  readonly host: HostView & { node: Node | null; readonly timeScale: number; readonly priority: number };
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   readonly machineContext: MachineContext;
   readonly gate: Gate;
@@ -53,7 +53,7 @@ export class Process<Command, Reply, Query, Answer> {
 
   async start(): Promise<void> {
     const { members, plan } = this.#environment;
-    const { disk, gate, host: { id, timeScale }, machine, machineContext, stopped } = this.#parts;
+    const { disk, gate, host: { id, priority, timeScale }, machine, machineContext, stopped } = this.#parts;
     this.#starting = startNode({
       id,
       cluster: members,
@@ -68,6 +68,7 @@ export class Process<Command, Reply, Query, Answer> {
       electionMs: timeScale * plan.electionMs,
       heartbeatMs: timeScale * plan.heartbeatMs,
       requestTimeoutMs: 4 * timeScale * plan.electionMs,
+      leaderPriority: priority,
       leaseReads: plan.leaseReads,
       compaction: plan.compaction,
     });

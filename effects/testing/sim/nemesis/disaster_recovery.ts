@@ -6,6 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { planRecovery, runRecovery } from "../../../kv/operations/recover.ts";
+import { systemClock } from "../../../runtime/clock/clock.ts";
 import { seededRandom } from "../../../runtime/random/random.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { trueDate } from "../host/host_clock.ts";
@@ -34,7 +35,7 @@ export async function recoverOneNode(
   const storage = orThrow(await openStorage(disk, clock));
   const [{ snapshot }, applied] = [storage.found, { index: node.applied, configuration: node.configuration }];
   const known = O.isSome(snapshot) && snapshot.value.index > applied.index ? snapshot.value : applied;
-  const wallClock = { now: () => clock.now(), date: () => trueDate(clock) };
+  const wallClock = { ...systemClock, date: () => trueDate(clock) };
   await runRecovery(storage, orThrow(planRecovery(storage, known)), world.chance(`recover ${event.at}`), wallClock);
   await storage.close();
   host.replaceDisk(disk);

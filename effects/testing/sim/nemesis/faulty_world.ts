@@ -21,7 +21,7 @@ export interface SimulatedHost extends FaultyHost, HostView {
   /** The client API, or null while the node is down. */
   readonly raft:
     | Pick<
-      RaftNode<never, never, never, never>,
+      RaftNode<never, unknown, never, unknown>,
       "transferLeadership" | "changeMembers" | "compact" | "openSession" | "stopped"
     >
     | null;
@@ -40,8 +40,8 @@ export interface SimulatedHost extends FaultyHost, HostView {
   replaceDisk(source: MemoryDisk): void;
   /** Crashes the host and keeps it down until the returned function restarts it. */
   holdDown(): () => Promise<void>;
-  /** Shuts the node down gracefully and restarts it with scaled timeouts. */
-  restartWith(timeScale: number): Promise<void>;
+  /** Shuts the node down gracefully and restarts it with scaled timeouts and a leader priority. */
+  restartWith(timeScale: number, priority: number): Promise<void>;
   /** Ends all temporary faults. */
   heal(): void;
   /** Delays every event by up to `ms` milliseconds. */

@@ -39,7 +39,7 @@ export class Membership {
   async exclusively(work: () => Promise<void>): Promise<void> {
     const { configuration, up } = this.#cluster;
     if (!this.idle || configuration === null || configuration.voters.length < 3) return;
-    if (up.some(({ node }) => (node?.applied ?? 0) < this.#operator.changedAt)) return;
+    if (up.some(({ node }) => (node?.applied ?? 0) < Math.max(this.#operator.changedAt, 1))) return;
     this.#isLocked = true;
     await work();
     this.#isLocked = false;

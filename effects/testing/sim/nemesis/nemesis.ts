@@ -104,7 +104,7 @@ export class SimulatedNemesis {
       case "settingChanges":
         if (host.raft === null || host.frozen) return;
         this.#cluster.note({ ...event, node: host.id });
-        return await host.restartWith(event.timeScale);
+        return await host.restartWith(event.timeScale, event.priority);
       case "unsafeRemovals":
         return await this.#membership.exclusively(() => removeLiveVoters(this.#cluster, host, event));
       case "staleDisks":

@@ -6,8 +6,8 @@
 import type { EventOf } from "../../trials/events.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 
-/** The longest that a hung node may keep leading a healthy quorum, in its own election timeouts. */
-const STEP_DOWN_TIMEOUTS = 20;
+/** The longest that a hung node may keep leading a healthy quorum, in its own election timeouts (at least a second each). */
+const STEP_DOWN_TIMEOUTS = 12;
 
 /** Hangs a node's disk or state machine, and checks that the node does not keep leading. */
 export async function hang(
@@ -27,7 +27,7 @@ export async function hang(
     if (host.incarnation !== incarnation) return;
     if (!component.isBlocking || world.leader !== host || host.delayed || !hasHealthyQuorumWithout(world, host)) {
       since = clock.now();
-    } else if (clock.now() - since > STEP_DOWN_TIMEOUTS * host.timeScale * plan.electionMs) {
+    } else if (clock.now() - since > STEP_DOWN_TIMEOUTS * Math.max(1_000, host.timeScale * plan.electionMs)) {
       world.fail("A hung leader steps down", `node ${host.id} still leads after ${clock.now() - since} ms`);
     }
   }
@@ -53,6 +53,8 @@ export async function setWrongClock(
   host.clockErrorMs = event.offsetMs;
   await world.sleep(event.forMs);
   host.clockErrorMs = 0;
+  // Peers remember a clock reading for five probe intervals, so an immediate second fault could form a wrong majority.
+  await world.sleep(5 * Math.max(1_000, 2 * world.plan.electionMs));
 }
 
 /** Transfers leadership to a node that does not receive the leader's messages. */

@@ -19,6 +19,7 @@ const NETWORK: Partial<Faults> = {
   partialCuts: 1,
   bridges: 1,
   clientRetries: 0.05,
+  failedTransfers: 1,
 };
 
 const CRASH: Partial<Faults> = {
@@ -29,6 +30,9 @@ const CRASH: Partial<Faults> = {
   blackouts: 0.5,
   snapshots: 3,
   transfers: 2,
+  hungMachines: 0.7,
+  wrongClocks: 1,
+  settingChanges: 2,
 };
 
 const DISK: Partial<Faults> = {
@@ -37,10 +41,20 @@ const DISK: Partial<Faults> = {
   fullDisks: 1,
   flippedBits: 1.5,
   wipedDisks: 1,
+  hungDisks: 0.7,
+  staleDisks: 0.7,
   snapshots: 3,
 };
 
-const MEMBERS: Partial<Faults> = { memberChanges: 6, transfers: 3, wipedDisks: 0.5, snapshots: 3 };
+const MEMBERS: Partial<Faults> = {
+  memberChanges: 6,
+  transfers: 3,
+  wipedDisks: 0.5,
+  snapshots: 3,
+  unsafeRemovals: 0.7,
+  scaleIns: 0.5,
+  recoveries: 0.5,
+};
 
 /** The fault profiles. `calm` has no faults and `chaos` combines all the others. */
 export const PROFILES: Readonly<Record<ProfileName, Faults>> = {

@@ -239,18 +239,21 @@ function nodeOf(host: Host, cluster: FakeCluster): Node {
       return E.right(await host.machine.query(null));
     },
     openSession: () => Promise.resolve(E.right(session)),
-    whileLeader: nobodyAsks,
-    status: nobodyAsks,
-    events: nobodyAsks,
-    watch: nobodyAsks,
-    transferLeadership: nobodyAsks,
-    changeMembers: nobodyAsks,
-    compact: nobodyAsks,
-    backup: nobodyAsks,
+    whileLeader: unused,
+    barrier: unused,
+    now: unused,
+    resetTime: unused,
+    status: unused,
+    events: unused,
+    watch: unused,
+    transferLeadership: unused,
+    changeMembers: unused,
+    compact: unused,
+    backup: unused,
     close: () => Promise.resolve(),
   };
 }
 
-function nobodyAsks(): never {
+function unused(): never {
   throw new Error("Clients do not ask for this.");
 }
