@@ -38,7 +38,7 @@ export function describeEvent(event: PlannedEvent, nodes: number): string {
     case "fullDisks":
       return `the disk of ${name(event.node)} is full for ${inSeconds(event.forMs)}`;
     case "flippedBits":
-      return `${name(event.node)} loses power for ${inSeconds(event.forMs)}, and a bit on its disk flips`;
+      return `a bit flips on the disk of ${name(event.node)}`;
     case "wipedDisks":
       return `${name(event.node)} loses its disk and is replaced after ${inSeconds(event.forMs)}`;
     case "memberChanges":
@@ -53,6 +53,8 @@ export function describeEvent(event: PlannedEvent, nodes: number): string {
       return `the disk of ${name(event.node)} hangs for ${inSeconds(event.forMs)}`;
     case "hungMachines":
       return `the state machine of ${name(event.node)} hangs for ${inSeconds(event.forMs)}`;
+    case "corruptStates":
+      return `the state of ${name(event.node)} becomes corrupt`;
     case "wrongClocks":
       return `the clock of ${name(event.node)} is off by ${inSeconds(event.offsetMs)} for ${inSeconds(event.forMs)}`;
     case "settingChanges":

@@ -42,6 +42,7 @@ export type PlannedEvent =
     | { readonly type: "settingChanges"; readonly node: Target; readonly timeScale: number; readonly priority: number }
     | { readonly type: "unsafeRemovals"; readonly node: Target }
     | { readonly type: "scaleIns"; readonly node: Target; readonly forMs: number }
+    | { readonly type: "corruptStates"; readonly node: Target }
     | { readonly type: "staleDisks"; readonly node: Target }
     | { readonly type: "recoveries"; readonly forMs: number }
   );
@@ -144,6 +145,7 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
       return { type, at, node: target(0.3), change: changeOf(random) };
     case "transfers":
       return { type, at, to: any() };
+    case "corruptStates":
     case "snapshots":
       return { type, at, node: target(0.4) };
     case "failedTransfers":

@@ -48,7 +48,7 @@ export interface Faults extends ClusterFaults {
   readonly failedSyncs: number;
   /** A disk fills up. Events per minute. */
   readonly fullDisks: number;
-  /** A bit flips on a disk, which is later replaced. Events per minute. */
+  /** A bit flips in a log or snapshot file. Events per minute. */
   readonly flippedBits: number;
   /** A node loses its disk and is replaced. Events per minute. */
   readonly wipedDisks: number;
@@ -66,6 +66,8 @@ export interface Faults extends ClusterFaults {
   readonly hungDisks?: number;
   /** A node's `apply` does not return for a while. Events per minute; default: 0. */
   readonly hungMachines?: number;
+  /** A state machine finds its stored state corrupt. Events per minute; default: 0. */
+  readonly corruptStates?: number;
   /** One wall clock is wrong by up to a year in either direction. Events per minute; default: 0. */
   readonly wrongClocks?: number;
   /** A node restarts gracefully with timeouts that may differ from its peers'. Events per minute; default: 0. */
@@ -114,6 +116,7 @@ export const CALM: Required<Faults> = {
   failedTransfers: 0,
   hungDisks: 0,
   hungMachines: 0,
+  corruptStates: 0,
   wrongClocks: 0,
   settingChanges: 0,
   unsafeRemovals: 0,

@@ -71,7 +71,7 @@ Deno.test("a plan is described by its size, continuous faults and events", () =>
     "at 3.3 s all nodes lose power for 0.8 s",
     "at 3.4 s the next fsync of node 2 fails, and it restarts after 0.8 s",
     "at 3.5 s the disk of node 2 is full for 0.8 s",
-    "at 3.6 s node 2 loses power for 0.8 s, and a bit on its disk flips",
+    "at 3.6 s a bit flips on the disk of node 2",
     "at 3.7 s node 2 loses its disk and is replaced after 0.8 s",
     "at 3.8 s node 2 is removed from the cluster",
     "at 3.81 s node 2 becomes a learner",

@@ -130,6 +130,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       get durability() {
         return machine.durability;
       },
+      digest: machine.digest?.bind(machine),
       due: machine.due === undefined ? undefined : () => machine.due?.() ?? null,
     };
   }
@@ -167,6 +168,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       commands,
       index: given.index,
       time: given.time,
+      stamped: given.stamped,
       records: (replies) => given.records(replies),
     };
     watched.begun += batch.commands.length;

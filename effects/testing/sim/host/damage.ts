@@ -9,7 +9,6 @@ import type { Disk } from "../../../runtime/disk/disk.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { firstReplaced } from "../../../replay/invariants/logs.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
-import type { Found } from "../../../runtime/storage/storage.ts";
 import { FOLDER } from "./inspect.ts";
 
 /** A byte on a disk. */
@@ -18,12 +17,12 @@ export interface Place {
   readonly offset: number;
 }
 
-/** Maps `where`, from 0 to 1, to a byte in the data directory. Returns null if the directory is empty. */
-export function placeOf(disk: MemoryDisk, where: number): Place | null {
-  const files = disk.list(FOLDER).map((name) => `${FOLDER}/${name}`).map((path) => ({
-    path,
-    size: disk.open(path).size(),
-  }));
+/** The number of bytes at the end of the log that count as its tail: roughly one record. */
+const TAIL_BYTES = 40;
+
+/** Maps `where`, from 0 to 1, to a written byte of the files that match `pattern`. Returns null if there is none. */
+export function placeOf(disk: MemoryDisk, where: number, pattern = /./): Place | null {
+  const files = writtenFiles(disk, pattern);
   let offset = Math.floor(where * files.reduce((sum, { size }) => sum + size, 0));
   for (const { path, size } of files) {
     if (offset < size) return { path, offset };
@@ -32,19 +31,28 @@ export function placeOf(disk: MemoryDisk, where: number): Place | null {
   return null;
 }
 
-/** Whether the recovered state has changed. */
-export function hasLostState(before: Found, after: Found): boolean {
-  return known(before) !== known(after);
+export function snapshotPlaceOf(disk: MemoryDisk, where: number): Place | null {
+  return placeOf(disk, where, /\.snap$/);
+}
+
+/** A byte near the end of the log, where corruption most resembles a torn write. */
+export function logTailOf(disk: MemoryDisk, where: number): Place | null {
+  const last = writtenFiles(disk, /\.seg$/).findLast(({ size }) => size > TAIL_BYTES);
+  return last === undefined ? null : { path: last.path, offset: last.size - 1 - Math.floor(where * TAIL_BYTES) };
+}
+
+/** Sizes exclude the zeros that log segments are preallocated with. */
+function writtenFiles(disk: MemoryDisk, pattern: RegExp): readonly { readonly path: string; readonly size: number }[] {
+  return disk.list(FOLDER).filter((name) => pattern.test(name)).map((name) => {
+    const path = `${FOLDER}/${name}`;
+    return { path, size: contentOf(disk.open(path)).findLastIndex((byte) => byte !== 0) + 1 };
+  });
 }
 
 /** The index of the first entry that differs between the logs, or null. */
 export function firstAlteredIndex(before: Log, after: Log): number | null {
   const index = firstReplaced(before, after);
   return index > 0 && index <= after.last.index ? index : null;
-}
-
-function known({ hardState, log, peers, snapshot }: Found): string {
-  return JSON.stringify([hardState, log.snapshot, log.last, [...peers], snapshot]);
 }
 
 /** Whether both disks have identical data directories. */

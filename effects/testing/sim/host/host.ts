@@ -16,9 +16,9 @@ import type { Random } from "../../../runtime/random/random.ts";
 import type { Found } from "../../../runtime/storage/storage.ts";
 import { wait } from "../../../runtime/clock/wait.ts";
 import { Gate } from "./gate.ts";
-import { Hang, hangingMachine } from "./hang.ts";
+import { ComponentFaults, faultyMachine } from "./component_faults.ts";
 import { KnownMembers } from "./known_members.ts";
-import { firstAlteredIndex, hasLostState, haveSameFiles, placeOf } from "./damage.ts";
+import { haveSameFiles, type Place } from "./damage.ts";
 import { commitOf, inspect } from "./inspect.ts";
 import { HostClock } from "./host_clock.ts";
 import { Process } from "./process.ts";
@@ -39,7 +39,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   timeScale = 1;
   priority = 0;
   clockErrorMs = 0;
-  readonly hangs = { hungDisks: new Hang(), hungMachines: new Hang() };
+  readonly faults = new ComponentFaults();
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
   readonly #name: string;
   readonly #random: Random;
@@ -117,8 +117,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.machine = wrap(this.id, bare);
     const process: Process<Command, Reply, Query, Answer> = new Process(this.#environment, {
       host: this,
-      machine: hangingMachine(this.machine, this.hangs.hungMachines, {
-        overlapped: () => this.#environment.fail("Queries do not overlap apply", `node ${this.id} runs both at once`),
+      machine: faultyMachine(this.machine, this.faults, {
+        fail: (check, what) => this.#environment.fail(check, `node ${this.id} ${what}`),
         resumed: () => this.#gate.passed(),
       }),
       machineContext,
@@ -151,7 +151,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     const left = this.#disk.crash(this.#random, this.#diskOptions(gate));
     if (!haveSameFiles(this.#disk, left)) this.#environment.observer.fault("lostWrites");
     const ended = process.kill();
-    this.#endHangs();
+    this.faults.endHangs();
+    this.faults.corruption = "none";
     this.#bare = this.#machineAfterCrash();
     this.#gate = gate;
     this.#disk = left;
@@ -202,12 +203,8 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.slow(0);
     this.thaw();
     this.makeRoom();
-    this.#endHangs();
+    this.faults.endHangs();
     this.clockErrorMs = 0;
-  }
-
-  #endHangs(): void {
-    for (const hang of Object.values(this.hangs)) hang.end();
   }
 
   freeze(): void {
@@ -239,26 +236,10 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#disk.resize(Infinity);
   }
 
-  /** Flips the bit selected by `where`, from 0 to 1, on a stopped host. Returns whether a bit was flipped. */
-  flip(where: number): Promise<boolean> {
-    const flipped = this.#over.then(() => this.#flip(where));
-    this.#over = flipped.catch(() => {}); // delays any restart until the flip is done
-    return flipped;
-  }
-
-  async #flip(where: number): Promise<boolean> {
-    const place = placeOf(this.#disk, where);
-    if (this.#process !== null || place === null) return false;
-    const before = await inspect(this.#disk, this.#environment.clock);
-    this.#disk.flip(place.path, place.offset, place.offset & 7);
+  async flip({ offset, path }: Place): Promise<void> {
+    this.#disk.flip(path, offset, offset & 7);
     this.diskFaults.add("flippedBits");
-    const after = await inspect(this.#disk, this.#environment.clock);
-    if (E.isLeft(before) || E.isLeft(after)) return true;
-    this.lost = hasLostState(before.right, after.right);
-    const index = firstAlteredIndex(before.right.log, after.right.log);
-    if (index === null) return true;
-    this.#environment.fail("Damage is noticed", `node ${this.id} recovers a corrupt entry ${index} after a bit flip`);
-    return true;
+    if (!this.up) await this.#audit(this.#disk);
   }
 
   /** Whether the node has durably recorded the peer's data directory ID and a commit index of at least `commit`. */
@@ -292,7 +273,10 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
       if (this.gone) return;
       this.#environment.observer.audited(found.right, this);
       this.#checkKnownMembers(found.right);
-    } else if (!this.diskFaults.has("flippedBits")) {
+    } else if (this.diskFaults.has("flippedBits")) {
+      // Detected corruption excuses lost entries. The cluster-wide invariants still apply.
+      this.#environment.observer.wiped(this);
+    } else {
       this.#environment.fail("A crash damages nothing that was durable", `node ${this.id}: ${found.left.message}`);
     }
   }
@@ -334,7 +318,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     for (const diskFaults of ["failedSyncs", "fullDisks"] as const) {
       if (this.diskFaults.has(diskFaults)) this.#environment.observer.fault(diskFaults);
     }
-    if (this.diskFaults.has("flippedBits")) this.lost = true;
+    if (this.diskFaults.has("flippedBits") && this.diskFaults.size === 1) this.lost = true;
     this.crash();
   }
 
@@ -352,7 +336,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
       onSync: () =>
         new Promise((resolve) => {
           clock.after(min + this.#random.next() * (max - min), () =>
-            gate === this.#gate ? this.hangs.hungDisks.pass(() => gate.pass(resolve)) : resolve());
+            gate === this.#gate ? this.faults.hungDisks.pass(() => gate.pass(resolve)) : resolve());
         }),
       onOperation: () => {
         if (gate === this.#gate && this.#operationsLeft >= 0 && this.#operationsLeft-- === 0) this.crash();

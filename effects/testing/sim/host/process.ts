@@ -64,11 +64,12 @@ export class Process<Command, Reply, Query, Answer> {
       recorder: this.#stepRecorder(),
       clock: machineContext.clock,
       random: machineContext.random,
-      logger: silentLogger, // the checks report failures
+      logger: { ...silentLogger, log: (level, message) => level === "error" && this.#loggedError(message) },
       electionMs: timeScale * plan.electionMs,
       heartbeatMs: timeScale * plan.heartbeatMs,
       requestTimeoutMs: 4 * timeScale * plan.electionMs,
       leaderPriority: priority,
+      integrityCheckMs: 20 * plan.electionMs,
       leaseReads: plan.leaseReads,
       compaction: plan.compaction,
     });
@@ -92,6 +93,14 @@ export class Process<Command, Reply, Query, Answer> {
   async close(): Promise<void> {
     const node = await this.#starting?.catch(() => null);
     await node?.close({ handOver: false });
+  }
+
+  #loggedError(message: string): void {
+    const { fail, observer: { counted: { faults } }, tell } = this.#environment;
+    if (this.#dead || !message.startsWith("Integrity problem")) return;
+    const sentence = `node ${this.#parts.host.id} reports: ${message}`;
+    if (faults.flippedBits + faults.corruptStates > 0) tell(sentence);
+    else fail("Integrity checks pass", sentence);
   }
 
   #network(): Transport {

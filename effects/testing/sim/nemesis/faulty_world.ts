@@ -12,7 +12,8 @@ import type { RaftNode } from "../../../runtime/node/raft_node.ts";
 import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_network.ts";
 import type { PlannedEvent } from "../../trials/events.ts";
 import type { FaultyCluster, FaultyHost } from "../../trials/nemesis.ts";
-import type { Hang } from "../host/hang.ts";
+import type { ComponentFaults } from "../host/component_faults.ts";
+import type { Place } from "../host/damage.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { DiskFault } from "../host/host.ts";
 
@@ -34,7 +35,7 @@ export interface SimulatedHost extends FaultyHost, HostView {
   readonly timeScale: number;
   /** The injected error of the wall clock. */
   clockErrorMs: number;
-  readonly hangs: Readonly<Record<"hungDisks" | "hungMachines", Hang>>;
+  readonly faults: ComponentFaults;
   readonly disk: MemoryDisk;
   /** Replaces a stopped host's disk with a copy of `source`. */
   replaceDisk(source: MemoryDisk): void;
@@ -52,8 +53,8 @@ export interface SimulatedHost extends FaultyHost, HostView {
   fill(room: number): void;
   /** Undoes `fill`. */
   makeRoom(): void;
-  /** Flips a bit on a stopped host's disk. Returns whether a bit was flipped. */
-  flip(where: number): Promise<boolean>;
+  /** Flips one bit of a byte on the disk. */
+  flip(place: Place): Promise<void>;
 }
 
 export interface FaultyWorld extends FaultyCluster<SimulatedHost> {

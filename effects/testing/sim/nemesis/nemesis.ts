@@ -5,15 +5,13 @@
  */
 import type { PlannedEvent, Target } from "../../trials/events.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
+import { corruptState, flipBit } from "./bit_rot.ts";
 import { continuousFaults, HEALED_NETWORK } from "./conditions.ts";
 import { recoverOneNode } from "./disaster_recovery.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { Membership } from "./membership_faults.ts";
 import { failTransfer, hang, setWrongClock } from "./node_faults.ts";
 import { removeLiveVoters, scaleInAndReturnEmpty, startFromOldCopy } from "./operator_mistakes.ts";
-
-/** Election timeouts after which a disk on which a bit has flipped is replaced. */
-const REPLACE_AFTER_TIMEOUTS = 10;
 
 type TimedEvent = PlannedEvent & { readonly forMs: number };
 
@@ -87,7 +85,9 @@ export class SimulatedNemesis {
       case "fullDisks":
         return await this.#fill(host, event);
       case "flippedBits":
-        return await this.#flip(host, event);
+        return await flipBit(this.#cluster, this.#membership, host, event);
+      case "corruptStates":
+        return await this.#membership.exclusively(() => corruptState(this.#cluster, host, event));
       case "wipedDisks":
         return await this.#wipe(host, event);
       case "memberChanges":
@@ -156,21 +156,6 @@ export class SimulatedNemesis {
     await this.#nemesis.restart(host, 0);
   }
 
-  // Damage may be noticed at once, later or never. In any case the disk is replaced after a while.
-  async #flip(host: SimulatedHost, event: Extract<PlannedEvent, { readonly type: "flippedBits" }>): Promise<void> {
-    if (!await this.#membership.canLose(host)) return;
-    const { electionMs } = this.#cluster.plan;
-    this.#membership.risk(host);
-    host.crash();
-    const flipped = await host.flip(event.where);
-    if (flipped) this.#nemesis.note({ ...event, node: host.id });
-    else this.#membership.keep(host);
-    await this.#nemesis.restart(host, flipped ? event.forMs : 0);
-    if (!flipped) return;
-    if (!host.lost) await this.#cluster.sleep(REPLACE_AFTER_TIMEOUTS * electionMs);
-    this.#membership.replace(host, electionMs);
-  }
-
   // Half of the time another node restarts meanwhile, to check that it still refuses the wiped node.
   async #wipe(host: SimulatedHost, event: TimedEvent): Promise<void> {
     if (!await this.#membership.canLose(host)) return;
@@ -206,7 +191,9 @@ export class SimulatedNemesis {
     this.#cluster.watch(
       raft.compact().catch(async (error) => {
         await this.#cluster.sleep(0); // `stopped` resolves after pending requests are rejected
-        if (!stopped && host.raft === raft && host.diskFaults.size === 0) throw error;
+        if (!stopped && host.raft === raft && host.diskFaults.size === 0 && host.faults.corruption === "none") {
+          throw error;
+        }
       }),
     );
   }

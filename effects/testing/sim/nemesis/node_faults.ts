@@ -16,7 +16,7 @@ export async function hang(
   event: EventOf<"hungDisks" | "hungMachines">,
 ): Promise<void> {
   const { clock, plan } = world;
-  const component = host.hangs[event.type];
+  const component = host.faults[event.type];
   if (!host.up || component.active) return;
   world.note({ ...event, node: host.id });
   component.begin();
@@ -36,8 +36,8 @@ export async function hang(
 
 function hasHealthyQuorumWithout({ configuration, links, up }: FaultyWorld, hung: SimulatedHost): boolean {
   if (configuration === null || configuration.votersOutgoing.length > 0) return false;
-  const healthy = up.filter(({ delayed, hangs, id }) =>
-    configuration.voters.includes(id) && !delayed && !hangs.hungDisks.active && !hangs.hungMachines.active &&
+  const healthy = up.filter(({ delayed, faults, id }) =>
+    configuration.voters.includes(id) && !delayed && !faults.hungDisks.active && !faults.hungMachines.active &&
     !links.get(id, hung.id).isCut && !links.get(hung.id, id).isCut
   );
   return healthy.length > configuration.voters.length / 2;

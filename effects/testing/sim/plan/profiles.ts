@@ -41,6 +41,7 @@ const DISK: Partial<Faults> = {
   fullDisks: 1,
   flippedBits: 1.5,
   wipedDisks: 1,
+  corruptStates: 1,
   hungDisks: 0.7,
   staleDisks: 0.7,
   snapshots: 3,

@@ -9,7 +9,7 @@ import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { KnownMembers } from "../../../../effects/testing/sim/host/known_members.ts";
 import { chanceOf } from "../../../../effects/testing/trials/chance.ts";
 import { Trace } from "../../../../effects/testing/sim/observe/trace.ts";
-import { firstAlteredIndex, hasLostState, placeOf } from "../../../../effects/testing/sim/host/damage.ts";
+import { firstAlteredIndex, placeOf } from "../../../../effects/testing/sim/host/damage.ts";
 import { Gate } from "../../../../effects/testing/sim/host/gate.ts";
 import { HostClock } from "../../../../effects/testing/sim/host/host_clock.ts";
 import type { Found } from "../../../../effects/runtime/storage/storage.ts";
@@ -135,7 +135,7 @@ Deno.test("a fraction selects a byte on a disk, and none on an empty disk", () =
   const disk = memoryDisk();
   assertEquals(placeOf(disk, 0.5), null);
   for (const [name, size] of [["a", 10], ["b", 30]] as const) {
-    disk.open(`data/${name}`, { create: true }).write(new Uint8Array(size), 0);
+    disk.open(`data/${name}`, { create: true }).write(new Uint8Array(size).fill(1), 0);
   }
   assertEquals([0, 0.2, 0.25, 0.999].map((where) => placeOf(disk, where)), [
     { path: "data/a", offset: 0 },
@@ -154,9 +154,9 @@ Deno.test("a shorter recovered log is distinguished from an altered one", () => 
     data: Uint8Array.of(byte),
   });
   const before = found([entry(1, 1), entry(2, 2), entry(3, 3)]);
-  assertEquals([hasLostState(before, before), firstAlteredIndex(before.log, before.log)], [false, null]);
+  assertEquals(firstAlteredIndex(before.log, before.log), null);
   const less = found([entry(1, 1)]);
-  assertEquals([hasLostState(before, less), firstAlteredIndex(before.log, less.log)], [true, null]);
+  assertEquals(firstAlteredIndex(before.log, less.log), null);
   assertEquals(firstAlteredIndex(before.log, found([entry(1, 1), entry(2, 9)]).log), 2);
   assertEquals(firstAlteredIndex(before.log, found([]).log), null);
 });
