@@ -10,6 +10,7 @@ import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../runtime/random/random.ts";
 import { fileStorage } from "../../../runtime/storage/file_storage.ts";
+import { isCorruption } from "../../../runtime/storage/health.ts";
 import type { Found, OpenStorage, StorageError } from "../../../runtime/storage/storage.ts";
 
 /** The data directory of every simulated node. */
@@ -22,14 +23,23 @@ export function openStorage(disk: MemoryDisk, clock: Clock): Promise<Either<Stor
   return fileStorage(FOLDER, { disk, clock, segmentBytes: SEGMENT_BYTES }).open();
 }
 
-/** Opens a copy of `disk` and returns the recovered state. */
-export async function inspect(disk: MemoryDisk, clock: Clock): Promise<Either<StorageError, Found>> {
+/** Opens a copy of `disk` and returns the recovered state, or an error if its log or snapshot is corrupt. */
+export async function inspect(disk: MemoryDisk, clock: Clock): Promise<Either<{ readonly message: string }, Found>> {
   const copy = disk.crash(seededRandom(1)); // an exact copy unless there are unsynced writes
   const opened = await openStorage(copy, clock);
   if (E.isLeft(opened)) return opened;
   const { found } = opened.right;
-  await opened.right.close();
-  return E.right(found);
+  const file = O.isSome(found.snapshot) ? O.toNullable(opened.right.openSnapshot(found.snapshot.value)) : null;
+  try {
+    for await (const _ of file?.chunks() ?? []); // reading verifies the checksums
+    return E.right(found);
+  } catch (error) {
+    if (isCorruption(error)) return E.left(error);
+    throw error;
+  } finally {
+    file?.close();
+    await opened.right.close();
+  }
 }
 
 /** The highest index that a restarted node knows to be committed. */

@@ -8,7 +8,6 @@ import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import type { HostView } from "../../../replay/check.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
-import { silentLogger } from "../../../runtime/logging/logger.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
 import type { Recorder } from "../../../runtime/node/recorder.ts";
 import { startNode } from "../../../runtime/node/start_node.ts";
@@ -64,7 +63,7 @@ export class Process<Command, Reply, Query, Answer> {
       recorder: this.#stepRecorder(),
       clock: machineContext.clock,
       random: machineContext.random,
-      logger: { ...silentLogger, log: (level, message) => level === "error" && this.#loggedError(message) },
+      logger: { log: (level, message) => level === "error" && this.#loggedError(message) },
       electionMs: timeScale * plan.electionMs,
       heartbeatMs: timeScale * plan.heartbeatMs,
       requestTimeoutMs: 4 * timeScale * plan.electionMs,
