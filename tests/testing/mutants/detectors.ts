@@ -5,6 +5,7 @@
  */
 import type { ConfChange } from "../../../core/conf_change.ts";
 import type { PlannedEvent } from "../../../effects/testing/trials/events.ts";
+import type { Faults } from "../../../effects/testing/trials/faults.ts";
 import type { Exploration, Simulation } from "./detector.ts";
 
 /** Messages arrive seconds late, after several leader changes. */
@@ -236,6 +237,18 @@ export const MEMBERS_ON_A_BAD_NETWORK: Simulation = {
   plan: { seconds: 20, clients: 5, electionMs: 500 },
   limit: 40,
 };
+
+/** Three nodes with random schedules of only these faults. */
+export function only(faults: Partial<Faults>, more: Partial<Simulation> = {}): Simulation {
+  const plan = { seconds: 30, clients: 5, nodes: 3, electionMs: 500 };
+  return { by: "simulator", profile: "calm", faults, plan, limit: 40, ...more };
+}
+
+/** Outages that outlast every TTL. */
+export const LONG_BLACKOUTS: Simulation = only({}, {
+  plan: { seconds: 100, clients: 20, nodes: 3, electionMs: 500 },
+  events: [3_000, 50_000].map((at) => ({ type: "blackouts", at, forMs: 40_000 })),
+});
 
 /** Two elections. */
 export const TWO_TERMS: Exploration = {

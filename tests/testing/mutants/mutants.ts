@@ -8,6 +8,7 @@ import { DURABILITY } from "./list/durability.ts";
 import { ELECTIONS } from "./list/elections.ts";
 import { LEADERSHIP } from "./list/leadership.ts";
 import { REPLICATION } from "./list/replication.ts";
+import { RUNTIME } from "./list/runtime.ts";
 import type { Mutant } from "./mutant.ts";
 
 export const MUTANTS: readonly Mutant[] = [
@@ -16,4 +17,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEADERSHIP,
   ...DURABILITY,
   ...CLIENTS,
+  ...RUNTIME,
 ];

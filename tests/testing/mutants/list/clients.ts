@@ -11,21 +11,22 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-without-a-quorum",
     area: "shell",
-    file: "effects/runtime/node/clients/reads.ts",
-    find: "    if (!mayServeReads(node)) return;\n",
-    replace: "    if (!mayServeReads(node)) return;\n    lease.renew(lease.now(), node.term);\n",
+    file: "effects/runtime/node/leader/lease.ts",
+    find: "    const position = message.read.value;\n",
+    replace:
+      "    const position = message.read.value;\n    this.#grants.set(message.to, { sentAt: this.#now(), promiseMs: this.#parts.promiseMs(message.to) });\n",
     description:
       "The lease is renewed when a heartbeat is sent, not when a quorum has answered: a leader that was cut " +
       "off goes on answering.",
     detector: PARTITIONS_WITH_LEASES,
-    expected: ["Real-Time Order", "Reads are linearizable"],
+    expected: ["Leader Work", "Real-Time Order", "Reads are linearizable"],
   },
   {
     name: "reads-before-it-has-applied",
     area: "shell",
     file: "effects/runtime/node/clients/reads.ts",
-    find: "    if (this.#parts.applied() < index) this.#applying.push({ index, waiters });\n    else for",
-    replace: "    for",
+    find: "this.#serveUpTo(this.#parts.applied());",
+    replace: "this.#serveUpTo(Infinity);",
     description: "A read is answered before the state machine has applied the log up to the read index.",
     detector: PARTITIONS,
     expected: ["Real-Time Order"],
@@ -34,7 +35,7 @@ export const CLIENTS: readonly Mutant[] = [
     name: "reads-what-an-earlier-round-saw",
     area: "shell",
     file: "effects/runtime/node/clients/reads.ts",
-    find: "    for (const waiter of waiters) waiter.startAgain();\n",
+    find: "for (const waiter of batch.waiters) waiter.discardPrepared();\n",
     replace: "",
     description:
       "A leader that was deposed looks up what is read, and answers that although another leader has confirmed the read.",
@@ -44,11 +45,11 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reply-to-another-proposal",
     area: "shell",
-    file: "effects/runtime/node/clients/landed_proposals.ts",
-    find: "      if (landed.term === id.term) landed.pending.waiter.resolve(outcome);",
-    replace: "      if (landed.term > 0) landed.pending.waiter.resolve(outcome);",
+    file: "effects/runtime/node/clients/appended_proposals.ts",
+    find: "      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);",
+    replace: "      if (appended.term > 0) appended.pending.waiter.resolve(outcome);",
     also: [{
-      file: "effects/runtime/node/clients/landed_proposals.ts",
+      file: "effects/runtime/node/clients/appended_proposals.ts",
       find: "      if (index < first.index) continue;",
       replace: "      if (index < Infinity) continue;",
     }],
@@ -60,9 +61,9 @@ export const CLIENTS: readonly Mutant[] = [
     name: "replies-in-another-order",
     area: "shell",
     file: "effects/runtime/node/clients/proposals.ts",
-    find: "      for (let i = 0; i < batch.length; i++) this.#landed.add(batch[i], index + i, term);",
+    find: "      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);",
     replace:
-      "      for (let i = 0; i < batch.length; i++) this.#landed.add(batch[i], index + batch.length - 1 - i, term);",
+      "      for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + batch.length - 1 - i, term);",
     description: "Clients whose proposals were sent in one batch get each other's replies.",
     detector: PARTITIONS,
     expected: ["Right Replies"],
@@ -102,7 +103,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "replaced-by-a-snapshot-is-a-no",
     area: "shell",
-    file: "effects/runtime/node/clients/landed_proposals.ts",
+    file: "effects/runtime/node/clients/appended_proposals.ts",
     find: `{ type: "Unknown", message: "A snapshot took the place of the entry.", index: at }`,
     replace: `{ type: "Rejected", reason: "Replaced", leader: { _tag: "None" } }`,
     description:
@@ -125,16 +126,12 @@ export const CLIENTS: readonly Mutant[] = [
     name: "time-goes-back",
     area: "shell",
     file: "effects/runtime/session/log_time.ts",
-    find: "    this.#now = Math.max(this.#now, time);",
-    replace: "    this.#now = time;",
+    find: "Math.max(this.#now, time);",
+    replace: "time;",
     also: [{
-      file: "effects/runtime/node/leader/stamping.ts",
-      find: "    return Math.max(dateOf(clock) || 0, this.#highest + Math.floor((clock.now() - this.#since) / 2));",
-      replace: "    return dateOf(clock);",
-    }, {
-      file: "effects/runtime/node/leader/stamping.ts",
-      find: "    if (now < this.#highest + RESOLUTION_MS) return entries;\n",
-      replace: "",
+      file: "effects/runtime/node/policy/time.ts",
+      find: "Math.max(date, previous + elapsedMs * SLEW_RATE)",
+      replace: "date",
     }],
     description: "The time of the log is the clock of whoever leads: it goes back with that clock.",
     detector: PARTITIONS,
@@ -163,13 +160,18 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-read-after-a-pause",
     area: "shell",
-    file: "effects/runtime/node/clients/reads.ts",
-    find: "this.#parts.lease.renew(round.began, round.term);",
-    replace: "this.#parts.lease.renew(this.#parts.clock.now(), round.term);",
+    file: "effects/runtime/node/leader/lease.ts",
+    find: "{ sentAt: round.sentAt, promiseMs }",
+    replace: "{ sentAt: this.#now(), promiseMs }",
+    also: [{
+      file: "effects/runtime/node/leader/lease.ts",
+      find: " || round.sentAt < (this.#grants.get(from)?.sentAt ?? -Infinity)",
+      replace: "",
+    }],
     description:
       "The lease counts from the response, not from the request: after a pause in between, another node may " +
       "lead already.",
     detector: SLOW_LEADERS,
-    expected: ["Real-Time Order"],
+    expected: ["Leader Work", "Real-Time Order"],
   },
 ];

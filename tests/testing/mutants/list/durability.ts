@@ -8,6 +8,7 @@ import {
   CHAOS,
   DURABLE_MACHINES,
   DURABLE_MEMBERS,
+  only,
   SLOW_DISKS,
   SNAPSHOTS,
   SNAPSHOTS_FOR_OTHERS,
@@ -74,7 +75,7 @@ export const DURABILITY: readonly Mutant[] = [
     name: "snapshot-merged",
     area: "shell",
     file: "effects/kv/store/memory_store.ts",
-    find: "    const families = noFamilies();",
+    find: "    const families = emptyFamilies();",
     replace: "    const families = copyOf(this.families);",
     description: "A snapshot is merged into the state instead of replacing it: deleted keys come back.",
     detector: SNAPSHOTS,
@@ -103,16 +104,11 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "wiped-disk-votes-again",
     area: "shell",
-    file: "effects/runtime/node/peer_admission.ts",
-    find: "    if (known !== undefined && known !== incarnation) {",
-    replace: "    if (known !== undefined && id < 0) {",
-    also: [{
-      file: "effects/runtime/node/peer_admission.ts",
-      find: "    if (known !== undefined && this.#written(() => this.#starts.hasGoneBack(id, session, last))) {",
-      replace: "    if (known !== undefined && id < 0 && this.#starts.hasGoneBack(id, session, last)) {",
-    }],
+    file: "effects/runtime/node/cluster/admission.ts",
+    find: "if (stored && stored.incarnation !== incarnation &&",
+    replace: "if (stored && id < 0 &&",
     description: "A node that has lost its disk comes back under its old id and votes again.",
-    detector: CHAOS,
+    detector: only({ wipedDisks: 10 }),
     expected: ["A node that has lost its disk is refused"],
   },
   {
@@ -136,8 +132,8 @@ export const DURABILITY: readonly Mutant[] = [
     name: "compacts-what-is-not-durable",
     area: "shell",
     file: "effects/runtime/node/machine/compaction.ts",
-    find: "return this.#cutDurable(machine.durability.durable());",
-    replace: "return this.#cutDurable(applied());",
+    find: "return this.#compactDurable(machine.durability.durable());",
+    replace: "return this.#compactDurable(applied());",
     description:
       "The log is compacted up to the applied index, beyond what is durable in the state machine: after a crash, " +
       "entries are missing.",
