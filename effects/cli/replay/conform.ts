@@ -1,5 +1,5 @@
 /**
- * `conform`: compares every recorded transition with what the reducer makes of it.
+ * `conform`: compares recorded etcd-io/raft transitions with the reducer's results.
  *
  * @module
  */
@@ -13,7 +13,9 @@ import { judge } from "./judge.ts";
 import type { ConformOptions } from "./options.ts";
 import { allRecordings, shippedRecordings } from "./recordings.ts";
 
-/** Judges the files, or all recordings that there are. 0: the reducer agrees; 1: it does not; 2: something cannot be read. */
+/**
+ * Checks the files, by default all available recordings. Exits 0 on agreement, 1 on a difference and 2 on bad input.
+ */
 export function conform({ conformance, files, json }: ConformOptions, output: Output): TaskEither<Problem, ExitCode> {
   return pipe(
     attempt(async (): Promise<readonly string[]> =>

@@ -1,5 +1,5 @@
 /**
- * `demo`: a cluster that elects, replicates, loses its leader and recovers, in the viewer and in sentences.
+ * `demo`: simulates an election, replication and a leader crash, explains the run and opens the viewer.
  *
  * @module
  */
@@ -19,10 +19,7 @@ import { hasDisplay } from "./open_browser.ts";
 import type { DemoOptions } from "./options.ts";
 import { view } from "./view.ts";
 
-/**
- * Runs the cluster and writes its story; shows it in the viewer until `interrupt` aborts or Ctrl-C, unless there is no
- * display.
- */
+/** Prints the explanation. If there is a display, serves the viewer until Ctrl-C or `interrupt`. */
 export function demo(options: DemoOptions, output: Output, interrupt?: AbortSignal): TaskEither<Problem, ExitCode> {
   return TE.bracket(
     TE.fromTask(() => Deno.makeTempDir({ prefix: "raftfold-demo-" })),
@@ -55,5 +52,5 @@ const WRITE = 5;
 function storyOf(timeline: Timeline): readonly string[] {
   const leadership = linesOfSentences(explainLeadership(timeline));
   const write = linesOfSentences(explainIndex(timeline, WRITE));
-  return [...leadership, "What became of a write", ...write.map((line) => `  ${line}`)];
+  return [...leadership, "The path of one write", ...write.map((line) => `  ${line}`)];
 }

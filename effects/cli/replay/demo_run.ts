@@ -8,7 +8,7 @@ import { subject } from "../../testing/sim/batch/kv_subject.ts";
 import { RunRecording } from "../../testing/sim/batch/recording.ts";
 import type { Plan } from "../../testing/sim/plan/plan.ts";
 
-/** What happens; everything else, its seed decides. */
+/** The scripted events. The seed determines everything else. */
 const PLAN: Plan = {
   seed: 9,
   nodes: 3,
@@ -22,7 +22,7 @@ const PLAN: Plan = {
   events: [{ type: "crashes", node: "leader", at: 1_800, forMs: 1_400 }],
 };
 
-/** Lets it happen, on simulated time, and writes what was recorded into `folder`: a folder for each node. */
+/** Simulates the run and writes one recording directory per node into `folder`. */
 export async function recordDemo(folder: string): Promise<void> {
   const recording = new RunRecording();
   const { outcome: { failure } } = await subject.run(PLAN, recording);

@@ -1,16 +1,16 @@
 /**
- * The browser of this machine.
+ * Opens a URL in the default browser.
  *
  * @module
  */
 
-/** Whether there is a screen on which a browser could show something. */
+/** Whether a graphical display is available. */
 export function hasDisplay(): boolean {
   if (Deno.build.os === "darwin" || Deno.build.os === "windows") return true;
   return ["DISPLAY", "WAYLAND_DISPLAY"].some((name) => (Deno.env.get(name) ?? "") !== "");
 }
 
-/** Opens `url`; false if there is nothing to open it with. */
+/** Opens `url`, and returns whether that succeeded. */
 export async function openBrowser(url: string): Promise<boolean> {
   const [program, ...args] = opener(url);
   try {

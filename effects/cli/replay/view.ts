@@ -22,7 +22,7 @@ import type { ViewOptions } from "./options.ts";
 /** Serves the viewer for recordings until `interrupt` aborts, or until Ctrl-C or SIGTERM. */
 export function view(
   options: ViewOptions & {
-    /** What is behind the address of the page: where it opens. */
+    /** The URL fragment that selects the initial view. */
     readonly hash?: string;
   },
   output: Output,
@@ -60,15 +60,15 @@ async function show(
   output: Output,
   interrupt?: AbortSignal,
 ): Promise<ExitCode> {
-  const what = found.length === 1 ? "A recording" : `${found.length} recordings`;
+  const what = found.length === 1 ? "1 recording" : `${found.length} recordings`;
   const signals = listenForSignals();
   const interrupted = new Promise<void>((resolve) => {
     interrupt?.addEventListener("abort", () => resolve(), { once: true });
     if (interrupt?.aborted) resolve();
   });
   if (json) output.out(JSON.stringify({ url, recordings: found.map(({ name }) => name) }));
-  else output.out(`${what} to see at ${url}\nCtrl-C ends it.`);
-  if (open && !await openBrowser(url)) output.err("There is no browser here that could be opened.");
+  else output.out(`Serving ${what} at ${url}\nPress Ctrl-C to stop.`);
+  if (open && !await openBrowser(url)) output.err("Could not open a browser. Open the URL manually.");
   await Promise.race([signals.first, interrupted]);
   signals.close();
   return 0;

@@ -1,6 +1,6 @@
 /**
- * Builds the page: `deno run -A effects/replay/viewer/build.ts` bundles what is in `page/` into `built/`, which is shipped, so that
- * the viewer needs no build and no network. A test compares both.
+ * Bundles `page/` into `built/`: `deno run -A effects/replay/viewer/build.ts`. The output is committed, so that the
+ * viewer needs no build step or network. A test checks that it is current.
  *
  * @module
  */

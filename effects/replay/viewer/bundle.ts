@@ -1,10 +1,10 @@
 /**
- * Bundles that are as fast as the modules that they are made of.
+ * Runs `deno bundle` without its overhead for CommonJS imports.
  *
  * @module
  */
 
-/** The module `entry` of `folder`, and all that it imports, as one text; `flags` are those of `deno bundle`. */
+/** Bundles `entry`, relative to `folder`, and returns the code. `flags` are passed to `deno bundle`. */
 export async function bundle(folder: URL, entry: string, ...flags: readonly string[]): Promise<string> {
   const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["bundle", "--quiet", "--no-check", "--node-modules-dir=none", ...flags, entry],
@@ -15,8 +15,8 @@ export async function bundle(folder: URL, entry: string, ...flags: readonly stri
 }
 
 /**
- * Bundles ask a getter for everything that they import from CommonJS modules, such as fp-ts, at each use: the reducer takes twice
- * as long. Those modules are complete when they are imported, so a plain value is the same.
+ * Replaces the getters that the bundler creates for CommonJS imports with plain values. Getters on fp-ts halve the
+ * reducer's speed, and its exports never change after loading.
  */
 export function withPlainImports(bundle: string): string {
   return bundle.replace(/\bget: ?\(\) ?=> ?(\w+\[\w+\]), ?enumerable/, "value:$1,enumerable");

@@ -1,5 +1,5 @@
 /**
- * What a step has changed in its node, in words.
+ * Describes the state changes of a step.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { Leader, Node, Votes } from "../../../core/node.ts";
 import type { Progress } from "../../../core/progress.ts";
 import { describeConfiguration, many, position, positions, roleInWords } from "../timeline/describe.ts";
 
-/** What something is called, and how it is written. */
+/** Labelled fields, each with a function that formats its value. */
 type Told<Of> = readonly (readonly [name: string, value: (of: Of) => string | number])[];
 
 const NODE: Told<Node> = [
@@ -17,12 +17,12 @@ const NODE: Told<Node> = [
   ["term", ({ term }) => term],
   ["vote", ({ vote }) => orNone(vote)],
   ["leader", ({ lead }) => orNone(lead)],
-  ["committed up to", ({ commit }) => commit],
-  ["applied up to", ({ applied }) => applied],
-  ["on its disk up to", ({ stable }) => stable],
+  ["commit index", ({ commit }) => commit],
+  ["applied index", ({ applied }) => applied],
+  ["last durable index", ({ stable }) => stable],
   ["members", ({ configuration }) => describeConfiguration(configuration)],
-  ["snapshot for others", ({ snapshot }) => orNone(O.map(position)(snapshot))],
-  ["snapshot on its way to the disk", ({ pendingSnapshot }) => orNone(O.map(position)(pendingSnapshot))],
+  ["available snapshot", ({ snapshot }) => orNone(O.map(position)(snapshot))],
+  ["snapshot being written", ({ pendingSnapshot }) => orNone(O.map(position)(pendingSnapshot))],
   ["election timer", ({ electionElapsed }) => many(electionElapsed, "tick")],
   ["election timeout", ({ timeout }) => O.isSome(timeout) ? many(timeout.value, "tick") : "not drawn"],
   ["reads that wait for the first commit of the term", ({ heldReads }) => heldReads.length],
@@ -30,9 +30,9 @@ const NODE: Told<Node> = [
 
 const LEADER: Told<Leader["own"]> = [
   ["heartbeat timer", ({ heartbeatElapsed }) => many(heartbeatElapsed, "tick")],
-  ["hands over to", ({ transfer }) => O.isSome(transfer) ? transfer.value.transferee : "nobody"],
+  ["transfer target", ({ transfer }) => O.isSome(transfer) ? transfer.value.transferee : "nobody"],
   ["not applied yet", ({ uncommittedSize }) => many(uncommittedSize, "byte")],
-  ["reads under way", ({ reads }) => reads.pending.length],
+  ["pending reads", ({ reads }) => reads.pending.length],
   ["reads confirmed", ({ reads }) => reads.confirmed],
 ];
 
@@ -40,9 +40,9 @@ const MEMBER: Told<Progress> = [
   ["match", ({ match }) => match],
   ["next", ({ next }) => next],
   ["commit index sent", ({ sentCommit }) => sentCommit],
-  ["how it is sent entries", ({ state }) => HOW[state]],
-  ["its answer is awaited", (progress) => "paused" in progress && progress.paused ? "yes" : "no"],
-  ["has answered lately", ({ recentActive }) => recentActive ? "yes" : "no"],
+  ["replication mode", ({ state }) => HOW[state]],
+  ["paused", (progress) => "paused" in progress && progress.paused ? "yes" : "no"],
+  ["recently active", ({ recentActive }) => recentActive ? "yes" : "no"],
 ];
 
 const HOW: Readonly<Record<Progress["state"], string>> = {
@@ -51,7 +51,7 @@ const HOW: Readonly<Record<Progress["state"], string>> = {
   snapshot: "after a snapshot",
 };
 
-/** What is another one than before, a line each. What belongs to a role comes and goes with it. */
+/** One line per changed field. Role-specific fields are compared only if the role is unchanged. */
 export function changesInWords(before: Node, after: Node): readonly string[] {
   const lines = before.log === after.log ? [] : [logInWords(before.log, after.log)];
   lines.push(...changed(NODE, before, after));
@@ -74,16 +74,16 @@ function changed<Of>(told: Told<Of>, before: Of, after: Of): readonly string[] {
   });
 }
 
-/** What became of a log: entries that came, entries that were replaced, entries that were forgotten. */
+/** Describes appended, truncated and compacted entries. */
 function logInWords(before: Log, after: Log): string {
   if (after.snapshot.index > before.last.index) return `log: replaced by the snapshot at ${position(after.snapshot)}`;
   let same = Math.min(before.last.index, after.last.index);
   const first = Math.max(before.first, after.first);
   while (same >= first && before.termAt(same) !== after.termAt(same)) same--;
   const parts: string[] = [];
-  if (same < before.last.index) parts.push(`without ${same + 1} to ${before.last.index}`);
-  if (same < after.last.index) parts.push(`with ${positions(after.slice(same + 1, after.last.index))}`);
-  if (after.first > before.first) parts.push(`cut up to ${position(after.snapshot)}`);
+  if (same < before.last.index) parts.push(`truncated ${same + 1} to ${before.last.index}`);
+  if (same < after.last.index) parts.push(`appended ${positions(after.slice(same + 1, after.last.index))}`);
+  if (after.first > before.first) parts.push(`compacted up to ${position(after.snapshot)}`);
   return `log: ${parts.join(", ")}`;
 }
 

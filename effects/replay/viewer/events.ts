@@ -1,5 +1,5 @@
 /**
- * What is remarkable in a timeline, in a few words each: elections, crashes, hand-overs, refusals, changes of members.
+ * Extracts a timeline's notable events: elections, crashes, leadership transfers, refusals and membership changes.
  *
  * @module
  */
@@ -7,24 +7,23 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { describeConfiguration, many } from "../timeline/describe.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 
-/** What an event is about. */
+/** The category by which events can be filtered. */
 export type EventKind = "elections" | "stops" | "handovers" | "refusals" | "members" | "snapshots";
 
-/** Something remarkable. */
+/** An entry of the event list. */
 export interface TimelineEvent {
   readonly kind: EventKind;
   /** The step in which it happened, or the first of several in a row. */
   readonly number: number;
-  /** It, in a few words. */
   readonly text: string;
-  /** How often it happened before anything else did. */
+  /** The number of consecutive repetitions. */
   readonly times: number;
 }
 
 const FOLLOWER = 0;
 const LEADER = 3;
 
-/** All events, in order. Hardly anything is replayed for them. */
+/** All events in order. It reads the columns and replays only configuration changes. */
 export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
   const all = [...eventsOfSteps(timeline), ...eventsOfRuns(timeline)].sort((a, b) => a.number - b.number);
   const events: TimelineEvent[] = [];
@@ -41,7 +40,7 @@ function* eventsOfRuns({ runs }: Timeline): Generator<TimelineEvent> {
   for (const [i, { end, first, last, leftOut, node }] of runs.entries()) {
     if (first === 0) continue;
     const isLast = !runs.some((run, j) => j > i && run.node === node && run.first > 0);
-    if (seen.has(node)) yield once("stops", first, `Node ${node} starts again`);
+    if (seen.has(node)) yield once("stops", first, `Node ${node} restarts`);
     seen.add(node);
     if (end === "closed") yield once("stops", last, `Node ${node} is shut down`);
     else if (end === "gap") yield once("stops", last, `${many(leftOut, "step")} of node ${node} not recorded`);
@@ -60,7 +59,7 @@ function* eventsOfSteps(timeline: Timeline): Generator<TimelineEvent> {
     if (columns.message[number - 1] === TAKE_OVER) {
       const cause = columns.cause[number - 1];
       const by = cause === 0 ? "The leader" : `Leader ${nodes[columns.node[cause - 1]]}`;
-      yield once("handovers", number, `${by} hands over to node ${node}`);
+      yield once("handovers", number, `${by} transfers leadership to node ${node}`);
     }
     if (role !== roles[lane]) {
       const from = starts.has(number) ? FOLLOWER : roles[lane];
@@ -77,7 +76,7 @@ function* eventsOfSteps(timeline: Timeline): Generator<TimelineEvent> {
   }
 }
 
-/** Whether there are other members than before, and not only other addresses of them. */
+/** Whether the step changes the membership, and not only an address. */
 function changesMembers(timeline: Timeline, number: number): boolean {
   const [before, after] = [timeline.before(number), timeline.after(number)].map(({ configuration }) => configuration);
   return describeConfiguration(before) !== describeConfiguration(after);
@@ -89,9 +88,9 @@ function once(kind: EventKind, number: number, text: string): TimelineEvent {
   return { kind, number, text, times: 1 };
 }
 
-/** Null for what belongs to a campaign that is told already. */
+/** Describes a role change. Returns null for later phases of a campaign that is already listed. */
 function roleInWords(from: number, to: number, term: number): string | null {
   if (to === LEADER) return `leads term ${term}`;
-  if (to === FOLLOWER) return from === LEADER ? "leads no more" : null;
+  if (to === FOLLOWER) return from === LEADER ? "steps down" : null;
   return from === FOLLOWER ? "asks for votes" : null;
 }

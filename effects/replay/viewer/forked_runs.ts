@@ -1,5 +1,5 @@
 /**
- * The runs of a fork: those of its past go on, and nodes that start again begin new ones.
+ * Computes a fork's runs. Runs from the shared history continue, and each restart begins a new one.
  *
  * @module
  */
@@ -7,14 +7,13 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { ForkedStep, ForkedTimeline } from "../fork/fork_timeline.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 
-/** The runs, and for each new step with a message its run and its number in it. */
 export interface ForkedRuns {
   readonly runs: readonly TimelineRun[];
-  /** Where the new steps are. */
+  /** The run number and per-run step number of each new step. */
   readonly positions: readonly { readonly run: number; readonly step: number }[];
 }
 
-/** A run that grows. */
+/** A run under construction. */
 interface Growing {
   readonly begun: Omit<TimelineRun, "last" | "end">;
   readonly end: TimelineRun["end"];
@@ -61,7 +60,7 @@ function stepsUpTo(base: Timeline, run: TimelineRun, at: number): number {
   return run.before;
 }
 
-/** A node starts again, and ends as it did in the run that the fork comes from. */
+/** Starts the run of a restarted node. It inherits its ending from the node's last recorded run. */
 function begin(base: Timeline, number: number, first: ForkedStep, start: ForkedStep | null, before = 0): Growing {
   const { after: state, outbox } = start ?? { after: first.before, outbox: [] };
   const place = { file: "fork", at: number, unit: "line" } as const;

@@ -1,5 +1,5 @@
 /**
- * A fork as a timeline: up to its instant it is the one that it comes from, and then what would have been.
+ * Presents a fork as a timeline: the original steps up to the fork point, then the recomputed steps.
  *
  * @module
  */
@@ -36,9 +36,9 @@ export class ForkedView implements Timeline {
   readonly #steps: readonly AddedStep[];
   readonly #causes: Int32Array;
   readonly #positions: ForkedRuns["positions"];
-  /** The step that has received the nth message of a step, by both numbers. */
+  /** Maps "sending step, message position" to the receiving step. */
   readonly #received = new Map<string, number>();
-  /** Where a recorded step is now. */
+  /** Maps a recorded step's number to its number in the fork. */
   readonly #now = new Map<number, number>();
   readonly #states: ReadonlyMap<NodeId, Node>;
 
@@ -120,7 +120,7 @@ export class ForkedView implements Timeline {
     return step;
   }
 
-  /** A step of the common past; what it sent may have another fate now. */
+  /** A step of the shared history. Its messages may be delivered differently in the fork. */
   #before(number: number): TimelineStep {
     const step = this.#base.step(number);
     const deliveries = step.deliveries.map((delivery): Delivery => {
@@ -128,7 +128,7 @@ export class ForkedView implements Timeline {
       const received = this.#now.get(delivery.received) ?? null;
       return { ...delivery, received, fate: received === null ? "lost" : delivery.fate, duplicates: [] };
     });
-    // Some of its members are computed when they are asked for, which a copy of its own ones would miss.
+    // These two fields are lazy getters, which a spread would not copy.
     const { message, outbox } = step;
     return { ...step, message, outbox, deliveries };
   }
@@ -153,7 +153,7 @@ export class ForkedView implements Timeline {
     return causes;
   }
 
-  /** The step that sent it in the recording, if it still does; else one that has sent such a message. */
+  /** The recorded sender step if it still sends the message, otherwise the first step that sent an equal one. */
   #causeOf(step: AddedStep, message: PeerMessage, number: number, sent: ReadonlyMap<string, string[]>): number {
     const now = this.#causeNow(step);
     if (now !== null && now <= this.#at) return now;
@@ -164,14 +164,14 @@ export class ForkedView implements Timeline {
     return senderOf(place);
   }
 
-  /** What the cause of a recorded step is now. */
+  /** The number, in the fork, of a recorded step's cause. */
   #causeNow({ recorded }: AddedStep): number | null {
     const cause = recorded === null ? null : this.#base.columns.cause[recorded - 1];
     if (cause === null || cause === 0) return null;
     return cause <= this.#at ? cause : this.#now.get(cause) ?? null;
   }
 
-  /** Whether something that a new step has sent never arrives, although its receiver runs. */
+  /** Whether the step sends a message that a recorded node never receives. */
   #losesOne(number: number, outbox: Outbox): boolean {
     let [nth, lost] = [0, false];
     eachSent(outbox, (message) => {
@@ -209,12 +209,12 @@ export class ForkedView implements Timeline {
   }
 }
 
-/** The step of a place: `12 0` is the first message of step 12. */
+/** Extracts the step from a key such as `12 0`, the first message of step 12. */
 function senderOf(place: string): number {
   return Number(place.split(" ")[0]);
 }
 
-/** Whether it is a message of a node: acknowledgements of a leader go to itself, too. */
+/** Whether it is a peer message, including a node's acknowledgement to itself. */
 function wasSent(message: Message): message is PeerMessage {
   return "from" in message;
 }

@@ -1,5 +1,5 @@
 /**
- * A step of a timeline as the viewer shows it: what happened, why, what it has changed, and how every node stands.
+ * The viewer's details for one step: its input, its effects and every node's state.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import { changesInWords } from "./changes.ts";
 import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeConfiguration, describeEffect, describeMessage, describeReason } from "../timeline/describe.ts";
 
-/** A step in words, and the cluster after it. Plain data: it goes from a worker to a page. */
+/** A described step and the cluster after it. It is plain data, so that the worker can post it to the page. */
 export interface Moment {
   /** The number of the step. */
   readonly number: number;
@@ -23,23 +23,23 @@ export interface Moment {
   readonly node: NodeId;
   /** The number of the run. */
   readonly run: number;
-  /** Its number in the run. */
+  /** The step's number within its run. */
   readonly step: number;
   /** Milliseconds, as in the timeline. */
   readonly at: number | null;
   /** The input of the node. */
   readonly input: string;
-  /** What is in the entries that it brings, as far as that can be said; the first ones of many. */
+  /** Descriptions of the message's first few entries. */
   readonly contents: readonly string[];
-  /** The step that sent it. */
+  /** The step that sent the message. */
   readonly cause: number | null;
   /** Why role, term or leader changed; null if they did not. */
   readonly reason: string | null;
-  /** What the step changed, a line each. */
+  /** One line per state change. */
   readonly changes: readonly string[];
-  /** What the node wants done. */
+  /** One line per effect. */
   readonly effects: readonly string[];
-  /** What became of the messages it sent. */
+  /** The outcomes of the messages that the step sent. */
   readonly deliveries: readonly Sent[];
   /** Which entries of the logs are shown. */
   readonly window: LogWindow;
@@ -51,7 +51,6 @@ export interface Moment {
 export interface Sent {
   readonly what: string;
   readonly to: NodeId;
-  /** What became of it. */
   readonly fate: Fate;
   /** The step that received it. */
   readonly received: number | null;
@@ -60,19 +59,15 @@ export interface Sent {
 /** A node at an instant. */
 export interface NodeView {
   readonly id: NodeId;
-  /** Whether it runs: a node that is down is as it was before. */
+  /** Whether the node is running. A stopped node shows its last state. */
   readonly running: boolean;
   readonly role: RoleName;
   readonly term: number;
-  /** Its vote in that term. */
   readonly vote: NodeId | null;
-  /** The leader that it knows. */
   readonly lead: NodeId | null;
-  /** What it knows to be committed. */
   readonly commit: number;
-  /** What is applied. */
   readonly applied: number;
-  /** What is durable. */
+  /** The last durable index. */
   readonly stable: number;
   /** The position before its first entry. */
   readonly snapshot: { readonly index: number; readonly term: number };
@@ -80,28 +75,25 @@ export interface NodeView {
   readonly last: { readonly index: number; readonly term: number };
   /** The terms of the entries that are shown, from {@linkcode LogWindow.from} on; 0 where there is none. */
   readonly log: readonly number[];
-  /** The types of those that are no commands. */
+  /** The types of entries other than commands, by index. */
   readonly special: Readonly<Record<number, string>>;
-  /** The indexes among them that the step has brought, replaced, taken away or committed. */
+  /** The visible indexes that the step appended, overwrote, truncated or committed. */
   readonly marked: readonly number[];
-  /** Its configuration in words; empty if it is in none. */
+  /** The formatted configuration, or "" if it has no voters. */
   readonly configuration: string;
-  /** On a candidate: the answers so far. */
+  /** A candidate's votes so far. */
   readonly votes: readonly { readonly from: NodeId; readonly granted: boolean }[];
-  /** On a leader: what it knows of each member. */
+  /** A leader's progress for each member. */
   readonly progress: readonly ProgressView[];
-  /** The members of this view that the step has changed. */
+  /** The names of the fields that the step changed. */
   readonly changed: readonly string[];
 }
 
-/** What a leader knows of a member. */
+/** A leader's replication progress for one member. */
 export interface ProgressView {
   readonly id: NodeId;
-  /** Its last entry that is known to match. */
   readonly match: number;
-  /** The next entry that is sent to it. */
   readonly next: number;
-  /** How it is sent entries. */
   readonly state: Progress["state"];
 }
 
@@ -111,7 +103,7 @@ export interface LogWindow {
   readonly count: number;
 }
 
-/** The range of at most `most` indexes to show: up to the end of the longest log. */
+/** The last `max` indexes or fewer, ending with the longest log. */
 export function logWindow(nodes: Iterable<Node>, most: number): LogWindow {
   let [first, last] = [Infinity, 0];
   for (const { log } of nodes) {
@@ -152,7 +144,7 @@ export function momentOf(timeline: Timeline, number: number, entries: number): M
   };
 }
 
-/** So many entries of a message are described, each in so many characters. */
+/** The maximum number of entries described per message, and of characters per entry. */
 const [DESCRIBED, LONGEST] = [3, 100];
 
 function contentsOf(message: Message): readonly string[] {
@@ -163,12 +155,12 @@ function contentsOf(message: Message): readonly string[] {
   return entries.length > DESCRIBED ? [...lines, `${entries.length - DESCRIBED} more`] : lines;
 }
 
-/** What a node reports to itself cannot be late: the reports of several writes may come in any order. */
+/** Self-addressed reports may arrive in any order, so they never count as late. */
 function sentOf(node: NodeId, { fate, message, received, to }: Delivery): Sent {
   return { what: describeMessage(message), to, fate: fate === "late" && to === node ? "received" : fate, received };
 }
 
-/** A node does not run behind the end of one of its runs, if that was in order or another run follows. */
+/** A node is down after a run ends, if it shut down gracefully or restarts later. */
 function isRunning({ runs }: Timeline, node: NodeId, number: number): boolean {
   const own = runs.filter((run) => run.node === node && run.first > 0);
   const at = own.findLastIndex(({ first }) => first <= number);
@@ -182,7 +174,7 @@ function beginning(states: ReadonlyMap<NodeId, Node>, window: LogWindow): Moment
     run: 0,
     step: 0,
     at: null,
-    input: "The nodes as they were started",
+    input: "Initial state",
     contents: [],
     cause: null,
     reason: null,
@@ -245,7 +237,7 @@ function termIn(log: Log, index: number): number {
 function markedEntries(before: Node, after: Node, { count, from }: LogWindow): readonly number[] {
   return Array.from({ length: count }, (_, i) => from + i).filter((index) => {
     if (index > before.commit && index <= after.commit) return true;
-    // What is in the snapshot now is as it was.
+    // Compaction does not count as a change to an entry.
     return index > after.log.snapshot.index && termIn(before.log, index) !== termIn(after.log, index);
   });
 }

@@ -1,5 +1,5 @@
 /**
- * What the page and its worker say to each other. The worker has the recordings and the reducer, the page draws.
+ * The messages between the page, which draws, and its worker, which holds the recordings and runs the reducer.
  *
  * @module
  */
@@ -12,32 +12,32 @@ import type { Verdict } from "./verdict.ts";
 
 /** A recording that the server has. */
 export interface SourceInfo extends Omit<FoundRecording, "files"> {
-  /** Where its bytes are: each file, in order. */
+  /** The URLs of its files, in order. */
   readonly segments: readonly string[];
-  /** How many bytes there are. */
+  /** The total size. */
   readonly bytes: number;
 }
 
-/** What the server shows. */
+/** The content of `sources.json`. */
 export interface ServedSources {
   readonly sources: readonly SourceInfo[];
-  /** Whether they grow: the page asks again and again. */
+  /** Whether the recordings are still being written, so that the page must poll. */
   readonly live: boolean;
 }
 
-/** How a fork is another way. All numbers are those of steps of the branch that is forked. */
+/** The edits that define a fork. Step numbers refer to the parent branch. */
 export interface ForkRequest {
-  /** Up to this step everything stays. */
+  /** The last unchanged step. */
   readonly at: number;
-  /** These later steps do not happen. */
+  /** Later steps to omit. */
   readonly drop: readonly number[];
   /** A node receives this message right after step `at`. */
   readonly insert: readonly { readonly node: NodeId; readonly message: unknown }[];
 }
 
-/** What the page asks. */
+/** A request from the page to the worker. */
 export type Request =
-  /** With `whole`, nothing is shown before everything was read. */
+  /** With `whole`, skips the preview and responds only after reading everything. */
   | { readonly type: "open"; readonly whole: boolean }
   | { readonly type: "moment"; readonly branch: number; readonly number: number; readonly entries: number }
   | {
@@ -56,7 +56,7 @@ export type Request =
   }
   | { readonly type: "fork"; readonly branch: number; readonly fork: ForkRequest };
 
-/** A run of a node, without a break. */
+/** A period during which a node ran without interruption. */
 export interface RunSpan {
   /** The position of the node among those of the branch. */
   readonly lane: number;
@@ -64,50 +64,46 @@ export interface RunSpan {
   readonly first: number;
   /** The number of its last step. */
   readonly last: number;
-  /** How it ended. */
   readonly end: RunEnd;
 }
 
 /** A timeline that can be shown. */
 export interface Branch extends Verdict {
-  /** Its number: 0 is what was recorded. */
+  /** The branch number. 0 is the recorded timeline. */
   readonly branch: number;
-  /** What it is called. */
   readonly name: string;
   readonly nodes: readonly NodeId[];
-  /** How many steps it has. */
+  /** The number of steps. */
   readonly length: number;
-  /** What is drawn of them. */
+  /** The per-step data for drawing. */
   readonly columns: TimelineColumns;
-  /** When which node ran. */
   readonly runs: readonly RunSpan[];
-  /** What is remarkable besides. */
   readonly events: readonly TimelineEvent[];
-  /** The first step that is not the same in the branch it comes from; 0 if it comes from none. */
+  /** The first step that differs from the parent branch, or 0 without a parent. */
   readonly differsFrom: number;
 }
 
-/** What the worker answers. */
+/** The worker's response to a request. */
 export type Answer =
   | { readonly type: "opened"; readonly branch: Branch; readonly live: boolean; readonly complete: boolean }
   | { readonly type: "moment"; readonly moment: Moment }
   | { readonly type: "found"; readonly number: number | null; readonly problem: string | null }
   | { readonly type: "failed"; readonly message: string };
 
-/** What the worker sends without a request. */
+/** An unsolicited notification from the worker. */
 export type News =
   | { readonly type: "progress"; readonly done: number; readonly total: number }
   | { readonly type: "grown"; readonly branch: Branch }
   | { readonly type: "waiting"; readonly message: string }
   | { readonly type: "failed"; readonly message: string };
 
-/** A request with a number by which its answer is known. */
+/** A request with an ID that its response echoes. */
 export interface Asked {
   readonly id: number;
   readonly request: Request;
 }
 
-/** An answer or news. */
+/** A response or a notification. */
 export type FromWorker =
   | { readonly id: number; readonly answer: Answer }
   | { readonly id: null; readonly news: News };

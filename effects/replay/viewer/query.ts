@@ -1,6 +1,6 @@
 /**
- * What somebody looks for, in the words of `explain`: `key a`, `term 3`, `index 17`, `node 2`, `ticket 40`, `step 2:310`, a
- * message type, a role, or several of them.
+ * Parses search queries, which use the terms of `explain`: `key a`, `term 3`, `index 17`, `node 2`, `ticket 40`, `step
+ * 2:310`, a message type or a combination.
  *
  * @module
  */
@@ -9,23 +9,22 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { MARKS } from "../timeline/timeline.ts";
 
-/** What a step must be like; what is null does not matter. */
+/** Conditions on a step. Null matches anything. */
 export interface Query {
-  /** The node that takes it. */
   readonly node: number | null;
-  /** The first step of a term on a node. */
+  /** The node's term after the step. */
   readonly term: number | null;
-  /** It brings or commits the entry with this index. */
+  /** An index that the step appends, acknowledges or commits. */
   readonly index: number | null;
-  /** It asks with this ticket, or answers that. */
+  /** The ticket of a request that the step receives or rejects. */
   readonly ticket: number | null;
   /** The tag of the message. */
   readonly message: number | null;
-  /** At least one of these marks. */
+  /** A bit mask of `MARKS`, at least one of which must be set. */
   readonly marks: number;
-  /** The number of the step itself; with a node, its number there. */
+  /** The step's number in the timeline or, with `node`, in that node's run. */
   readonly step: number | null;
-  /** A write of this key is proposed in it. */
+  /** A key that the step proposes to write. */
   readonly key: string | null;
 }
 
@@ -33,7 +32,7 @@ const NOTHING: Query = {
   ...{ node: null, term: null, index: null, ticket: null, message: null, marks: 0, step: null, key: null },
 };
 
-/** The words that a number follows. */
+/** Keywords that take a number. */
 const NUMBERED: readonly string[] = ["node", "term", "index", "ticket", "step"];
 
 const NAMES: ReadonlyMap<string, number> = new Map(Object.entries({
@@ -49,7 +48,7 @@ const NAMES: ReadonlyMap<string, number> = new Map(Object.entries({
   late: MARKS.late,
 }));
 
-/** Parses a search; on the left is what cannot be understood, and what can. A word alone that means nothing else is a key. */
+/** Parses a query or returns an error message. A single unrecognized word is treated as a key. */
 export function parseQuery(text: string): Either<string, Query> {
   const key = /^\s*(?:--)?key[\s:=]+(.+)$/i.exec(text)?.[1];
   if (key !== undefined) return E.right({ ...NOTHING, key: key.trim() });
@@ -62,7 +61,9 @@ export function parseQuery(text: string): Either<string, Query> {
     const word = words[i].toLowerCase();
     if (NUMBERED.includes(word)) {
       const number = Number(words[++i]);
-      if (!Number.isSafeInteger(number) || number < 0) return E.left(`A number has to follow "${word}".`);
+      if (!Number.isSafeInteger(number) || number < 0) {
+        return E.left(`"${word}" must be followed by a non-negative integer.`);
+      }
       query = { ...query, [word]: number };
     } else if (NAMES.has(word)) query = { ...query, marks: query.marks | (NAMES.get(word) ?? 0) };
     else {
@@ -70,7 +71,9 @@ export function parseQuery(text: string): Either<string, Query> {
       if (message === null && words.length === 1) return E.right({ ...NOTHING, key: text.trim() });
       if (message === null) {
         const names = [...NAMES.keys()].join(", ");
-        return E.left(`"${words[i]}" is neither key, ${NUMBERED.join(", ")}, a time, a message type, nor ${names}.`);
+        return E.left(
+          `Unknown search term "${words[i]}". Use key, ${NUMBERED.join(", ")}, a time, a message type, or ${names}.`,
+        );
       }
       query = { ...query, message };
     }

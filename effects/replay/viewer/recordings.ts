@@ -1,5 +1,5 @@
 /**
- * Finds the recordings of nodes that run.
+ * Finds the recordings of running nodes.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { orThrow } from "../../runtime/problem.ts";
 import { findRecordings, kindOf } from "../open/find_recordings.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 
-/** Of recordings that grow, the end: their last segments. One that has none yet is left out. Throws a `Problem`. */
+/** The last segments of each live recording. Skips paths without a recording yet. Throws a `Problem` on failure. */
 export function newestSegments(paths: readonly string[]): Promise<readonly FoundRecording[]> {
   return pipe(
     paths,
@@ -23,5 +23,5 @@ export function newestSegments(paths: readonly string[]): Promise<readonly Found
   )().then(orThrow);
 }
 
-/** So many segments of a node that runs are shown: the whole one before the one that grows, and that. */
+/** The number of segments shown per node: the active one and its predecessor. */
 const SEGMENTS = 2;

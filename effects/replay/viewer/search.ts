@@ -1,5 +1,5 @@
 /**
- * Finds steps of a timeline: by what they are like, by the key that they write, by the time of day.
+ * Searches a timeline by step properties, written key or time.
  *
  * @module
  */
@@ -16,15 +16,15 @@ import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { parseQuery, type Query } from "./query.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-/** Where a search begins, and whether it goes back. */
+/** The starting step and direction of a search. */
 export interface Start {
   readonly from: number;
   readonly backwards?: boolean;
 }
 
 /**
- * The next step that `text` means, null if there is none; on the left is why it cannot be looked for. A time says where to
- * begin, whatever stands around it: a line of a log will do.
+ * The next step that matches `text`, null if none does, or an error message. A timestamp anywhere in the text sets the
+ * starting point, so a pasted log line works.
  */
 export function find(timeline: Timeline, text: string, start: Start): Either<string, number | null> {
   const time = timeIn(timeline, text);
@@ -39,7 +39,7 @@ export function find(timeline: Timeline, text: string, start: Start): Either<str
   return search(timeline, query, { ...start, from: Math.max(begin, start.from) });
 }
 
-/** The time in a text, and what else is in it; null if there is none. */
+/** Splits `text` into a timestamp and the rest. Returns null without a timestamp. */
 function timeIn(
   timeline: Timeline,
   text: string,
@@ -52,7 +52,7 @@ function timeIn(
     return E.right(part === undefined ? null : { at: extent.from + 1000 * Number(seconds), rest: restOf(part) });
   }
   const [time] = timesIn(text);
-  // `step 2:31` is that of a node.
+  // `step 2:31` names a node's step, not a time.
   if (time === undefined || /^\s*(--)?(key|step)\b/i.test(text)) return E.right(null);
   const [range] = rangesOf(time, extent);
   return range === undefined
@@ -76,17 +76,17 @@ function search(
   return E.right(null);
 }
 
-/** A step by its number; with a node, by its number in the last run of it that has one. */
+/** Resolves a step number. With a node, it refers to that node's last run that has such a step. */
 function stepOf(timeline: Timeline, step: number, node: number | null): number | null {
   if (node === null) return step >= 1 && step <= timeline.length ? step : null;
   const runs = timeline.runs.filter((run) => run.node === node).map(({ run }) => run);
   return runs.map((run) => timeline.find(node, run, step)).findLast((number) => number !== null) ?? null;
 }
 
-/** So many similar keys are named. */
+/** The maximum number of suggested keys. */
 const SIMILAR = 3;
 
-/** The steps that write the keys which were looked for last: whoever goes from one to the next asks for them again. */
+/** Caches the writes of the last searched key, because users step through them one by one. */
 const known = new WeakMap<Timeline, { readonly key: string; readonly steps: readonly number[] }>();
 
 function searchKey(timeline: Timeline, key: string, { backwards, from }: Start): Either<string, number | null> {
@@ -120,7 +120,7 @@ function isOfTicket(timeline: Timeline, number: number, ticket: number): boolean
   const { columns } = timeline;
   const type = MESSAGE_TYPES.name(columns.message[number - 1]);
   const asks = type === "Propose" || type === "ReadIndex" || type === "TransferLeader";
-  // Nothing else is looked into, as it would have to be replayed.
+  // Skip other steps, because inspecting one requires a replay.
   if (!asks && (columns.marks[number - 1] & MARKS.rejected) === 0) return false;
   const { message, outbox } = timeline.step(number);
   if ("ticket" in message && message.ticket === ticket) return true;
@@ -129,12 +129,12 @@ function isOfTicket(timeline: Timeline, number: number, ticket: number): boolean
   );
 }
 
-/** What a node reports to itself may be overtaken: that is not worth looking for. */
+/** Clears the late mark on self-addressed messages, where reordering is harmless. */
 function marksAt({ cause, marks, node }: Timeline["columns"], at: number): number {
   return cause[at] > 0 && node[cause[at] - 1] === node[at] ? marks[at] & ~MARKS.late : marks[at];
 }
 
-// Only what can hold entries, or has committed something, is looked into: the rest would have to be replayed for nothing.
+// Inspects only steps that commit or can carry entries, because inspecting one requires a replay.
 function brings(timeline: Timeline, number: number, index: number): boolean {
   const { columns } = timeline;
   const commits = (columns.marks[number - 1] & MARKS.commit) !== 0;

@@ -1,35 +1,32 @@
 /**
- * Serves the viewer and the recordings it shows, on this machine only.
+ * Serves the viewer and its recordings on loopback.
  *
  * @module
  */
 import type { FoundRecording } from "../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "./protocol.ts";
 
-/** What is served. */
+/** Options for {@linkcode serveViewer}. */
 export interface ViewerOptions {
-  /** What there is to see: asked for again when it grows. */
+  /** Lists the recordings. Called for each request, so the list may change. */
   sources(): Promise<readonly FoundRecording[]>;
-  /** Whether it grows. */
+  /** Whether the recordings are still being written. */
   readonly live: boolean;
   /** The port on 127.0.0.1; 0 for any. */
   readonly port: number;
 }
 
-/** A server that runs. */
+/** A running viewer server. */
 export interface ViewerServer {
-  /** Where the page is. */
+  /** The page's URL. */
   readonly url: string;
   close(): Promise<void>;
 }
 
-/** A part of the page: its type, and how to have it. */
+/** A static file's content type and loader. */
 type Part = readonly [type: string, load: () => Promise<{ readonly default: string }>];
 
-/**
- * The parts are imported, not read: whatever brought this module, a disk or a registry, brings them along, and neither needs
- * a permission for it. They are loaded when somebody asks for them.
- */
+/** Assets are imported lazily instead of read, so that they also load from a registry and need no read permission. */
 const PARTS: ReadonlyMap<string, Part> = new Map<string, Part>([
   ["/", ["text/html; charset=utf-8", () => import("./built/page.html", { with: { type: "text" } })]],
   ["/page.css", ["text/css; charset=utf-8", () => import("./built/page.css", { with: { type: "text" } })]],
@@ -37,7 +34,7 @@ const PARTS: ReadonlyMap<string, Part> = new Map<string, Part>([
   ["/worker.js", ["text/javascript; charset=utf-8", () => import("./built/worker.js", { with: { type: "text" } })]],
 ]);
 
-/** Nothing comes from anywhere else, and no other page may show or read this one. */
+/** Forbids external resources, framing and cross-origin reads. */
 const HEADERS: Readonly<Record<string, string>> = {
   "content-security-policy":
     "default-src 'self'; img-src 'self' data:; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'",
@@ -49,7 +46,7 @@ const HEADERS: Readonly<Record<string, string>> = {
 /** Starts the server. */
 export function serveViewer({ live, port, sources }: ViewerOptions): ViewerServer {
   const server = Deno.serve({ hostname: "127.0.0.1", port, onListen: () => {} }, (request) => {
-    return answer(request, sources, live).catch(() => plain(404, "This is not there any more."));
+    return answer(request, sources, live).catch(() => plain(404, "The recording is no longer available."));
   });
   const url = `http://127.0.0.1:${server.addr.port}/`;
   return { url, close: () => server.shutdown() };
@@ -57,22 +54,24 @@ export function serveViewer({ live, port, sources }: ViewerOptions): ViewerServe
 
 async function answer(request: Request, sources: ViewerOptions["sources"], live: boolean): Promise<Response> {
   const { hostname, pathname } = new URL(request.url);
-  // A page of another origin whose name is made to point here must not read recordings.
-  if (hostname !== "127.0.0.1" && hostname !== "localhost") return plain(403, "Ask for this page by 127.0.0.1.");
-  if (request.method !== "GET" && request.method !== "HEAD") return plain(405, "There is nothing to write here.");
+  // Prevents DNS rebinding.
+  if (hostname !== "127.0.0.1" && hostname !== "localhost") {
+    return plain(403, "The Host header must be 127.0.0.1 or localhost.");
+  }
+  if (request.method !== "GET" && request.method !== "HEAD") return plain(405, "The method must be GET or HEAD.");
   const part = PARTS.get(pathname);
   if (part !== undefined) return await asset(part);
   const found = await sources();
   if (pathname === "/sources.json") return Response.json(await described(found, live), { headers: HEADERS });
   const path = namedFile(found, pathname);
-  if (path === null) return plain(404, "There is nothing here.");
+  if (path === null) return plain(404, "Not found.");
   const body = request.method === "HEAD" ? null : (await Deno.open(path)).readable;
   return new Response(body, { headers: { ...HEADERS, "content-type": "application/octet-stream" } });
 }
 
 /**
- * The file that `/recordings/<source>/<file>/<name>` means: only what is listed can be named. A recording that grows may have
- * another file in this place since the page has asked: then the name is not that of the file.
+ * Resolves `/recordings/<source>/<file>/<name>` to a listed file. The name must match too, because a live recording's
+ * file list may have shifted since the page fetched it.
  */
 function namedFile(found: readonly FoundRecording[], pathname: string): string | null {
   const [, what, source, file, name, ...more] = pathname.split("/");

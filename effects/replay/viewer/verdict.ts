@@ -1,5 +1,5 @@
 /**
- * What was wrong in a timeline, or that nothing was: the same as `explain` says first.
+ * Diagnoses a timeline, as the summary of `explain` does.
  *
  * @module
  */
@@ -8,22 +8,22 @@ import { explainFindings } from "../findings/explain_findings.ts";
 import { findingsOf } from "../findings/findings_of.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
-/** What was wrong. */
+/** The diagnosis of a timeline. */
 export interface Verdict {
-  /** What was found, that which explains most first. */
+  /** The findings, most significant first. */
   readonly findings: readonly Finding[];
-  /** What is said if nothing was wrong; empty if something was, or if nobody can know. */
+  /** The all-clear message. Empty if there are findings or no diagnosis is possible. */
   readonly calm: string;
 }
 
-/** What is said of a part of the recordings, and of a fork. */
+/** Used for previews and forks, which are not diagnosed. */
 export const NO_VERDICT: Verdict = { findings: [], calm: "" };
 
-/** What was wrong in a whole timeline. */
+/** Diagnoses a complete timeline. */
 export function verdictOf(timeline: Timeline): Verdict {
   const findings = findingsOf(timeline);
   const [first] = explainFindings(timeline, findings);
-  // Without times, nothing is said.
+  // Diagnosis needs timestamps.
   if (first === undefined) return NO_VERDICT;
   return findings.length > 0 ? { findings, calm: "" } : { findings, calm: first.text };
 }

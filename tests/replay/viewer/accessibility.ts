@@ -1,14 +1,14 @@
 /**
- * Looks for what keeps people from using a page, with the rules of axe.
+ * Accessibility checks with axe.
  *
  * @module
  */
 import type { Page } from "playwright-core";
 
-/** What was found, in words. */
+/** The page's accessibility violations. */
 export async function findings(page: Page): Promise<readonly string[]> {
   const { default: { source } } = await import("axe-core");
-  // The page may not load it, but whoever drives the browser can run it there.
+  // The content security policy forbids a script tag, so evaluate the source directly.
   await page.evaluate(source);
   const { violations } = await page.evaluate("axe.run()") as Results;
   return violations.flatMap(({ help, nodes }) => nodes.map(({ html }) => `${help}: ${html.slice(0, 120)}`));

@@ -1,8 +1,7 @@
-/** The address of an instant, as text. */
 import { assertEquals } from "@std/assert";
 import { formatAddress, parseAddress } from "../../../effects/replay/viewer/page/address.ts";
 
-Deno.test("an address names the step of the story, and the step of its node", () => {
+Deno.test("a link holds the step's number in the timeline and in its node's run", () => {
   for (
     const [hash, address] of [
       ["#step=3806", { step: 3806, at: null }],
@@ -15,7 +14,7 @@ Deno.test("an address names the step of the story, and the step of its node", ()
   assertEquals(parseAddress("at=4.1.812&step=7&more"), { step: 7, at: { node: 4, run: 1, step: 812 } });
 });
 
-Deno.test("what names no step is no address, and of what names no step of a node the number is left", () => {
+Deno.test("an invalid step rejects the link, and an invalid position is ignored", () => {
   for (const hash of ["", "#", "#step=", "#step=x", "#step=-1", "#step=1.5", "#step=1e99", "#at=4.1.812"]) {
     assertEquals(parseAddress(hash), hash === "#step=" ? { step: 0, at: null } : null, hash);
   }

@@ -16,7 +16,7 @@ import { find } from "../../examples/programs.ts";
 import { isThorough } from "../../long.ts";
 import { isGranted } from "../../permissions.ts";
 
-/** The browser of this machine, if there is one, and the time and the permission to run it. */
+/** The browser's path. Undefined outside long runs, without permissions or without a browser. */
 const PROGRAM = isThorough && isGranted("read", "write", "run", "env", "net") &&
     Deno.permissions.querySync({ name: "sys" }).state === "granted"
   ? await find([
@@ -43,15 +43,12 @@ export async function launch(): Promise<Browser> {
 let shared: Promise<Browser> | null = null;
 let cleans = false;
 
-/** What a page is like. */
 export interface PageOptions {
-  /** Its width and height. */
   readonly viewport?: { readonly width: number; readonly height: number };
-  /** What its user prefers. */
   readonly colorScheme?: "light" | "dark";
 }
 
-/** A test that needs a browser; where there is none, the test is skipped, and that is said. */
+/** Defines a browser test, which is ignored with a warning if there is no browser. */
 export function inBrowser(
   name: string,
   test: (page: Page) => Promise<void>,
@@ -83,7 +80,7 @@ export function inBrowser(
   };
 }
 
-/** Serves the recordings at `paths` while `work` looks at them; of one of etcd's library, the run that is named. */
+/** Serves the recordings at `paths` during `work`. `run` selects a run of an etcd-io/raft recording. */
 export async function serving(
   paths: readonly string[],
   work: (url: string) => Promise<void>,
@@ -98,7 +95,7 @@ export async function serving(
   }
 }
 
-/** Records a life of a cluster in which `faults` happen, and returns the folder, which has to be removed. */
+/** Records a simulation into a temporary directory, which the caller must remove. */
 export async function recordedRun(
   { faults = PROFILES.crash, nodes = 3, seconds = 6, seed = 4 }: {
     readonly faults?: Faults;

@@ -14,7 +14,7 @@ import { inFolder } from "../../testing/processes/fake.ts";
 
 const test = testsThatNeed("read", "write", "net", "env");
 
-/** An output that tells of each line when it is written. */
+/** Captures output and passes each line to a callback. */
 class HeardOutput extends CapturedOutput {
   constructor(private readonly heard: (line: string) => void) {
     super();
@@ -63,7 +63,7 @@ async function served(
   return [await running, sources.length, output];
 }
 
-test("view says where the page is, serves the recordings, and ends when it is interrupted", () =>
+test("view prints its URL and serves the recordings until interrupted", () =>
   inFolder(async (folder) => {
     await recordDemo(folder);
     const [code, sources, { lines }] = await served((output, signal) =>
@@ -71,7 +71,7 @@ test("view says where the page is, serves the recordings, and ends when it is in
     );
     assertEquals([code, sources], [0, 3]);
     assert(
-      /^3 recordings to see at http:\/\/127\.0\.0\.1:\d+\/\nCtrl-C ends it\.$/.test(lines.join("\n")),
+      /^Serving 3 recordings at http:\/\/127\.0\.0\.1:\d+\/\nPress Ctrl-C to stop\.$/.test(lines.join("\n")),
       lines.join(),
     );
     const json = await served((output, signal) => viewed({ files: [folder], port: "0", json: true }, output, signal));
@@ -89,7 +89,7 @@ test("view --follow serves recordings that grow", () =>
     assertEquals([code, sources], [0, 3]);
   }));
 
-test("view refuses what is no recording, and ports that are none or in use", () =>
+test("view rejects invalid files and invalid or busy ports", () =>
   inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/text`, "text\n");
     await Deno.mkdir(`${folder}/run`);
@@ -162,7 +162,7 @@ test("view --run is for recordings of etcd's library only", () =>
     assertStringIncludes(output.errors.join("\n"), "these are recordings of nodes");
   }));
 
-test("demo refuses what is no port before anything happens", async () => {
+test("demo rejects an invalid port before running", async () => {
   for (const args of [["--text"], ["--no-open"], []]) {
     const output = new CapturedOutput();
     assertEquals([await main(["demo", "--port", "x", ...args], output), output.lines], [2, []]);
@@ -170,7 +170,7 @@ test("demo refuses what is no port before anything happens", async () => {
   }
 });
 
-test("demo --text tells how a leader is elected, lost and replaced, always in the same words", async () => {
+test("demo --text deterministically explains an election, a crash and a failover", async () => {
   const [first, second] = [new CapturedOutput(), new CapturedOutput()];
   assertEquals(await main(["demo", "--text"], first), 0);
   assertEquals(await main(["demo", "--text"], second), 0);
@@ -199,7 +199,7 @@ test("demo shows the run in the viewer until it is interrupted, and leaves nothi
   assertStringIncludes(lines.join("\n"), "Node");
 });
 
-test("the help says what there is", async () => {
+test("the help shows examples", async () => {
   for (const name of ["view", "demo"]) {
     const output = new CapturedOutput();
     assertEquals(await main([name, "--help"], output), 0);

@@ -1,5 +1,5 @@
 /**
- * The page with the run of the demonstration, and what somebody does on it.
+ * Opens and operates the viewer with the demo run.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { serving } from "./browser.ts";
 import { timelineAt } from "./timelines.ts";
 
-/** The run of the demonstration, in a folder that goes when all tests are over. */
+/** The demo's recording, shared by all tests and removed afterwards. */
 let demo: Promise<readonly [folder: string, timeline: Timeline]> | null = null;
 Deno.test.afterAll(async () => {
   if (demo !== null) await Deno.remove((await demo)[0], { recursive: true });
@@ -21,7 +21,7 @@ async function record(): Promise<readonly [folder: string, timeline: Timeline]> 
   return [folder, await timelineAt(folder)];
 }
 
-/** Opens the page with the demonstration, at its first step if nothing else is said. */
+/** Opens the demo run, by default at step 1. */
 export async function opened(
   page: Page,
   work: (timeline: Timeline, url: string) => Promise<void>,
@@ -34,7 +34,7 @@ export async function opened(
   });
 }
 
-/** Waits until this step is told. */
+/** Waits until the step's details are shown. */
 export async function told(page: Page, number: number): Promise<void> {
   const name = number === 0 ? "Before the first step" : new RegExp(`^Step ${number}:`);
   await page.getByRole("heading", { name }).waitFor();
@@ -45,19 +45,18 @@ export async function press(page: Page, ...keys: readonly string[]): Promise<voi
   for (const key of keys) await page.keyboard.press(key);
 }
 
-/** Opens what is folded under this name. */
+/** Toggles the details element with this summary. */
 export function unfold(page: Page, name: string): Promise<void> {
   return page.locator("summary", { hasText: name }).click();
 }
 
-/** Searches for this. */
 export function search(page: Page, text: string): Promise<void> {
   const box = page.getByRole("searchbox");
   return box.fill(text).then(() => box.press("Enter"));
 }
 
-/** Looks again until `holds`. A function that the page itself would call again is forbidden by what the page may run. */
+/** Polls a condition from outside the page, because the content security policy blocks `waitForFunction`. */
 export async function until(holds: () => Promise<boolean>): Promise<void> {
   for (let tries = 0; tries < 500; tries++) if (await holds()) return;
-  throw new Error("It does not come to that.");
+  throw new Error("The condition was never met.");
 }

@@ -1,4 +1,4 @@
-/** What nobody can know of a message: where a recording ends before it could be received, and where there is none. */
+/** Messages whose outcome is unknown because the receiver's recording is short or missing. */
 import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
 import { buildTimeline, forkTimeline, placedRecordsOf, runOf } from "../../../effects/replay/mod.ts";
@@ -12,11 +12,11 @@ import { told } from "./demo_page.ts";
 import { firstStep, timelineAt } from "./timelines.ts";
 
 Deno.test(inBrowser(
-  "what was sent behind the end of the receiver's recording is not lost: nobody knows",
+  "a message sent after the receiver's recording ends is unknown, not lost",
   (page) =>
     inFolder(async (folder) => {
       await recordDemo(folder);
-      // As that of a node which still runs and has not written more.
+      // Simulates a running node that has not flushed its recording.
       const path = `${folder}/node-2/00000001.recording`;
       await Deno.truncate(path, Math.floor((await Deno.stat(path)).size * 0.9));
       const timeline = await timelineAt(folder);
@@ -27,14 +27,14 @@ Deno.test(inBrowser(
       await serving([folder], async (url) => {
         await page.goto(`${url}#step=${number}`);
         await told(page, number);
-        await page.locator(".step li", { hasText: "to 2: nobody knows" }).first().waitFor();
+        await page.locator(".step li", { hasText: "to 2: outcome unknown" }).first().waitFor();
         assertEquals(await page.locator(".step b.bad").count(), 0);
         await page.goto("about:blank");
       });
     }),
 ));
 
-Deno.test("in a fork, too, nobody knows of what goes to a node without a recording", async () => {
+Deno.test("in a fork, a message to an unrecorded node has an unknown outcome", async () => {
   const first = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2]));
   const run = runOf(first, [{ type: "Tick", random: 0 }]);
   const timeline = right(await buildTimeline([{ name: "one", records: () => [placedRecordsOf([run], "one")] }]));

@@ -1,4 +1,3 @@
-/** A fork as a timeline: the past of the run that it comes from, and another future. */
 import { assert, assertEquals, assertGreater, assertLess, assertNotEquals, assertThrows } from "@std/assert";
 import { forkTimeline } from "../../../effects/replay/fork/fork_timeline.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
@@ -12,7 +11,7 @@ const test = testsThatNeed("read", "write");
 let opened: ReturnType<typeof demoTimeline> | null = null;
 const demo = (): ReturnType<typeof demoTimeline> => opened ??= demoTimeline();
 
-/** The vote that makes a node the leader after the first leader has lost its power: there is no other one. */
+/** The deciding vote of the election after the first leader's crash. */
 async function onlyVote(): Promise<number> {
   return secondLeader(await demo());
 }

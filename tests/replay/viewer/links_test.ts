@@ -1,4 +1,4 @@
-/** Links to an instant of a recording so long that the page shows its beginning before it has read the rest. */
+/** Links into a recording that is large enough to be previewed before it is fully loaded. */
 import { assert } from "@std/assert";
 import type { Page } from "playwright-core";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
@@ -7,12 +7,12 @@ import { inBrowser, recordedRun, serving } from "./browser.ts";
 import { press, told } from "./demo_page.ts";
 import { firstStep, timelineAt } from "./timelines.ts";
 
-/** So much is read before something is shown. */
+/** The worker's preview size. */
 const PREVIEW_BYTES = 1 << 18;
-/** No more is read at once. */
+/** The largest size that the worker loads without a preview. */
 const SHORT_BYTES = 1 << 20;
 
-/** A long recording, and a step that has another number in its beginning. */
+/** A large recording, and a step that its preview numbers differently. */
 interface Long {
   readonly folder: string;
   readonly timeline: Timeline;
@@ -37,7 +37,7 @@ async function record(): Promise<Long> {
   return { folder, timeline, number };
 }
 
-/** Copies of each node's recording as much as the page reads at first. */
+/** Copies the prefix of each recording that the preview reads. */
 async function copyBeginnings(from: string, to: string): Promise<void> {
   const nodes = [...Deno.readDirSync(from)].map(({ name: node }) => {
     const files = [...Deno.readDirSync(`${from}/${node}`)].map(({ name }) => name).sort();
@@ -78,7 +78,7 @@ function addressOf(timeline: Timeline, number: number): string {
   return `#step=${number}&at=${node}.${run}.${step}`;
 }
 
-/** Waits until the page tells this step of the whole story, and its address is the full one. */
+/** Waits until the fully loaded page shows this step and its complete URL. */
 async function isAt(page: Page, timeline: Timeline, number: number, url: string): Promise<void> {
   await page.getByText("Reading the rest").waitFor({ state: "detached" });
   const { node, run, step } = timeline.step(number);
@@ -88,7 +88,7 @@ async function isAt(page: Page, timeline: Timeline, number: number, url: string)
 }
 
 Deno.test(inBrowser(
-  "a link with a number alone waits for the whole story, in which the step has this number",
+  "a link with only a step number waits for the full timeline",
   (page) =>
     opened(
       page,
@@ -97,7 +97,7 @@ Deno.test(inBrowser(
     ),
 ));
 
-Deno.test(inBrowser("a link leads to the step of the node, whatever number it has in the story now", (page) =>
+Deno.test(inBrowser("a link finds a node's step even if the timeline was renumbered", (page) =>
   opened(
     page,
     ({ number, timeline }) => addressOf(timeline, number).replace(/\d+/, "3"),
@@ -105,7 +105,7 @@ Deno.test(inBrowser("a link leads to the step of the node, whatever number it ha
   )));
 
 Deno.test(inBrowser(
-  "a link to a step that is not there any more says so, and the page can be used",
+  "a link to a deleted step shows an error and leaves the page usable",
   (page) =>
     opened(page, () => "#step=3&at=1.1.999999", async ({ timeline }, url) => {
       await page.getByRole("alert").getByText("Step 999999 in run 1 of node 1 is not in these recordings.").waitFor();
@@ -116,7 +116,7 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser(
-  "another link that is opened while the page is read is waited for as well",
+  "a link opened during loading also waits for the full timeline",
   (page) =>
     opened(page, () => "#step=3", async ({ number, timeline }, url) => {
       await page.evaluate(`location.hash = "#step=${number}"`);

@@ -1,4 +1,4 @@
-/** The page for a cluster that runs: it follows what the nodes do, and goes on when they are started again. */
+/** The viewer of a live cluster. */
 import { assert, assertEquals } from "@std/assert";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
@@ -6,13 +6,13 @@ import { inBrowser } from "./browser.ts";
 
 const CLI = decodeURIComponent(new URL("../../../effects/cli.ts", import.meta.url).pathname);
 
-/** What `start --json` says. */
+/** The output of `start --json`. */
 interface Started {
   readonly viewer: string;
   readonly nodes: readonly { readonly http: string }[];
 }
 
-/** `start` in a group of processes of its own, as a terminal has it. */
+/** Runs `start` in its own process group, as a terminal would. */
 class Cluster {
   readonly #child: Deno.ChildProcess;
 
@@ -23,7 +23,7 @@ class Cluster {
     }).spawn();
   }
 
-  /** A cluster at ports that nobody has, or any from `port` on; it needs several in a row. */
+  /** Starts a cluster at `port` or a free port. Retries, because it needs consecutive ports. */
   static async start(data: string, port?: number): Promise<readonly [Cluster, Started, number]> {
     for (let tries = 0; tries < 10; tries++) {
       const first = port ?? Number(freeAddresses(1)[0].split(":")[1]);
@@ -35,7 +35,7 @@ class Cluster {
     throw new Error("No cluster has started.");
   }
 
-  /** What it says when it runs; null if it does not. */
+  /** The startup report, or null if the process exits first. */
   async #ready(): Promise<Started | null> {
     let text = "";
     for await (const chunk of this.#child.stdout.pipeThrough(new TextDecoderStream())) {
@@ -52,7 +52,7 @@ class Cluster {
   }
 }
 
-/** Writes a key, again until there is a leader. */
+/** Writes a key, retrying until there is a leader. */
 async function write({ nodes }: Started, key: string): Promise<void> {
   for (;;) {
     const response = await fetch(`http://${nodes[0].http}/raw/default/${key}`, { method: "PUT", body: "value" });
@@ -62,7 +62,7 @@ async function write({ nodes }: Started, key: string): Promise<void> {
 }
 
 Deno.test(inBrowser(
-  "the page shows a write when it is committed, and goes on when the nodes are started again",
+  "the page shows committed writes and resumes after a cluster restart",
   (page) =>
     inFolder(async (folder) => {
       const [first, started, port] = await Cluster.start(folder);
@@ -74,7 +74,7 @@ Deno.test(inBrowser(
         await write(started, "one");
         // The first entry of a leader is empty; the write is the second one.
         await page.locator(".logs td.committed[title^='2 of term']").first().waitFor();
-        // What is under way at the end is not lost.
+        // Messages in flight at the end must not be shown as lost.
         assertEquals(await page.locator(".step b.bad").count(), 0);
 
         await page.getByRole("button", { name: "First step" }).click();
@@ -82,10 +82,10 @@ Deno.test(inBrowser(
         assertEquals(
           await page.getByRole("checkbox", { name: "follow" }).isChecked(),
           false,
-          "who looks back, stays there",
+          "navigating back stops following",
         );
         await first.kill();
-        await page.getByRole("status").getByText("The cluster does not answer.").waitFor();
+        await page.getByRole("status").getByText("The cluster is not responding.").waitFor();
         let again: Started;
         [second, again] = await Cluster.start(folder, port);
         assertEquals(again.viewer, started.viewer);

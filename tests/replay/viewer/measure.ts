@@ -12,23 +12,23 @@ import { serveViewer } from "../../../effects/replay/viewer/server.ts";
 import { steadyCluster } from "../recording/steady_cluster.ts";
 import { launch } from "./browser.ts";
 
-/** What was measured; times in milliseconds. */
+/** The results. Times are in milliseconds. */
 interface Measured {
   /** Steps of all nodes. */
   readonly steps: number;
   /** Bytes of all recordings. */
   readonly bytes: number;
-  /** Until lanes, map and a selected step were there. */
+  /** Time until the lanes and the first step are shown. */
   readonly usable: number;
-  /** Until everything was read. */
+  /** Time until loading finishes. */
   readonly complete: number;
-  /** From one frame to the next while the scrubber went over all steps. */
+  /** Frame intervals while scrubbing. */
   readonly frames: Spread;
-  /** What the page did for each of these frames, other programs on the machine included. */
+  /** Wall time spent per frame. */
   readonly work: Spread;
-  /** The same as time of the processor, on the average: it does not depend on what else the machine does. */
+  /** Mean CPU time per frame, which is independent of other load. */
   readonly processor: number;
-  /** From the end of the scrubbing until the selected step was told. */
+  /** Time from the end of scrubbing until the step's details appear. */
   readonly settled: number;
 }
 
@@ -95,7 +95,7 @@ async function processorTime(session: CDPSession): Promise<number> {
   return 1_000 * (metrics.find(({ name }) => name === "TaskDuration")?.value ?? NaN);
 }
 
-/** Runs in the page. What a frame costs is seen by a task that has its turn when the frame is done. */
+/** Runs in the page. A task queued during each frame measures when that frame's work ends. */
 const SCRUB = `new Promise((resolve) => {
   const scrubber = document.querySelector(".scrubber");
   const [frames, work, channel] = [[], [], new MessageChannel()];

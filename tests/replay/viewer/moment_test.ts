@@ -1,4 +1,4 @@
-/** What the viewer tells of a step, and what its search finds. */
+/** The viewer's step details and search. */
 import { assert, assertArrayIncludes, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Entry, type EntryId, type Message } from "../../../core/mod.ts";
@@ -22,9 +22,9 @@ function found(timeline: Awaited<ReturnType<typeof demoTimeline>>, text: string,
   return right(find(timeline, text, { from, backwards }));
 }
 
-test("before the first step all nodes are followers that know nothing", async () => {
+test("all nodes start as followers in term 0", async () => {
   const { changes, nodes, input, window } = momentOf(await demo(), 0, 28);
-  assertEquals([input, changes], ["The nodes as they were started", []]);
+  assertEquals([input, changes], ["Initial state", []]);
   assertEquals(nodes.map(({ id, role, running, term }) => [id, role, running, term]), [
     [1, "follower", true, 0],
     [2, "follower", true, 0],
@@ -33,7 +33,7 @@ test("before the first step all nodes are followers that know nothing", async ()
   assertEquals(window.count, 0);
 });
 
-test("an election is shown with its reason, what it changed, and what became of what was sent", async () => {
+test("an election shows its reason, state changes and message outcomes", async () => {
   const timeline = await demo();
   const number = firstStep(timeline, (at) => timeline.columns.role[at - 1] === 3);
   const moment = momentOf(timeline, number, 28);
@@ -41,7 +41,7 @@ test("an election is shown with its reason, what it changed, and what became of 
   assertEquals(leader?.role, "leader");
   assertStringIncludes(moment.reason ?? "", "majority");
   assert(moment.changes.some((line) => line.startsWith("role")), moment.changes.join("\n"));
-  assert(moment.changes.some((line) => line.startsWith("log: with 1")), moment.changes.join("\n"));
+  assert(moment.changes.some((line) => line.startsWith("log: appended 1")), moment.changes.join("\n"));
   assertArrayIncludes<string>(leader?.changed ?? [], ["role", "log"]);
   assertEquals(leader?.progress.map(({ id }) => id), [1, 2, 3]);
   const toOthers = moment.deliveries.filter(({ to }) => to !== moment.node);
@@ -49,7 +49,7 @@ test("an election is shown with its reason, what it changed, and what became of 
   assertEquals(timeline.step(number).cause, moment.cause);
 });
 
-test("every step of a run can be shown as plain data, and says what it is", async () => {
+test("every step's details are cloneable and name the input", async () => {
   const timeline = await demo();
   for (let number = 1; number <= timeline.length; number += 7) {
     const moment = momentOf(timeline, number, 28);
@@ -63,7 +63,7 @@ test("every step of a run can be shown as plain data, and says what it is", asyn
   }
 });
 
-test("the leader that lost its power is down until it starts again", async () => {
+test("the leader that lost its power is down until it restarts", async () => {
   const timeline = await demo();
   const [first, second] = timeline.runs.filter(({ node }) =>
     timeline.runs.filter((run) => run.node === node).length === 2
@@ -82,7 +82,7 @@ test("the demonstration elects, loses its leader, and recovers", async () => {
     "Node 1 crashes",
     "Node 2 asks for votes",
     "Node 2 leads term 2",
-    "Node 1 starts again",
+    "Node 1 restarts",
     "Node 2 is shut down",
     "Node 1 is shut down",
     "Node 3 is shut down",
@@ -91,13 +91,13 @@ test("the demonstration elects, loses its leader, and recovers", async () => {
   assertEquals(events[2], { kind: "stops", number: crash.last, text: "Node 1 crashes", times: 1 });
 });
 
-test("the crash of the leader is found; where no times are recorded, nothing is said", async () => {
+test("the leader's crash is diagnosed, and a run without timestamps is not", async () => {
   const [{ cause }] = verdictOf(await demo()).findings;
   assertEquals(cause, { type: "Crashed", node: 1, leader: true, times: 1 });
   assertEquals(verdictOf(await storyOf([{ type: "Tick", random: 0 }, { type: "Campaign" }])), NO_VERDICT);
 });
 
-test("the window on the logs is up to the end of the longest one, from where somebody has an entry", async () => {
+test("the log window ends with the longest log", async () => {
   const timeline = await demo();
   const states = [...timeline.state(timeline.length).values()];
   const last = Math.max(...states.map(({ log }) => log.last.index));
@@ -105,7 +105,7 @@ test("the window on the logs is up to the end of the longest one, from where som
   assertEquals(logWindow(states, 1_000), { from: 1, count: last });
 });
 
-test("search finds terms, nodes, message types, what is remarkable, and steps, both ways", async () => {
+test("search finds terms, nodes, message types, marks and steps in both directions", async () => {
   const timeline = await demo();
   const { columns, length, nodes } = timeline;
   const first = (holds: (at: number) => boolean): number => firstStep(timeline, (number) => holds(number - 1));
@@ -160,7 +160,7 @@ test("a ticket is found where the request is made, and where it is turned down l
   assertEquals(found(story, "ticket 2"), 6);
 });
 
-test("the entries that a step brings, replaces, takes away or commits are marked, on its node only", async () => {
+test("appended, overwritten, truncated and committed entries are marked on the stepping node only", async () => {
   const append = (from: number, term: number, prev: EntryId, terms: readonly number[], commit: number): Message => {
     const entries = terms.map((term, i): Entry => ({
       ...{ index: prev.index + 1 + i, term, type: "normal", data: new Uint8Array(), size: 0 },
@@ -175,7 +175,7 @@ test("the entries that a step brings, replaces, takes away or commits are marked
   ]);
   const marked = (number: number) => momentOf(story, number, 28).nodes.map(({ marked }) => marked);
   assertEquals([1, 2, 3, 4].map(marked), [[[1, 2, 3, 4]], [[2]], [[3]], [[]]]);
-  // Where the longest log ends, the window does: of one that was cut, the rest is in it as long as another node has as much.
+  // Truncated indexes stay in the window while another node's log still reaches them.
   const [cut] = momentOf(longer(story), 3, 28).nodes;
   assertEquals(cut.marked, [3, 4]);
 
@@ -185,7 +185,7 @@ test("the entries that a step brings, replaces, takes away or commits are marked
   assertEquals(nodes.map(({ id, marked }) => [id, marked]), nodes.map(({ id }) => [id, id === node ? [1] : []]));
 });
 
-/** A story in which there is also a node whose log stays as long as it was in step 1. */
+/** Adds a node whose log keeps its length from step 1. */
 function longer(story: Timeline): Timeline {
   const { columns, length, nodes, runs } = story;
   return {
@@ -198,26 +198,26 @@ function longer(story: Timeline): Timeline {
   };
 }
 
-/** The story of node 1 of three, which receives `messages`. */
+/** The timeline of node 1 of three as it receives `messages`. */
 async function storyOf(messages: readonly Message[]): Promise<Timeline> {
   const first = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]));
   const run = runOf(first, messages);
   return right(await buildTimeline([{ name: "one", records: () => [placedRecordsOf([run], "one")] }]));
 }
 
-test("what cannot be understood is answered with what can", async () => {
+test("an invalid query lists the valid terms", async () => {
   const timeline = await demo();
   const problem = (text: string): string => {
     const step = find(timeline, text, { from: 0 });
     return E.isLeft(step) ? step.left : "understood";
   };
   assertStringIncludes(problem(""), 'Type for example "key a"');
-  assertEquals(problem("term"), 'A number has to follow "term".');
-  assertEquals(problem("node x"), 'A number has to follow "node".');
-  assertEquals(problem("term -1"), 'A number has to follow "term".');
+  assertEquals(problem("term"), '"term" must be followed by a non-negative integer.');
+  assertEquals(problem("node x"), '"node" must be followed by a non-negative integer.');
+  assertEquals(problem("term -1"), '"term" must be followed by a non-negative integer.');
   assertStringIncludes(
     problem("what happened"),
-    '"what" is neither key, node, term, index, ticket, step, a time, a message type, nor election',
+    'Unknown search term "what". Use key, node, term, index, ticket, step, a time, a message type, or election',
   );
   assertEquals(problem("Term 3, lost"), "understood");
   assertEquals(problem("--index 3"), "understood", "the options of explain are words as well");

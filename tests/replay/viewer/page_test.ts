@@ -15,7 +15,7 @@ function firstLeader(timeline: Timeline): number {
 
 Deno.test(
   inBrowser(
-    "a recording opens at what was wrong first, and each finding leads to its time",
+    "a recording opens at its first finding, and each finding links to its time",
     (page) =>
       opened(page, async (timeline) => {
         const [crash] = timeline.runs.filter(({ end }) => end === "cut");
@@ -64,9 +64,9 @@ Deno.test(inBrowser(
     opened(page, async (timeline) => {
       const button = (name: string): Promise<void> => page.getByRole("button", { name, exact: true }).click();
       await told(page, 1);
-      await button("One step on");
+      await button("Next step");
       await told(page, 2);
-      await button("One step back");
+      await button("Previous step");
       await told(page, 1);
       await button("Last step");
       await told(page, timeline.length);
@@ -94,16 +94,16 @@ Deno.test(inBrowser(
     }),
 ));
 
-Deno.test(inBrowser("time goes by on its own, silence included, and stops", async (page) => {
+Deno.test(inBrowser("playback advances by recorded time and can be paused", async (page) => {
   await page.clock.install({ time: 0 });
   await opened(page, async (timeline) => {
     await told(page, 1);
     await press(page, "0");
-    await page.clock.pauseAt(3_600_000); // from here on, time passes only when it is told to
-    await page.getByRole("button", { name: "Let it run" }).click();
+    await page.clock.pauseAt(3_600_000); // from here on, the test controls the clock
+    await page.getByRole("button", { name: "Play" }).click();
     await page.clock.runFor(7_000);
-    await page.getByRole("button", { name: "Stop" }).click();
-    await page.getByRole("button", { name: "Let it run" }).waitFor();
+    await page.getByRole("button", { name: "Pause" }).click();
+    await page.getByRole("button", { name: "Play" }).waitFor();
     const { at } = timeline.columns;
     const middle = (at[0] + at[timeline.length - 1]) / 2;
     const text = await page.locator(".where").innerText();
@@ -118,18 +118,18 @@ Deno.test(
   inBrowser("the page of the demonstration plays by itself, and the leader dies within ten seconds", async (page) => {
     await page.clock.install({ time: 0 });
     await opened(page, async () => {
-      await page.getByRole("button", { name: "Stop" }).waitFor();
+      await page.getByRole("button", { name: "Pause" }).waitFor();
       const happened = (what: RegExp): Promise<void> =>
         page.getByRole("option", { selected: true }).getByText(what).waitFor();
       await page.clock.runFor(1_500);
       await happened(/leads term 1/);
       await page.clock.runFor(8_500);
-      await happened(/leads term 2|starts again/);
+      await happened(/leads term 2|restarts/);
     }, "#play");
   }),
 );
 
-Deno.test(inBrowser("while somebody scrubs, the lanes follow at once, and the words now and then", async (page) => {
+Deno.test(inBrowser("step details are throttled while scrubbing", async (page) => {
   await page.addInitScript(`{
     const { postMessage } = Worker.prototype;
     globalThis.asked = [];
@@ -152,14 +152,13 @@ Deno.test(inBrowser("while somebody scrubs, the lanes follow at once, and the wo
       };
       frame(2);
     })`) as readonly number[];
-    // However fast or slow the frames are, it rests between two questions.
     const rests = asked.slice(1).map((time, i) => time - asked[i]);
     assert(rests.every((rest) => rest > 60), `it asked again after ${Math.min(...rests)} ms`);
     await told(page, timeline.length);
   });
 }));
 
-Deno.test(inBrowser("the map goes anywhere", (page) =>
+Deno.test(inBrowser("the overview seeks by click and drag", (page) =>
   opened(page, async (timeline) => {
     await told(page, 1);
     const map = page.getByRole("slider", { name: "Step" });
@@ -176,7 +175,7 @@ Deno.test(inBrowser("the map goes anywhere", (page) =>
 
 Deno.test(
   inBrowser(
-    "a pointer over a lane says which step is there, a click selects it, and wheels zoom",
+    "hovering shows a tooltip, clicking selects and the wheel zooms",
     (page) =>
       opened(page, async () => {
         await told(page, 1);
@@ -197,24 +196,24 @@ Deno.test(
 
 Deno.test(
   inBrowser(
-    "time and steps are two scales for the same, and neither moves what is selected",
+    "switching the axis unit keeps the selection",
     (page) =>
       opened(page, async () => {
         await told(page, 60);
         const lanes = page.locator(".stage");
         const picture = async (): Promise<string> => (await lanes.screenshot()).toString("base64");
         const byTime = await picture();
-        await page.getByRole("switch", { name: "steps side by side" }).click();
+        await page.getByRole("switch", { name: "space steps evenly" }).click();
         await until(async () => await picture() !== byTime);
         await told(page, 60);
-        await page.getByRole("switch", { name: "steps side by side" }).click();
+        await page.getByRole("switch", { name: "space steps evenly" }).click();
         await told(page, 60);
       }, "#step=60"),
   ),
 );
 
 Deno.test(
-  inBrowser("events are filtered, and clicked or gone through by key", (page) =>
+  inBrowser("events can be filtered and selected by mouse or keyboard", (page) =>
     opened(page, async (timeline) => {
       await told(page, 1);
       const events = eventsOf(timeline);
@@ -234,7 +233,7 @@ Deno.test(
 );
 
 Deno.test(inBrowser(
-  "search finds what was asked for, on and back, and says what it does not know",
+  "search selects matching steps and reports failures",
   (page) =>
     opened(page, async (timeline) => {
       const { columns, nodes } = timeline;
@@ -267,7 +266,7 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser(
-  "the address leads to the selected step, for somebody else and back",
+  "the URL and the selected step stay in sync",
   (page) =>
     opened(page, async (timeline, url) => {
       await told(page, 60);
@@ -281,7 +280,7 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser(
-  "without the vote of its election nobody leads, and both futures can be seen",
+  "dropping the deciding vote creates a branch without a leader",
   (page) =>
     opened(page, async (timeline) => {
       const vote = secondLeader(timeline);
@@ -303,7 +302,7 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser(
-  "a message that is inserted has its consequences; what is no message is refused",
+  "an inserted message forks the run, and an invalid one is rejected",
   (page) =>
     opened(page, async (timeline) => {
       await told(page, timeline.length);
@@ -317,14 +316,14 @@ Deno.test(inBrowser(
       assertEquals(await json.count(), 0, "nobody has to read JSON");
       await kind.selectOption({ label: "another message …" });
       await json.fill("{");
-      await page.getByRole("button", { name: "Insert it" }).click();
+      await page.getByRole("button", { name: "Insert" }).click();
       await page.getByRole("alert").getByText("The message is not JSON.").waitFor();
       await json.fill(`{"type":"Sing"}`);
-      await page.getByRole("button", { name: "Insert it" }).click();
-      await page.getByRole("alert").getByText(/^This is no message: /).waitFor();
-      await page.getByRole("combobox", { name: /tell node/ }).selectOption(String(node));
-      await kind.selectOption({ label: "it campaigns" });
-      await page.getByRole("button", { name: "Insert it" }).click();
+      await page.getByRole("button", { name: "Insert" }).click();
+      await page.getByRole("alert").getByText(/^Invalid message: /).waitFor();
+      await page.getByRole("combobox", { name: /send node/ }).selectOption(String(node));
+      await kind.selectOption({ label: "Campaign" });
+      await page.getByRole("button", { name: "Insert" }).click();
       await page.getByRole("button", { name: `changed after step ${at}`, pressed: true }).waitFor();
       await search(page, "Campaign");
       await page.locator(".step .message").getByText("Campaign").waitFor();
@@ -349,7 +348,7 @@ Deno.test(inBrowser("a broken recording is not shown: the error names the file a
 }));
 
 Deno.test(inBrowser(
-  "the colours are those that the machine prefers, until the button is pressed",
+  "the theme follows the system until it is toggled",
   (page) =>
     opened(page, async () => {
       await told(page, 1);
@@ -363,7 +362,7 @@ Deno.test(inBrowser(
 
 for (const colorScheme of ["light", "dark"] as const) {
   Deno.test(inBrowser(
-    `everything has a name and can be read, with ${colorScheme} colours`,
+    `the page passes accessibility checks in the ${colorScheme} theme`,
     (page) =>
       opened(page, async (timeline) => {
         await told(page, 1);
@@ -379,7 +378,7 @@ for (const colorScheme of ["light", "dark"] as const) {
 }
 
 Deno.test(inBrowser(
-  "a node without power is down, what is sent to it says so, and the picture in docs/guides/replay.md shows it",
+  "a crashed node and the messages sent to it are shown as down",
   (page) =>
     opened(page, async (timeline) => {
       const [down] = timeline.runs.filter(({ end }) => end === "cut");
@@ -409,6 +408,6 @@ Deno.test(inBrowser("on a phone nothing is wider than the screen", (page) =>
     const buttons = await page.getByRole("button").all();
     for (const button of buttons) {
       const { height = 0, width = 0 } = await button.boundingBox() ?? {};
-      assert(height >= 32 && width >= 32, "a finger finds it");
+      assert(height >= 32 && width >= 32, "the touch target is too small");
     }
   }), { viewport: { width: 390, height: 844 } }));

@@ -1,4 +1,4 @@
-/** The logs, the keys beside buttons, and how the lanes are zoomed without a wheel. */
+/** The log panel, keyboard focus and zoom controls. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Locator, Page } from "playwright-core";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
@@ -34,7 +34,7 @@ function committing(timeline: Timeline, index: number): number {
 }
 
 Deno.test(inBrowser(
-  "of logs that are wider than their panel the end is seen, and the entries that a step has changed",
+  "wide logs scroll to their end, or to the entries that a step changed",
   (page) =>
     opened(page, async (timeline) => {
       await told(page, timeline.length);
@@ -66,7 +66,7 @@ Deno.test(inBrowser(
 const CHANGING_NO_LOG = ["Tick", "ReadIndex", "Heartbeat", "HeartbeatResponse"];
 
 Deno.test(inBrowser(
-  "steps that change no log leave the logs where somebody has moved them",
+  "steps that change no log keep the scroll position",
   (page) =>
     opened(page, async (timeline) => {
       const quiet = firstStep(
@@ -78,7 +78,7 @@ Deno.test(inBrowser(
       await search(page, `step ${quiet}`);
       await told(page, quiet);
       await logs(page).evaluate((region) => region.scrollLeft = 5);
-      await page.getByRole("button", { name: "One step on" }).click();
+      await page.getByRole("button", { name: "Next step" }).click();
       await told(page, quiet + 1);
       assertEquals(await scrolled(page), 5);
     }, "#step=100000"),
@@ -86,11 +86,11 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser(
-  "keys go on to work when a button has been pressed, but for those that press it",
+  "shortcuts work while a button has focus, except Space and Enter",
   (page) =>
     opened(page, async () => {
       await told(page, 1);
-      const on = page.getByRole("button", { name: "One step on" });
+      const on = page.getByRole("button", { name: "Next step" });
       await on.click();
       await told(page, 2);
       await press(page, "ArrowRight", "ArrowRight");
@@ -99,7 +99,7 @@ Deno.test(inBrowser(
       await told(page, 5);
       await press(page, "Enter");
       await told(page, 6);
-      await page.getByRole("button", { name: "Let it run" }).waitFor();
+      await page.getByRole("button", { name: "Play" }).waitFor();
       await unfold(page, "Keys");
       await press(page, "ArrowLeft");
       await told(page, 5);
@@ -125,16 +125,16 @@ Deno.test(inBrowser(
   PHONE,
 ));
 
-Deno.test(inBrowser("buttons go closer and further away, and so do two fingers", (page) =>
+Deno.test(inBrowser("buttons and pinching zoom", (page) =>
   opened(page, async () => {
     await told(page, 40);
     const lanes = page.locator("canvas.lanes");
     const picture = async (): Promise<string> => (await lanes.screenshot()).toString("base64");
     const changes = (from: string): Promise<void> => until(async () => await picture() !== from);
     const first = await picture();
-    await page.getByRole("button", { name: "Closer" }).click();
+    await page.getByRole("button", { name: "Zoom in" }).click();
     await changes(first);
-    await page.getByRole("button", { name: "Further away" }).click();
+    await page.getByRole("button", { name: "Zoom out" }).click();
     await until(async () => await picture() === first);
 
     const { x, y } = await lanes.boundingBox() ?? { x: 0, y: 0 };
@@ -155,12 +155,12 @@ Deno.test(inBrowser("buttons go closer and further away, and so do two fingers",
     await told(page, 40);
   }, "#step=40"), PHONE));
 
-Deno.test(inBrowser("what the signs mean is said in sentences", (page) =>
+Deno.test(inBrowser("the help explains the symbols", (page) =>
   opened(page, async () => {
     await told(page, 1);
-    await unfold(page, "signs");
-    const late = page.getByText("A message that was received after one that the same node had sent later");
+    await unfold(page, "symbols");
+    const late = page.getByText("A reordered, duplicated or delayed message");
     await late.waitFor();
-    await page.getByText(/An answer that promises something.* leaves only when the disk has it/).waitFor();
-    await page.getByTitle("A message that was received after one that the same node had sent later").waitFor();
+    await page.getByText(/Votes and acknowledgements wait for the fsync/).waitFor();
+    await page.getByTitle("A reordered, duplicated or delayed message").waitFor();
   })));

@@ -13,7 +13,7 @@ const PARTS: readonly (readonly [path: string, file: string])[] = [
   ["worker.js", "worker.js"],
 ];
 
-/** Serves this repository while `work` goes on. */
+/** Serves this repository during `work`. */
 async function serving(work: (origin: string) => Promise<void>): Promise<void> {
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, async (request) => {
     const { pathname } = new URL(request.url);
@@ -39,7 +39,7 @@ await close();
 }
 
 testsThatNeed("read", "write", "run", "env", "net")(
-  "the page comes along with a module from elsewhere, and is served without a permission to go there",
+  "a remotely imported viewer serves its assets without net access to their origin",
   () =>
     inFolder((folder) =>
       serving(async (origin) => {

@@ -1,4 +1,3 @@
-/** The server of the viewer: what it serves, to whom, and what it refuses. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import type { FoundRecording } from "../../../effects/replay/open/read_recordings.ts";
@@ -32,7 +31,7 @@ async function get(url: string, init: RequestInit = {}): Promise<readonly [statu
   return [response.status, await response.text()];
 }
 
-/** Sends a request as it is, which `fetch` would put in order before. */
+/** Sends a raw request, because `fetch` would normalize it. */
 async function raw(url: string, head: string): Promise<string> {
   const { hostname, port } = new URL(url);
   using connection = await Deno.connect({ hostname, port: Number(port) });
@@ -40,7 +39,7 @@ async function raw(url: string, head: string): Promise<string> {
   return await new Response(connection.readable).text();
 }
 
-test("the page comes with its style and both programs, and may load nothing from elsewhere", () =>
+test("the assets are served with a same-origin content security policy", () =>
   serving(async (url) => {
     for (const name of ["", "page.css", "page.js", "worker.js"]) {
       const response = await fetch(url + name);
@@ -61,7 +60,7 @@ test("recordings are listed with their size, and their files are served", () =>
     assertEquals(await get(url + segments[1], { method: "HEAD" }), [200, ""]);
   }));
 
-test("nothing else of the disk is served, however it is asked for", () =>
+test("unlisted files are never served", () =>
   serving(async (url, folder) => {
     const paths = [
       "recordings/0/2/secret",
@@ -89,7 +88,7 @@ test("nothing else of the disk is served, however it is asked for", () =>
     }
   }));
 
-test("a page of another origin whose name leads to this machine is refused", () =>
+test("a foreign Host header is refused", () =>
   serving(async (url) => {
     const { port } = new URL(url);
     for (const host of [`evil.example:${port}`, "evil.example", `127.0.0.1.evil.example:${port}`]) {
@@ -111,7 +110,7 @@ test("it listens on this machine only", () =>
     return Promise.resolve();
   }));
 
-test("a file that has gone since is a 404, and so is everything while the recordings cannot be found", async () => {
+test("deleted files and unavailable recordings return 404", async () => {
   await serving(async (url, folder) => {
     await Deno.remove(`${folder}/two`);
     assertEquals((await get(`${url}recordings/0/1/two`))[0], 404);

@@ -10,7 +10,7 @@ import { inFolder } from "../../testing/processes/fake.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { timelineAt } from "./timelines.ts";
 
-/** What the page says of the recordings at `paths`, and of their last step. */
+/** The page's summary of the recordings, and its node table at the last step. */
 async function seen(page: Page, paths: readonly string[], run?: string): Promise<readonly string[]> {
   let said: readonly string[] = [];
   await serving(paths, async (url) => {
@@ -23,7 +23,7 @@ async function seen(page: Page, paths: readonly string[], run?: string): Promise
 }
 
 Deno.test(inBrowser(
-  "segments, the same as JSON Lines, and the same compressed are the same story",
+  "binary, JSON Lines and gzipped recordings show the same timeline",
   (page) =>
     inFolder(async (folder) => {
       await Deno.mkdir(`${folder}/run`);
@@ -54,7 +54,7 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser(
-  "of a recording of etcd's library the run that was asked for is shown, with its own nodes",
+  "the selected run of an etcd-io/raft recording is shown",
   async (page) => {
     const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
     for (const run of ["example/failover", "example/restart"]) {
@@ -66,18 +66,20 @@ Deno.test(inBrowser(
   },
 ));
 
-Deno.test(inBrowser("a message log is shown, however it is called and saved", (page) =>
-  inFolder(async (folder) => {
-    const path = decodeURIComponent(new URL("../message_log/by_hand.jsonl", import.meta.url).pathname);
-    const file = await Deno.open(path);
-    await Deno.writeFile(`${folder}/log`, file.readable.pipeThrough(new CompressionStream("gzip")));
-    const [what, nodes] = await seen(page, [path]);
-    assertEquals(what, "10 steps of 2 nodes");
-    assertStringIncludes(nodes, "leader");
-    assertEquals(await seen(page, [`${folder}/log`]), [what, nodes]);
-  })));
+Deno.test(
+  inBrowser("a message log is shown regardless of its name or compression", (page) =>
+    inFolder(async (folder) => {
+      const path = decodeURIComponent(new URL("../message_log/by_hand.jsonl", import.meta.url).pathname);
+      const file = await Deno.open(path);
+      await Deno.writeFile(`${folder}/log`, file.readable.pipeThrough(new CompressionStream("gzip")));
+      const [what, nodes] = await seen(page, [path]);
+      assertEquals(what, "10 steps of 2 nodes");
+      assertStringIncludes(nodes, "leader");
+      assertEquals(await seen(page, [`${folder}/log`]), [what, nodes]);
+    })),
+);
 
-Deno.test(inBrowser("a run far behind the beginning of its file is shown, too", async (page) => {
+Deno.test(inBrowser("a run beyond the preview is shown", async (page) => {
   const path = decodeURIComponent(new URL("../../recordings/random/random-03.jsonl.gz", import.meta.url).pathname);
   assert((await Deno.stat(path)).size > 2 * (1 << 18), "more than what is read of it at first");
   const [what] = await seen(page, [path], "random/seed-60");
@@ -85,7 +87,7 @@ Deno.test(inBrowser("a run far behind the beginning of its file is shown, too", 
 }));
 
 testsThatNeed("read", "write", "run", "env")(
-  "what is shipped is what the sources of the page are built to",
+  "the committed viewer build matches its sources",
   () =>
     inFolder(async (folder) => {
       await buildPage(folder);
@@ -94,7 +96,7 @@ testsThatNeed("read", "write", "run", "env")(
           new URL(`../../../effects/replay/viewer/built/${name}`, import.meta.url),
         );
         const isSame = shipped === await Deno.readTextFile(`${folder}/${name}`);
-        assert(isSame, `${name} is not: run "deno run -A effects/replay/viewer/build.ts"`);
+        assert(isSame, `${name} is out of date: run "deno run -A effects/replay/viewer/build.ts"`);
         const getter = /get: ?\(\) ?=> ?\w+\[\w+\]/.exec(shipped);
         assertEquals(getter, null, `${name} imports by getters, which cost the reducer half of its speed`);
       }

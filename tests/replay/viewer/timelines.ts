@@ -19,7 +19,7 @@ export async function demoTimeline(): Promise<Timeline> {
   }
 }
 
-/** What is recorded there; in a recording of etcd's library, the run that is named. */
+/** Opens a recording. `run` selects a run of an etcd-io/raft recording. */
 export async function timelineAt(path: string, run?: string): Promise<Timeline> {
   return right(await openTimeline([path], run === undefined ? {} : { run }));
 }
@@ -30,7 +30,7 @@ export function firstStep(timeline: Timeline, holds: (number: number) => boolean
   throw new Error("There is no such step.");
 }
 
-/** The step in which a node becomes the leader after another one has lost its power. */
+/** The step in which a new leader is elected after the crash. */
 export function secondLeader(timeline: Timeline): number {
   const lost = timeline.runs.find(({ end }) => end === "cut");
   return firstStep(timeline, (number) => timeline.columns.role[number - 1] === 3, (lost?.last ?? 0) + 1);

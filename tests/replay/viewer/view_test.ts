@@ -1,4 +1,4 @@
-/** Where steps are from left to right, what is on the screen, and the lines of the nodes in pieces. */
+/** The axis, the visible range and the pieces of lanes. */
 import { assert, assertEquals } from "@std/assert";
 import { type Axis, axisOf, placeOf, type Scale, stepAt } from "../../../effects/replay/viewer/page/axis.ts";
 import { ABSENT, piecesOf, roleAt } from "../../../effects/replay/viewer/page/pieces.ts";
@@ -25,7 +25,7 @@ function axisAt(times: readonly number[], scale: Scale = "time"): Axis {
 
 const STEPS = axisAt(Array.from({ length: 1_000 }, () => NaN));
 
-Deno.test("on an axis of time, silence has width", () => {
+Deno.test("a time axis shows idle periods", () => {
   const axis = axisAt([1_000, 1_010, 5_010, 5_020]);
   assertEquals([1, 2, 3, 4].map((number) => placeOf(axis, number)), [1_000, 1_010, 5_010, 5_020]);
   assertEquals([999, 1_000, 4_000, 5_010, 9_000].map((at) => stepAt(axis, at)), [0, 1, 2, 3, 4]);
@@ -33,18 +33,18 @@ Deno.test("on an axis of time, silence has width", () => {
   assertEquals(placeOf(axis, 0), axis.from, "what was before the first step is at the beginning");
 });
 
-Deno.test("on an axis of steps they stand side by side, and so they do where no times are known", () => {
+Deno.test("a step axis is evenly spaced, and is the fallback without timestamps", () => {
   for (const axis of [axisAt([1_000, 1_010, 5_010], "steps"), axisAt([NaN, NaN, NaN])]) {
     assertEquals([axis.scale, placeOf(axis, 1), placeOf(axis, 2), placeOf(axis, 3)], ["steps", 1, 2, 3]);
   }
 });
 
-Deno.test("steps that a clock gives the same time stand beside each other, in order", () => {
+Deno.test("steps with equal timestamps are spread out in order", () => {
   const axis = axisAt([10, 10, 10, 10, 12, 12, 12.5]);
   assertEquals([1, 2, 3, 4, 5, 6, 7].map((number) => placeOf(axis, number)), [10, 10.25, 10.5, 10.75, 12, 12.25, 12.5]);
 });
 
-Deno.test("an axis knows how far messages usually go, so that late ones can be told", () => {
+Deno.test("an axis has the median message distance", () => {
   const columns = {
     ...columnsOf([0, 1, 0, 1, 0, 1], [], [0, 2, 10, 13, 20, 900]),
     cause: Int32Array.of(0, 1, 0, 3, 0, 5),
@@ -53,7 +53,7 @@ Deno.test("an axis knows how far messages usually go, so that late ones can be t
   assertEquals(axisOf({ columns, length: 6 }, "steps").usual, 1);
 });
 
-Deno.test("a view does not leave the story", () => {
+Deno.test("a view stays within the timeline", () => {
   assertEquals(whole(STEPS), { from: 0, to: 1_001 });
   assertEquals(moved({ from: 0, to: 100 }, -5, STEPS), { from: 0, to: 100 });
   assertEquals(moved({ from: 800, to: 900 }, 500, STEPS), { from: 901, to: 1_001 });
@@ -79,7 +79,7 @@ Deno.test("a selected step is brought into view, and a view that shows it stays"
   assertEquals(centred(view, 110, STEPS), { from: 60, to: 160 });
 });
 
-Deno.test("what was found is shown with room on both sides", () => {
+Deno.test("a finding is shown with padding", () => {
   assertEquals(around({ from: 400, to: 500 }, STEPS), { from: 365, to: 535 });
   assertEquals(around({ from: 990, to: 1_000 }, STEPS).to, 1_001);
 });
@@ -112,7 +112,7 @@ Deno.test("a node whose recording just ends is shown to the end", () => {
   assertEquals(roles.flat().filter((role) => role === ABSENT), []);
 });
 
-Deno.test("a node that runs and does nothing is silent; one that does not run is not", () => {
+Deno.test("a gap counts as a stall only while the node is running", () => {
   const runs = [
     { lane: 0, first: 1, last: 4, end: "cut" },
     { lane: 1, first: 2, last: 3, end: "cut" },

@@ -1,20 +1,20 @@
 /**
- * The address of an instant: `#step=3806&at=4.1.812` is step 3806 of the timeline, and step 812 in run 1 of node 4. Where old
- * segments go, the same step has other numbers in the timeline later, and the second half still means it; a number alone will do.
+ * URL fragments that link to a step. `#step=3806&at=4.1.812` is step 3806 of the timeline, which is step 812 in run 1
+ * of node 4. The optional `at` stays valid when old segments are deleted and the timeline is renumbered.
  *
  * @module
  */
 import type { NodeId } from "../../../../core/entry.ts";
 
-/** What an address means. */
+/** A parsed link to a step. */
 export interface Address {
   /** The number in the timeline. */
   readonly step: number;
-  /** The same step as one of its node; null if that is not said. */
+  /** The step's position in its node's recording, if given. */
   readonly at: { readonly node: NodeId; readonly run: number; readonly step: number } | null;
 }
 
-/** Reads the part of an address behind `#`; null if it names no step. */
+/** Parses a URL fragment. Returns null if it names no step. */
 export function parseAddress(hash: string): Address | null {
   const given = new URLSearchParams(hash.replace(/^#/, ""));
   const step = Number(given.get("step") ?? NaN);
@@ -25,7 +25,7 @@ export function parseAddress(hash: string): Address | null {
   return { step, at: { node, run, step: own } };
 }
 
-/** The part of an address behind `#`, and that. */
+/** Formats a URL fragment, including the `#`. */
 export function formatAddress({ at, step }: Address): string {
   return at === null ? `#step=${step}` : `#step=${step}&at=${at.node}.${at.run}.${at.step}`;
 }

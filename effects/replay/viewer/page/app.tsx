@@ -66,7 +66,7 @@ export function App(): JSX.Element {
   );
 }
 
-/** What went wrong, wherever the page is scrolled to. */
+/** An error banner, fixed to the viewport. */
 function Problem(): JSX.Element | null {
   if (problem.value === "") return null;
   return (
@@ -85,19 +85,19 @@ function Opening(): JSX.Element {
       {problem.value !== "" ? null : (
         <p role="status">
           {waiting.value === "" ? status.value : waiting.value}{" "}
-          <progress max={1} value={progress.value} aria-label="How much was read" />
+          <progress max={1} value={progress.value} aria-label="Loading progress" />
         </p>
       )}
     </main>
   );
 }
 
-/** What goes on; it takes no room when nothing does. */
+/** Progress and status text. Renders nothing when idle. */
 function Status(): JSX.Element | null {
   if (progress.value < 1 && !live.value) {
     return (
       <p class="status" role="status">
-        Reading the rest … <progress max={1} value={progress.value} aria-label="How much was read" />
+        Reading the rest … <progress max={1} value={progress.value} aria-label="Loading progress" />
       </p>
     );
   }
@@ -108,7 +108,7 @@ function Status(): JSX.Element | null {
 function Help(): JSX.Element {
   return (
     <details class="help">
-      <summary>Keys and signs</summary>
+      <summary>Keys and symbols</summary>
       <dl>
         {KEYS.map(([keys, what]) => (
           <div key={keys}>
@@ -124,7 +124,7 @@ function Help(): JSX.Element {
   );
 }
 
-/** What is shown: how much, and of when. */
+/** The size and time range of the timeline. */
 function What(): JSX.Element | null {
   const { value } = branch;
   if (value === null) return null;
@@ -137,7 +137,7 @@ function What(): JSX.Element | null {
 /** The selected step, for screen readers. */
 function Announcement(): JSX.Element {
   const { value } = moment;
-  // While time goes by, nobody could listen so fast.
+  // Stay silent during playback, which is too fast to read aloud.
   const text = value === null || value.number === 0 || now.value !== null
     ? ""
     : `Step ${value.number}, node ${value.node}: ${value.input}`;

@@ -1,43 +1,39 @@
 /**
- * Where steps are from left to right: by when they happened, so that silence has width, or by their numbers.
+ * The horizontal axis, which positions steps by time or by step number.
  *
  * @module
  */
 import { countUpTo } from "../../timeline/ascending.ts";
 import type { Branch } from "../protocol.ts";
 
-/** What the places on an axis are: milliseconds, as in the timeline, or numbers of steps. */
+/** The axis unit: milliseconds or steps. */
 export type Scale = "time" | "steps";
 
-/** An axis. */
 export interface Axis {
   readonly scale: Scale;
-  /** Where it begins and ends. */
   readonly from: number;
   readonly to: number;
-  /** No less of it is shown at a time. */
+  /** The smallest visible range, which limits zooming. */
   readonly least: number;
-  /** The place of each step, by its number minus 1. */
+  /** Each step's position, indexed by step number minus 1. */
   readonly places: ArrayLike<number>;
-  /** How far messages between nodes go along it, at the median. */
+  /** The median distance between sending and receiving a peer message. */
   readonly usual: number;
 }
 
-/** What there is on both sides of all steps, as a share of their time. */
+/** The padding on each side, as a fraction of the total duration. */
 const MARGIN = 0.015;
-/** Steps within so many milliseconds stand beside each other, though a clock may give them the same time. */
+/** Steps with equal timestamps are spread over at most this many milliseconds. */
 const TICK = 1;
-/** No less time is shown. */
 const LEAST_MS = 4;
-/** No fewer steps are shown. */
 const LEAST_STEPS = 12;
 
-/** Whether it is known when the steps happened. */
+/** Whether the steps have timestamps. */
 export function isTimed({ columns: { at }, length }: Pick<Branch, "columns" | "length">): boolean {
   return length > 0 && at[length - 1] > at[0];
 }
 
-/** The axis of a branch. Without times, it is one of steps. */
+/** Builds a branch's axis. Falls back to step numbers without timestamps. */
 export function axisOf(branch: Pick<Branch, "columns" | "length">, wanted: Scale): Axis {
   const { columns, length } = branch;
   if (wanted === "steps" || !isTimed(branch)) {
@@ -53,17 +49,17 @@ export function axisOf(branch: Pick<Branch, "columns" | "length">, wanted: Scale
   return { scale: "time", from: first - margin, to: last + margin, least: LEAST_MS, places, usual };
 }
 
-/** The place of a step; the beginning for what was before the first one. */
+/** A step's position. Step 0 is at the start of the axis. */
 export function placeOf({ from, places }: Axis, number: number): number {
   return number === 0 ? from : places[number - 1];
 }
 
-/** The last step that is there or before; 0 if there is none. */
+/** The last step at or before a position, or 0. */
 export function stepAt({ places }: Axis, place: number): number {
   return countUpTo(places.length, (i) => places[i], place);
 }
 
-/** So many messages are looked at. */
+/** The approximate sample size for the median. */
 const SAMPLES = 1_000;
 
 function usualWay({ cause, node }: Branch["columns"], places: Float64Array): number {
@@ -75,7 +71,7 @@ function usualWay({ cause, node }: Branch["columns"], places: Float64Array): num
   return ways.sort((a, b) => a - b)[ways.length >> 1] ?? 0;
 }
 
-/** The times, with those that are the same side by side. */
+/** Spreads out equal timestamps so that their steps do not overlap. */
 function spread(at: Float64Array, length: number): Float64Array {
   const places = at.slice(0, length);
   for (let from = 0; from < length;) {

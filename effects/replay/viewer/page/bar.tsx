@@ -1,5 +1,5 @@
 /**
- * The bar below the lanes: steps, how much is shown of them, and the branches.
+ * The toolbar below the lanes: navigation, zoom and branch selection.
  *
  * @module
  */
@@ -18,9 +18,9 @@ export function Bar(): JSX.Element {
       <div class="buttons" role="group" aria-label="Steps">
         <Act label="First step" icon="first" onClick={() => jump(0)} />
         <Act label="Previous event" icon="before" onClick={() => nextEvent(-1)} />
-        <Act label="One step back" icon="back" onClick={() => go(selected.value - 1)} />
-        <Act label={isPlaying ? "Stop" : "Let it run"} icon={isPlaying ? "pause" : "run"} onClick={play} />
-        <Act label="One step on" icon="on" onClick={() => go(selected.value + 1)} />
+        <Act label="Previous step" icon="back" onClick={() => go(selected.value - 1)} />
+        <Act label={isPlaying ? "Pause" : "Play"} icon={isPlaying ? "pause" : "run"} onClick={play} />
+        <Act label="Next step" icon="on" onClick={() => go(selected.value + 1)} />
         <Act label="Next event" icon="after" onClick={() => nextEvent(1)} />
         <Act label={live.value ? "Now" : "Last step"} icon="last" onClick={goToEnd} />
       </div>
@@ -28,10 +28,10 @@ export function Bar(): JSX.Element {
         {selected.value.toLocaleString("en")} / {length.value.toLocaleString("en")}
       </output>
       {live.value ? <Follow /> : null}
-      <div class="buttons" role="group" aria-label="How much is shown">
-        <Act label="Closer" icon="closer" onClick={() => zoom(CLOSER)} />
-        <Act label="Further away" icon="further" onClick={() => zoom(FURTHER)} />
-        <Act label="Everything" icon="whole" onClick={() => view.value = whole(axis.value)} />
+      <div class="buttons" role="group" aria-label="Zoom">
+        <Act label="Zoom in" icon="closer" onClick={() => zoom(CLOSER)} />
+        <Act label="Zoom out" icon="further" onClick={() => zoom(FURTHER)} />
+        <Act label="Zoom to fit" icon="whole" onClick={() => view.value = whole(axis.value)} />
       </div>
       {branch.value !== null && isTimed(branch.value) ? <Scales /> : null}
       <Branches />
@@ -53,7 +53,7 @@ interface ActProps {
   readonly onClick: () => void;
 }
 
-/** By time, silence has width; by steps, what happened at once stands side by side. */
+/** Switches the axis between time, which shows gaps, and steps, which separates bursts. */
 function Scales(): JSX.Element {
   return (
     <label class="scale">
@@ -63,7 +63,7 @@ function Scales(): JSX.Element {
         checked={axis.value.scale === "steps"}
         onChange={(event) => measureIn(event.currentTarget.checked ? "steps" : "time")}
       />{" "}
-      steps side by side
+      space steps evenly
     </label>
   );
 }

@@ -1,5 +1,5 @@
 /**
- * A canvas that is as large as the page makes it, and sharp on every screen.
+ * A canvas that follows its CSS size and the device pixel ratio.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import type { Size } from "./sheet.ts";
 /** Draws on a canvas. It is called again, at most once a frame, when a signal that it has read or the size changes. */
 export type Draw = (context: CanvasRenderingContext2D, size: Size) => void;
 
-/** Keeps a canvas drawn. */
+/** Returns a canvas ref, and redraws the canvas reactively. */
 export function useCanvas(draw: Draw): RefObject<HTMLCanvasElement | null> {
   const ref = useRef<HTMLCanvasElement>(null);
   useEffect(() => {
@@ -38,7 +38,7 @@ class Painter {
     this.#draw = draw;
     this.#canvas = canvas;
     this.#context = context;
-    // The size is asked for only when it changes: to ask costs a layout of the page.
+    // Read the size only when it changes, because reading it forces a layout.
     this.#observer = new ResizeObserver(() => {
       this.#fit();
       this.#soon();
@@ -63,7 +63,7 @@ class Painter {
     this.#forget();
     let first = true;
     this.#forget = effect(() => {
-      // It reads its signals while it draws; when one of them changes, the next frame draws it anew.
+      // The first run draws and subscribes to signals. A later change only schedules a redraw.
       if (first) this.#draw(this.#context, this.#size);
       else this.#soon();
       first = false;

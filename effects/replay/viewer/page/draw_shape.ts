@@ -48,11 +48,9 @@ export function addArrow(
   heads.closePath();
 }
 
-/** A point of a canvas. */
+/** A position in CSS pixels. */
 export interface Point {
-  /** From the left. */
   readonly x: number;
-  /** From the top. */
   readonly y: number;
 }
 

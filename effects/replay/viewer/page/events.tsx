@@ -1,5 +1,5 @@
 /**
- * The list of events, to filter and to click. However many there are, only those that are seen are on the page.
+ * The filterable event list. It is virtualized: only visible rows are rendered.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import { jump } from "./travel.ts";
 const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
   ["elections", "elections"],
   ["stops", "restarts"],
-  ["handovers", "hand-overs"],
+  ["handovers", "transfers"],
   ["refusals", "refusals"],
   ["members", "members"],
   ["snapshots", "snapshots"],
@@ -23,15 +23,15 @@ const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
 
 /** The height of a line of the list, in pixels. */
 const LINE = 28;
-/** Lines that are there above and below those that are seen. */
+/** Extra rows rendered above and below the viewport. */
 const SPARE = 8;
 
-/** What is not to be seen. */
+/** The categories that are filtered out. */
 const hidden = signal<ReadonlySet<EventKind>>(new Set());
 const listed = computed(() => branch.value?.events.filter(({ kind }) => !hidden.value.has(kind)) ?? []);
-/** The last of them up to the selected step. */
+/** The index of the last event at or before the selected step. */
 const current = computed(() => countUpTo(listed.value.length, (i) => listed.value[i].number, selected.value) - 1);
-/** How far the list is scrolled, and how much of it is seen. */
+/** The list's scroll offset and visible height. */
 const scrolled = signal({ top: 0, height: 600 });
 
 export function Events(): JSX.Element {
@@ -109,7 +109,7 @@ function Filter(): JSX.Element {
   );
 }
 
-/** Keys go from event to event while the list has the focus; several may have happened in one step. */
+/** Keyboard navigation within the list. Several events can share a step. */
 function move(event: KeyboardEvent): void {
   const events = listed.value;
   const next = {
@@ -125,7 +125,7 @@ function move(event: KeyboardEvent): void {
   if (found !== undefined) jump(found.number);
 }
 
-/** Scrolls no further than it takes to see a line. */
+/** Scrolls the minimum distance that makes a row visible. */
 function reveal(list: HTMLElement, at: number): void {
   if (at < 0) return;
   const [top, bottom] = [LINE * at, LINE * (at + 1)];

@@ -1,5 +1,5 @@
 /**
- * What has happened, in sentences: each leads to where it is on the lanes.
+ * The list of findings. Each links to its position in the timeline.
  *
  * @module
  */

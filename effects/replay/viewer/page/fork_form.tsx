@@ -1,5 +1,5 @@
 /**
- * Fork from here: the selected message is dropped, or a node receives another one, and the reducer shows what follows.
+ * The form that forks the timeline by dropping the selected message or inserting one.
  *
  * @module
  */
@@ -9,16 +9,15 @@ import { fork } from "./questions.ts";
 import { branch, moment, problem, selected, shown } from "./store.ts";
 
 const SUGGESTIONS: readonly (readonly [name: string, json: string])[] = [
-  ["it campaigns", `{"type":"Campaign"}`],
-  ["it checks its quorum", `{"type":"CheckQuorum"}`],
-  ["it sends heartbeats", `{"type":"Beat"}`],
-  ["it is asked to append", `{"type":"Propose","ticket":999999,"entries":[{"type":"normal","data":"aGVsbG8="}]}`],
-  ["it forgets its leader", `{"type":"ForgetLeader"}`],
+  ["Campaign", `{"type":"Campaign"}`],
+  ["CheckQuorum", `{"type":"CheckQuorum"}`],
+  ["Beat", `{"type":"Beat"}`],
+  ["Propose", `{"type":"Propose","ticket":999999,"entries":[{"type":"normal","data":"aGVsbG8="}]}`],
+  ["ForgetLeader", `{"type":"ForgetLeader"}`],
 ];
-/** What is none of them, people write themselves. */
+/** The option for entering a message as JSON. */
 const OTHER = "another message …";
 
-/** How the timeline can be changed. */
 export function ForkForm(): JSX.Element {
   const [wanted, setWanted] = useState(1);
   const [json, setJson] = useState(SUGGESTIONS[0][1]);
@@ -48,13 +47,13 @@ export function ForkForm(): JSX.Element {
       </button>
       <form onSubmit={insert}>
         <label>
-          Behind this step tell node{" "}
+          After this step, send node{" "}
           <select value={node} onChange={(event) => setWanted(Number(event.currentTarget.value))}>
             {up.map((id) => <option key={id} value={id}>{id}</option>)}
           </select>
         </label>
         <label>
-          that{" "}
+          the message{" "}
           <select
             aria-label="Message"
             onChange={({ currentTarget: { value } }) => {
@@ -76,7 +75,7 @@ export function ForkForm(): JSX.Element {
             />
           )
           : null}
-        <button type="submit">Insert it</button>
+        <button type="submit">Insert</button>
       </form>
       {shown.value === 0 ? null : <p>This is a fork itself; it can be forked again.</p>}
     </details>

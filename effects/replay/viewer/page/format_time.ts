@@ -1,19 +1,19 @@
 /**
- * Times as people read them: the time of day (UTC, as in logs), or seconds since the first step if nobody recorded it.
+ * Formats times as UTC, or as seconds since the first step if the recording has no wall-clock time.
  *
  * @module
  */
 
-/** From here on, a time is milliseconds since 1970 that people write with a date. */
+/** Larger values are treated as Unix time in milliseconds. */
 const EPOCH_TIMES = 1e11;
 
-/** A time in few characters, with so many digits behind the second: `1.204 s`, or `00:46:16.147`. */
+/** Formats a time with `digits` decimals: `1.204 s` or `00:46:16.147`. */
 export function shortTime(at: number, first: number, digits: 0 | 1 | 2 | 3 = 3): string {
   if (at <= EPOCH_TIMES) return `${((at - first) / 1_000).toFixed(digits)} s`;
   return new Date(at).toISOString().slice(11, digits === 0 ? 19 : 20 + digits);
 }
 
-/** From when to when something was: `2026-12-18, 00:46:05 to 00:46:25 UTC`, or how long it took. */
+/** Formats a range such as `2026-12-18, 00:46:05 to 00:46:25 UTC`, or a duration. */
 export function extent(from: number, to: number): string {
   if (from <= EPOCH_TIMES) return shortTime(to, from, 1);
   const [begin, end] = [from, to].map((at) => new Date(at).toISOString().replace("T", ", ").slice(0, 20));

@@ -1,5 +1,5 @@
 /**
- * What pointers do on the lanes: one selects a step or moves them, two zoom.
+ * Pointer gestures on the lanes: click to select, drag to pan and pinch to zoom.
  *
  * @module
  */
@@ -7,13 +7,13 @@ import { placeAt } from "./sheet.ts";
 import { axis, view } from "./store.ts";
 import { moved, zoomed } from "./view.ts";
 
-/** So many pixels a pointer has to move to move the view. */
+/** The movement in pixels that turns a click into a drag. */
 const TREMBLE = 4;
 
-/** Follows the pointers that are down. */
+/** Tracks the pressed pointers. */
 export class Gestures {
   readonly #at = new Map<number, number>();
-  /** Whether the view was moved or zoomed since the first pointer came. */
+  /** Whether the current gesture has panned or zoomed. */
   #acted = false;
 
   /** Whether a pointer is down. */
@@ -26,7 +26,7 @@ export class Gestures {
     this.#acted = this.#at.size > 1;
   }
 
-  /** A pointer that is down moves, on lanes of this width; whether the view has changed. */
+  /** Handles a pointer move, and returns whether the view changed. */
   move({ offsetX, pointerId }: PointerEvent, width: number): boolean {
     const was = this.#at.get(pointerId);
     if (was === undefined) return false;
@@ -39,7 +39,7 @@ export class Gestures {
     return true;
   }
 
-  /** A pointer goes; whether it has only pressed. */
+  /** Handles a pointer release, and returns whether it was a click. */
   up({ pointerId }: PointerEvent): boolean {
     return this.#at.delete(pointerId) && !this.#acted;
   }
@@ -49,10 +49,10 @@ export class Gestures {
   }
 }
 
-/** Nearer than this, two fingers would zoom to nothing. */
+/** A lower bound on the finger distance in pixels, which keeps the zoom factor finite. */
 const NEAREST = 10;
 
-/** One of two fingers moves: what is under the other one stays there. */
+/** Zooms around the finger that did not move. */
 function pinch(was: number, is: number, other: number, width: number): void {
   const factor = Math.max(NEAREST, Math.abs(was - other)) / Math.max(NEAREST, Math.abs(is - other));
   view.value = zoomed(view.value, factor, placeAt(other, view.value, width), axis.value);

@@ -1,5 +1,5 @@
 /**
- * What a step is, beside the pointer that is over it.
+ * The tooltip for the step under the pointer.
  *
  * @module
  */
@@ -9,13 +9,11 @@ import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
 import type { Branch } from "../protocol.ts";
 import { shortTime } from "./format_time.ts";
 
-/** A hint and where it is. */
+/** A tooltip's text and position. */
 export interface Hint {
-  /** In a few words. */
   readonly text: string;
-  /** From the left or from the right edge of the lanes, whichever is nearer. */
+  /** The offset from the nearer horizontal edge. */
   readonly side: Readonly<{ left: string } | { right: string }>;
-  /** From their top. */
   readonly top: number;
 }
 
@@ -49,7 +47,7 @@ export function hintAt(branch: Branch | null, number: number, event: PointerEven
   return { text: parts.join(" · "), side, top: event.offsetY + 14 };
 }
 
-/** The hint on the page. What it says is in the panel of the step as well, for those who do not point. */
+/** Hidden from screen readers, because the step panel has the same information. */
 export function HintBox({ hint }: { hint: Hint | null }): JSX.Element | null {
   if (hint === null) return null;
   return <div class="hint" aria-hidden="true" style={{ ...hint.side, top: `${hint.top}px` }}>{hint.text}</div>;

@@ -1,5 +1,5 @@
 /**
- * The signs on the buttons, drawn: not every machine has them in a font.
+ * Button icons, drawn as SVG because fonts may lack the glyphs.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * What keys do.
+ * Keyboard shortcuts for the timeline.
  *
  * @module
  */
@@ -15,8 +15,8 @@ export const KEYS: readonly (readonly [keys: string, what: string])[] = [
   ["↑ ↓", "the previous or next step of the same node"],
   ["n p", "the next or previous event"],
   ["Home End", "the first or last step"],
-  ["+ − 0", "closer, further away, everything"],
-  ["Space", "let it run, or stop"],
+  ["+ − 0", "zoom in, out or to fit"],
+  ["Space", "play or pause"],
   ["/", "search"],
   ["f", "fork from here"],
 ];
@@ -34,7 +34,7 @@ export function listenToKeys(actions: { search(): void; fork(): void }): void {
   });
 }
 
-/** Whether a key does something to an element of the page by itself. */
+/** Whether the focused element handles this key itself. */
 function isMeantFor(element: HTMLElement, key: string): boolean {
   const scrolls = element.matches(".scroll") && element.scrollWidth > element.clientWidth;
   if (scrolls && (key === "ArrowLeft" || key === "ArrowRight")) return true;

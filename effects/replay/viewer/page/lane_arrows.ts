@@ -7,18 +7,18 @@ import { placeOf } from "./axis.ts";
 import { addArrow } from "./draw_shape.ts";
 import { isLate, type Sheet } from "./sheet.ts";
 
-/** An arrow may go so many steps beyond the right edge; what comes from the left is known by its end. */
+/** How many steps past the right edge to scan for messages that were sent within the view. */
 const REACH = 400;
-/** With fewer pixels for a step, arrows have no heads, and only some of them are drawn. */
+/** Below this many pixels per step, arrows are thinned out and drawn without heads. */
 const HEADS_FROM = 3;
-/** Between two nodes, an arrow ends at least so many pixels behind the last one. */
+/** The minimum spacing in pixels between arrows on one link, when zoomed in and out. */
 const [APART, FAR_APART] = [3, 9];
-/** What takes so many times as long as usual, and at least so many pixels, would run across the lanes of others. */
+/** A message is slow if it takes this multiple of the median and spans this many pixels. */
 const [SLOW, FAR] = [5, 40];
-/** Of such a message only the end is drawn; all of it, when its step is selected. */
+/** The length in pixels of the stub drawn for a slow message, whose full arrow would cross other lanes. */
 const TAIL = 16;
 
-/** Draws them: late ones are dashed. */
+/** Draws the arrows. Late messages are dashed. */
 export function drawArrows(sheet: Sheet): void {
   const { colours, context, first, lanes: { axis, columns, length, nodes }, last, perStep, scale } = sheet;
   const to = Math.min(length, last + REACH);

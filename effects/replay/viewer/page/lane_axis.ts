@@ -1,14 +1,14 @@
 /**
- * The axis below the lanes: when something happened, or the numbers of steps.
+ * Draws the axis labels and grid lines.
  *
  * @module
  */
 import { shortTime } from "./format_time.ts";
 import { BOTTOM, LEFT, type Sheet, TOP } from "./sheet.ts";
 
-/** Room for a label, in pixels, and for each of its digits behind the second. */
+/** The width in pixels of a label, and of each extra decimal. */
 const [APART, DIGIT] = [78, 9];
-/** By what people count milliseconds. */
+/** Round label intervals in milliseconds. */
 const TIMES = [1, 2, 5, 10, 20, 50, 100, 200, 500]
   .concat([1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 21_600, 43_200].map((s) => 1_000 * s));
 
@@ -30,7 +30,7 @@ export function drawAxis(sheet: Sheet): void {
     context.stroke();
     if (!isTime && (at < 1 || at > length)) continue;
     const label = isTime ? shortTime(at, origin, digitsOf(by)) : at.toLocaleString("en");
-    // A label that would be cut is left out.
+    // Skip labels that would be clipped.
     const half = context.measureText(label).width / 2;
     if (x - half < LEFT - 4 || x + half > width) continue;
     context.fillStyle = colours.faint;
@@ -38,12 +38,12 @@ export function drawAxis(sheet: Sheet): void {
   }
 }
 
-/** How many digits behind the second tell times from each other that are so many milliseconds apart. */
+/** The decimals needed to distinguish labels that are `by` milliseconds apart. */
 function digitsOf(by: number): 0 | 1 | 2 | 3 {
   return by >= 1_000 ? 0 : by >= 100 ? 1 : by >= 10 ? 2 : 3;
 }
 
-/** The next number that people count by. */
+/** Rounds up to 1, 2 or 5 times a power of ten. */
 function roundUp(least: number): number {
   const power = 10 ** Math.floor(Math.log10(Math.max(1, least)));
   for (const factor of [1, 2, 5]) if (factor * power >= least) return factor * power;

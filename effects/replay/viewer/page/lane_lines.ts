@@ -11,7 +11,7 @@ import { LEFT, type Sheet } from "./sheet.ts";
 const THICKNESS = [3, 3, 4, 8, 1];
 const DASHES: readonly (readonly number[])[] = [[], [2, 3], [6, 3], [], [1, 5]];
 
-/** What is behind the fork stands on another ground. */
+/** Tints the background after the fork point. */
 export function drawFork(sheet: Sheet, differsFrom: number): void {
   const { colours, context, perStep, size } = sheet;
   if (differsFrom === 0) return;
@@ -22,7 +22,7 @@ export function drawFork(sheet: Sheet, differsFrom: number): void {
   context.globalAlpha = 1;
 }
 
-/** The lines, each piece in the role that the node has there; hollow where it did nothing. */
+/** Draws each node's line in the style of its role, and hollow where the node stalled. */
 export function drawLines(sheet: Sheet): void {
   const { first, lanes: { length, nodes, pieces }, last, size } = sheet;
   const end = Math.min(sheet.x(length), size.width);
@@ -59,7 +59,7 @@ function drawLine(sheet: Sheet, lane: number, from: number, to: number, role: nu
   context.stroke();
 }
 
-/** A node that runs and does nothing: only the outline of its line is left. */
+/** Draws a stalled period as an outline. */
 function drawSilence(sheet: Sheet, lane: number, before: number, after: number): void {
   const { colours, context, y } = sheet;
   const [from, to] = [Math.max(sheet.x(before) + 3, 0), Math.min(sheet.x(after) - 3, sheet.size.width + 9)];

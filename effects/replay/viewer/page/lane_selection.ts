@@ -1,5 +1,5 @@
 /**
- * The selected step, across all lanes, with the message that caused it, and what became of those that it sent.
+ * Highlights the selected step with its incoming and outgoing messages.
  *
  * @module
  */
@@ -7,13 +7,11 @@ import type { Sent } from "../moment.ts";
 import { addArrow, addCross } from "./draw_shape.ts";
 import { BOTTOM, type Sheet } from "./sheet.ts";
 
-/** What is selected. */
 export interface Selection {
-  /** The step. */
   readonly selected: number;
-  /** What it has sent, as far as that is known already. */
+  /** The step's outgoing messages. Empty until the worker responds. */
   readonly sent: readonly Sent[];
-  /** The place of the axis that has been reached, if time goes by; it may be some way behind the step. */
+  /** The playback position, which can lie between steps. Null when paused. */
   readonly now: number | null;
 }
 
@@ -43,7 +41,7 @@ export function drawSelection(sheet: Sheet, { now, selected, sent }: Selection):
   context.fill(heads);
 }
 
-/** What has arrived goes to where it did; what never will ends on its way, in a cross. */
+/** Draws delivered messages as arrows, and lost ones as stubs that end in a cross. */
 function drawSent(
   sheet: Sheet,
   from: { readonly x: number; readonly y: number },

@@ -1,26 +1,25 @@
 /**
- * What was found, on the lanes of the nodes whom it concerns.
+ * Highlights the time range of each finding on the affected lanes.
  *
  * @module
  */
 import type { Sheet } from "./sheet.ts";
 
-/** Something that was found, on the lanes. */
+/** A finding's extent on the lanes. */
 export interface Span {
-  /** The lanes of those whom it concerns. */
   readonly lanes: readonly number[];
-  /** When it began and ended, as places of the axis. */
+  /** Start and end, in axis units. */
   readonly from: number;
   readonly to: number;
-  /** Whether it is the one that is looked at. */
+  /** Whether this is the selected finding. */
   readonly isChosen: boolean;
 }
 
-/** What is short has a width, too. */
+/** The minimum width in pixels, so that brief findings stay visible. */
 const LEAST = 6;
 const HALF = 15;
 
-/** Draws them behind everything else. */
+/** Draws the highlights. Call it first, because they are the background. */
 export function drawSpans(sheet: Sheet, spans: readonly Span[]): void {
   const { colours, context, size, y } = sheet;
   for (const { from, isChosen, lanes, to } of spans) {

@@ -1,5 +1,5 @@
 /**
- * The steps as dots, and what is remarkable about them: a new role, a commit, something lost or refused.
+ * Draws steps as dots, with markers for role changes, commits, losses and refusals.
  *
  * @module
  */
@@ -8,12 +8,12 @@ import { addCross, drawShape } from "./draw_shape.ts";
 import { LEFT, type Sheet } from "./sheet.ts";
 
 const LEADER = 3;
-/** What is never left out. */
+/** Marks that sampling never skips. */
 const RARE = MARKS.role | MARKS.fault | MARKS.rejected | MARKS.lost;
-/** Room between two labels, and between two crosses, in pixels. */
+/** The minimum spacing in pixels between labels, and between crosses. */
 const [APART, CROSSES] = [64, 14];
 
-/** Draws them: alike ones together. Where many steps share a place, one of them stands for all. */
+/** Draws the steps, with one path per style. Overlapping steps are drawn once. */
 export function drawSteps(sheet: Sheet): void {
   const { colours, context, first, lanes: { columns }, last } = sheet;
   const [dots, snapshots, ticks, refused, lost] = Array.from({ length: 5 }, () => new Path2D());
@@ -47,7 +47,9 @@ export function drawSteps(sheet: Sheet): void {
   drawRoleChanges(sheet, roleChanges);
 }
 
-/** Says whether there is room for one more sign of a kind on a lane, so many pixels behind the last one; then it is taken. */
+/**
+ * Returns a function that reserves space for a marker, unless it would be within `apart` pixels of the previous one.
+ */
 function spaceOn({ lanes: { nodes } }: Sheet): (kind: number, lane: number, x: number, apart: number) => boolean {
   const taken = new Float64Array(4 * nodes.length).fill(-Infinity);
   return (kind, lane, x, apart) => {

@@ -1,6 +1,6 @@
 /**
- * Draws the lanes: a line for each node, its role by colour, thickness and shape, steps as dots, messages as arrows. What
- * changes with the selected step is drawn on a sheet above, so that a step to the next one costs little.
+ * Draws one lane per node, with steps as dots and messages as arrows. The selection has its own canvas, so that
+ * stepping does not redraw the lanes.
  *
  * @module
  */
@@ -15,7 +15,7 @@ import { type Lanes, LEFT, Sheet, type Size } from "./sheet.ts";
 
 const FONT = "12px system-ui, sans-serif";
 
-/** The lanes, with what was found in them; behind the step `differsFrom`, a fork is another one than the recording. */
+/** Draws the lanes and findings. `differsFrom` is the first step of a fork, or 0. */
 export function drawLanes(
   context: CanvasRenderingContext2D,
   lanes: Lanes & { readonly spans: readonly Span[]; readonly differsFrom: number },
@@ -46,7 +46,7 @@ export function drawSelected(
   drawNames(sheet, selection.selected);
 }
 
-/** An empty sheet; nothing is drawn on the names until it is restored. */
+/** Clears the canvas and clips out the name column. The caller must restore the context. */
 function begin(context: CanvasRenderingContext2D, lanes: Lanes, size: Size, colours: Palette): Sheet {
   context.clearRect(0, 0, size.width, size.height);
   context.lineCap = "butt";

@@ -14,7 +14,7 @@ const ROLES = [
   ["down", "down"],
 ] as const;
 
-/** A sign, and what it means in a sentence. */
+/** A legend symbol and its explanation. */
 interface Sign {
   readonly name: string;
   readonly kind: string;
@@ -41,8 +41,7 @@ const SIGNS: readonly Sign[] = [
     path: "M0 8h16",
     stroke: 2,
     dashes: "4 2",
-    means: "A message that was received after one that the same node had sent later, once more, or long after it was " +
-      "sent. Only its end is drawn, but all of it when its step is selected.",
+    means: "A reordered, duplicated or delayed message. Select its step to see the whole arrow.",
   },
   {
     name: "commit",
@@ -50,19 +49,17 @@ const SIGNS: readonly Sign[] = [
     width: 8,
     path: "M8 2v12",
     stroke: 4,
-    means: "The node learned that more is committed.",
+    means: "The node's commit index advanced.",
   },
 ];
 
-/** Of arrows, what their shape does not say. */
 const ARROWS =
-  "An arrow begins at the step that wanted the message sent. An answer that promises something, such as a vote or " +
-  "that entries are in the log, leaves only when the disk has it: its arrow is longer by that time.";
+  "An arrow starts at the step that produced the message. Votes and acknowledgements wait for the fsync, so their arrows include that time.";
 
-/** In the head of the page, in a word each. */
+/** The compact legend. */
 export function Legend(): JSX.Element {
   return (
-    <ul class="roles" aria-label="Roles and signs">
+    <ul class="roles" aria-label="Legend">
       {ROLES.map(([role, name]) => (
         <li key={role}>
           <Shape role={role} named /> {name}
@@ -77,11 +74,11 @@ export function Legend(): JSX.Element {
   );
 }
 
-/** In sentences, for those who have no pointer to rest on a word. */
+/** The full explanations, for users who cannot hover. */
 export function Meanings(): JSX.Element {
   return (
     <>
-      <h3>Signs</h3>
+      <h3>Symbols</h3>
       <dl>
         {SIGNS.map((sign) => (
           <div key={sign.name}>

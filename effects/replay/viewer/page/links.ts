@@ -1,5 +1,5 @@
 /**
- * The address of the page and the step that is shown: each follows the other.
+ * Keeps the URL fragment and the selected step in sync.
  *
  * @module
  */
@@ -8,12 +8,12 @@ import { client } from "./client.ts";
 import { branches, complete, moment, now, problem, selected, shown, status } from "./store.ts";
 import { jump, show } from "./travel.ts";
 
-/** Goes to the step that the address of the page means. */
+/** Selects the step in the URL fragment. */
 export async function goToAddress(): Promise<void> {
   const address = parseAddress(location.hash);
   if (address === null || branches.value.length === 0) return;
   if (!complete.value) {
-    // The page opens anew when everything was read.
+    // The timeline is shown again once it is fully loaded.
     branches.value = [];
     status.value = "Looking for the step …";
     return;
@@ -24,7 +24,9 @@ export async function goToAddress(): Promise<void> {
   jump(number);
 }
 
-/** The number of the step that is meant; behind the last step there is the last one. Without one, the problem says so. */
+/**
+ * Resolves a link to a step number, clamped to the timeline. Shows an error and returns null if the step is missing.
+ */
 export async function numberOf({ at, step }: Address, length: number): Promise<number | null> {
   if (at === null) return Math.min(step, length);
   const answer = await client.ask({ type: "locate", branch: 0, ...at });
@@ -34,15 +36,15 @@ export async function numberOf({ at, step }: Address, length: number): Promise<n
 }
 
 let remembering: ReturnType<typeof setTimeout> | undefined;
-/** Browsers do not like an address that changes all the time. */
+/** Debounces URL updates, which browsers rate-limit. */
 const REMEMBER_MS = 150;
 
-/** The address of the page says which recorded step is shown: it can be given to somebody else. */
+/** Writes the selected step to the URL, so that it can be shared. */
 export function remember(): void {
   const known = moment.value;
   const step = selected.value;
   clearTimeout(remembering);
-  // What is shown is the selected step only when the worker has answered.
+  // The step's details lag behind the selection until the worker responds.
   if (now.value !== null || shown.value !== 0 || known === null || known.number !== step) return;
   const hash = formatAddress({ step, at: step === 0 ? null : { node: known.node, run: known.run, step: known.step } });
   remembering = setTimeout(() => location.hash !== hash && history.replaceState(null, "", hash), REMEMBER_MS);

@@ -38,9 +38,8 @@ export function Logs(): JSX.Element | null {
       </div>
       <p class="legend">
         Cells hold terms: <span class="cell committed">3</span> committed, as far as the node knows,{" "}
-        <span class="cell">3</span> not yet, <span class="cell unstable">3</span> not on its disk, <u>3</u> no command,
-        {" "}
-        <span class="cell marked">3</span> changed by this step.
+        <span class="cell">3</span> not yet, <span class="cell unstable">3</span> not on its disk, <u>3</u>{" "}
+        not a command, <span class="cell marked">3</span> changed by this step.
       </p>
     </section>
   );
@@ -52,12 +51,8 @@ function columnToShow({ nodes, window }: Moment): number | null {
   return marked.length === 0 ? null : Math.max(...marked) - window.from + 1;
 }
 
-/**
- * Moves the columns no further than it takes to see one; most of the time it is seen already, and nothing moves. The first
- * one behind the names is seen as a whole.
- */
+/** Scrolls the minimum distance that reveals a column, aligned to a cell boundary. */
 function showColumn(region: HTMLElement, column: number): void {
-  // What is as wide as its contents has nothing to scroll.
   if (region.scrollWidth <= region.clientWidth) return;
   const [names, ...cells] = region.querySelectorAll<HTMLElement>("thead th");
   const cell = cells[column - 1];

@@ -1,5 +1,5 @@
 /**
- * The map of everything. It is a slider, too: by pointer, finger or key it goes to any time.
+ * The overview of the whole timeline, which doubles as a slider.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * Draws the map: everything in one strip, a row for each node, and which part of it is on the screen.
+ * Draws the overview: one row per node, and a frame around the visible range.
  *
  * @module
  */
@@ -9,15 +9,14 @@ import type { Palette } from "./palette.ts";
 import { isLate, type Lanes, LEFT, RIGHT, type Size } from "./sheet.ts";
 import type { View } from "./view.ts";
 
-/** What the map needs of the lanes. */
 export type Mapped = Omit<Lanes, "view">;
 
-/** How much of its row a line takes, by role. */
+/** Line thickness as a fraction of the row height, by role. */
 const SHARES = [0.25, 0.45, 0.65, 0.9, 0];
-/** Room for what is lost or late, below the rows. */
+/** The height in pixels of the strip that marks lost and late messages. */
 const FOOT = 8;
 
-/** The strip without what changes: it is drawn once for a size, a timeline and colours. */
+/** Draws the static layer, which changes only with the size, timeline or theme. */
 export function drawMap(context: CanvasRenderingContext2D, mapped: Mapped, size: Size, colours: Palette): void {
   const { width, height } = size;
   context.clearRect(0, 0, width, height);
@@ -27,7 +26,7 @@ export function drawMap(context: CanvasRenderingContext2D, mapped: Mapped, size:
   nodes.forEach((_, lane) => {
     const [starts, roles] = [pieces.starts[lane], pieces.roles[lane]];
     const middle = 1 + (lane + 0.5) * row;
-    // What is thicker is drawn later, so that a short campaign is not hidden.
+    // Draw thicker lines last, so that a short campaign stays visible.
     for (const role of [0, 1, 2, 3]) {
       context.fillStyle = colours.roles[role];
       const thick = Math.max(1, SHARES[role] * row);
@@ -72,7 +71,7 @@ function drawLabels(context: CanvasRenderingContext2D, nodes: readonly number[],
   nodes.forEach((node, lane) => context.fillText(String(node), LEFT - 8, 1.5 + (lane + 0.5) * row));
 }
 
-/** The frame around what is on the screen, and the selected step. */
+/** Draws the visible range and the selected step. */
 export function drawFrame(
   context: CanvasRenderingContext2D,
   { axis, place, view }: { readonly axis: Axis; readonly place: number; readonly view: View },
@@ -92,7 +91,7 @@ export function drawFrame(
   context.fillRect(xOn(place, axis, width) - 1, 0, 2, height);
 }
 
-/** Where a place of the axis is on the map. */
+/** Converts an axis position to an x coordinate. */
 function xOn(place: number, { from, to }: Axis, width: number): number {
   return LEFT + (place - from) / (to - from) * (width - LEFT - RIGHT);
 }

@@ -1,5 +1,5 @@
 /**
- * Has the selected step told in words.
+ * Fetches the selected step's details from the worker.
  *
  * @module
  */
@@ -11,11 +11,11 @@ const ENTRIES = 28;
 /** Milliseconds between two updates of the text: while the user scrubs, smooth lanes matter more. */
 const REST_MS = 80;
 
-/** The instant that is wanted; null if nothing is, or if it has been asked for. */
+/** The step to request next, if any. */
 let wanted: { readonly branch: number; readonly number: number } | null = null;
 let asking = false;
 
-/** Asks for the selected instant. While an answer is awaited, and for a while after it, only the newest wish is kept. */
+/** Requests the selected step. Requests are throttled, and only the latest selection is kept. */
 export async function tellSelected(): Promise<void> {
   const number = selected.value;
   if (branch.value === null || number > length.value) return;

@@ -1,5 +1,5 @@
 /**
- * The state of every node at the instant; what the step has changed is marked.
+ * The table of node states, with the selected step's changes highlighted.
  *
  * @module
  */
@@ -10,13 +10,13 @@ import { moment } from "./store.ts";
 
 const COLUMNS = ["role", "term", "vote", "lead", "commit", "applied", "stable", "last"] as const;
 const HELP: Readonly<Record<typeof COLUMNS[number], string>> = {
-  role: "what it is",
+  role: "current role",
   term: "its term",
-  vote: "whom it has voted for in this term",
-  lead: "the leader that it knows of",
-  commit: "up to here it knows entries to be committed",
-  applied: "up to here its state machine has them",
-  stable: "up to here its disk has them",
+  vote: "vote in the current term",
+  lead: "known leader",
+  commit: "commit index",
+  applied: "last applied index",
+  stable: "last durable index",
   last: "index and term of its last entry",
 };
 
@@ -44,9 +44,7 @@ export function Nodes(): JSX.Element | null {
           </tbody>
         </table>
       </div>
-      {alike && !configurations.has("")
-        ? <p class="configuration">All of them know of the {[...configurations][0]}.</p>
-        : null}
+      {alike && !configurations.has("") ? <p class="configuration">Configuration: {[...configurations][0]}.</p> : null}
       <div class="cards">
         {special.map((node) => <Card key={node.id} node={node} withConfiguration={!alike} />)}
       </div>
@@ -110,7 +108,7 @@ function ProgressTable({ node: { id, progress } }: { node: NodeView }): JSX.Elem
           <th scope="col">member</th>
           <th scope="col" title="its last entry that is known to match">match</th>
           <th scope="col" title="the next entry that it is sent">next</th>
-          <th scope="col" title="how it is sent entries">how</th>
+          <th scope="col" title="replication mode">state</th>
         </tr>
       </thead>
       <tbody>

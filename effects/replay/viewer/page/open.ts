@@ -1,6 +1,5 @@
 /**
- * Opens the recordings, at what matters most: the step that the address names, or what was found first. Hears of what is
- * read later.
+ * Loads the recordings, selects the initial step and handles later updates from the worker.
  *
  * @module
  */
@@ -29,13 +28,13 @@ import { selected, shown, status, view, waiting } from "./store.ts";
 import { choose, goToEnd, jump } from "./travel.ts";
 import { moved, type View, whole, within } from "./view.ts";
 
-/** What was shown before anybody has looked at anything else. */
+/** The initial view, kept to detect whether the user has navigated. */
 let untouched: View | null = null;
 
 /** Opens what the server has. */
 export async function open(): Promise<void> {
   client.hear = hear;
-  // In a part of the recordings, the step that the address means may be missing, or have another number.
+  // A preview may lack the linked step, or number it differently.
   const answer = await client.ask({ type: "open", whole: parseAddress(location.hash) !== null });
   if (answer.type === "failed") {
     status.value = "";
@@ -68,7 +67,7 @@ async function begin(branch: Branch): Promise<void> {
   });
 }
 
-/** Of a cluster that runs, so much is on the screen. */
+/** The initially visible duration of a live cluster. */
 const RECENT_MS = 20_000;
 
 function followFrom(ms: number): void {
@@ -77,12 +76,12 @@ function followFrom(ms: number): void {
   goToEnd();
 }
 
-/** The address of a page that begins to play by itself. */
+/** The URL fragment that starts playback. */
 const PLAY = "#play";
-/** So many steps are on the screen when a link leads to one of them. */
+/** The number of visible steps after following a link. */
 const STEPS = 120;
 
-/** Shows a step with those around it. */
+/** Selects a step and zooms to its surroundings. */
 function arrive(step: number): void {
   const [from, to] = [step - STEPS / 2, step + STEPS / 2].map((at) => Math.min(Math.max(1, at), length.value));
   const { places } = axis.value;
@@ -110,7 +109,7 @@ function hear(news: News): void {
   }
 }
 
-/** There is more of a branch: the same step stays selected, whatever its number is now. */
+/** Replaces a branch with a longer version. The selected step is kept, even if it was renumbered. */
 async function grown(more: Branch): Promise<void> {
   const was = moment.value;
   let number = selected.value;
@@ -133,10 +132,10 @@ async function grown(more: Branch): Promise<void> {
   });
 }
 
-/** Whether two findings are the same, though more is known of one of them. */
+/** Whether two findings describe the same incident before and after an update. */
 function isAlike({ cause, from }: Finding, other: Finding | null): boolean {
   return other !== null && cause.type === other.cause.type && Math.abs(from - other.from) < SAME_MS;
 }
 
-/** Two findings of a kind begin further apart than that. */
+/** Findings of one type that start within this interval are the same incident. */
 const SAME_MS = 500;

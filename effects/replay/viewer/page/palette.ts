@@ -1,36 +1,34 @@
 /**
- * The colours of the page, as its style sheet defines them for light and dark. Roles and fates can be distinguished without
- * colours too: by shape, and by the dashes of a line.
+ * Reads the theme's colours from the style sheet, for drawing on canvases. Shapes and dashes carry the same
+ * information, so nothing depends on colour alone.
  *
  * @module
  */
 
 /** Colours for drawing. */
 export interface Palette {
-  /** What things are drawn on. */
+  /** The page background. */
   readonly paper: string;
-  /** What holds things that belong together. */
+  /** The panel background. */
   readonly raised: string;
   readonly ink: string;
-  /** What matters less. */
+  /** Secondary text and arrows. */
   readonly faint: string;
-  /** Lines that only divide. */
+  /** Borders and grid lines. */
   readonly rule: string;
   /** By role: follower, pre-candidate, candidate, leader. */
   readonly roles: readonly [string, string, string, string];
-  /** What is lost, or wrong. */
+  /** Losses and errors. */
   readonly bad: string;
-  /** What is late. */
   readonly late: string;
-  /** What is committed. */
   readonly commit: string;
-  /** What is selected. */
+  /** The selection. */
   readonly mark: string;
-  /** What was found. */
+  /** Findings. */
   readonly found: string;
 }
 
-/** The colours that hold now. To ask for them takes a while: who draws keeps them. */
+/** Reads the current colours. This is slow, so callers cache the result. */
 export function currentPalette(): Palette {
   const style = getComputedStyle(document.documentElement);
   const of = (name: string): string => style.getPropertyValue(`--${name}`).trim();

@@ -1,5 +1,5 @@
 /**
- * The lines of the nodes in pieces: from which step on a node has which role, does not run, or is silent.
+ * Splits each node's lane into pieces of constant role, and finds the periods in which it stalled.
  *
  * @module
  */
@@ -12,14 +12,14 @@ export interface Pieces {
   readonly starts: readonly (readonly number[])[];
   /** For each node, the roles of its pieces. */
   readonly roles: readonly (readonly number[])[];
-  /** For each node, the last step before it did nothing for a while, and the next one. */
+  /** For each node, the steps just before and after each stall. */
   readonly silences: readonly (readonly (readonly [before: number, after: number])[])[];
 }
 
-/** The role of a node that does not run: between two runs, behind an orderly end, or where its recording has a gap. */
+/** The pseudo-role of a node that is down, or whose recording has a gap. */
 export const ABSENT = 4;
 
-/** A node that runs takes a step, be it a tick, at least every so many milliseconds. */
+/** A longer interval without any step, even a tick, counts as a stall. */
 const SILENT_MS = 1_000;
 
 /** The pieces of a timeline. Nodes are followers before their first step, unless they began to run later than others. */
@@ -56,14 +56,14 @@ export function piecesOf(
   return { starts, roles, silences };
 }
 
-/** The role of a node at a step: at its last one, it still runs. */
+/** A node's role at a step. It still counts as running at the last step of a run. */
 export function roleAt({ roles, starts }: Pieces, lane: number, number: number): number {
   const piece = pieceAt(starts[lane], number);
   const isLast = roles[lane][piece] === ABSENT && starts[lane][piece] === number && piece > 0;
   return roles[lane][isLast ? piece - 1 : piece];
 }
 
-/** The piece in which a step is. */
+/** The index of the piece that contains a step. */
 export function pieceAt(starts: readonly number[], number: number): number {
   return lastUpTo(starts.length, (i) => starts[i], number);
 }

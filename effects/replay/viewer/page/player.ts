@@ -1,5 +1,5 @@
 /**
- * Lets time go by: what is on the screen passes in a few seconds, silence included.
+ * Plays the timeline back at a speed proportional to the visible range.
  *
  * @module
  */
@@ -8,13 +8,13 @@ import { placeOf, stepAt } from "./axis.ts";
 import { axis, length, now, selected, view } from "./store.ts";
 import { within } from "./view.ts";
 
-/** So long it takes from the left edge of the lanes to the right one. */
+/** The time that playback takes to cross the visible range. */
 const ACROSS_MS = 14_000;
 const FRAME_MS = 40;
 
 let timer: ReturnType<typeof setInterval> | undefined;
 
-/** Lets time go by, or stops it. At the end, it begins anew. */
+/** Toggles playback. At the end of the timeline, it restarts. */
 export function play(): void {
   if (now.value !== null) return stop();
   const { from } = axis.value;
@@ -29,7 +29,7 @@ function stop(): void {
 }
 
 function advance(): void {
-  // Whoever selects a step stops the time.
+  // Selecting a step pauses playback.
   if (now.value === null) return stop();
   const { from, to } = view.value;
   const place = now.value + (to - from) * FRAME_MS / ACROSS_MS;

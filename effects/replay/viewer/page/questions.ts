@@ -1,5 +1,5 @@
 /**
- * What the user asks the worker for: a step that is like this, another future.
+ * Search and fork requests to the worker.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { client } from "./client.ts";
 import { branches, problem, selected, shown, status } from "./store.ts";
 import { jump, show } from "./travel.ts";
 
-/** Looks for a step; the problem says so if there is none. */
+/** Selects the next matching step, or shows an error. */
 export async function find(text: string, backwards: boolean): Promise<void> {
   const answer = await client.ask({ type: "search", branch: shown.value, text, from: selected.value, backwards });
   if (answer.type === "failed") problem.value = answer.message;
@@ -18,7 +18,7 @@ export async function find(text: string, backwards: boolean): Promise<void> {
   if (answer.number !== null) jump(answer.number);
 }
 
-/** Computes what would have happened. */
+/** Computes a fork and switches to it. */
 export async function fork(request: ForkRequest): Promise<void> {
   status.value = "Computing the fork …";
   const answer = await client.ask({ type: "fork", branch: shown.value, fork: request });

@@ -1,5 +1,5 @@
 /**
- * Search, in the words of `explain`.
+ * The search form.
  *
  * @module
  */

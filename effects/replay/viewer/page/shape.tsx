@@ -17,7 +17,7 @@ const SHAPES: Readonly<Record<Shown, readonly [path: string, name: string]>> = {
   down: ["M8 2.6a5.4 5.4 0 1 0 0 10.8a5.4 5.4 0 1 0 0-10.8z", "down"],
 };
 
-/** A shape that says its name; where the name stands beside it, it is only a picture. */
+/** A role's symbol. With `named`, a label is next to it, so it is hidden from screen readers. */
 export function Shape({ role, named = false }: { role: Shown; named?: boolean }): JSX.Element {
   const [path, name] = SHAPES[role];
   const label = named ? { "aria-hidden": true } as const : { role: "img", "aria-label": name } as const;

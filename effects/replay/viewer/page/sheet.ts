@@ -1,5 +1,5 @@
 /**
- * The sheet on which lanes are drawn: where steps and nodes are on it.
+ * Maps steps and nodes to canvas coordinates.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import type { Palette } from "./palette.ts";
 import { type Pieces, roleAt } from "./pieces.ts";
 import type { View } from "./view.ts";
 
-/** What is drawn. */
+/** The data needed to draw the lanes. */
 export interface Lanes {
   /** The nodes, from top to bottom. */
   readonly nodes: readonly number[];
@@ -22,43 +22,43 @@ export interface Lanes {
   readonly view: View;
 }
 
-/** The size of a canvas, in the pixels of the page. */
+/** A canvas size in CSS pixels. */
 export interface Size {
   readonly width: number;
   readonly height: number;
 }
 
-/** Room for the names of the nodes. */
+/** The left margin in pixels, for node names. */
 export const LEFT = 72;
-/** Room above the lanes, for terms. */
+/** The top margin in pixels, for term labels. */
 export const TOP = 24;
-/** Room below them, for times. */
+/** The bottom margin in pixels, for axis labels. */
 export const BOTTOM = 26;
 export const RIGHT = 8;
 
-/** What place of the axis is there. */
+/** Converts an x coordinate to an axis position. */
 export function placeAt(x: number, { from, to }: View, width: number): number {
   return from + (x - LEFT) / (width - LEFT - RIGHT) * (to - from);
 }
 
-/** Which lane is there. */
+/** The lane at a y coordinate. */
 export function laneAt(y: number, count: number, height: number): number {
   return Math.floor((y - TOP) / (height - TOP - BOTTOM) * count);
 }
 
-/** So many steps of those that share a pixel are looked at. */
+/** The number of steps sampled per pixel. */
 const PER_PIXEL = 6;
 
 export class Sheet {
-  /** The first step on it. */
+  /** The first visible step. */
   readonly first: number;
-  /** The last step on it. */
+  /** The last visible step. */
   readonly last: number;
-  /** Where the lines of the nodes are. */
+  /** The y coordinate of each lane. */
   readonly y: readonly number[];
   /** Pixels for each step, on the average. */
   readonly perStep: number;
-  /** Pixels for one place of the axis. */
+  /** Pixels per axis unit. */
   readonly scale: number;
 
   readonly #share: number;
@@ -80,24 +80,23 @@ export class Sheet {
   }
 
   /**
-   * Whether a step without a mark is looked at: where hundreds share a pixel, a few of them do. Which ones depends on their
-   * numbers alone, so that nothing flickers while the view moves, and no node is left out that acts every so many steps.
+   * Whether to draw an unmarked step when many share a pixel. Hashing the step number avoids flicker while panning, and
+   * aliasing with periodic steps.
    */
   isSampled(number: number): boolean {
     return (Math.imul(number, 0x9e3779b1) >>> 0) <= this.#share;
   }
 
-  /** Where a step is. */
+  /** A step's x coordinate. */
   x(number: number): number {
     return this.xAt(placeOf(this.lanes.axis, number));
   }
 
-  /** Where a place of the axis is. */
+  /** The x coordinate of an axis position. */
   xAt(place: number): number {
     return LEFT + (place - this.lanes.view.from) * this.scale;
   }
 
-  /** Where the node of a step has its line. */
   yOfStep(number: number): number {
     return this.y[this.lanes.columns.node[number - 1]];
   }
@@ -108,7 +107,7 @@ export class Sheet {
   }
 }
 
-/** Whether a message between two nodes was overtaken, or came twice. What a node reports to itself may be overtaken. */
+/** Whether a message from another node was reordered or duplicated. */
 export function isLate({ cause, marks, node }: TimelineColumns, number: number): boolean {
   const sender = cause[number - 1];
   return (marks[number - 1] & MARKS.late) !== 0 && sender !== 0 && node[sender - 1] !== node[number - 1];

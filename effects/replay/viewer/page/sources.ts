@@ -1,5 +1,5 @@
 /**
- * The recordings that the server has, as sources of a timeline.
+ * Downloads recordings as sources for a timeline.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { TextLines } from "../../../runtime/input/text_lines.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { SourceInfo } from "../protocol.ts";
 
-/** The sources, or what the first `share` of each of them holds; `read` is called with the number of bytes that have come. */
+/** Opens the first `share` (0 to 1) of each recording. `read` receives the size of each downloaded chunk. */
 export async function sourcesOf(
   infos: readonly SourceInfo[],
   read: (bytes: number) => void,
@@ -23,7 +23,7 @@ export async function sourcesOf(
   return sources;
 }
 
-// A recording may end within a record, as that of a node that has crashed does; so its beginning is a recording, too.
+// Readers accept a truncated last record, as after a crash, so any prefix is a valid recording.
 function readerOf({ name }: SourceInfo, intake: Intake): FileReader {
   return {
     chunks: (url) => intake.chunks(url),
@@ -39,7 +39,7 @@ async function* linesAt(url: string, intake: Intake): AsyncGenerator<readonly st
   if (intake.left > 0) yield text.end();
 }
 
-/** Takes bytes from the server, up to a limit. */
+/** Downloads files, up to a total byte limit. */
 class Intake {
   readonly #read: (bytes: number) => void;
 
@@ -70,7 +70,7 @@ class Intake {
     });
   }
 
-  // What is compressed ends in the middle where only a part of it was asked for.
+  // A gzip stream fails when the limit truncates it, which is expected.
   async #next(reader: ReadableStreamDefaultReader<Bytes>): Promise<Bytes | null> {
     try {
       const { done, value } = await reader.read();
@@ -82,7 +82,7 @@ class Intake {
   }
 }
 
-/** What is in `bytes`, compressed with gzip or not: their beginning says it, and not the name of the file. */
+/** Decompresses the stream if it starts with the gzip signature. */
 async function unpacked(bytes: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<ReadableStream<Bytes>> {
   const reader = bytes.getReader();
   let next = await reader.read();

@@ -1,5 +1,5 @@
 /**
- * The lanes, with what pointers do on them.
+ * The lanes' canvases and their pointer handlers.
  *
  * @module
  */
@@ -19,9 +19,9 @@ import { go, placeOfTime } from "./travel.ts";
 import { moved, zoomed } from "./view.ts";
 
 const hint = signal<Hint | null>(null);
-/** A step is meant that is so many pixels beside the pointer. */
+/** The hit radius for steps, in pixels. */
 const REACH = 14;
-/** The height of a lane, and of what is above and below them. */
+/** The height in pixels of one lane, and of both margins together. */
 const [LANE, AROUND] = [44, 50];
 
 export function LanesView(): JSX.Element {
@@ -96,7 +96,7 @@ function spansNow(): readonly Span[] {
   if (value === null) return [];
   const { findings, nodes } = value;
   const lanesOf = (ids: readonly number[]): readonly number[] =>
-    // What names no node concerns all of them.
+    // A finding without nodes affects all of them.
     nodes.flatMap((id, lane) => ids.length === 0 || ids.includes(id) ? [lane] : []);
   return findings.map((finding) => ({
     lanes: lanesOf(nodesOf(finding.cause)),
@@ -106,7 +106,7 @@ function spansNow(): readonly Span[] {
   }));
 }
 
-/** The step of the lane under the pointer that is nearest to it; without one, 0 or if `any` whatever step is there. */
+/** The nearest step on the lane under the pointer. If there is none, returns 0, or with `any` a step of any lane. */
 function nearest(event: PointerEvent, canvas: HTMLCanvasElement, any: boolean): number {
   const { value } = branch;
   if (value === null) return 0;

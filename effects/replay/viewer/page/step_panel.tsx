@@ -1,5 +1,5 @@
 /**
- * The selected step: what happened, why, what it changed, what the node wants done, and what became of that.
+ * The details of the selected step: input, state changes, effects and message outcomes.
  *
  * @module
  */
@@ -39,7 +39,7 @@ export function StepPanel(): JSX.Element {
       <Lines title="Effects" lines={value.effects} none="None." />
       {value.deliveries.length === 0 ? null : (
         <>
-          <h3>What became of what it sent</h3>
+          <h3>Sent messages</h3>
           <ul>{value.deliveries.map((sent, i) => <li key={i}>{Became(sent)}</li>)}</ul>
         </>
       )}
@@ -47,7 +47,7 @@ export function StepPanel(): JSX.Element {
   );
 }
 
-/** A way to a step. */
+/** A link to a step. */
 export function StepLink({ number, children }: { number: number; children: ComponentChildren }): JSX.Element {
   return (
     <a
@@ -72,7 +72,7 @@ function Lines({ title, lines, none }: { title: string; lines: readonly string[]
 }
 
 /** Why a message was not received. */
-const ENDS: Readonly<Partial<Record<Fate, string>>> = { down: "the receiver was down", unknown: "nobody knows" };
+const ENDS: Readonly<Partial<Record<Fate, string>>> = { down: "the receiver was down", unknown: "outcome unknown" };
 
 function Became({ what, to, fate, received }: Sent): JSX.Element {
   const end = received === null ? <b class={fate === "unknown" ? "none" : "bad"}>{ENDS[fate] ?? "lost"}</b> : (

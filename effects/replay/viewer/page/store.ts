@@ -1,5 +1,5 @@
 /**
- * What the page knows, in signals: whatever shows one of them is drawn anew when it changes.
+ * The page's state, as signals.
  *
  * @module
  */
@@ -12,36 +12,36 @@ import { currentPalette, type Palette } from "./palette.ts";
 import { type Pieces, piecesOf } from "./pieces.ts";
 import type { View } from "./view.ts";
 
-/** What is going on: a sentence, or nothing. */
+/** The status text, or "". */
 export const status: Signal<string> = signal("Opening the recordings …");
-/** How much was read, from 0 to 1. */
+/** Loading progress, from 0 to 1. */
 export const progress: Signal<number> = signal(0);
-/** Whether the last thing that was tried went wrong. */
+/** The current error message, or "". */
 export const problem: Signal<string> = signal("");
-/** Whether everything was read: in a part of the recordings, steps have other numbers. */
+/** Whether loading has finished. Step numbers in a preview are provisional. */
 export const complete: Signal<boolean> = signal(false);
 /** The recorded timeline, and its forks. */
 export const branches: Signal<readonly Branch[]> = signal([]);
-/** Which one is shown. */
+/** The index of the visible branch. */
 export const shown: Signal<number> = signal(0);
 export const selected: Signal<number> = signal(0);
-/** The finding that is looked at. */
+/** The selected finding. */
 export const chosen: Signal<Finding | null> = signal(null);
-/** Whether the axis is one of time. */
+/** The axis unit. */
 export const scale: Signal<Scale> = signal("time");
-/** What is on the screen. */
+/** The visible range. */
 export const view: Signal<View> = signal({ from: 0, to: 100 });
-/** The selected step in words. */
+/** The selected step's details. */
 export const moment: Signal<Moment | null> = signal(null);
-/** Whether the recordings grow. */
+/** Whether the recordings are still being written. */
 export const live: Signal<boolean> = signal(false);
-/** Whether the page goes along with them. */
+/** Whether the selection follows the newest step. */
 export const following: Signal<boolean> = signal(false);
-/** The place of the axis that was reached, while time goes by on its own. */
+/** The playback position, or null when paused. */
 export const now: Signal<number | null> = signal(null);
-/** Why there is nothing new of recordings that should grow. */
+/** Why a live recording is not updating, or "". */
 export const waiting: Signal<string> = signal("");
-/** Counts changes of the colours. */
+/** Incremented on each theme change, to refresh the palette. */
 export const theme: Signal<number> = signal(0);
 export const palette: ReadonlySignal<Palette> = computed(() => {
   theme.value;
@@ -50,13 +50,11 @@ export const palette: ReadonlySignal<Palette> = computed(() => {
 
 /** The branch that is shown. */
 export const branch: ReadonlySignal<Branch | null> = computed(() => branches.value[shown.value] ?? null);
-/** The roles of its nodes, in pieces. */
 export const pieces: ReadonlySignal<Pieces> = computed(() =>
   branch.value === null ? { starts: [], roles: [], silences: [] } : piecesOf(branch.value)
 );
-/** The number of steps of it. */
+/** The number of steps in the visible branch. */
 export const length: ReadonlySignal<number> = computed(() => branch.value?.length ?? 0);
-/** Where its steps are. */
 export const axis: ReadonlySignal<Axis> = computed(() =>
   branch.value === null
     ? { scale: "steps", from: 0, to: 100, least: 1, places: [], usual: 0 }

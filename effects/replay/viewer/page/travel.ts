@@ -1,5 +1,5 @@
 /**
- * Goes to steps, findings and times, and changes how much is shown of what is around them.
+ * Navigation and zooming in the timeline.
  *
  * @module
  */
@@ -30,7 +30,7 @@ export function jump(number: number): void {
   });
 }
 
-/** Selects the last step; of recordings that grow, the page goes along with it. */
+/** Selects the last step, and follows a live recording from there. */
 export function goToEnd(): void {
   batch(() => {
     go(length.value);
@@ -40,7 +40,7 @@ export function goToEnd(): void {
   });
 }
 
-/** Shows what was found: all of it, from the step with which it began. */
+/** Zooms to a finding and selects its first step. */
 export function choose(finding: Finding): void {
   const { value } = branch;
   if (value === null) return;
@@ -54,19 +54,19 @@ export function choose(finding: Finding): void {
   });
 }
 
-/** The place at which it was that late. */
+/** Converts a timestamp to an axis position. */
 export function placeOfTime(at: number): number {
   if (axis.value.scale === "time") return at;
   return placeOf(axis.value, stepAtTime(at));
 }
 
-/** The last step that had happened by then. */
+/** The last step at or before a timestamp. */
 export function stepAtTime(at: number): number {
   const times = branch.value?.columns.at ?? [];
   return countUpTo(length.value, (i) => times[i], at);
 }
 
-/** The last step that one of those whom it concerns took before it, or the first one after that. */
+/** The last step of an affected node before the finding starts, or else any step at its start. */
 function firstStepOf(finding: Finding): number {
   const { value } = branch;
   if (value === null) return 0;
@@ -79,10 +79,10 @@ function firstStepOf(finding: Finding): number {
   return begin;
 }
 
-/** It is not looked for further away than so many steps. */
+/** The maximum number of steps to search backwards. */
 const FAR = 10_000;
 
-/** Shows another branch, at the same step as far as it has one. */
+/** Switches branch, keeping the step number if it exists there. */
 export function show(number: number): void {
   batch(() => {
     shown.value = number;
@@ -90,7 +90,7 @@ export function show(number: number): void {
   });
 }
 
-/** Shows time, or steps side by side: what is on the screen stays there. */
+/** Changes the axis unit, keeping the same steps visible. */
 export function measureIn(wanted: Scale): void {
   batch(() => {
     const ends = [view.value.from, view.value.to].map((place) => stepAt(axis.value, place));
@@ -104,12 +104,10 @@ export function measureIn(wanted: Scale): void {
   });
 }
 
-/** Shows less of the axis, by this factor. */
 export const CLOSER: number = 0.6;
-/** Shows more of it. */
 export const FURTHER: number = 1 / CLOSER;
 
-/** Goes closer or further away; the selected step, or the middle if it is not on the screen, stays where it is. */
+/** Zooms around the selected step, or around the centre if that step is not visible. */
 export function zoom(factor: number): void {
   const { from, to } = view.value;
   const place = placeOf(axis.value, selected.value);

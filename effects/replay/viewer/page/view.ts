@@ -1,30 +1,28 @@
 /**
- * What is on the screen: a window on the axis.
+ * The visible range of the axis.
  *
  * @module
  */
 import { type Axis, placeOf } from "./axis.ts";
 
-/** From one place of the axis to another one. */
+/** A range in axis units. */
 export interface View {
-  /** At the left edge. */
   readonly from: number;
-  /** At the right edge. */
   readonly to: number;
 }
 
-/** Everything. */
+/** The view of the whole axis. */
 export function whole({ from, to }: Axis): View {
   return { from, to };
 }
 
-/** What was between two places, with room on both sides. */
+/** Pads a range on both sides. */
 export function around({ from, to }: View, axis: Axis): View {
   const room = Math.max((to - from) * 0.35, (axis.to - axis.from) * 0.02, axis.least);
   return within({ from: from - room, to: to + room }, axis);
 }
 
-/** Zooms by `factor`; what is at `place` stays where it is. */
+/** Zooms by `factor` around `place`. */
 export function zoomed(view: View, factor: number, place: number, axis: Axis): View {
   const span = view.to - view.from;
   const wanted = Math.max(span * factor, axis.least);
@@ -32,7 +30,7 @@ export function zoomed(view: View, factor: number, place: number, axis: Axis): V
   return within({ from: place - share * wanted, to: place + (1 - share) * wanted }, axis);
 }
 
-/** Moves by so much. */
+/** Pans by a distance in axis units. */
 export function moved(view: View, by: number, axis: Axis): View {
   return within({ from: view.from + by, to: view.to + by }, axis);
 }
@@ -46,15 +44,15 @@ export function showing(view: View, number: number, axis: Axis): View {
   return isSeen ? view : centred(view, number, axis);
 }
 
-/** The view with a step in the middle, as far as there is something on both sides. */
+/** Centres the view on a step, within the axis bounds. */
 export function centred(view: View, number: number, axis: Axis): View {
   const [half, place] = [(view.to - view.from) / 2, placeOf(axis, number)];
   const next = within({ from: place - half, to: place + half }, axis);
-  // What is the same, but for rounding, need not be drawn anew.
+  // Return the same object for a rounding difference, to avoid a redraw.
   return Math.abs(next.from - view.from) < half * 1e-6 ? view : next;
 }
 
-/** As much of the axis, and nothing beside it. */
+/** Clamps a range to the axis, preserving its width if possible. */
 export function within({ from, to }: View, axis: Axis): View {
   const span = Math.min(to - from, axis.to - axis.from);
   const start = Math.min(Math.max(from, axis.from), axis.to - span);

@@ -1,5 +1,5 @@
 /**
- * The worker of the page: it has the recordings and the reducer, and answers what the page asks.
+ * The page's worker. It loads recordings, runs the reducer and responds to the page's requests.
  *
  * @module
  */
@@ -55,7 +55,7 @@ async function open(whole: boolean): Promise<Answer> {
     const bytes = sizeOf(served);
     let share = live || whole || bytes <= SHORT_BYTES ? 1 : PREVIEW_BYTES / bytes;
     let built = await load(served, share);
-    // Nothing that can be shown may be at the beginning: the run that is asked for may be the last one of its file.
+    // The preview may not reach the requested run, so retry with the whole file.
     if (E.isLeft(built) && share < 1) built = await load(served, share = 1);
     if (E.isRight(built)) {
       timelines[0] = built.right;
@@ -74,11 +74,11 @@ function sizeOf({ sources }: ServedSources): number {
   return sources.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Milliseconds in which the page can ask for its first step, before the rest is read. */
+/** The delay before loading the rest, during which the page can request its first step. */
 const FIRST_MS = 150;
-/** What is no longer is read in about a second, and shown as a whole at once. */
+/** Recordings up to this size load in about a second and need no preview. */
 const SHORT_BYTES = 1 << 20;
-/** Of longer recordings, so much is read before the page shows anything. */
+/** The size of the preview of a larger recording. */
 const PREVIEW_BYTES = 1 << 18;
 
 async function load(served: ServedSources, share = 1): Promise<E.Either<string, Timeline>> {
@@ -90,18 +90,18 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
     const built = await buildTimeline(sources, { verify: !served.live && share === 1 });
     return E.isLeft(built) ? E.left(built.left.message) : built;
   } catch (error) {
-    // An old segment may have gone since it was named.
+    // An old segment may have been deleted since it was listed.
     return E.left(error instanceof Error ? error.message : String(error));
   }
 }
 
-/** Milliseconds between two looks at recordings that grow, and how many times as long as a look takes. */
+/** The minimum polling interval. Polls are also at least `POLL_BACKOFF` times the last load time apart. */
 const LOOK_MS = 500;
 const REST = 2;
-/** What was there at the last look: where nothing has changed, nothing is built anew. */
+/** The source list at the last poll, kept to skip rebuilding an unchanged timeline. */
 let seen = "";
 
-/** Reads everything, while the page shows what is there; again and again if it grows. */
+/** Loads the complete recordings in the background, and keeps polling live ones. */
 async function grow(): Promise<void> {
   const began = performance.now();
   try {
@@ -110,11 +110,11 @@ async function grow(): Promise<void> {
     if (now !== seen) await readAgain(served);
     seen = now;
   } catch {
-    // The server is not there now; perhaps it comes back.
+    // The server may be restarting, so keep polling.
     if (live) {
       tell({
         id: null,
-        news: { type: "waiting", message: "The cluster does not answer. The page goes on when it does." },
+        news: { type: "waiting", message: "The cluster is not responding. Retrying …" },
       });
     }
   }
@@ -138,7 +138,7 @@ async function ask(): Promise<ServedSources> {
 function look({ backwards, branch, from, text }: Extract<Request, { readonly type: "search" }>): Answer {
   const timeline = timelines[branch];
   const next = find(timeline, text, { from, backwards });
-  // At the end, it begins anew.
+  // Wrap around at the end.
   const isOver = E.isRight(next) && next.right === null;
   const found = isOver ? find(timeline, text, { from: backwards ? timeline.length + 1 : 0, backwards }) : next;
   return E.isLeft(found)
@@ -150,7 +150,7 @@ function fork({ branch, fork: { at, drop, insert } }: Extract<Request, { readonl
   const inserted: { readonly node: number; readonly message: Message }[] = [];
   for (const { node, message } of insert) {
     const decoded = messageIn(message);
-    if (E.isLeft(decoded)) return { type: "failed", message: `This is no message: ${decoded.left}` };
+    if (E.isLeft(decoded)) return { type: "failed", message: `Invalid message: ${decoded.left}` };
     inserted.push({ node, message: decoded.right });
   }
   const number = timelines.length;
