@@ -10,9 +10,9 @@ import type { Progress } from "../../../core/progress.ts";
 import { describeConfiguration, many, position, positions, roleInWords } from "../timeline/describe.ts";
 
 /** Labelled fields, each with a function that formats its value. */
-type Told<Of> = readonly (readonly [name: string, value: (of: Of) => string | number])[];
+type Fields<Of> = readonly (readonly [name: string, value: (of: Of) => string | number])[];
 
-const NODE: Told<Node> = [
+const NODE: Fields<Node> = [
   ["role", ({ role }) => roleInWords(role)],
   ["term", ({ term }) => term],
   ["vote", ({ vote }) => orNone(vote)],
@@ -28,7 +28,7 @@ const NODE: Told<Node> = [
   ["reads that wait for the first commit of the term", ({ heldReads }) => heldReads.length],
 ];
 
-const LEADER: Told<Leader["own"]> = [
+const LEADER: Fields<Leader["own"]> = [
   ["heartbeat timer", ({ heartbeatElapsed }) => many(heartbeatElapsed, "tick")],
   ["transfer target", ({ transfer }) => O.isSome(transfer) ? transfer.value.transferee : "nobody"],
   ["not applied yet", ({ uncommittedSize }) => many(uncommittedSize, "byte")],
@@ -36,24 +36,24 @@ const LEADER: Told<Leader["own"]> = [
   ["reads confirmed", ({ reads }) => reads.confirmed],
 ];
 
-const MEMBER: Told<Progress> = [
+const MEMBER: Fields<Progress> = [
   ["match", ({ match }) => match],
   ["next", ({ next }) => next],
   ["commit index sent", ({ sentCommit }) => sentCommit],
-  ["replication mode", ({ state }) => HOW[state]],
+  ["replication mode", ({ state }) => MODE_LABELS[state]],
   ["paused", (progress) => "paused" in progress && progress.paused ? "yes" : "no"],
   ["recently active", ({ recentActive }) => recentActive ? "yes" : "no"],
 ];
 
-const HOW: Readonly<Record<Progress["state"], string>> = {
+const MODE_LABELS: Readonly<Record<Progress["state"], string>> = {
   probe: "one message at a time",
   replicate: "without waiting",
   snapshot: "after a snapshot",
 };
 
 /** One line per changed field. Role-specific fields are compared only if the role is unchanged. */
-export function changesInWords(before: Node, after: Node): readonly string[] {
-  const lines = before.log === after.log ? [] : [logInWords(before.log, after.log)];
+export function describeChanges(before: Node, after: Node): readonly string[] {
+  const lines = before.log === after.log ? [] : [describeLogChange(before.log, after.log)];
   lines.push(...changed(NODE, before, after));
   if (before.role === "leader" && after.role === "leader") {
     lines.push(...changed(LEADER, before.own, after.own));
@@ -67,15 +67,15 @@ export function changesInWords(before: Node, after: Node): readonly string[] {
   return [...lines, ...votes.map(({ from, granted }) => `node ${from} votes ${granted ? "for" : "against"} it`)];
 }
 
-function changed<Of>(told: Told<Of>, before: Of, after: Of): readonly string[] {
-  return told.flatMap(([name, value]) => {
+function changed<Of>(fields: Fields<Of>, before: Of, after: Of): readonly string[] {
+  return fields.flatMap(([name, value]) => {
     const [was, is] = [value(before), value(after)];
     return was === is ? [] : [`${name}: ${was} → ${is}`];
   });
 }
 
 /** Describes appended, truncated and compacted entries. */
-function logInWords(before: Log, after: Log): string {
+function describeLogChange(before: Log, after: Log): string {
   if (after.snapshot.index > before.last.index) return `log: replaced by the snapshot at ${position(after.snapshot)}`;
   let same = Math.min(before.last.index, after.last.index);
   const first = Math.max(before.first, after.first);

@@ -56,7 +56,7 @@ function* eventsOfSteps(timeline: Timeline): Generator<TimelineEvent> {
     const marks = columns.marks[number - 1];
     const lane = columns.node[number - 1];
     const [node, role] = [nodes[lane], columns.role[number - 1]];
-    if (columns.message[number - 1] === TAKE_OVER) {
+    if (columns.message[number - 1] === TIMEOUT_NOW) {
       const cause = columns.cause[number - 1];
       const by = cause === 0 ? "The leader" : `Leader ${nodes[columns.node[cause - 1]]}`;
       yield once("handovers", number, `${by} transfers leadership to node ${node}`);
@@ -82,7 +82,7 @@ function changesMembers(timeline: Timeline, number: number): boolean {
   return describeConfiguration(before) !== describeConfiguration(after);
 }
 
-const TAKE_OVER = MESSAGE_TYPES.code("TimeoutNow");
+const TIMEOUT_NOW = MESSAGE_TYPES.code("TimeoutNow");
 
 function once(kind: EventKind, number: number, text: string): TimelineEvent {
   return { kind, number, text, times: 1 };

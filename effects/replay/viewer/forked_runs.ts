@@ -14,7 +14,7 @@ export interface ForkedRuns {
 }
 
 /** A run under construction. */
-interface Growing {
+interface OpenRun {
   readonly begun: Omit<TimelineRun, "last" | "end">;
   readonly end: TimelineRun["end"];
   last: number;
@@ -23,8 +23,8 @@ interface Growing {
 
 /** The runs of a fork of `base`. */
 export function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): ForkedRuns {
-  const all: Growing[] = [];
-  const newest = new Map<NodeId, Growing>();
+  const all: OpenRun[] = [];
+  const newest = new Map<NodeId, OpenRun>();
   for (const run of base.runs) {
     if (run.first > at) continue;
     const growing = { begun: run, end: run.end, last: Math.min(run.last, at), steps: stepsUpTo(base, run, at) };
@@ -61,7 +61,7 @@ function stepsUpTo(base: Timeline, run: TimelineRun, at: number): number {
 }
 
 /** Starts the run of a restarted node. It inherits its ending from the node's last recorded run. */
-function begin(base: Timeline, number: number, first: ForkedStep, start: ForkedStep | null, before = 0): Growing {
+function begin(base: Timeline, number: number, first: ForkedStep, start: ForkedStep | null, before = 0): OpenRun {
   const { after: state, outbox } = start ?? { after: first.before, outbox: [] };
   const place = { file: "fork", at: number, unit: "line" } as const;
   const begun = { node: first.node, run: before + 1, before: 0, first: number, state, outbox, leftOut: 0, place };

@@ -172,7 +172,7 @@ export class ForkedView implements Timeline {
   }
 
   /** Whether the step sends a message that a recorded node never receives. */
-  #losesOne(number: number, outbox: Outbox): boolean {
+  #losesMessage(number: number, outbox: Outbox): boolean {
     let [nth, lost] = [0, false];
     eachSent(outbox, (message) => {
       if (message.type === "Persisted") return;
@@ -203,7 +203,7 @@ export class ForkedView implements Timeline {
       drawn.role[to] = ROLE_NAMES.code(after.role);
       drawn.term[to] = after.term;
       drawn.commit[to] = after.commit;
-      drawn.marks[to] = marksOf(before, message, after, outbox) | (this.#losesOne(to + 1, outbox) ? MARKS.lost : 0);
+      drawn.marks[to] = marksOf(before, message, after, outbox) | (this.#losesMessage(to + 1, outbox) ? MARKS.lost : 0);
     });
     return drawn;
   }

@@ -11,7 +11,7 @@ import type { Node } from "../../../core/node.ts";
 import type { RoleName } from "../../../core/outbox.ts";
 import type { Progress } from "../../../core/progress.ts";
 import { describeEntry } from "../explain/describe_entry.ts";
-import { changesInWords } from "./changes.ts";
+import { describeChanges } from "./changes.ts";
 import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeConfiguration, describeEffect, describeMessage, describeReason } from "../timeline/describe.ts";
 
@@ -104,13 +104,13 @@ export interface LogWindow {
 }
 
 /** The last `max` indexes or fewer, ending with the longest log. */
-export function logWindow(nodes: Iterable<Node>, most: number): LogWindow {
+export function logWindow(nodes: Iterable<Node>, max: number): LogWindow {
   let [first, last] = [Infinity, 0];
   for (const { log } of nodes) {
     first = Math.min(first, log.first);
     last = Math.max(last, log.last.index);
   }
-  const from = Math.max(1, last - most + 1, Math.min(first - 1, last));
+  const from = Math.max(1, last - max + 1, Math.min(first - 1, last));
   return { from, count: Math.max(0, last - from + 1) };
 }
 
@@ -121,7 +121,7 @@ export function momentOf(timeline: Timeline, number: number, entries: number): M
   if (number === 0) return beginning(states, window);
   const step = timeline.step(number);
   const [before, after] = [timeline.before(number), timeline.after(number)];
-  const changed = changedMembers(before, after);
+  const changed = changedFields(before, after);
   const marked = markedEntries(before, after, window);
   return {
     number,
@@ -133,7 +133,7 @@ export function momentOf(timeline: Timeline, number: number, entries: number): M
     contents: contentsOf(step.message),
     cause: step.cause,
     reason: reasonOf(step),
-    changes: changesInWords(before, after),
+    changes: describeChanges(before, after),
     effects: step.outbox.map(describeEffect),
     deliveries: step.deliveries.map((delivery) => sentOf(step.node, delivery)),
     window,
@@ -145,14 +145,14 @@ export function momentOf(timeline: Timeline, number: number, entries: number): M
 }
 
 /** The maximum number of entries described per message, and of characters per entry. */
-const [DESCRIBED, LONGEST] = [3, 100];
+const [MAX_ENTRIES, MAX_CHARS] = [3, 100];
 
 function contentsOf(message: Message): readonly string[] {
   if (!("entries" in message)) return [];
   const { entries } = message;
-  const lines = entries.slice(0, DESCRIBED).map((entry) => describeEntry(entry))
-    .map((line) => line.length > LONGEST ? `${line.slice(0, LONGEST)} …` : line);
-  return entries.length > DESCRIBED ? [...lines, `${entries.length - DESCRIBED} more`] : lines;
+  const lines = entries.slice(0, MAX_ENTRIES).map((entry) => describeEntry(entry))
+    .map((line) => line.length > MAX_CHARS ? `${line.slice(0, MAX_CHARS)} …` : line);
+  return entries.length > MAX_ENTRIES ? [...lines, `${entries.length - MAX_ENTRIES} more`] : lines;
 }
 
 /** Self-addressed reports may arrive in any order, so they never count as late. */
@@ -227,7 +227,7 @@ function progressView(id: NodeId, { match, next, state }: Progress): ProgressVie
   return { id, match, next, state };
 }
 
-const MEMBERS = ["role", "term", "vote", "lead", "commit", "applied", "stable", "log", "configuration"] as const;
+const FIELDS = ["role", "term", "vote", "lead", "commit", "applied", "stable", "log", "configuration"] as const;
 
 /** The term of the entry at `index`; 0 if the log does not hold it. */
 function termIn(log: Log, index: number): number {
@@ -242,8 +242,8 @@ function markedEntries(before: Node, after: Node, { count, from }: LogWindow): r
   });
 }
 
-function changedMembers(before: Node, after: Node): readonly string[] {
-  return MEMBERS.filter((member) => {
+function changedFields(before: Node, after: Node): readonly string[] {
+  return FIELDS.filter((member) => {
     const [was, is] = [before[member], after[member]];
     if (member === "vote" || member === "lead") {
       return O.toNullable(before[member]) !== O.toNullable(after[member]);

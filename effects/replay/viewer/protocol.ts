@@ -91,14 +91,14 @@ export type Answer =
   | { readonly type: "failed"; readonly message: string };
 
 /** An unsolicited notification from the worker. */
-export type News =
+export type WorkerEvent =
   | { readonly type: "progress"; readonly done: number; readonly total: number }
   | { readonly type: "grown"; readonly branch: Branch }
   | { readonly type: "waiting"; readonly message: string }
   | { readonly type: "failed"; readonly message: string };
 
 /** A request with an ID that its response echoes. */
-export interface Asked {
+export interface RequestEnvelope {
   readonly id: number;
   readonly request: Request;
 }
@@ -106,4 +106,4 @@ export interface Asked {
 /** A response or a notification. */
 export type FromWorker =
   | { readonly id: number; readonly answer: Answer }
-  | { readonly id: null; readonly news: News };
+  | { readonly id: null; readonly news: WorkerEvent };

@@ -84,7 +84,7 @@ function stepOf(timeline: Timeline, step: number, node: number | null): number |
 }
 
 /** The maximum number of suggested keys. */
-const SIMILAR = 3;
+const MAX_SUGGESTIONS = 3;
 
 /** Caches the writes of the last searched key, because users step through them one by one. */
 const known = new WeakMap<Timeline, { readonly key: string; readonly steps: readonly number[] }>();
@@ -96,7 +96,7 @@ function searchKey(timeline: Timeline, key: string, { backwards, from }: Start):
     known.set(timeline, { key, steps });
   }
   if (steps.length === 0) {
-    const similar = similarKeys(timeline, key, SIMILAR);
+    const similar = similarKeys(timeline, key, MAX_SUGGESTIONS);
     const hint = similar.length === 0 ? "" : ` Similar keys are ${listInWords(similar)}.`;
     return E.left(`No write of ${key} is in these recordings.${hint}`);
   }
@@ -112,7 +112,7 @@ function matches(timeline: Timeline, query: Query, number: number): boolean {
   if (query.marks !== 0 && (marksAt(columns, at) & query.marks) === 0) return false;
   if (query.term !== null && columns.term[at] !== query.term) return false;
   if (query.ticket !== null && !isOfTicket(timeline, number, query.ticket)) return false;
-  return query.index === null || brings(timeline, number, query.index);
+  return query.index === null || touchesIndex(timeline, number, query.index);
 }
 
 /** Whether the step received a request with this ticket, or rejected one. */
@@ -135,7 +135,7 @@ function marksAt({ cause, marks, node }: Timeline["columns"], at: number): numbe
 }
 
 // Inspects only steps that commit or can carry entries, because inspecting one requires a replay.
-function brings(timeline: Timeline, number: number, index: number): boolean {
+function touchesIndex(timeline: Timeline, number: number, index: number): boolean {
   const { columns } = timeline;
   const commits = (columns.marks[number - 1] & MARKS.commit) !== 0;
   if (commits && columns.commit[number - 1] >= index && timeline.before(number).commit < index) return true;

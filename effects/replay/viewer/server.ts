@@ -24,10 +24,10 @@ export interface ViewerServer {
 }
 
 /** A static file's content type and loader. */
-type Part = readonly [type: string, load: () => Promise<{ readonly default: string }>];
+type Asset = readonly [type: string, load: () => Promise<{ readonly default: string }>];
 
 /** Assets are imported lazily instead of read, so that they also load from a registry and need no read permission. */
-const PARTS: ReadonlyMap<string, Part> = new Map<string, Part>([
+const ASSETS: ReadonlyMap<string, Asset> = new Map<string, Asset>([
   ["/", ["text/html; charset=utf-8", () => import("./built/page.html", { with: { type: "text" } })]],
   ["/page.css", ["text/css; charset=utf-8", () => import("./built/page.css", { with: { type: "text" } })]],
   ["/page.js", ["text/javascript; charset=utf-8", () => import("./built/page.js", { with: { type: "text" } })]],
@@ -59,7 +59,7 @@ async function answer(request: Request, sources: ViewerOptions["sources"], live:
     return plain(403, "The Host header must be 127.0.0.1 or localhost.");
   }
   if (request.method !== "GET" && request.method !== "HEAD") return plain(405, "The method must be GET or HEAD.");
-  const part = PARTS.get(pathname);
+  const part = ASSETS.get(pathname);
   if (part !== undefined) return await asset(part);
   const found = await sources();
   if (pathname === "/sources.json") return Response.json(await described(found, live), { headers: HEADERS });
@@ -81,7 +81,7 @@ function namedFile(found: readonly FoundRecording[], pathname: string): string |
   return isIt ? path : null;
 }
 
-async function asset([type, load]: Part): Promise<Response> {
+async function asset([type, load]: Asset): Promise<Response> {
   return new Response((await load()).default, { headers: { ...HEADERS, "content-type": type } });
 }
 

@@ -13,11 +13,11 @@ export interface Verdict {
   /** The findings, most significant first. */
   readonly findings: readonly Finding[];
   /** The all-clear message. Empty if there are findings or no diagnosis is possible. */
-  readonly calm: string;
+  readonly allClear: string;
 }
 
 /** Used for previews and forks, which are not diagnosed. */
-export const NO_VERDICT: Verdict = { findings: [], calm: "" };
+export const NO_VERDICT: Verdict = { findings: [], allClear: "" };
 
 /** Diagnoses a complete timeline. */
 export function verdictOf(timeline: Timeline): Verdict {
@@ -25,5 +25,5 @@ export function verdictOf(timeline: Timeline): Verdict {
   const [first] = explainFindings(timeline, findings);
   // Diagnosis needs timestamps.
   if (first === undefined) return NO_VERDICT;
-  return findings.length > 0 ? { findings, calm: "" } : { findings, calm: first.text };
+  return findings.length > 0 ? { findings, allClear: "" } : { findings, allClear: first.text };
 }

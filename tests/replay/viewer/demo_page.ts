@@ -35,7 +35,7 @@ export async function opened(
 }
 
 /** Waits until the step's details are shown. */
-export async function told(page: Page, number: number): Promise<void> {
+export async function waitForStep(page: Page, number: number): Promise<void> {
   const name = number === 0 ? "Before the first step" : new RegExp(`^Step ${number}:`);
   await page.getByRole("heading", { name }).waitFor();
 }

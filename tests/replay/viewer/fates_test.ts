@@ -8,7 +8,7 @@ import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { right } from "../../either.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { inBrowser, serving } from "./browser.ts";
-import { told } from "./demo_page.ts";
+import { waitForStep } from "./demo_page.ts";
 import { firstStep, timelineAt } from "./timelines.ts";
 
 Deno.test(inBrowser(
@@ -26,7 +26,7 @@ Deno.test(inBrowser(
       assertEquals(timeline.columns.marks[number - 1] & MARKS.lost, 0, "there is no cross");
       await serving([folder], async (url) => {
         await page.goto(`${url}#step=${number}`);
-        await told(page, number);
+        await waitForStep(page, number);
         await page.locator(".step li", { hasText: "to 2: outcome unknown" }).first().waitFor();
         assertEquals(await page.locator(".step b.bad").count(), 0);
         await page.goto("about:blank");

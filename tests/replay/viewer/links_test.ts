@@ -4,7 +4,7 @@ import type { Page } from "playwright-core";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { inBrowser, recordedRun, serving } from "./browser.ts";
-import { press, told } from "./demo_page.ts";
+import { press, waitForStep } from "./demo_page.ts";
 import { firstStep, timelineAt } from "./timelines.ts";
 
 /** The worker's preview size. */
@@ -110,7 +110,7 @@ Deno.test(inBrowser(
     opened(page, () => "#step=3&at=1.1.999999", async ({ timeline }, url) => {
       await page.getByRole("alert").getByText("Step 999999 in run 1 of node 1 is not in these recordings.").waitFor();
       await press(page, "End");
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await isAt(page, timeline, timeline.length, url);
     }),
 ));

@@ -35,7 +35,7 @@ interface Measured {
 interface Spread {
   readonly median: number;
   readonly p95: number;
-  readonly most: number;
+  readonly max: number;
 }
 
 async function measure(steps: number): Promise<Measured> {
@@ -117,7 +117,7 @@ const SCRUB = `new Promise((resolve) => {
 function spread(values: readonly number[]): Spread {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (share: number): number => Math.round(10 * sorted[Math.floor(share * (sorted.length - 1))]) / 10;
-  return { median: at(0.5), p95: at(0.95), most: at(1) };
+  return { median: at(0.5), p95: at(0.95), max: at(1) };
 }
 
 if (import.meta.main) console.log(JSON.stringify(await measure(Number(Deno.args[0] ?? 1_000_000)), null, 2));

@@ -5,7 +5,7 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { inBrowser, serving } from "./browser.ts";
-import { opened, press, search, told, unfold, until } from "./demo_page.ts";
+import { opened, press, search, unfold, until, waitForStep } from "./demo_page.ts";
 import { findings } from "./accessibility.ts";
 import { firstStep, secondLeader } from "./timelines.ts";
 
@@ -21,11 +21,11 @@ Deno.test(
         const [crash] = timeline.runs.filter(({ end }) => end === "cut");
         const finding = page.getByRole("button", { name: new RegExp(`^Leader ${crash.node} crashed`), pressed: true });
         await finding.waitFor();
-        await told(page, crash.last);
+        await waitForStep(page, crash.last);
         await press(page, "End");
-        await told(page, timeline.length);
+        await waitForStep(page, timeline.length);
         await finding.click();
-        await told(page, crash.last);
+        await waitForStep(page, crash.last);
       }, ""),
   ),
 );
@@ -34,7 +34,7 @@ Deno.test(inBrowser(
   "there is a lane, a log and a state for each node",
   (page) =>
     opened(page, async (timeline) => {
-      await told(page, 1);
+      await waitForStep(page, 1);
       assertStringIncludes(
         await page.getByRole("banner").innerText(),
         `${timeline.length.toLocaleString("en")} steps of 3 nodes`,
@@ -63,41 +63,41 @@ Deno.test(inBrowser(
   (page) =>
     opened(page, async (timeline) => {
       const button = (name: string): Promise<void> => page.getByRole("button", { name, exact: true }).click();
-      await told(page, 1);
+      await waitForStep(page, 1);
       await button("Next step");
-      await told(page, 2);
+      await waitForStep(page, 2);
       await button("Previous step");
-      await told(page, 1);
+      await waitForStep(page, 1);
       await button("Last step");
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await button("First step");
-      await told(page, 0);
+      await waitForStep(page, 0);
       const events = eventsOf(timeline).map(({ number }) => number);
       await button("Next event");
-      await told(page, events[0]);
+      await waitForStep(page, events[0]);
       await page.locator("body").click({ position: { x: 2, y: 2 } });
       await press(page, "Home", "ArrowRight", "ArrowRight", "Shift+ArrowRight");
-      await told(page, 12);
+      await waitForStep(page, 12);
       await press(page, "ArrowLeft");
-      await told(page, 11);
+      await waitForStep(page, 11);
       const { node } = timeline.columns;
       await press(page, "ArrowDown");
-      await told(page, firstStep(timeline, (number) => node[number - 1] === node[10], 12));
+      await waitForStep(page, firstStep(timeline, (number) => node[number - 1] === node[10], 12));
       await press(page, "ArrowUp");
-      await told(page, 11);
+      await waitForStep(page, 11);
       await press(page, "Home", "n", "n");
-      await told(page, events[1]);
+      await waitForStep(page, events[1]);
       await press(page, "End");
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await press(page, "p");
-      await told(page, events.findLast((number) => number < timeline.length) ?? 0);
+      await waitForStep(page, events.findLast((number) => number < timeline.length) ?? 0);
     }),
 ));
 
 Deno.test(inBrowser("playback advances by recorded time and can be paused", async (page) => {
   await page.clock.install({ time: 0 });
   await opened(page, async (timeline) => {
-    await told(page, 1);
+    await waitForStep(page, 1);
     await press(page, "0");
     await page.clock.pauseAt(3_600_000); // from here on, the test controls the clock
     await page.getByRole("button", { name: "Play" }).click();
@@ -139,7 +139,7 @@ Deno.test(inBrowser("step details are throttled while scrubbing", async (page) =
     };
   }`);
   await opened(page, async (timeline) => {
-    await told(page, 1);
+    await waitForStep(page, 1);
     const frames = 40;
     const asked = await page.evaluate(`new Promise((resolve) => {
       const scrubber = document.querySelector(".scrubber");
@@ -154,23 +154,23 @@ Deno.test(inBrowser("step details are throttled while scrubbing", async (page) =
     })`) as readonly number[];
     const rests = asked.slice(1).map((time, i) => time - asked[i]);
     assert(rests.every((rest) => rest > 60), `it asked again after ${Math.min(...rests)} ms`);
-    await told(page, timeline.length);
+    await waitForStep(page, timeline.length);
   });
 }));
 
 Deno.test(inBrowser("the overview seeks by click and drag", (page) =>
   opened(page, async (timeline) => {
-    await told(page, 1);
+    await waitForStep(page, 1);
     const map = page.getByRole("slider", { name: "Step" });
     assertStringIncludes(await map.getAttribute("aria-valuetext") ?? "", `Step 1 of ${timeline.length}`);
     const { height, width, x, y } = await map.boundingBox() ?? { x: 0, y: 0, width: 0, height: 0 };
     await page.mouse.click(x + width - 2, y + height / 2);
-    await told(page, timeline.length);
+    await waitForStep(page, timeline.length);
     await page.mouse.move(x + width - 2, y + height / 2);
     await page.mouse.down();
     await page.mouse.move(x + 1, y + height / 2, { steps: 4 });
     await page.mouse.up();
-    await told(page, 0);
+    await waitForStep(page, 0);
   })));
 
 Deno.test(
@@ -178,7 +178,7 @@ Deno.test(
     "hovering shows a tooltip, clicking selects and the wheel zooms",
     (page) =>
       opened(page, async () => {
-        await told(page, 1);
+        await waitForStep(page, 1);
         const lanes = page.locator("canvas.lanes");
         const { height, width, x, y } = await lanes.boundingBox() ?? { x: 0, y: 0, width: 0, height: 0 };
         await page.mouse.move(x + width / 2, y + 24 + 2.5 / 3 * (height - 50));
@@ -186,7 +186,7 @@ Deno.test(
         assertStringIncludes(hint, "node 3");
         await page.mouse.down();
         await page.mouse.up();
-        await told(page, Number(/^Step (\d+)/.exec(hint)?.[1]));
+        await waitForStep(page, Number(/^Step (\d+)/.exec(hint)?.[1]));
         const before = await lanes.screenshot();
         await page.mouse.wheel(0, -300);
         while (before.toString() === (await lanes.screenshot()).toString());
@@ -199,15 +199,15 @@ Deno.test(
     "switching the axis unit keeps the selection",
     (page) =>
       opened(page, async () => {
-        await told(page, 60);
+        await waitForStep(page, 60);
         const lanes = page.locator(".stage");
         const picture = async (): Promise<string> => (await lanes.screenshot()).toString("base64");
         const byTime = await picture();
         await page.getByRole("switch", { name: "space steps evenly" }).click();
         await until(async () => await picture() !== byTime);
-        await told(page, 60);
+        await waitForStep(page, 60);
         await page.getByRole("switch", { name: "space steps evenly" }).click();
-        await told(page, 60);
+        await waitForStep(page, 60);
       }, "#step=60"),
   ),
 );
@@ -215,20 +215,20 @@ Deno.test(
 Deno.test(
   inBrowser("events can be filtered and selected by mouse or keyboard", (page) =>
     opened(page, async (timeline) => {
-      await told(page, 1);
+      await waitForStep(page, 1);
       const events = eventsOf(timeline);
       const list = page.getByRole("listbox", { name: "Events" });
       assertEquals(await list.getByRole("option").count(), events.length);
       const crash = events.findIndex(({ text }) => text.endsWith("crashes"));
       await list.getByRole("option", { name: "crashes" }).click();
-      await told(page, events[crash].number);
+      await waitForStep(page, events[crash].number);
       await list.focus();
       await press(page, "ArrowDown");
-      await told(page, events[crash + 1].number);
+      await waitForStep(page, events[crash + 1].number);
       await page.getByRole("button", { name: "elections" }).click();
       assertEquals(await list.getByText(/votes|leads/).count(), 0);
       await press(page, "Tab", "Tab", "ArrowUp");
-      await told(page, events[crash].number);
+      await waitForStep(page, events[crash].number);
     })),
 );
 
@@ -239,28 +239,28 @@ Deno.test(inBrowser(
       const { columns, nodes } = timeline;
       const first = (holds: (at: number) => boolean): number => firstStep(timeline, (number) => holds(number - 1));
       const problem = page.getByRole("alert");
-      await told(page, 1);
+      await waitForStep(page, 1);
       await press(page, "/");
       await page.keyboard.type("term 2\n");
-      await told(page, first((at) => columns.term[at] === 2));
+      await waitForStep(page, first((at) => columns.term[at] === 2));
       await page.getByRole("button", { name: "First step" }).click();
       await search(page, "node 3");
-      await told(page, first((at) => nodes[columns.node[at]] === 3));
+      await waitForStep(page, first((at) => nodes[columns.node[at]] === 3));
       await page.getByRole("button", { name: "First step" }).click();
       await search(page, "lost");
-      await told(page, first((at) => (columns.marks[at] & 64) !== 0));
+      await waitForStep(page, first((at) => (columns.marks[at] & 64) !== 0));
       await search(page, "RequestVote");
       await page.locator(".step .message").getByText(/^RequestVote/).waitFor();
       await search(page, "index 2");
       await page.locator(".logs").getByRole("columnheader", { name: "2", exact: true }).waitFor();
       await search(page, "step 77");
-      await told(page, 77);
+      await waitForStep(page, 77);
       await search(page, "term 99");
       await problem.getByText("There is no such step.").waitFor();
       await search(page, "nonsense");
       await problem.getByText(/^No write of nonsense is in these recordings/).waitFor();
       await search(page, "step 78");
-      await told(page, 78);
+      await waitForStep(page, 78);
       await problem.waitFor({ state: "detached" });
     }),
 ));
@@ -269,13 +269,13 @@ Deno.test(inBrowser(
   "the URL and the selected step stay in sync",
   (page) =>
     opened(page, async (timeline, url) => {
-      await told(page, 60);
+      await waitForStep(page, 60);
       await press(page, "ArrowRight");
-      await told(page, 61);
+      await waitForStep(page, 61);
       const { node, run, step } = timeline.step(61);
       await page.waitForURL(`${url}#step=61&at=${node}.${run}.${step}`);
       await page.evaluate("location.hash = '#step=90'");
-      await told(page, 90);
+      await waitForStep(page, 90);
     }, "#step=60"),
 ));
 
@@ -286,9 +286,9 @@ Deno.test(inBrowser(
       const vote = secondLeader(timeline);
       const role = (): Promise<string> =>
         page.getByRole("region", { name: "State of the nodes" }).locator("tr.acting td").first().innerText();
-      await told(page, 1);
+      await waitForStep(page, 1);
       await search(page, `step ${vote}`);
-      await told(page, vote);
+      await waitForStep(page, vote);
       assertStringIncludes(await role(), "leader");
       await page.locator("body").click({ position: { x: 2, y: 2 } });
       await press(page, "f");
@@ -305,11 +305,11 @@ Deno.test(inBrowser(
   "an inserted message forks the run, and an invalid one is rejected",
   (page) =>
     opened(page, async (timeline) => {
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       const at = secondLeader(timeline) + 50;
       await search(page, `step ${at}`);
       const node = timeline.nodes.find((id) => timeline.state(at).get(id)?.role === "follower") ?? 0;
-      await told(page, at);
+      await waitForStep(page, at);
       await unfold(page, "Fork from here");
       const kind = page.getByRole("combobox", { name: "Message", exact: true });
       const json = page.getByRole("textbox", { name: "The message as JSON" });
@@ -351,7 +351,7 @@ Deno.test(inBrowser(
   "the theme follows the system until it is toggled",
   (page) =>
     opened(page, async () => {
-      await told(page, 1);
+      await waitForStep(page, 1);
       const paper = (): Promise<unknown> => page.evaluate("getComputedStyle(document.body).backgroundColor");
       assertEquals(await paper(), "rgb(20, 23, 27)");
       await page.getByRole("button", { name: "Light or dark" }).click();
@@ -365,9 +365,9 @@ for (const colorScheme of ["light", "dark"] as const) {
     `the page passes accessibility checks in the ${colorScheme} theme`,
     (page) =>
       opened(page, async (timeline) => {
-        await told(page, 1);
+        await waitForStep(page, 1);
         await search(page, `step ${firstLeader(timeline)}`);
-        await told(page, firstLeader(timeline));
+        await waitForStep(page, firstLeader(timeline));
         for (const name of ["Fork from here", "Keys"]) await unfold(page, name);
         await search(page, "nonsense");
         await page.getByRole("alert").waitFor();
@@ -383,14 +383,14 @@ Deno.test(inBrowser(
     opened(page, async (timeline) => {
       const [down] = timeline.runs.filter(({ end }) => end === "cut");
       const turn = secondLeader(timeline);
-      await told(page, 1);
+      await waitForStep(page, 1);
       await page.evaluate(`location.hash = "#step=${turn}"`);
-      await told(page, turn);
+      await waitForStep(page, turn);
       await page.getByRole("row", { name: new RegExp(`^${down.node} down`) }).waitFor();
       await page.locator(".step li", { hasText: `to ${down.node}: the receiver was down` }).waitFor();
       if (Deno.env.get("RAFTFOLD_PICTURES") !== "1") return;
       await page.getByRole("button", { name: /^Leader \d crashed/ }).click();
-      await told(page, down.last);
+      await waitForStep(page, down.last);
       await page.screenshot({
         path: decodeURIComponent(new URL("../../../docs/viewer.png", import.meta.url).pathname),
       });
@@ -400,9 +400,9 @@ Deno.test(inBrowser(
 
 Deno.test(inBrowser("on a phone nothing is wider than the screen", (page) =>
   opened(page, async (timeline) => {
-    await told(page, 1);
+    await waitForStep(page, 1);
     await search(page, `step ${firstLeader(timeline)}`);
-    await told(page, firstLeader(timeline));
+    await waitForStep(page, firstLeader(timeline));
     await unfold(page, "Fork from here");
     assertEquals(await page.evaluate("[document.documentElement.scrollWidth, innerWidth]"), [390, 390]);
     const buttons = await page.getByRole("button").all();

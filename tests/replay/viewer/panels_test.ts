@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Locator, Page } from "playwright-core";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { inBrowser } from "./browser.ts";
-import { opened, press, search, told, unfold, until } from "./demo_page.ts";
+import { opened, press, search, unfold, until, waitForStep } from "./demo_page.ts";
 import { firstStep } from "./timelines.ts";
 
 const PHONE = { viewport: { width: 390, height: 844 } };
@@ -37,7 +37,7 @@ Deno.test(inBrowser(
   "wide logs scroll to their end, or to the entries that a step changed",
   (page) =>
     opened(page, async (timeline) => {
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await until(async () => await scrolled(page) > 0);
       assert(await isSeen(page, logs(page).locator("thead th").last()), "the end is hidden");
       const [names, region] = [
@@ -49,7 +49,7 @@ Deno.test(inBrowser(
 
       const commit = committing(timeline, 2);
       await search(page, `step ${commit}`);
-      await told(page, commit);
+      await waitForStep(page, commit);
       const marked = logs(page).locator("td.marked");
       await marked.first().waitFor();
       assertEquals(await marked.count(), timeline.after(commit).commit - timeline.before(commit).commit);
@@ -57,7 +57,7 @@ Deno.test(inBrowser(
       assert(await isSeen(page, marked.last()), "what has changed is hidden");
 
       await search(page, `step ${timeline.length}`);
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await until(async () => await scrolled(page) === end);
     }, "#step=100000"),
   PHONE,
@@ -74,12 +74,12 @@ Deno.test(inBrowser(
         (at) => [at, at + 1].every((at) => CHANGING_NO_LOG.includes(timeline.step(at).message.type)),
         timeline.length - 200,
       );
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await search(page, `step ${quiet}`);
-      await told(page, quiet);
+      await waitForStep(page, quiet);
       await logs(page).evaluate((region) => region.scrollLeft = 5);
       await page.getByRole("button", { name: "Next step" }).click();
-      await told(page, quiet + 1);
+      await waitForStep(page, quiet + 1);
       assertEquals(await scrolled(page), 5);
     }, "#step=100000"),
   PHONE,
@@ -89,20 +89,20 @@ Deno.test(inBrowser(
   "shortcuts work while a button has focus, except Space and Enter",
   (page) =>
     opened(page, async () => {
-      await told(page, 1);
+      await waitForStep(page, 1);
       const on = page.getByRole("button", { name: "Next step" });
       await on.click();
-      await told(page, 2);
+      await waitForStep(page, 2);
       await press(page, "ArrowRight", "ArrowRight");
-      await told(page, 4);
+      await waitForStep(page, 4);
       await press(page, "Space");
-      await told(page, 5);
+      await waitForStep(page, 5);
       await press(page, "Enter");
-      await told(page, 6);
+      await waitForStep(page, 6);
       await page.getByRole("button", { name: "Play" }).waitFor();
       await unfold(page, "Keys");
       await press(page, "ArrowLeft");
-      await told(page, 5);
+      await waitForStep(page, 5);
       await press(page, "Space");
       assertEquals(await page.locator("details.help").getAttribute("open"), null, "the key folds it again");
     }),
@@ -112,22 +112,22 @@ Deno.test(inBrowser(
   "left and right scroll the logs while they have the focus, and other keys still step",
   (page) =>
     opened(page, async (timeline) => {
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await until(async () => await scrolled(page) > 0);
       const end = await scrolled(page);
       await logs(page).focus();
       await press(page, "ArrowLeft");
       await until(async () => await scrolled(page) < end);
-      await told(page, timeline.length);
+      await waitForStep(page, timeline.length);
       await press(page, "Home");
-      await told(page, 0);
+      await waitForStep(page, 0);
     }, "#step=100000"),
   PHONE,
 ));
 
 Deno.test(inBrowser("buttons and pinching zoom", (page) =>
   opened(page, async () => {
-    await told(page, 40);
+    await waitForStep(page, 40);
     const lanes = page.locator("canvas.lanes");
     const picture = async (): Promise<string> => (await lanes.screenshot()).toString("base64");
     const changes = (from: string): Promise<void> => until(async () => await picture() !== from);
@@ -152,12 +152,12 @@ Deno.test(inBrowser("buttons and pinching zoom", (page) =>
     await touch("touchMove", 150, 200);
     await changes(closer);
     await touch("touchEnd");
-    await told(page, 40);
+    await waitForStep(page, 40);
   }, "#step=40"), PHONE));
 
 Deno.test(inBrowser("the help explains the symbols", (page) =>
   opened(page, async () => {
-    await told(page, 1);
+    await waitForStep(page, 1);
     await unfold(page, "symbols");
     const late = page.getByText("A reordered, duplicated or delayed message");
     await late.waitFor();

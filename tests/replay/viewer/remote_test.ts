@@ -6,7 +6,7 @@ import { inFolder } from "../../testing/processes/fake.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 const TYPES: Readonly<Record<string, string>> = { ts: "text/typescript", js: "text/javascript", css: "text/css" };
-const PARTS: readonly (readonly [path: string, file: string])[] = [
+const ASSETS: readonly (readonly [path: string, file: string])[] = [
   ["", "page.html"],
   ["page.css", "page.css"],
   ["page.js", "page.js"],
@@ -32,7 +32,7 @@ async function serving(work: (origin: string) => Promise<void>): Promise<void> {
 function program(origin: string, port: number): string {
   return `import { serveViewer } from "http://${origin}/effects/replay/viewer/server.ts";
 const { url, close } = serveViewer({ live: false, port: ${port}, sources: () => Promise.resolve([]) });
-const parts = ${JSON.stringify(PARTS.map(([path]) => path))}.map(async (path) => (await fetch(url + path)).text());
+const parts = ${JSON.stringify(ASSETS.map(([path]) => path))}.map(async (path) => (await fetch(url + path)).text());
 console.log(JSON.stringify(await Promise.all(parts)));
 await close();
 `;
@@ -53,7 +53,7 @@ testsThatNeed("read", "write", "run", "env", "net")(
         const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
         assertEquals(code, 0, text(stderr));
         const shipped = await Promise.all(
-          PARTS.map(([, file]) => Deno.readTextFile(new URL(`effects/replay/viewer/built/${file}`, ROOT))),
+          ASSETS.map(([, file]) => Deno.readTextFile(new URL(`effects/replay/viewer/built/${file}`, ROOT))),
         );
         assertEquals(JSON.parse(text(stdout)), shipped);
       })

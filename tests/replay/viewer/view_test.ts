@@ -49,8 +49,8 @@ Deno.test("an axis has the median message distance", () => {
     ...columnsOf([0, 1, 0, 1, 0, 1], [], [0, 2, 10, 13, 20, 900]),
     cause: Int32Array.of(0, 1, 0, 3, 0, 5),
   };
-  assertEquals(axisOf({ columns, length: 6 }, "time").usual, 3);
-  assertEquals(axisOf({ columns, length: 6 }, "steps").usual, 1);
+  assertEquals(axisOf({ columns, length: 6 }, "time").medianDelay, 3);
+  assertEquals(axisOf({ columns, length: 6 }, "steps").medianDelay, 1);
 });
 
 Deno.test("a view stays within the timeline", () => {

@@ -28,7 +28,7 @@ export function App(): JSX.Element {
     <>
       <header>
         <h1>raftfold</h1>
-        <What />
+        <Summary />
         {branch.value === null ? null : <SearchBox />}
         <button type="button" class="theme" aria-label="Light or dark" title="Light or dark" onClick={toggleTheme}>
           <Icon name="theme" />
@@ -125,7 +125,7 @@ function Help(): JSX.Element {
 }
 
 /** The size and time range of the timeline. */
-function What(): JSX.Element | null {
+function Summary(): JSX.Element | null {
   const { value } = branch;
   if (value === null) return null;
   const parts = [`${value.length.toLocaleString("en")} steps of ${value.nodes.length} nodes`];

@@ -14,19 +14,19 @@ export interface Axis {
   readonly from: number;
   readonly to: number;
   /** The smallest visible range, which limits zooming. */
-  readonly least: number;
+  readonly minSpan: number;
   /** Each step's position, indexed by step number minus 1. */
   readonly places: ArrayLike<number>;
   /** The median distance between sending and receiving a peer message. */
-  readonly usual: number;
+  readonly medianDelay: number;
 }
 
 /** The padding on each side, as a fraction of the total duration. */
 const MARGIN = 0.015;
 /** Steps with equal timestamps are spread over at most this many milliseconds. */
 const TICK = 1;
-const LEAST_MS = 4;
-const LEAST_STEPS = 12;
+const MIN_SPAN_MS = 4;
+const MIN_SPAN_STEPS = 12;
 
 /** Whether the steps have timestamps. */
 export function isTimed({ columns: { at }, length }: Pick<Branch, "columns" | "length">): boolean {
@@ -39,14 +39,21 @@ export function axisOf(branch: Pick<Branch, "columns" | "length">, wanted: Scale
   if (wanted === "steps" || !isTimed(branch)) {
     const places = new Float64Array(length);
     for (let i = 0; i < length; i++) places[i] = i + 1;
-    const to = Math.max(length + 1, LEAST_STEPS);
-    return { scale: "steps", from: 0, to, least: LEAST_STEPS, places, usual: usualWay(columns, places) };
+    const to = Math.max(length + 1, MIN_SPAN_STEPS);
+    return {
+      scale: "steps",
+      from: 0,
+      to,
+      minSpan: MIN_SPAN_STEPS,
+      places,
+      medianDelay: medianDelayOf(columns, places),
+    };
   }
   const places = spread(columns.at, length);
   const [first, last] = [places[0], places[length - 1]];
-  const margin = Math.max(LEAST_MS, MARGIN * (last - first));
-  const usual = usualWay(columns, places);
-  return { scale: "time", from: first - margin, to: last + margin, least: LEAST_MS, places, usual };
+  const margin = Math.max(MIN_SPAN_MS, MARGIN * (last - first));
+  const medianDelay = medianDelayOf(columns, places);
+  return { scale: "time", from: first - margin, to: last + margin, minSpan: MIN_SPAN_MS, places, medianDelay };
 }
 
 /** A step's position. Step 0 is at the start of the axis. */
@@ -62,7 +69,7 @@ export function stepAt({ places }: Axis, place: number): number {
 /** The approximate sample size for the median. */
 const SAMPLES = 1_000;
 
-function usualWay({ cause, node }: Branch["columns"], places: Float64Array): number {
+function medianDelayOf({ cause, node }: Branch["columns"], places: Float64Array): number {
   const ways: number[] = [];
   const by = Math.max(1, Math.floor(places.length / (8 * SAMPLES)));
   for (let i = 0; i < places.length; i += by) {

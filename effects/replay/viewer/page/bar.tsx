@@ -8,7 +8,7 @@ import { isTimed } from "./axis.ts";
 import { Icon } from "./icon.tsx";
 import { play } from "./player.ts";
 import { axis, branch, branches, following, length, live, now, selected, shown, view } from "./store.ts";
-import { CLOSER, FURTHER, go, goToEnd, jump, measureIn, nextEvent, show, zoom } from "./travel.ts";
+import { go, goToEnd, jump, nextEvent, setScale, show, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";
 import { whole } from "./view.ts";
 
 export function Bar(): JSX.Element {
@@ -16,22 +16,22 @@ export function Bar(): JSX.Element {
   return (
     <div class="bar">
       <div class="buttons" role="group" aria-label="Steps">
-        <Act label="First step" icon="first" onClick={() => jump(0)} />
-        <Act label="Previous event" icon="before" onClick={() => nextEvent(-1)} />
-        <Act label="Previous step" icon="back" onClick={() => go(selected.value - 1)} />
-        <Act label={isPlaying ? "Pause" : "Play"} icon={isPlaying ? "pause" : "run"} onClick={play} />
-        <Act label="Next step" icon="on" onClick={() => go(selected.value + 1)} />
-        <Act label="Next event" icon="after" onClick={() => nextEvent(1)} />
-        <Act label={live.value ? "Now" : "Last step"} icon="last" onClick={goToEnd} />
+        <IconButton label="First step" icon="first" onClick={() => jump(0)} />
+        <IconButton label="Previous event" icon="before" onClick={() => nextEvent(-1)} />
+        <IconButton label="Previous step" icon="back" onClick={() => go(selected.value - 1)} />
+        <IconButton label={isPlaying ? "Pause" : "Play"} icon={isPlaying ? "pause" : "run"} onClick={play} />
+        <IconButton label="Next step" icon="on" onClick={() => go(selected.value + 1)} />
+        <IconButton label="Next event" icon="after" onClick={() => nextEvent(1)} />
+        <IconButton label={live.value ? "Now" : "Last step"} icon="last" onClick={goToEnd} />
       </div>
       <output class="where" aria-hidden="true">
         {selected.value.toLocaleString("en")} / {length.value.toLocaleString("en")}
       </output>
       {live.value ? <Follow /> : null}
       <div class="buttons" role="group" aria-label="Zoom">
-        <Act label="Zoom in" icon="closer" onClick={() => zoom(CLOSER)} />
-        <Act label="Zoom out" icon="further" onClick={() => zoom(FURTHER)} />
-        <Act label="Zoom to fit" icon="whole" onClick={() => view.value = whole(axis.value)} />
+        <IconButton label="Zoom in" icon="closer" onClick={() => zoom(ZOOM_IN)} />
+        <IconButton label="Zoom out" icon="further" onClick={() => zoom(ZOOM_OUT)} />
+        <IconButton label="Zoom to fit" icon="whole" onClick={() => view.value = whole(axis.value)} />
       </div>
       {branch.value !== null && isTimed(branch.value) ? <Scales /> : null}
       <Branches />
@@ -39,7 +39,7 @@ export function Bar(): JSX.Element {
   );
 }
 
-function Act({ label, icon, onClick }: ActProps): JSX.Element {
+function IconButton({ label, icon, onClick }: IconButtonProps): JSX.Element {
   return (
     <button type="button" aria-label={label} title={label} onClick={onClick}>
       <Icon name={icon} />
@@ -47,7 +47,7 @@ function Act({ label, icon, onClick }: ActProps): JSX.Element {
   );
 }
 
-interface ActProps {
+interface IconButtonProps {
   readonly label: string;
   readonly icon: Parameters<typeof Icon>[0]["name"];
   readonly onClick: () => void;
@@ -61,7 +61,7 @@ function Scales(): JSX.Element {
         type="checkbox"
         role="switch"
         checked={axis.value.scale === "steps"}
-        onChange={(event) => measureIn(event.currentTarget.checked ? "steps" : "time")}
+        onChange={(event) => setScale(event.currentTarget.checked ? "steps" : "time")}
       />{" "}
       space steps evenly
     </label>

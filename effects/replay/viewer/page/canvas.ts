@@ -28,7 +28,7 @@ class Painter {
   readonly #observer: ResizeObserver;
   #size: Size = { width: 0, height: 0 };
   #frame = 0;
-  #forget = (): void => {};
+  #unsubscribe = (): void => {};
 
   readonly #draw: Draw;
   readonly #canvas: HTMLCanvasElement;
@@ -41,7 +41,7 @@ class Painter {
     // Read the size only when it changes, because reading it forces a layout.
     this.#observer = new ResizeObserver(() => {
       this.#fit();
-      this.#soon();
+      this.#scheduleRedraw();
     });
     this.#observer.observe(canvas);
     this.#fit();
@@ -49,23 +49,23 @@ class Painter {
   }
 
   stop(): void {
-    this.#forget();
+    this.#unsubscribe();
     this.#observer.disconnect();
     cancelAnimationFrame(this.#frame);
   }
 
-  #soon(): void {
+  #scheduleRedraw(): void {
     if (this.#frame === 0) this.#frame = requestAnimationFrame(() => this.#paint());
   }
 
   #paint(): void {
     this.#frame = 0;
-    this.#forget();
+    this.#unsubscribe();
     let first = true;
-    this.#forget = effect(() => {
+    this.#unsubscribe = effect(() => {
       // The first run draws and subscribes to signals. A later change only schedules a redraw.
       if (first) this.#draw(this.#context, this.#size);
-      else this.#soon();
+      else this.#scheduleRedraw();
       first = false;
     });
   }

@@ -3,19 +3,19 @@
  *
  * @module
  */
-import type { Answer, FromWorker, News, Request } from "../protocol.ts";
+import type { Answer, FromWorker, Request, WorkerEvent } from "../protocol.ts";
 
 /** The worker, as the page knows it. */
 class Client {
   /** Is called with the news of the worker. */
-  hear: (news: News) => void = () => {};
+  onEvent: (news: WorkerEvent) => void = () => {};
   readonly #worker = new Worker("worker.js", { type: "module" });
   readonly #waiting = new Map<number, (answer: Answer) => void>();
   #asked = 0;
 
   constructor() {
     this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
-      if (data.id === null) return this.hear(data.news);
+      if (data.id === null) return this.onEvent(data.news);
       const settle = this.#waiting.get(data.id);
       this.#waiting.delete(data.id);
       settle?.(data.answer);

@@ -10,7 +10,7 @@ import { countUpTo } from "../../timeline/ascending.ts";
 import type { EventKind, TimelineEvent } from "../events.ts";
 import { shortTime } from "./format_time.ts";
 import { branch, selected } from "./store.ts";
-import { jump } from "./travel.ts";
+import { jump } from "./navigation.ts";
 
 const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
   ["elections", "elections"],
@@ -24,7 +24,7 @@ const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
 /** The height of a line of the list, in pixels. */
 const LINE = 28;
 /** Extra rows rendered above and below the viewport. */
-const SPARE = 8;
+const OVERSCAN = 8;
 
 /** The categories that are filtered out. */
 const hidden = signal<ReadonlySet<EventKind>>(new Set());
@@ -43,8 +43,8 @@ export function Events(): JSX.Element {
     if (list.current !== null) reveal(list.current, current.value);
     look();
   }, [current.value, listed.value]);
-  const first = Math.max(0, Math.floor(scrolled.value.top / LINE) - SPARE);
-  const last = Math.ceil((scrolled.value.top + scrolled.value.height) / LINE) + SPARE;
+  const first = Math.max(0, Math.floor(scrolled.value.top / LINE) - OVERSCAN);
+  const last = Math.ceil((scrolled.value.top + scrolled.value.height) / LINE) + OVERSCAN;
   const events = listed.value;
   return (
     <section class="events" aria-labelledby="events">

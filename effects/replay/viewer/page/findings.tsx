@@ -6,15 +6,15 @@
 import type { JSX } from "preact";
 import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
 import { branch, chosen } from "./store.ts";
-import { choose } from "./travel.ts";
+import { choose } from "./navigation.ts";
 
 export function Findings(): JSX.Element | null {
-  const { calm, findings } = branch.value ?? { calm: "", findings: [] };
-  if (calm === "" && findings.length === 0) return null;
+  const { allClear, findings } = branch.value ?? { allClear: "", findings: [] };
+  if (allClear === "" && findings.length === 0) return null;
   return (
     <section class="findings" aria-labelledby="findings">
       <h2 id="findings">What happened</h2>
-      {calm === "" ? null : <p>{calm}</p>}
+      {allClear === "" ? null : <p>{allClear}</p>}
       <ol>
         {findings.map((finding, i) => (
           <li key={i}>

@@ -5,7 +5,7 @@
  */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { fork } from "./questions.ts";
+import { fork } from "./requests.ts";
 import { branch, moment, problem, selected, shown } from "./store.ts";
 
 const SUGGESTIONS: readonly (readonly [name: string, json: string])[] = [

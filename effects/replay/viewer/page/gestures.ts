@@ -8,7 +8,7 @@ import { axis, view } from "./store.ts";
 import { moved, zoomed } from "./view.ts";
 
 /** The movement in pixels that turns a click into a drag. */
-const TREMBLE = 4;
+const DRAG_THRESHOLD = 4;
 
 /** Tracks the pressed pointers. */
 export class Gestures {
@@ -30,7 +30,7 @@ export class Gestures {
   move({ offsetX, pointerId }: PointerEvent, width: number): boolean {
     const was = this.#at.get(pointerId);
     if (was === undefined) return false;
-    if (!this.#acted && Math.abs(offsetX - was) < TREMBLE) return false;
+    if (!this.#acted && Math.abs(offsetX - was) < DRAG_THRESHOLD) return false;
     this.#acted = true;
     const other = [...this.#at].find(([id]) => id !== pointerId)?.[1];
     if (other === undefined) view.value = moved(view.value, -this.#places(offsetX - was, width), axis.value);
@@ -50,10 +50,11 @@ export class Gestures {
 }
 
 /** A lower bound on the finger distance in pixels, which keeps the zoom factor finite. */
-const NEAREST = 10;
+const MIN_PINCH_DISTANCE = 10;
 
 /** Zooms around the finger that did not move. */
 function pinch(was: number, is: number, other: number, width: number): void {
-  const factor = Math.max(NEAREST, Math.abs(was - other)) / Math.max(NEAREST, Math.abs(is - other));
+  const factor = Math.max(MIN_PINCH_DISTANCE, Math.abs(was - other)) /
+    Math.max(MIN_PINCH_DISTANCE, Math.abs(is - other));
   view.value = zoomed(view.value, factor, placeAt(other, view.value, width), axis.value);
 }

@@ -5,7 +5,7 @@
  */
 import { play } from "./player.ts";
 import { axis, selected, view } from "./store.ts";
-import { CLOSER, FURTHER, go, goToEnd, jump, nextEvent, nextOfNode, zoom } from "./travel.ts";
+import { go, goToEnd, jump, nextEvent, nextOfNode, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";
 import { whole } from "./view.ts";
 
 /** Keys and what they do, for the help. */
@@ -25,7 +25,7 @@ export const KEYS: readonly (readonly [keys: string, what: string])[] = [
 export function listenToKeys(actions: { search(): void; fork(): void }): void {
   addEventListener("keydown", (event) => {
     const { target } = event;
-    if (target instanceof HTMLElement && isMeantFor(target, event.key)) return;
+    if (target instanceof HTMLElement && handlesKey(target, event.key)) return;
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const act = actionOf(event, actions);
     if (act === null) return;
@@ -35,7 +35,7 @@ export function listenToKeys(actions: { search(): void; fork(): void }): void {
 }
 
 /** Whether the focused element handles this key itself. */
-function isMeantFor(element: HTMLElement, key: string): boolean {
+function handlesKey(element: HTMLElement, key: string): boolean {
   const scrolls = element.matches(".scroll") && element.scrollWidth > element.clientWidth;
   if (scrolls && (key === "ArrowLeft" || key === "ArrowRight")) return true;
   if (element.matches("button, summary, [type=checkbox]")) return key === " " || key === "Enter";
@@ -62,9 +62,9 @@ function actionOf({ key, shiftKey }: KeyboardEvent, actions: { search(): void; f
       return goToEnd;
     case "+":
     case "=":
-      return () => zoom(CLOSER);
+      return () => zoom(ZOOM_IN);
     case "-":
-      return () => zoom(FURTHER);
+      return () => zoom(ZOOM_OUT);
     case "0":
       return () => view.value = whole(axis.value);
     case " ":

@@ -12,7 +12,7 @@ const REACH = 400;
 /** Below this many pixels per step, arrows are thinned out and drawn without heads. */
 const HEADS_FROM = 3;
 /** The minimum spacing in pixels between arrows on one link, when zoomed in and out. */
-const [APART, FAR_APART] = [3, 9];
+const [SPACING, WIDE_SPACING] = [3, 9];
 /** A message is slow if it takes this multiple of the median and spans this many pixels. */
 const [SLOW, FAR] = [5, 40];
 /** The length in pixels of the stub drawn for a slow message, whose full arrow would cross other lanes. */
@@ -24,7 +24,7 @@ export function drawArrows(sheet: Sheet): void {
   const to = Math.min(length, last + REACH);
   const [lines, late] = [new Path2D(), new Path2D()];
   const [heads, lateHeads] = perStep < HEADS_FROM ? [null, null] : [new Path2D(), new Path2D()];
-  const apart = perStep < HEADS_FROM ? FAR_APART : APART;
+  const apart = perStep < HEADS_FROM ? WIDE_SPACING : SPACING;
   const drawn = new Float64Array(nodes.length * nodes.length).fill(-Infinity);
   for (let number = first; number <= to; number++) {
     if (!sheet.isSampled(number)) continue;
@@ -36,7 +36,7 @@ export function drawArrows(sheet: Sheet): void {
     if (x - drawn[way] < apart) continue;
     drawn[way] = x;
     const took = placeOf(axis, number) - placeOf(axis, cause);
-    const isSlow = took > SLOW * axis.usual && took * scale > FAR;
+    const isSlow = took > SLOW * axis.medianDelay && took * scale > FAR;
     const isOne = isSlow || isLate(columns, number);
     const [above, below] = [sheet.y[sender], sheet.y[receiver]];
     const from = isSlow ? { x: x - TAIL, y: below + TAIL * Math.sign(above - below) } : { x: sheet.x(cause), y: above };

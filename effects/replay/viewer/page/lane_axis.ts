@@ -7,7 +7,7 @@ import { shortTime } from "./format_time.ts";
 import { BOTTOM, LEFT, type Sheet, TOP } from "./sheet.ts";
 
 /** The width in pixels of a label, and of each extra decimal. */
-const [APART, DIGIT] = [78, 9];
+const [SPACING, DIGIT] = [78, 9];
 /** Round label intervals in milliseconds. */
 const TIMES = [1, 2, 5, 10, 20, 50, 100, 200, 500]
   .concat([1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 21_600, 43_200].map((s) => 1_000 * s));
@@ -16,8 +16,8 @@ export function drawAxis(sheet: Sheet): void {
   const { colours, context, lanes: { axis, length, view }, scale, size: { height, width } } = sheet;
   const isTime = axis.scale === "time";
   const origin = isTime && axis.places[0] < 1e11 ? axis.places[0] : 0;
-  const by = (isTime ? TIMES.find((by) => by * scale >= APART + DIGIT * digitsOf(by)) : undefined) ??
-    roundUp(APART / scale);
+  const by = (isTime ? TIMES.find((by) => by * scale >= SPACING + DIGIT * digitsOf(by)) : undefined) ??
+    roundUp(SPACING / scale);
   context.textAlign = "center";
   context.textBaseline = "middle";
   for (let at = origin + Math.ceil((view.from - origin) / by) * by; at <= view.to; at += by) {
@@ -44,8 +44,8 @@ function digitsOf(by: number): 0 | 1 | 2 | 3 {
 }
 
 /** Rounds up to 1, 2 or 5 times a power of ten. */
-function roundUp(least: number): number {
-  const power = 10 ** Math.floor(Math.log10(Math.max(1, least)));
-  for (const factor of [1, 2, 5]) if (factor * power >= least) return factor * power;
+function roundUp(minSpan: number): number {
+  const power = 10 ** Math.floor(Math.log10(Math.max(1, minSpan)));
+  for (const factor of [1, 2, 5]) if (factor * power >= minSpan) return factor * power;
   return 10 * power;
 }

@@ -16,7 +16,7 @@ export interface Span {
 }
 
 /** The minimum width in pixels, so that brief findings stay visible. */
-const LEAST = 6;
+const MIN_WIDTH = 6;
 const HALF = 15;
 
 /** Draws the highlights. Call it first, because they are the background. */
@@ -25,7 +25,7 @@ export function drawSpans(sheet: Sheet, spans: readonly Span[]): void {
   for (const { from, isChosen, lanes, to } of spans) {
     const [left, right] = [Math.max(sheet.xAt(from), -50), Math.min(sheet.xAt(to), size.width + 50)];
     if (right < 0 || left > size.width) continue;
-    const width = Math.max(LEAST, right - left);
+    const width = Math.max(MIN_WIDTH, right - left);
     for (const lane of lanes) {
       context.globalAlpha = isChosen ? 0.22 : 0.1;
       context.fillStyle = colours.found;

@@ -11,7 +11,7 @@ const LEADER = 3;
 /** Marks that sampling never skips. */
 const RARE = MARKS.role | MARKS.fault | MARKS.rejected | MARKS.lost;
 /** The minimum spacing in pixels between labels, and between crosses. */
-const [APART, CROSSES] = [64, 14];
+const [SPACING, CROSSES] = [64, 14];
 
 /** Draws the steps, with one path per style. Overlapping steps are drawn once. */
 export function drawSteps(sheet: Sheet): void {
@@ -70,7 +70,7 @@ function drawRoleChanges(sheet: Sheet, roleChanges: readonly number[]): void {
     const [x, y, role] = [sheet.x(number), sheet.yOfStep(number), columns.role[number - 1]];
     if (x < LEFT || x > width) continue;
     drawShape(sheet, role, x, y, 6);
-    if (role !== LEADER || x - labelled < APART) continue;
+    if (role !== LEADER || x - labelled < SPACING) continue;
     labelled = x;
     const label = `term ${columns.term[number - 1]}`;
     const half = context.measureText(label).width / 2;

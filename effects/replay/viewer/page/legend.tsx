@@ -67,7 +67,7 @@ export function Legend(): JSX.Element {
       ))}
       {SIGNS.map((sign) => (
         <li key={sign.name} title={sign.means}>
-          <Drawn sign={sign} /> {sign.name}
+          <SignIcon sign={sign} /> {sign.name}
         </li>
       ))}
     </ul>
@@ -83,7 +83,7 @@ export function Meanings(): JSX.Element {
         {SIGNS.map((sign) => (
           <div key={sign.name}>
             <dt>
-              <Drawn sign={sign} /> {sign.name}
+              <SignIcon sign={sign} /> {sign.name}
             </dt>
             <dd>{sign.means}</dd>
           </div>
@@ -97,7 +97,7 @@ export function Meanings(): JSX.Element {
   );
 }
 
-function Drawn({ sign: { dashes, kind, path, stroke, width } }: { sign: Sign }): JSX.Element {
+function SignIcon({ sign: { dashes, kind, path, stroke, width } }: { sign: Sign }): JSX.Element {
   return (
     <svg class={`sign ${kind}`} viewBox="0 0 16 16" width={width} height="12" aria-hidden="true">
       <path d={path} stroke="currentColor" stroke-width={stroke} stroke-dasharray={dashes} fill="none" />

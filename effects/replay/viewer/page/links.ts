@@ -6,7 +6,7 @@
 import { type Address, formatAddress, parseAddress } from "./address.ts";
 import { client } from "./client.ts";
 import { branches, complete, moment, now, problem, selected, shown, status } from "./store.ts";
-import { jump, show } from "./travel.ts";
+import { jump, show } from "./navigation.ts";
 
 /** Selects the step in the URL fragment. */
 export async function goToAddress(): Promise<void> {
@@ -35,17 +35,17 @@ export async function numberOf({ at, step }: Address, length: number): Promise<n
   return null;
 }
 
-let remembering: ReturnType<typeof setTimeout> | undefined;
+let syncTimer: ReturnType<typeof setTimeout> | undefined;
 /** Debounces URL updates, which browsers rate-limit. */
-const REMEMBER_MS = 150;
+const SYNC_DELAY_MS = 150;
 
 /** Writes the selected step to the URL, so that it can be shared. */
-export function remember(): void {
+export function syncUrl(): void {
   const known = moment.value;
   const step = selected.value;
-  clearTimeout(remembering);
+  clearTimeout(syncTimer);
   // The step's details lag behind the selection until the worker responds.
   if (now.value !== null || shown.value !== 0 || known === null || known.number !== step) return;
   const hash = formatAddress({ step, at: step === 0 ? null : { node: known.node, run: known.run, step: known.step } });
-  remembering = setTimeout(() => location.hash !== hash && history.replaceState(null, "", hash), REMEMBER_MS);
+  syncTimer = setTimeout(() => location.hash !== hash && history.replaceState(null, "", hash), SYNC_DELAY_MS);
 }

@@ -8,7 +8,7 @@ import { placeOf, stepAt } from "./axis.ts";
 import { useCanvas } from "./canvas.ts";
 import { drawFrame, drawMap } from "./minimap.ts";
 import { axis, branch, length, moment, now, palette, pieces, selected, view } from "./store.ts";
-import { jump } from "./travel.ts";
+import { jump } from "./navigation.ts";
 
 export function MapView(): JSX.Element {
   const strip = useCanvas((context, size) => {

@@ -41,11 +41,11 @@ export function drawMap(context: CanvasRenderingContext2D, mapped: Mapped, size:
       context.fillRect(x(before) + 1, middle - row / 4, x(after) - x(before) - 1, row / 2);
     }
   });
-  drawFates(context, mapped, size, colours);
+  drawDeliveryMarks(context, mapped, size, colours);
   drawLabels(context, nodes, row, colours);
 }
 
-function drawFates(context: CanvasRenderingContext2D, mapped: Mapped, size: Size, colours: Palette): void {
+function drawDeliveryMarks(context: CanvasRenderingContext2D, mapped: Mapped, size: Size, colours: Palette): void {
   const { axis, columns, length } = mapped;
   const fates = new Uint8Array(Math.ceil(size.width) + 1);
   const interesting = MARKS.fault | MARKS.lost | MARKS.late;

@@ -9,14 +9,14 @@ import { branch, length, moment, selected, shown } from "./store.ts";
 /** Entries of each log that are shown. */
 const ENTRIES = 28;
 /** Milliseconds between two updates of the text: while the user scrubs, smooth lanes matter more. */
-const REST_MS = 80;
+const THROTTLE_MS = 80;
 
 /** The step to request next, if any. */
 let wanted: { readonly branch: number; readonly number: number } | null = null;
 let asking = false;
 
 /** Requests the selected step. Requests are throttled, and only the latest selection is kept. */
-export async function tellSelected(): Promise<void> {
+export async function loadSelected(): Promise<void> {
   const number = selected.value;
   if (branch.value === null || number > length.value) return;
   wanted = { branch: shown.value, number };
@@ -27,7 +27,7 @@ export async function tellSelected(): Promise<void> {
     wanted = null;
     const answer = await client.ask({ type: "moment", ...now, entries: ENTRIES });
     if (answer.type === "moment" && now.branch === shown.value) moment.value = answer.moment;
-    await new Promise((resolve) => setTimeout(resolve, REST_MS));
+    await new Promise((resolve) => setTimeout(resolve, THROTTLE_MS));
   }
   asking = false;
 }

@@ -5,11 +5,11 @@
  */
 import { batch, effect } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
-import type { Branch, News } from "../protocol.ts";
+import type { Branch, WorkerEvent } from "../protocol.ts";
 import { parseAddress } from "./address.ts";
 import { client } from "./client.ts";
-import { numberOf, remember } from "./links.ts";
-import { tellSelected } from "./moments.ts";
+import { numberOf, syncUrl } from "./links.ts";
+import { loadSelected } from "./moments.ts";
 import { play } from "./player.ts";
 import {
   axis,
@@ -25,7 +25,7 @@ import {
   scale,
 } from "./store.ts";
 import { selected, shown, status, view, waiting } from "./store.ts";
-import { choose, goToEnd, jump } from "./travel.ts";
+import { choose, goToEnd, jump } from "./navigation.ts";
 import { moved, type View, whole, within } from "./view.ts";
 
 /** The initial view, kept to detect whether the user has navigated. */
@@ -33,7 +33,7 @@ let untouched: View | null = null;
 
 /** Opens what the server has. */
 export async function open(): Promise<void> {
-  client.hear = hear;
+  client.onEvent = onEvent;
   // A preview may lack the linked step, or number it differently.
   const answer = await client.ask({ type: "open", whole: parseAddress(location.hash) !== null });
   if (answer.type === "failed") {
@@ -45,8 +45,8 @@ export async function open(): Promise<void> {
   live.value = answer.live;
   complete.value = answer.complete;
   await begin(answer.branch);
-  effect(() => void tellSelected());
-  effect(remember);
+  effect(() => void loadSelected());
+  effect(syncUrl);
 }
 
 /** Shows the first branch. */
@@ -86,12 +86,12 @@ function arrive(step: number): void {
   const [from, to] = [step - STEPS / 2, step + STEPS / 2].map((at) => Math.min(Math.max(1, at), length.value));
   const { places } = axis.value;
   if (length.value > 0) {
-    view.value = { from: places[from - 1], to: Math.max(places[to - 1], places[from - 1] + axis.value.least) };
+    view.value = { from: places[from - 1], to: Math.max(places[to - 1], places[from - 1] + axis.value.minSpan) };
   }
   jump(step);
 }
 
-function hear(news: News): void {
+function onEvent(news: WorkerEvent): void {
   switch (news.type) {
     case "progress":
       progress.value = news.total === 0 ? 0 : news.done / news.total;

@@ -5,7 +5,7 @@
  */
 import type { JSX } from "preact";
 import { Icon } from "./icon.tsx";
-import { find } from "./questions.ts";
+import { find } from "./requests.ts";
 
 export function SearchBox(): JSX.Element {
   const submit = (event: SubmitEvent): void => {

@@ -17,30 +17,30 @@ export async function sourcesOf(
 ): Promise<readonly NodeRecording[]> {
   const sources: NodeRecording[] = [];
   for (const info of infos) {
-    const intake = new Intake(share < 1 ? Math.ceil(info.bytes * share) : Infinity, read);
-    sources.push(...await readRecordings({ ...info, files: info.segments }, readerOf(info, intake)));
+    const downloader = new Downloader(share < 1 ? Math.ceil(info.bytes * share) : Infinity, read);
+    sources.push(...await readRecordings({ ...info, files: info.segments }, readerOf(info, downloader)));
   }
   return sources;
 }
 
 // Readers accept a truncated last record, as after a crash, so any prefix is a valid recording.
-function readerOf({ name }: SourceInfo, intake: Intake): FileReader {
+function readerOf({ name }: SourceInfo, downloader: Downloader): FileReader {
   return {
-    chunks: (url) => intake.chunks(url),
-    lines: (url) => linesAt(url, intake),
-    isDone: () => intake.left <= 0,
+    chunks: (url) => downloader.chunks(url),
+    lines: (url) => linesAt(url, downloader),
+    isDone: () => downloader.left <= 0,
     nameOf: (url) => `${name}/${decodeURIComponent(url.slice(url.lastIndexOf("/") + 1))}`,
   };
 }
 
-async function* linesAt(url: string, intake: Intake): AsyncGenerator<readonly string[]> {
+async function* linesAt(url: string, downloader: Downloader): AsyncGenerator<readonly string[]> {
   const text = new TextLines();
-  for await (const bytes of intake.chunks(url)) yield text.push(bytes);
-  if (intake.left > 0) yield text.end();
+  for await (const bytes of downloader.chunks(url)) yield text.push(bytes);
+  if (downloader.left > 0) yield text.end();
 }
 
 /** Downloads files, up to a total byte limit. */
-class Intake {
+class Downloader {
   readonly #read: (bytes: number) => void;
 
   constructor(public left: number, read: (bytes: number) => void) {
@@ -50,7 +50,7 @@ class Intake {
   async *chunks(url: string): AsyncGenerator<Bytes> {
     const response = await fetch(url);
     if (!response.ok || response.body === null) throw new Error(`The server does not have ${url} any more.`);
-    const reader = (await unpacked(response.body.pipeThrough(this.#limit()))).getReader();
+    const reader = (await decompressed(response.body.pipeThrough(this.#limit()))).getReader();
     for (;;) {
       const chunk = await this.#next(reader);
       if (chunk === null) return;
@@ -83,7 +83,7 @@ class Intake {
 }
 
 /** Decompresses the stream if it starts with the gzip signature. */
-async function unpacked(bytes: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<ReadableStream<Bytes>> {
+async function decompressed(bytes: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<ReadableStream<Bytes>> {
   const reader = bytes.getReader();
   let next = await reader.read();
   const isPacked = next.value !== undefined && isGzip(next.value);

@@ -15,7 +15,7 @@ import type { Span } from "./lane_spans.ts";
 import { drawLanes, drawSelected } from "./lanes.ts";
 import { laneAt, type Lanes, placeAt } from "./sheet.ts";
 import { axis, branch, chosen, moment, now, palette, pieces, selected, view } from "./store.ts";
-import { go, placeOfTime } from "./travel.ts";
+import { go, placeOfTime } from "./navigation.ts";
 import { moved, zoomed } from "./view.ts";
 
 const hint = signal<Hint | null>(null);

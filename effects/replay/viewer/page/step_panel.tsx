@@ -8,7 +8,7 @@ import type { Fate } from "../../timeline/timeline.ts";
 import type { Sent } from "../moment.ts";
 import { shortTime } from "./format_time.ts";
 import { branch, moment } from "./store.ts";
-import { jump } from "./travel.ts";
+import { jump } from "./navigation.ts";
 
 export function StepPanel(): JSX.Element {
   const { value } = moment;
@@ -40,7 +40,7 @@ export function StepPanel(): JSX.Element {
       {value.deliveries.length === 0 ? null : (
         <>
           <h3>Sent messages</h3>
-          <ul>{value.deliveries.map((sent, i) => <li key={i}>{Became(sent)}</li>)}</ul>
+          <ul>{value.deliveries.map((sent, i) => <li key={i}>{deliveryLine(sent)}</li>)}</ul>
         </>
       )}
     </section>
@@ -74,7 +74,7 @@ function Lines({ title, lines, none }: { title: string; lines: readonly string[]
 /** Why a message was not received. */
 const ENDS: Readonly<Partial<Record<Fate, string>>> = { down: "the receiver was down", unknown: "outcome unknown" };
 
-function Became({ what, to, fate, received }: Sent): JSX.Element {
+function deliveryLine({ what, to, fate, received }: Sent): JSX.Element {
   const end = received === null ? <b class={fate === "unknown" ? "none" : "bad"}>{ENDS[fate] ?? "lost"}</b> : (
     <>
       {fate === "late" ? <b class="late">late,</b> : null}

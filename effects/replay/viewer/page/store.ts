@@ -57,6 +57,6 @@ export const pieces: ReadonlySignal<Pieces> = computed(() =>
 export const length: ReadonlySignal<number> = computed(() => branch.value?.length ?? 0);
 export const axis: ReadonlySignal<Axis> = computed(() =>
   branch.value === null
-    ? { scale: "steps", from: 0, to: 100, least: 1, places: [], usual: 0 }
+    ? { scale: "steps", from: 0, to: 100, minSpan: 1, places: [], medianDelay: 0 }
     : axisOf(branch.value, scale.value)
 );

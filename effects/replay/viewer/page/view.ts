@@ -18,14 +18,14 @@ export function whole({ from, to }: Axis): View {
 
 /** Pads a range on both sides. */
 export function around({ from, to }: View, axis: Axis): View {
-  const room = Math.max((to - from) * 0.35, (axis.to - axis.from) * 0.02, axis.least);
+  const room = Math.max((to - from) * 0.35, (axis.to - axis.from) * 0.02, axis.minSpan);
   return within({ from: from - room, to: to + room }, axis);
 }
 
 /** Zooms by `factor` around `place`. */
 export function zoomed(view: View, factor: number, place: number, axis: Axis): View {
   const span = view.to - view.from;
-  const wanted = Math.max(span * factor, axis.least);
+  const wanted = Math.max(span * factor, axis.minSpan);
   const share = span === 0 ? 0.5 : (place - view.from) / span;
   return within({ from: place - share * wanted, to: place + (1 - share) * wanted }, axis);
 }

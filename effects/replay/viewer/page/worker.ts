@@ -12,7 +12,7 @@ import { messageIn } from "../../message_log/any_message.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
 import { momentOf } from "../moment.ts";
-import type { Answer, Asked, Branch, FromWorker, Request, ServedSources } from "../protocol.ts";
+import type { Answer, Branch, FromWorker, Request, RequestEnvelope, ServedSources } from "../protocol.ts";
 import { find } from "../search.ts";
 import { NO_VERDICT, verdictOf } from "../verdict.ts";
 import { sourcesOf } from "./sources.ts";
@@ -21,8 +21,8 @@ import { sourcesOf } from "./sources.ts";
 const timelines: Timeline[] = [];
 let live = false;
 
-addEventListener("message", ({ data }: MessageEvent<Asked>) => {
-  void answer(data.request).then((answer) => tell({ id: data.id, answer }));
+addEventListener("message", ({ data }: MessageEvent<RequestEnvelope>) => {
+  void answer(data.request).then((answer) => post({ id: data.id, answer }));
 });
 
 async function answer(request: Request): Promise<Answer> {
@@ -35,7 +35,7 @@ async function answer(request: Request): Promise<Answer> {
         return { type: "moment", moment: momentOf(timelines[branch], number, entries) };
       }
       case "search":
-        return look(request);
+        return search(request);
       case "locate": {
         const { branch, node, run, step } = request;
         return { type: "found", number: timelines[branch].find(node, run, step), problem: null };
@@ -50,7 +50,7 @@ async function answer(request: Request): Promise<Answer> {
 
 async function open(whole: boolean): Promise<Answer> {
   for (;;) {
-    const served = await ask();
+    const served = await fetchSources();
     live = served.live;
     const bytes = sizeOf(served);
     let share = live || whole || bytes <= SHORT_BYTES ? 1 : PREVIEW_BYTES / bytes;
@@ -59,14 +59,14 @@ async function open(whole: boolean): Promise<Answer> {
     if (E.isLeft(built) && share < 1) built = await load(served, share = 1);
     if (E.isRight(built)) {
       timelines[0] = built.right;
-      if (live) setTimeout(grow, LOOK_MS);
-      else if (share < 1) setTimeout(grow, FIRST_MS);
+      if (live) setTimeout(refresh, POLL_MS);
+      else if (share < 1) setTimeout(refresh, FIRST_MS);
       return { type: "opened", branch: branchOf(0, "recorded", 0, share === 1), live, complete: share === 1 };
     }
     if (!live) return { type: "failed", message: built.left };
     // The nodes may not have begun yet.
-    tell({ id: null, news: { type: "waiting", message: built.left } });
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    post({ id: null, news: { type: "waiting", message: built.left } });
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 
@@ -84,7 +84,7 @@ const PREVIEW_BYTES = 1 << 18;
 async function load(served: ServedSources, share = 1): Promise<E.Either<string, Timeline>> {
   const total = sizeOf(served);
   let done = 0;
-  const read = (bytes: number): void => tell({ id: null, news: { type: "progress", done: done += bytes, total } });
+  const read = (bytes: number): void => post({ id: null, news: { type: "progress", done: done += bytes, total } });
   try {
     const sources = await sourcesOf(served.sources, read, share);
     const built = await buildTimeline(sources, { verify: !served.live && share === 1 });
@@ -96,46 +96,46 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
 }
 
 /** The minimum polling interval. Polls are also at least `POLL_BACKOFF` times the last load time apart. */
-const LOOK_MS = 500;
-const REST = 2;
+const POLL_MS = 500;
+const POLL_BACKOFF = 2;
 /** The source list at the last poll, kept to skip rebuilding an unchanged timeline. */
 let seen = "";
 
 /** Loads the complete recordings in the background, and keeps polling live ones. */
-async function grow(): Promise<void> {
+async function refresh(): Promise<void> {
   const began = performance.now();
   try {
-    const served = await ask();
+    const served = await fetchSources();
     const now = JSON.stringify(served);
     if (now !== seen) await readAgain(served);
     seen = now;
   } catch {
     // The server may be restarting, so keep polling.
     if (live) {
-      tell({
+      post({
         id: null,
         news: { type: "waiting", message: "The cluster is not responding. Retrying …" },
       });
     }
   }
-  tell({ id: null, news: { type: "progress", done: 1, total: 1 } });
-  if (live) setTimeout(grow, Math.max(LOOK_MS, REST * (performance.now() - began)));
+  post({ id: null, news: { type: "progress", done: 1, total: 1 } });
+  if (live) setTimeout(refresh, Math.max(POLL_MS, POLL_BACKOFF * (performance.now() - began)));
 }
 
 async function readAgain(served: ServedSources): Promise<void> {
   const built = await load(served);
   if (E.isRight(built)) {
     timelines[0] = built.right;
-    tell({ id: null, news: { type: "grown", branch: branchOf(0, "recorded", 0) } });
-  } else if (live) tell({ id: null, news: { type: "waiting", message: built.left } });
-  else tell({ id: null, news: { type: "failed", message: built.left } });
+    post({ id: null, news: { type: "grown", branch: branchOf(0, "recorded", 0) } });
+  } else if (live) post({ id: null, news: { type: "waiting", message: built.left } });
+  else post({ id: null, news: { type: "failed", message: built.left } });
 }
 
-async function ask(): Promise<ServedSources> {
+async function fetchSources(): Promise<ServedSources> {
   return await (await fetch("sources.json")).json();
 }
 
-function look({ backwards, branch, from, text }: Extract<Request, { readonly type: "search" }>): Answer {
+function search({ backwards, branch, from, text }: Extract<Request, { readonly type: "search" }>): Answer {
   const timeline = timelines[branch];
   const next = find(timeline, text, { from, backwards });
   // Wrap around at the end.
@@ -173,6 +173,6 @@ function branchOf(branch: number, name: string, differsFrom: number, isWhole = t
   };
 }
 
-function tell(message: FromWorker): void {
+function post(message: FromWorker): void {
   postMessage(message);
 }

@@ -7,7 +7,7 @@ import { batch } from "@preact/signals";
 import type { ForkRequest } from "../protocol.ts";
 import { client } from "./client.ts";
 import { branches, problem, selected, shown, status } from "./store.ts";
-import { jump, show } from "./travel.ts";
+import { jump, show } from "./navigation.ts";
 
 /** Selects the next matching step, or shows an error. */
 export async function find(text: string, backwards: boolean): Promise<void> {

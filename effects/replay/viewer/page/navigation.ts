@@ -91,21 +91,21 @@ export function show(number: number): void {
 }
 
 /** Changes the axis unit, keeping the same steps visible. */
-export function measureIn(wanted: Scale): void {
+export function setScale(wanted: Scale): void {
   batch(() => {
     const ends = [view.value.from, view.value.to].map((place) => stepAt(axis.value, place));
     scale.value = wanted;
     const [from, to] = ends.map((number) => placeOf(axis.value, number));
     view.value = showing(
-      within({ from, to: Math.max(to, from + axis.value.least) }, axis.value),
+      within({ from, to: Math.max(to, from + axis.value.minSpan) }, axis.value),
       selected.value,
       axis.value,
     );
   });
 }
 
-export const CLOSER: number = 0.6;
-export const FURTHER: number = 1 / CLOSER;
+export const ZOOM_IN: number = 0.6;
+export const ZOOM_OUT: number = 1 / ZOOM_IN;
 
 /** Zooms around the selected step, or around the centre if that step is not visible. */
 export function zoom(factor: number): void {
