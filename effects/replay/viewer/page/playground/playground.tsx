@@ -1,0 +1,33 @@
+/**
+ * The playground: an interactive Raft cluster that runs the real reducer in the page.
+ *
+ * @module
+ */
+import type { JSX } from "preact";
+import { useLayoutEffect } from "preact/hooks";
+import { listenToKeys } from "../keys.ts";
+import { KEYS, NodeActions, Playback, SaveButtons, Scenarios, shortcut } from "./controls.tsx";
+import { Explanations, Guide, InFlight, LogTable } from "./panels.tsx";
+import { Ring } from "./ring.tsx";
+import { animate } from "./store.ts";
+
+export function Playground(): JSX.Element {
+  useLayoutEffect(() => listenToKeys(shortcut), []);
+  useLayoutEffect(animate, []);
+  return (
+    <main class="playground">
+      <Scenarios />
+      <Guide />
+      <section class="board">
+        <Ring />
+        <Playback />
+        <NodeActions />
+      </section>
+      <LogTable />
+      <Explanations />
+      <InFlight />
+      <SaveButtons />
+      <p class="row shortcuts legend">{KEYS.map(([keys, description]) => <span key={keys}><kbd>{keys}</kbd> {description}</span>)}</p>
+    </main>
+  );
+}

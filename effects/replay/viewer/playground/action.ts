@@ -1,0 +1,41 @@
+/**
+ * Playground actions. Each is a `TestCluster` method call as data, so that a run can be saved as a test.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../../core/entry.ts";
+import type { TestCluster } from "../../cluster/test_cluster.ts";
+
+/** A method name and its arguments. */
+export type Action =
+  | readonly ["tick" | "heal"]
+  | readonly ["campaign" | "crash" | "restart", id: NodeId]
+  | readonly ["propose", command: string, id: NodeId]
+  | readonly ["partition", ...ids: NodeId[]]
+  | readonly ["connect" | "disconnect", a: NodeId, b: NodeId]
+  | readonly ["deliver" | "drop", filter: { readonly from?: NodeId; readonly to?: NodeId; readonly id?: number }];
+
+/** Calls the action's method. */
+export function applyAction(cluster: TestCluster, action: Action): TestCluster {
+  switch (action[0]) {
+    case "tick":
+    case "heal":
+      return cluster[action[0]]();
+    case "campaign":
+    case "crash":
+    case "restart":
+      return cluster[action[0]](action[1]);
+    case "propose":
+      return cluster.propose(action[1], action[2]);
+    case "partition": {
+      const [, ...ids] = action;
+      return cluster.partition(...ids);
+    }
+    case "connect":
+    case "disconnect":
+      return cluster[action[0]](action[1], action[2]);
+    case "deliver":
+    case "drop":
+      return cluster[action[0]](action[1]);
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * Explains the events of a playground run to someone who is learning Raft.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Append, PeerMessage, RequestVote } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
+import type { RoleChanged } from "../../../../core/outbox.ts";
+import { majority } from "../../../../core/quorum.ts";
+import { checkVote } from "../../../../core/vote.ts";
+import type { ClusterEvent } from "../../cluster/history.ts";
+import { firstReplaced } from "../../invariants/logs.ts";
+import type { Action } from "./action.ts";
+
+/** One explanation. Routine notes, such as heartbeats, are hidden by default. */
+export interface Note {
+  readonly kind: "election" | "log" | "commit" | "fault" | "routine";
+  readonly text: string;
+}
+
+type Stepped = Extract<ClusterEvent, { readonly type: "stepped" }>;
+
+const LOSSES = { dropped: "is dropped", partitioned: "is lost on a broken link", down: "is lost: the receiver is down" };
+
+/** Explains changes to the network, which cause no cluster event. */
+export function narrateAction([method, ...ids]: Action): Note[] {
+  const nodes = `${ids.length === 1 ? "node" : "nodes"} ${ids.join(" and ")}`;
+  if (method === "partition") return note("fault", `A partition separates ${nodes} from the rest.`);
+  if (method === "disconnect") return note("fault", `The link between ${nodes} breaks.`);
+  if (method === "connect") return note("fault", `The link between ${nodes} is restored.`);
+  return method === "heal" ? note("fault", "All links are restored.") : [];
+}
+
+/** Explains one event. */
+export function narrate(event: ClusterEvent): Note[] {
+  switch (event.type) {
+    case "started":
+      return note("fault", `Node ${event.node.id} restarts as a follower, with the term, vote and log on its disk.`);
+    case "crashed":
+      return note("fault", `Node ${event.id} stops.`);
+    case "lost": {
+      const { message: { type, from, to }, reason } = event;
+      const isRoutine = reason !== "dropped" && type.startsWith("Heartbeat");
+      return note(isRoutine ? "routine" : "fault", `${type} from node ${from} to node ${to} ${LOSSES[reason]}.`);
+    }
+    case "sent":
+      return [];
+    case "stepped":
+      return [
+        ...event.outbox.flatMap((effect) => effect.type === "RoleChanged" ? narrateRole(event.after, effect) : []),
+        ...narrateInput(event),
+        ...narrateCommit(event),
+      ];
+  }
+}
+
+/** Whether a response refuses a vote or rejects entries. */
+export function isRejection(message: PeerMessage): boolean {
+  return "granted" in message ? !message.granted : message.type === "AppendResponse" && O.isSome(message.hint);
+}
+
+function narrateRole({ id, term }: Node, { from, to, reason }: RoleChanged): Note[] {
+  const say = (text: string): Note[] => note("election", `Node ${id} ${text}.`);
+  if (to === "leader") return say(`wins term ${term} with a majority of votes and appends a no-op entry (§5.2)`);
+  if (to === "candidate") return say(`times out, starts term ${term}, votes for itself and requests votes (§5.2)`);
+  if (reason.type === "LeaderFound") return say(`accepts node ${reason.leader} as the leader of term ${term}`);
+  if (reason.type !== "HigherTerm") return say(`cannot reach a majority in term ${term} and becomes a follower`);
+  const learns = `learns of term ${term} from node ${reason.from}`;
+  return from === "follower" ? note("routine", `Node ${id} ${learns}.`) : say(`${learns} and steps down (§5.1)`);
+}
+
+function narrateInput(step: Stepped): Note[] {
+  const { before, message, after, after: { id } } = step;
+  if (message.type === "Propose" || message.type === "ForwardedPropose") {
+    const command = `“${new TextDecoder().decode(message.entries[0].data)}”`;
+    if (after.role === "leader") return note("log", `Leader ${id} appends ${command} at index ${after.log.lastIndex}.`);
+    return O.isSome(after.lead)
+      ? note("log", `Node ${id} forwards ${command} to leader ${after.lead.value}.`)
+      : note("fault", `Node ${id} rejects ${command}: it knows no leader.`);
+  }
+  if (!("from" in message) || message.from === id) return [];
+  const { from, type, term } = message;
+  if (term < before.term) {
+    return note("election", `Node ${id} ignores ${type} from node ${from}: term ${term} is outdated (§5.1).`);
+  }
+  if (message.type === "RequestVote") return note("election", describeVote(after, message));
+  if (message.type === "Append") return narrateAppend(step, message);
+  if (message.type === "RequestVoteResponse" && after.role === "candidate") {
+    const votes = after.own.filter(({ granted }) => granted).length;
+    const tally = `${votes} of the ${majority(after.configuration.voters.length)} votes it needs`;
+    return note("election", `Node ${id} gets ${message.granted ? "a vote" : "a refusal"} from node ${from} and has ${tally}.`);
+  }
+  if (message.type === "AppendResponse" && after.role === "leader") {
+    const retry = step.outbox.find((effect) => effect.type === "Send")?.message;
+    if (isRejection(message) && retry?.type === "Append") {
+      return note("log", `Leader ${id} retries node ${from} from index ${retry.prev.index + 1} (§5.3).`);
+    }
+    if (!isRejection(message)) {
+      const isOldTerm = message.index > after.commit && after.log.termAt(message.index) < after.term;
+      const learns = `Leader ${id} learns that node ${from} matches up to index ${message.index}`;
+      return isOldTerm
+        ? note("commit", `${learns}, but may not commit an earlier term's entry by counting replicas (§5.4.2).`)
+        : note("routine", `${learns}.`);
+    }
+  }
+  const effect = type === "Heartbeat" ? " and resets its election timer" : "";
+  return note("routine", `Node ${id} receives ${type} from node ${from}${effect}.`);
+}
+
+// A refusal changes neither the vote nor the log, so its reason can be recomputed after the step.
+function describeVote(voter: Node, request: RequestVote): string {
+  const checked = checkVote(voter, request);
+  if (E.isRight(checked)) return `Node ${voter.id} votes for node ${request.from} in term ${request.term}.`;
+  const refusal = `Node ${voter.id} refuses to vote for node ${request.from}`;
+  const why = checked.left;
+  switch (why.type) {
+    case "VotedForAnother":
+      return `${refusal}: it already voted for ${why.vote === voter.id ? "itself" : `node ${why.vote}`} (§5.2).`;
+    case "LeaderKnown":
+      return `${refusal}: node ${why.lead} already leads this term.`;
+    case "LogBehind":
+      return `${refusal}: its own log is more up-to-date (§5.4.1).`;
+  }
+}
+
+function narrateAppend({ before, after }: Stepped, { prev, from }: Append): Note[] {
+  const { id, log } = after;
+  if (!before.log.matches(prev.index, prev.term)) {
+    return note("log", `Node ${id} rejects an Append: it has no entry of term ${prev.term} at index ${prev.index} (§5.3).`);
+  }
+  if (log === before.log) return note("routine", `Node ${id} acknowledges an Append without new entries.`);
+  const conflict = firstReplaced(before.log, log);
+  const deletes = conflict === 0 ? "" : `deletes its conflicting ${range(conflict, before.log.lastIndex)} and `;
+  return note("log", `Node ${id} ${deletes}stores ${range(log.written[0].index, log.lastIndex)} from leader ${from}.`);
+}
+
+function narrateCommit({ before, after: { id, role, commit } }: Stepped): Note[] {
+  if (commit === before.commit) return [];
+  const entries = range(before.commit + 1, commit);
+  return role === "leader"
+    ? note("commit", `Leader ${id} commits ${entries}: a majority has stored index ${commit} (§5.3).`)
+    : note("commit", `Node ${id} learns the commit index and applies ${entries}.`);
+}
+
+function range(first: number, last: number): string {
+  return first === last ? `entry ${first}` : `entries ${first}–${last}`;
+}
+
+function note(kind: Note["kind"], text: string): Note[] {
+  return [{ kind, text }];
+}

@@ -1,0 +1,76 @@
+/**
+ * A playground run: the sequence of test cluster values that a list of actions produces.
+ *
+ * @module
+ */
+import type { NodeId } from "../../../../core/entry.ts";
+import type { TestClusterOptions } from "../../cluster/state.ts";
+import { createCluster, type TestCluster } from "../../cluster/test_cluster.ts";
+import { narrate, narrateAction, type Note } from "./narrate.ts";
+import { type Action, applyAction } from "./action.ts";
+
+/** How a run's cluster is created. */
+export interface Setup {
+  readonly size: number;
+  readonly options: TestClusterOptions;
+  /** A node that is elected before the first frame. */
+  readonly leader?: NodeId;
+}
+
+/** The cluster after one action. */
+export interface Frame {
+  readonly cluster: TestCluster;
+  /** Null in the first frame. */
+  readonly action: Action | null;
+  readonly notes: readonly Note[];
+  /** The preset chapter that this frame belongs to, or null outside a script. */
+  readonly chapter: number | null;
+}
+
+/** The initial frame. */
+export function firstFrame({ size, options, leader }: Setup, chapter: number | null): Frame {
+  const cluster = createCluster(size, options);
+  return { cluster: leader === undefined ? cluster : cluster.elect(leader), action: null, notes: [], chapter };
+}
+
+/** Applies an action and explains its consequences. */
+export function nextFrame(previous: Frame, action: Action, chapter: number | null = null): Frame {
+  const cluster = applyAction(previous.cluster, action);
+  const notes = [...narrateAction(action), ...cluster.events(previous.cluster).flatMap(narrate)];
+  return { cluster, action, notes, chapter };
+}
+
+/** The source of a `deno test` file that repeats the run and asserts its final state. */
+export function toDenoTest({ size, options, leader }: Setup, frames: readonly Frame[]): string {
+  const calls = leader === undefined ? [] : [`elect(${leader})`];
+  let ticks = 0;
+  for (const { action } of frames) {
+    if (action === null) continue;
+    const [method, ...args] = action;
+    ticks = method === "tick" ? ticks + 1 : 0;
+    if (ticks > 1) calls.pop();
+    calls.push(ticks > 0 ? `tick(${ticks})` : `${method}(${args.map(literal).join(", ")})`);
+  }
+  const { cluster } = frames[frames.length - 1];
+  return [
+    `import { assertEquals } from ${literal("jsr:@std/assert@^1")};`,
+    `import { createCluster } from ${literal("@raftfold/raftfold/testing")};`,
+    "",
+    `Deno.test("playground run", () => {`,
+    `  const cluster = createCluster(${size}, ${literal(options)})${calls.map((call) => `\n    .${call}`).join("")};`,
+    "",
+    `  assertEquals(cluster.leaders(), ${literal(cluster.leaders())});`,
+    `  assertEquals(cluster.ids.map((id) => cluster.node(id).term), ${literal(cluster.ids.map((id) => cluster.node(id).term))});`,
+    ...cluster.ids.flatMap((id) => [
+      `  assertEquals(cluster.logTerms(${id}), ${literal(cluster.logTerms(id))});`,
+      `  assertEquals(cluster.applied(${id}), ${literal(cluster.applied(id))});`,
+    ]),
+    "});\n",
+  ].join("\n");
+}
+
+function literal(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(literal).join(", ")}]`;
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  return `{ ${Object.entries(value).map(([key, field]) => `${key}: ${literal(field)}`).join(", ")} }`;
+}
