@@ -1,5 +1,5 @@
 /**
- * The shipped recordings agree; the comparison can fail, member by member; and bad input is never a success.
+ * Tests `conform`: the shipped recordings agree, a change to any field is detected, and invalid input fails.
  *
  * @module
  */
@@ -10,12 +10,12 @@ import { shippedRecordings } from "../../effects/cli/replay/recordings.ts";
 import { conformCommand, replayCommand } from "../../effects/cli/replay/replay_commands.ts";
 import { main } from "../../effects/cli.ts";
 import { decodeConfChange } from "../../core/mod.ts";
-import { checkLine } from "../../effects/replay/etcd/check_line.ts";
+import { parseLine } from "../../effects/replay/etcd/parse_line.ts";
 import { toConfChange, toEntry } from "../../effects/replay/etcd/entries.ts";
 import { ALLOWED } from "../../effects/replay/etcd/exclusions.ts";
 import { Judge } from "../../effects/replay/etcd/judge_file.ts";
 import { readLines } from "../../effects/runtime/input/reader.ts";
-import { Line } from "../../effects/replay/etcd/recorded.ts";
+import type { Line } from "../../effects/replay/etcd/recorded.ts";
 import { RecordedEntry } from "../../effects/replay/etcd/recorded_message.ts";
 import { emptyReport, excesses, isGood, type Report, tallyOf } from "../../effects/replay/etcd/report.ts";
 import { RunMemory } from "../../effects/replay/etcd/run_memory.ts";
@@ -58,21 +58,19 @@ test("--json writes one object with everything in it", async () => {
   assertEquals(disagreements, []);
 });
 
-// The comparison can fail.
-
-/** A way to spoil one line: what there is at `path` becomes something else. */
+/** A change to one field of a recorded line. */
 interface Alteration {
   readonly what: string;
-  /** Members from the line downwards; `*` is any member. */
+  /** The field's path. `*` matches the first key. */
   readonly path: readonly string[];
-  /** What it becomes; `undefined`: it is not there any more. */
+  /** Returns the new value, or undefined to remove the field. */
   readonly change: (value: unknown) => unknown;
-  /** What is reported to differ. */
+  /** The field that the report must name. */
   readonly field: RegExp;
   readonly file?: string;
   /** The line must also satisfy this. */
   readonly where?: (line: Line) => boolean;
-  /** The member is not there before. */
+  /** Whether the field is added instead of changed. */
   readonly add?: true;
 }
 
@@ -252,7 +250,7 @@ const ALTERATIONS: readonly Alteration[] = [
   { what: "a started term", path: ["load", "term"], change: more, field: /^term/ },
 ];
 
-/** Where only a leader keeps what changes. */
+/** The lines whose node is a leader before and after. */
 const leaders = new WeakSet<Line>();
 const asynchronous = new WeakSet<Line>();
 
@@ -290,7 +288,7 @@ test("every run that is altered here agrees as it is", async () => {
   }
 });
 
-longTest("what is excused in fuzz runs is not excused in any other run", async () => {
+longTest("exclusions for fuzz runs do not apply to other runs", async () => {
   const lines: string[] = [];
   for await (const batch of readLines(FUZZ)) lines.push(...batch);
   const excused = judgeLines(lines);
@@ -329,7 +327,7 @@ test("decodeConfChange() reads every recorded configuration change as the librar
   assert(changes.size > 100, `only ${changes.size} were found`);
 });
 
-/** The entries in `value` that change the configuration, each once but for its place. */
+/** Collects the distinct configuration change entries in `value`. */
 function collectChanges(value: unknown, found: Map<string, RecordedEntry>): void {
   if (typeof value !== "object" || value === null) return;
   if ("type" in value && (value.type === "confChange" || value.type === "confChangeV2") && RecordedEntry.is(value)) {
@@ -339,21 +337,7 @@ function collectChanges(value: unknown, found: Map<string, RecordedEntry>): void
   }
 }
 
-// The fast check of a line is the codec.
-
-test("checkLine() takes every shipped line that the codec takes, and the codec takes them all", async () => {
-  for (const file of [EXAMPLES, `${RECORDINGS}suite/rawnode_test.jsonl.gz`]) {
-    for await (const batch of readLines(file)) {
-      for (const text of batch) {
-        const value: unknown = JSON.parse(text);
-        assert(E.isRight(Line.decode(value)), text);
-        assert(E.isRight(checkLine(value)), text);
-      }
-    }
-  }
-});
-
-test("checkLine() refuses what the codec refuses, whatever is changed in a line", async () => {
+test("parseLine() accepts a mutated line unchanged, or returns a short error", async () => {
   const lines = (await runsOf(EXAMPLES)).concat((await runsOf(FUZZ)).slice(0, 2)).flat();
   const strange = fc.oneof(
     fc.constantFrom<unknown>(null, -1, 1.5, 2 ** 53, NaN, "", "x", "AAA", "AA==", true, false, [], {}, 0, 7, "append"),
@@ -364,10 +348,11 @@ test("checkLine() refuses what the codec refuses, whatever is changed in a line"
   fc.assert(
     fc.property(fc.nat(lines.length - 1), fc.nat(), strange, fc.boolean(), (at, place, value, add) => {
       const altered = alterSomewhere(lines[at], place, value, add);
-      const fast = E.isRight(checkLine(altered));
-      if (!fast) refused++;
-      assertEquals(fast, Line.is(altered), JSON.stringify(altered));
-      assertEquals(fast, E.isRight(Line.decode(altered)), JSON.stringify(altered));
+      const text = JSON.stringify(altered);
+      const parsed = parseLine(text);
+      if (E.isRight(parsed)) return assertEquals(JSON.stringify(parsed.right), text);
+      refused++;
+      assertMatch(parsed.left, /^.{10,1000}$/s);
     }),
     { seed: 1, numRuns },
   );
@@ -388,31 +373,31 @@ const BAD: readonly Bad[] = [
   { what: "a missing file", content: "nothing", says: /: there is no such file\. Check the path\.$/ },
   { what: "a directory", content: "a directory", says: /: this is a directory\. Name the files in it, one by one\.$/ },
   { what: "an empty file", content: "", says: /: the file is empty\. / },
-  { what: "a recording without a transition", content: HEADER, says: /: there is no transition to judge\. / },
+  { what: "a recording without a transition", content: HEADER, says: /: the file has no transitions\. / },
   {
     what: "a line that is not JSON",
     content: `${HEADER}{"node":\n`,
     says: /:2: not JSON \(.+\)\. .+; copy the file again\.$/,
   },
   {
-    what: "a line that is no object",
+    what: "a line that is not an object",
     content: `${HEADER}[1]\n`,
-    says: /:2: a line must be a JSON object, not \[1\]\. /,
+    says: /:2: a line must be a JSON object/,
   },
   {
     what: "a line of no kind",
     content: `${HEADER}{"x":1}\n`,
-    says: /:2: none of run, load, poke, .+ no line of a recording/,
+    says: /:2: a line must be a JSON object with one of the fields step, /,
   },
   {
-    what: "an unknown member",
+    what: "an unknown field",
     content: `${HEADER}{"node":"1","tick":true,"x":1}\n`,
-    says: /:2: x is not a member of this line\. Remove it/,
+    says: /:2: .*x.*not a known field/,
   },
   {
     what: "a wrong type deep inside",
     content: `${HEADER}{"node":"1","tick":true,"set":{"progress":{"2":{"match":"3"}}}}\n`,
-    says: /:2: set\.progress\.2\.match: must be a whole number, not "3"\. /,
+    says: /:2: .*set\.progress.2.+match.*must be a non-negative integer/,
   },
   {
     what: "a node that was not loaded",
@@ -427,7 +412,7 @@ const BAD: readonly Bad[] = [
 ];
 
 for (const { what, content, says } of BAD) {
-  test(`bad input ends with 2 and a sentence: ${what}`, async () => {
+  test(`invalid input exits 2 with a message: ${what}`, async () => {
     const folder = await Deno.makeTempDir();
     const file = `${folder}/bad.jsonl`;
     if (content === "a directory") await Deno.mkdir(file);
@@ -437,7 +422,7 @@ for (const { what, content, says } of BAD) {
   });
 }
 
-test("bad input ends with 2 and a sentence: a truncated or damaged gzip", async () => {
+test("invalid input exits 2 with a message: a truncated or corrupt gzip", async () => {
   const folder = await Deno.makeTempDir();
   const whole = await Deno.readFile(EXAMPLES);
   const damaged = whole.slice();
@@ -445,7 +430,7 @@ test("bad input ends with 2 and a sentence: a truncated or damaged gzip", async 
   for (const content of [whole.slice(0, whole.length / 2), whole.slice(0, -4), whole.slice(0, 3), damaged]) {
     const file = `${folder}/bad.jsonl.gz`;
     await Deno.writeFile(file, content);
-    await assertBad([file], /:\d+: (the compressed data is cut off or damaged|not JSON|this is not UTF-8)/);
+    await assertBad([file], /:\d+: (the compressed data is truncated or corrupt|not JSON|this is not UTF-8)/);
   }
   await Deno.remove(folder, { recursive: true });
 });
@@ -462,7 +447,7 @@ test("a compressed file is recognized by its content, whatever its name, and so 
   await Deno.remove(folder, { recursive: true });
 });
 
-test("wrong use ends with 2, help with 0", async () => {
+test("a usage error exits 2, and help exits 0", async () => {
   assertEquals(await main(["conform", "--nonsense"], new CapturedOutput()), 2);
   assertEquals(await main(["nonsense"], new CapturedOutput()), 2);
   for (const args of [["--help"], ["conform", "--help"], ["replay", "--help"]]) {
@@ -472,7 +457,7 @@ test("wrong use ends with 2, help with 0", async () => {
   }
 });
 
-longTest("the program itself says the same, with the permission to read and nothing else", async () => {
+longTest("the CLI needs only read permission", async () => {
   const cli = new URL("../../effects/cli.ts", import.meta.url).pathname;
   const run = async (...args: readonly string[]) => {
     const command = new Deno.Command(Deno.execPath(), { args: ["run", "--no-prompt", "--allow-read", cli, ...args] });
@@ -486,8 +471,6 @@ longTest("the program itself says the same, with the permission to read and noth
   assertEquals([bad.code, bad.out], [2, ""]);
   assertMatch(bad.err, /nothing\.jsonl: there is no such file\. Check the path\.\n$/);
 });
-
-// What the tests above are made of.
 
 async function assertBad(files: readonly string[], says: RegExp): Promise<void> {
   const output = new CapturedOutput();
@@ -510,7 +493,7 @@ function judgeLines(lines: readonly string[]): Report {
 
 const known = new Map<string, readonly (readonly Line[])[]>();
 
-/** The runs of a file, each as its lines, the header first. Remembers which lines a leader was at work in. */
+/** Splits a file into runs, and fills `leaders` and `asynchronous`. */
 async function runsOf(file: string): Promise<readonly (readonly Line[])[]> {
   const before = known.get(file);
   if (before !== undefined) return before;
@@ -519,7 +502,7 @@ async function runsOf(file: string): Promise<readonly (readonly Line[])[]> {
   let async = new Set<string>();
   for await (const batch of readLines(file)) {
     for (const text of batch) {
-      const line = checkLine(JSON.parse(text));
+      const line = parseLine(text);
       if (E.isLeft(line)) fail(line.left);
       const { right } = line;
       if ("run" in right) {
@@ -547,7 +530,7 @@ interface Spoiled {
   readonly altered: unknown;
 }
 
-/** The first run with a line that can be altered so. */
+/** Applies the alteration to the first suitable line. */
 function spoil(
   runs: readonly (readonly Line[])[],
   { path, change, where = () => true, add }: Alteration,
@@ -586,7 +569,7 @@ function alter(value: unknown, path: readonly string[], change: (value: unknown)
   return Array.isArray(value) ? changed.map(([, one]) => one) : Object.fromEntries(changed);
 }
 
-/** `value` with something else in one of its places: a member changed, taken away or added. */
+/** Changes, removes or adds one nested field, selected by `place`. */
 function alterSomewhere(value: unknown, place: number, other: unknown, add: boolean): unknown {
   if (typeof value !== "object" || value === null) return other;
   const entries: (readonly [string, unknown])[] = Object.entries(value);

@@ -1,5 +1,5 @@
 /**
- * Compares what only a leader has with the state that was recorded: reads, and the progress of its peers.
+ * Compares a leader's reads and peer progress with the recorded state.
  *
  * @module
  */
@@ -151,7 +151,7 @@ function hasInflights(
   return bytes === inflights.bytes;
 }
 
-/** A progress for people to read: as it would be recorded, but for `isLearner`. */
+/** Converts a progress to the recorded form, without `isLearner`, for reports. */
 function fromProgress(progress: Progress): unknown {
   const { state, match, next, sentCommit, recentActive } = progress;
   return {

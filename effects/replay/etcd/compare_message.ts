@@ -1,5 +1,5 @@
 /**
- * Compares messages of ours with recorded ones.
+ * Compares the reducer's messages with recorded ones.
  *
  * @module
  */
@@ -12,7 +12,7 @@ import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
 import type { RunMemory } from "./run_memory.ts";
 import { NONE, TRANSFER } from "./message.ts";
 
-/** The position as the context of a heartbeat; what does not fit into 8 bytes comes out as text that nothing equals. */
+/** Encodes a read position as a heartbeat context. An invalid position yields a string that matches no context. */
 function fromPosition(read: Option<number>): string | undefined {
   if (O.isNone(read)) return undefined;
   const position = read.value;
@@ -26,12 +26,12 @@ function fromPosition(read: Option<number>): string | undefined {
   return lastContext;
 }
 
-// One round of heartbeats has the same context for everybody.
+// Cached, because all heartbeats of a round share one context.
 let lastPosition = 0;
 
 let lastContext = "AAAAAAAAAAA=";
 
-/** What a message of ours has in the recorded form, but for its entries and its snapshot. */
+/** A message's scalar fields in the recorded form. */
 export interface Plain {
   readonly type: string;
   readonly from: NodeId;
@@ -45,7 +45,6 @@ export interface Plain {
   readonly context: string | undefined;
 }
 
-/** The plain members of `message`. */
 export function plain(message: PeerMessage): Plain {
   switch (message.type) {
     case "Append": {
@@ -84,7 +83,7 @@ export function plain(message: PeerMessage): Plain {
     case "ForwardedTransferLeader":
       return members("MsgTransferLeader", { ...message, from: message.transferee });
   }
-  return members(`Msg${message.type}`, message); // TimeoutNow, and what the library does not have
+  return members(`Msg${message.type}`, message); // TimeoutNow, and any type that etcd lacks
 }
 
 function members(
@@ -100,7 +99,7 @@ function members(
   return { type, from, to, term, logTerm, index, commit, reject, rejectHint, context };
 }
 
-/** Whether `message` is in all respects the one that was recorded. */
+/** Whether `message` equals the recorded one in every field. */
 export function isMessage(message: PeerMessage, recorded: RecordedMessage, memory: RunMemory): boolean {
   const ours = plain(message);
   return ours.type === recorded.type && ours.from === (recorded.from ?? 0) && ours.to === (recorded.to ?? 0) &&
@@ -145,7 +144,7 @@ function hasSnapshot(message: PeerMessage, { snapshot }: RecordedMessage, memory
     : snapshot === undefined;
 }
 
-/** A message for people to read: as it would be recorded. */
+/** Converts a message to the recorded form, for reports. */
 export function describeMessage(message: PeerMessage): unknown {
   const present = Object.entries(plain(message)).filter(([, value]) => value !== 0 && value !== false && value);
   const described: { [member: string]: unknown } = Object.fromEntries(present);

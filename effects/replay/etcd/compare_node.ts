@@ -1,9 +1,9 @@
 /**
- * Compares a node with the state that was recorded, member by member. Only what the node's role does not have is left out:
- * taking up the role resets it.
+ * Compares a node with the recorded state, field by field. Fields that the node's role lacks are skipped, because a
+ * role change resets them.
  *
- * Two shortcuts make this fast, and neither can miss a difference: the node before equals the state recorded before, so a
- * member that is still the same object and that the recording does not name has not changed on either side.
+ * The states were equal before the step, so a field is also skipped if it is the same object as before and the recorded
+ * delta does not mention it.
  *
  * @module
  */
@@ -28,7 +28,7 @@ import { strangeProgress } from "./to_node.ts";
 import { compareLeader, compareRequests } from "./compare_leader.ts";
 import type { JudgedStep } from "./judged_step.ts";
 
-/** Notes in `found` where the node after is not as recorded. */
+/** Adds each difference between the node and the recorded state to `found`. */
 export function compareNode(outcome: JudgedStep, found: Differences): void {
   const { before, after, expected, set, memory } = outcome;
   if (after.id !== expected.id) found.add("id", expected.id, after.id);
@@ -66,7 +66,7 @@ export function compareNode(outcome: JudgedStep, found: Differences): void {
   }
 }
 
-/** Where the library has drawn a timeout, ours is not drawn yet; anywhere else the two are equal. */
+/** etcd picks a timeout at the reset, and the reducer at the next tick. Otherwise the timeouts must be equal. */
 function compareTimeout({ after, expected, drew }: JudgedStep, found: Differences): void {
   const { timeout } = after;
   if (drew.length === 0) {

@@ -1,5 +1,5 @@
 /**
- * Compares what a step wants done with what was recorded: messages, reads, the error, the returned configuration.
+ * Compares a step's effects with the recorded messages, reads, error and configuration.
  *
  * @module
  */
@@ -16,7 +16,7 @@ import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
 
-/** Why the input was turned away, if it was. */
+/** The outbox's `Refused` or `Fault` effect, if any. */
 export function objection(outbox: Outbox): Refused | Fault | undefined {
   for (let i = 0; i < outbox.length; i++) {
     const effect = outbox[i];
@@ -25,7 +25,7 @@ export function objection(outbox: Outbox): Refused | Fault | undefined {
   return undefined;
 }
 
-/** Notes in `found` where a panic was recorded and the input was not turned away as it should be. */
+/** Where etcd panicked, the reducer must refuse the input and leave the node unchanged. */
 export function comparePanic(
   text: string,
   before: Node,
@@ -38,7 +38,7 @@ export function comparePanic(
   if (outbox.length > 1) found.add("panic: the outbox", "nothing but the refusal", outbox.map(({ type }) => type));
 }
 
-/** Notes in `found` where the outbox is not as recorded. */
+/** Adds each difference between the outbox and the recorded outputs to `found`. */
 export function compareOutbox(
   line: TransitionLine,
   inputs: readonly Message[],
@@ -69,8 +69,8 @@ export function compareOutbox(
         persist = effect;
         for (let k = 0; k < effect.then.length; k++) {
           const message = effect.then[k];
-          if (message.type === "Persisted") continue; // ours alone: the library leaves it to its ready lines
-          if (message.type === "RequestVote") { // the library lets it leave before the term and the log are durable
+          if (message.type === "Persisted") continue; // etcd's equivalent appears only in ready lines
+          if (message.type === "RequestVote") { // etcd sends it without waiting for the write
             compareMessage("send", sent, send, message, memory, found);
             sent++;
           } else {
@@ -90,9 +90,9 @@ export function compareOutbox(
       case "Rejected":
         err ||= isDropped(effect, input);
         break;
-      case "Apply": // judged at ready lines
+      case "Apply": // compared at ready lines
       case "RestoreSnapshot":
-      case "SnapshotWanted": // the library keeps silent about the rest
+      case "SnapshotWanted": // the rest have no etcd equivalent
       case "Appended":
       case "RoleChanged":
       case "Refused":
@@ -108,7 +108,7 @@ export function compareOutbox(
   if (line.err !== wanted) found.add("err", line.err ?? "none", wanted ?? "none");
 }
 
-/** Notes in `found` if the configuration that a change is answered with is not the one that was recorded. */
+/** Compares the configuration that etcd returned from applying a change. */
 export function compareConfState(line: TransitionLine, after: Node, found: Differences): void {
   const { confState } = line;
   if (!("conf" in line)) {
@@ -126,7 +126,10 @@ const NO_READS: readonly RecordedRead[] = [];
 
 const DROPPED = "raft proposal dropped";
 
-/** A refused configuration change is no error for the library: an empty entry takes its place. */
+/**
+ * Whether etcd would return ErrProposalDropped. It does not for a configuration change that it replaces with an empty
+ * entry.
+ */
 function isDropped({ ticket, reason }: Rejected, input: Message | undefined): boolean {
   if (input === undefined || reason.startsWith("ConfChange")) return false;
   if (input.type === "ForwardedPropose") return O.isNone(ticket);

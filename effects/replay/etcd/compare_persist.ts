@@ -1,5 +1,5 @@
 /**
- * Compares what a step wants written with what was recorded to have changed: a `Persist` says neither less nor more.
+ * Checks that a `Persist` writes exactly the recorded state changes.
  *
  * @module
  */

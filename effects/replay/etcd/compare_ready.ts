@@ -1,7 +1,6 @@
 /**
- * Judges a ready line: what the node has handed to its host since the last one must add up to what the library hands out.
- *
- * Messages are left out: every transition has compared them already.
+ * Compares a recorded `Ready` with the effects accumulated since the previous one. Messages are skipped, because each
+ * transition has already compared them.
  *
  * @module
  */
@@ -13,7 +12,7 @@ import { fromHardState, handedOut, type Handover } from "./handover.ts";
 import type { ReadyLine, RecordedHardState, RecordedRawNode } from "./recorded.ts";
 import type { RunMemory } from "./run_memory.ts";
 
-/** Notes in `found` where `handover` does not add up to what was handed out of `node`; then it begins anew. */
+/** Adds each difference to `found`, then clears the accumulated effects. */
 export function compareReady(
   { ready, book }: ReadyLine,
   node: Node,
@@ -34,7 +33,7 @@ export function compareReady(
   } else if (!isSnapshot(snapshot, ready.snapshot, memory)) {
     found.add("ready.snapshot", ready.snapshot, fromSnapshot(snapshot));
   }
-  // The library leaves it to the writer of a snapshot to sync it; our Persist says so itself.
+  // etcd's MustSync ignores snapshots, unlike `Persist.sync`.
   found.same("ready.mustSync", ready.mustSync, handover.voted || handover.entries.length > 0);
   compareSoftState(ready.softState, book.softState, node, found);
   compareCommitted(ready.committedEntries, book.applying, node, handover, rawNode, found);
@@ -83,8 +82,8 @@ function compareSoftState(
 }
 
 /**
- * The library may hand out a page later than we do, but never earlier, and never in another order. With synchronous
- * writes it also hands out what is not durable yet, so that only our own rule can be judged.
+ * etcd may emit committed entries later than the reducer, but never earlier or out of order. With synchronous writes it
+ * also emits unstable entries, so only the reducer's own rule is checked.
  */
 function compareCommitted(
   expected: readonly number[] | undefined,

@@ -4,19 +4,19 @@
  * @module
  */
 
-/** For judges of reducers: one member that is not as it was recorded. */
+/** A field in which the reducer's result differs from the recording. */
 export interface Difference {
   /** Its path, named as in the recording: `set.progress.3.match`, `send[0]`. */
   readonly field: string;
-  /** What was recorded. */
+  /** The recorded value. */
   readonly expected: unknown;
-  /** What the reducer has. */
+  /** The reducer's value. */
   readonly got: unknown;
-  /** The two are equal but for a member that a message of this type does not have, and that was echoed or kept. */
+  /** Whether the values differ only by a field that is invalid for the message type, which etcd echoed or kept. */
   readonly echo: boolean;
 }
 
-/** Collects what differs in one transition. */
+/** Collects the differences of one transition. */
 export class Differences {
   readonly list: Difference[] = [];
 
@@ -25,7 +25,6 @@ export class Differences {
     if (expected !== got) this.add(field, expected, got);
   }
 
-  /** Notes a difference. */
   add(field: string, expected: unknown, got: unknown, echo = false): void {
     this.list.push({ field, expected, got, echo });
   }

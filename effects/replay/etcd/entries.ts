@@ -1,5 +1,5 @@
 /**
- * Entries, snapshots and configurations between the recorded form and ours.
+ * Converts and compares recorded entries, snapshots and configurations.
  *
  * @module
  */
@@ -21,21 +21,20 @@ import { equalBytes, toBase64 } from "../../runtime/bytes.ts";
 import type { RecordedConfChange, RecordedConfig, RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
 import type { RunMemory } from "./run_memory.ts";
 
-/** The entry that was recorded. */
+/** Converts a recorded entry. */
 export function toEntry(recorded: RecordedEntry, memory: RunMemory): Entry {
   const data = memory.bytes(recorded.data);
   const { index = 0, term = 0 } = recorded;
   return { index, term, type: entryType(recorded), data, size: encodedSize(recorded, data.length) };
 }
 
-/** The entries that were recorded. */
 export function toEntries(recorded: readonly RecordedEntry[], memory: RunMemory): readonly Entry[] {
   const entries = new Array<Entry>(recorded.length);
   for (let i = 0; i < entries.length; i++) entries[i] = toEntry(recorded[i], memory);
   return entries;
 }
 
-/** The proposals that were recorded. Whatever they say of a term and an index is no part of a proposal. */
+/** Converts recorded proposals, ignoring any term and index. */
 export function toProposals(recorded: readonly RecordedEntry[], memory: RunMemory): readonly Proposal[] {
   const proposals = new Array<Proposal>(recorded.length);
   for (let i = 0; i < proposals.length; i++) {
@@ -50,19 +49,19 @@ export function toProposals(recorded: readonly RecordedEntry[], memory: RunMemor
   return proposals;
 }
 
-/** A present type says `empty` where it is `normal`: only the encoded size tells the two apart. */
+/** An explicit `normal` type maps to `empty`, which differs only in its encoded size. */
 function entryType({ type }: RecordedEntry): EntryType {
   if (type === undefined) return "normal";
   return type === "normal" ? "empty" : type;
 }
 
-/** Every field that is present takes its tag and its value. */
+/** The protobuf size: a tag and a value for each present field. */
 function encodedSize({ type, term, index, data }: RecordedEntry, length: number): number {
   return (type === undefined ? 0 : 2) + (term === undefined ? 0 : 1 + varintSize(term)) +
     (index === undefined ? 0 : 1 + varintSize(index)) + (data === undefined ? 0 : 1 + varintSize(length) + length);
 }
 
-/** Whether `entry` is in all respects the one that was recorded. */
+/** Whether `entry` equals the recorded one in every field. */
 export function isEntry(entry: Entry, recorded: RecordedEntry, memory: RunMemory): boolean {
   return entry.index === (recorded.index ?? 0) && entry.term === (recorded.term ?? 0) &&
     isProposal(entry, recorded, memory);
@@ -81,20 +80,20 @@ export function sameEntry(a: Entry, b: Entry): boolean {
     (a.index === b.index && a.term === b.term && a.type === b.type && a.size === b.size && equalBytes(a.data, b.data));
 }
 
-/** An entry or proposal for people to read: as it would be recorded, with its size. */
+/** Converts an entry or proposal to the recorded form plus its size, for reports. */
 export function describeEntry(entry: Entry | Proposal): unknown {
   const { type, size } = entry;
   const place = "index" in entry ? { term: entry.term, index: entry.index } : {};
   return { ...place, type, data: toBase64(entry.data), size };
 }
 
-/** The snapshot that was recorded. */
+/** Converts a recorded snapshot. */
 export function toSnapshot(recorded: RecordedSnapshot, memory: RunMemory): Snapshot {
   const { index, term, confState, data } = recorded;
   return { index, term, configuration: confState, data: memory.bytes(data) };
 }
 
-/** What a message that lacks its snapshot stands for. */
+/** The zero value for a MsgSnap without a snapshot. */
 export const NO_SNAPSHOT: Snapshot = { index: 0, term: 0, configuration: NO_MEMBERS, data: NO_BYTES };
 
 /** Whether `snapshot` is the one that was recorded. */
@@ -135,7 +134,7 @@ export function sameNumbers(a: readonly number[], b: readonly number[]): boolean
   return true;
 }
 
-/** The configuration change that was recorded. */
+/** Converts a recorded configuration change. */
 export function toConfChange(recorded: RecordedConfChange, memory: RunMemory): ConfChange {
   const { transition, changes, context } = recorded;
   return { transition, changes, context: memory.bytes(context) };

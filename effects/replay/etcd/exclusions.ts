@@ -1,5 +1,5 @@
 /**
- * What is not judged, and why. A rule is asked only where the reducer and the recording differ.
+ * The rules that exclude a transition from the conformance check. They are consulted only after a difference is found.
  *
  * @module
  */
@@ -14,10 +14,10 @@ import type { RecordedMessage } from "./recorded_message.ts";
 import { isForeign } from "./foreign.ts";
 import type { RunMemory } from "./run_memory.ts";
 
-/** For judges of reducers: the name of a rule by which a transition is not judged. */
+/** The name of a rule that excludes a transition from the conformance check. */
 export type RuleName = "ForeignTerm" | "ForeignMember" | "ForeignReport" | "StateSetByHand";
 
-/** A reason not to judge. */
+/** An exclusion rule, valid for one kind of run. */
 export interface Rule {
   readonly name: RuleName;
   readonly kind: RunKind;
@@ -28,22 +28,22 @@ export const RULES: { readonly [N in RuleName]: Rule } = {
   ForeignTerm: {
     name: "ForeignTerm",
     kind: "fuzz",
-    reason: "a request of the node's own host carries a term; our host messages have none, and the library panics",
+    reason: "a local request carries a term, which the reducer's host messages cannot express; etcd panics",
   },
   ForeignMember: {
     name: "ForeignMember",
     kind: "fuzz",
-    reason: "a message has a member that its type does not have, and the library echoes it, keeps it or trips over it",
+    reason: "a message has a field that is invalid for its type; etcd echoes it, keeps it or panics",
   },
   ForeignReport: {
     name: "ForeignReport",
     kind: "fuzz",
-    reason: "the entries reported as applied are not those that come next, or not the node's own; ours names an index",
+    reason: "the entries reported as applied are not the next ones in the log; the reducer's report is only an index",
   },
   StateSetByHand: {
     name: "StateSetByHand",
     kind: "suite",
-    reason: "a test has set a state by hand that the types of the roles forbid",
+    reason: "a test set a state directly that the reducer's role types cannot represent",
   },
 };
 
@@ -61,7 +61,7 @@ export interface Case {
   readonly memory: RunMemory;
 }
 
-/** The rule by which the differences are excused, if there is one. */
+/** The rule that excludes these differences, if any. */
 export function excuse({ kind, line, before, expected, differences, memory }: Case): Option<Rule> {
   if (kind !== "fuzz") return O.none;
   if (differences.every(({ echo }) => echo) && carriesForeign(line, before, expected)) {
@@ -77,7 +77,7 @@ export function excuse({ kind, line, before, expected, differences, memory }: Ca
   return O.none;
 }
 
-/** Whether a member that its type does not have came in with the message, or with a read that the node has kept. */
+/** Whether the input or a pending read has a field that is invalid for its type. */
 function carriesForeign(line: TransitionLine, before: Node, { readOnly, pendingReadIndex }: Expected): boolean {
   if ("step" in line && isForeign(line.step)) return true;
   const asksForReads = before.role === "leader" || before.heldReads.length > 0;
@@ -85,7 +85,7 @@ function carriesForeign(line: TransitionLine, before: Node, { readOnly, pendingR
     asksForReads && "step" in line && line.step.type === "MsgHeartbeatResp";
 }
 
-/** Whether there is a read request that does not say what is to be read: the library trips over it when it answers. */
+/** Whether a read request lacks its context entry, which makes etcd panic when it responds. */
 function hasReadWithoutEntry(line: TransitionLine, { readOnly, pendingReadIndex }: Expected): boolean {
   const requests = [...pendingReadIndex, ...readOnly.pending.map(({ request }) => request)];
   if ("step" in line && line.step.type === "MsgReadIndex") requests.push(line.step);

@@ -1,5 +1,5 @@
 /**
- * The recorded state of a node, brought up to date line by line. The recording goes on from it, whatever the reducer says.
+ * Tracks a node's recorded state by applying each line's delta, independently of the reducer.
  *
  * @module
  */
@@ -16,21 +16,21 @@ import type {
 } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
 
-/** A recorded log whose entries are ours. It is changed in place. */
+/** A mutable recorded log, with converted entries. */
 export interface ExpectedLog {
   snapshot: RecordedPosition;
-  /** The entries behind `snapshot`, in order. */
+  /** The entries after `snapshot`. */
   entries: Entry[];
   stable: number;
   pendingSnapshot: RecordedSnapshot | null;
 }
 
-/** What is recorded of a node. It is changed in place. */
+/** A node's mutable recorded state. */
 export type Expected =
   & { -readonly [M in keyof RecordedMembers]: RecordedMembers[M] }
   & { readonly log: ExpectedLog; readonly progress: { [id: string]: RecordedProgress } };
 
-/** Takes over a loaded state. */
+/** Creates the expected state from a load line. */
 export function expect(load: RecordedState, memory: RunMemory): Expected {
   const { snapshot, entries, stable, pendingSnapshot } = load.log;
   return {
@@ -40,7 +40,7 @@ export function expect(load: RecordedState, memory: RunMemory): Expected {
   };
 }
 
-/** Brings `expected` from before to after `delta`. */
+/** Applies a recorded delta in place. */
 export function applyDelta(expected: Expected, delta: RecordedDelta, memory: RunMemory): void {
   for (const member in delta) {
     switch (member) {

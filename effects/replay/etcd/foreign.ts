@@ -1,6 +1,6 @@
 /**
- * Members that a message of a type does not have. Correct nodes never send them; the recorded library sends them on, or
- * keeps them with a read, without looking at them. Our messages have no place for them.
+ * Foreign fields: fields that are invalid for a message's type. Correct nodes never send them. etcd forwards or stores
+ * them unread, and the reducer's messages cannot represent them.
  *
  * @module
  */
@@ -36,10 +36,10 @@ const OWN: { readonly [T in RecordedMessageType]: readonly Member[] } = {
   MsgReadIndexResp: ["from", "to", "term", "index", "entries"],
 };
 
-/** `message` without the members that its type does not have; the same object if it has none. */
+/** A copy of `message` without foreign fields. */
 export function withoutForeign(message: RecordedMessage): RecordedMessage {
   let own: readonly Member[] = OWN[message.type];
-  if (message.type === "MsgReadIndex" && message.from === undefined) own = ["entries"]; // the host's, not a peer's
+  if (message.type === "MsgReadIndex" && message.from === undefined) own = ["entries"]; // a local request
   const kept = Object.fromEntries(
     Object.entries(message).filter(([member]) => member === "type" || own.some((one) => one === member)),
   );
@@ -52,12 +52,12 @@ export function withoutForeign(message: RecordedMessage): RecordedMessage {
   return { ...kept, type: message.type };
 }
 
-/** Whether `message` has a member that its type does not have. */
+/** Whether `message` has a foreign field. */
 export function isForeign(message: RecordedMessage): boolean {
   return JSON.stringify(withoutForeign(message)) !== JSON.stringify(message);
 }
 
-/** Whether the context of a heartbeat is one that a leader gives: a position in 8 bytes, little-endian, below 2^53. */
+/** Whether a heartbeat context is empty or a valid read position: 8 bytes, little-endian, below 2^53. */
 export function isPosition(context: string | undefined): boolean {
   if (context === undefined || context === "") return true;
   if (context.length !== 12) return false;
@@ -65,12 +65,12 @@ export function isPosition(context: string | undefined): boolean {
   return bytes.length === 8 && bytes[7] === 0 && bytes[6] < 32;
 }
 
-/** A proposal has no place in the log yet. */
+/** A proposal has no index or term. */
 function proposalOnly({ type, data }: RecordedEntry): RecordedEntry {
   return { ...(type === undefined ? {} : { type }), ...(data === undefined ? {} : { data }) };
 }
 
-/** A read is known by the data of its one entry. */
+/** A read is identified by the data of its only entry. */
 function dataOnly(entries: readonly RecordedEntry[] | undefined): RecordedEntry {
   const data = entries?.[0]?.data;
   return data === undefined || data === "" ? {} : { data };

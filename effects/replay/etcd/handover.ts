@@ -1,5 +1,5 @@
 /**
- * What a node has handed to its host since the host last collected it: the sum of its `Persist`s and `Apply`s.
+ * Accumulates a node's `Persist` and `Apply` effects between two recorded `Ready`s.
  *
  * @module
  */
@@ -18,7 +18,7 @@ import { idOf, sameEntry } from "./entries.ts";
 import type { RecordedBook, RecordedHardState } from "./recorded.ts";
 import type { RecordedLogDelta } from "./recorded_state.ts";
 
-/** The sum of the effects of a node. It is changed in place, effect by effect. */
+/** The mutable sum of a node's effects since the last `Ready`. */
 export class Handover {
   /** Entries to write, without gaps. */
   entries: Entry[] = [];
@@ -28,16 +28,16 @@ export class Handover {
   snapshot: Snapshot | undefined;
   /** The hard state that the host has, if that is known. */
   taken: HardState | undefined;
-  /** Committed entries were handed out up to here. */
+  /** The last index emitted in an `Apply`. */
   through: number;
-  /** What the host has taken of them, as far as it is known. */
+  /** The last committed index that the recorded host has received, if known. */
   applied: number | undefined;
-  /** Whether all of this comes from effects; if not, the recorded bookkeeping has to say what went before. */
+  /** Whether every effect since the last `Ready` was seen. If not, `rebase` must run first. */
   complete: boolean;
-  /** An effect that contradicts the ones before it, or the node. */
+  /** Describes the first inconsistent effect, if any. */
   problem: string | undefined;
 
-  /** Nothing is handed out yet; `complete` if `node` was just constructed, and nobody has collected anything before. */
+  /** `complete` is true for a newly started node. */
   constructor(node: Node, complete: boolean) {
     this.through = complete ? node.applied : handedOut(node);
     this.applied = complete ? node.applied : undefined;
@@ -45,7 +45,7 @@ export class Handover {
     this.complete = complete;
   }
 
-  /** Adds the effects of a step to `after`. */
+  /** Adds the effects of the step that produced `after`. */
   add(after: Node, outbox: Outbox): void {
     for (let i = 0; i < outbox.length; i++) {
       const effect = outbox[i];
@@ -64,7 +64,7 @@ export class Handover {
     this.#forgetWritten(after);
   }
 
-  /** The host itself has changed the node: what it has put there has to be written like anything else. */
+  /** Accounts for a direct change to the node's state, which must be persisted too. */
   poked(before: Node, after: Node, log: RecordedLogDelta = {}): void {
     if (before.term !== after.term || before.commit !== after.commit || idOf(before.vote) !== idOf(after.vote)) {
       this.hardState = hardStateOf(after);
@@ -76,7 +76,7 @@ export class Handover {
     this.#forgetWritten(after);
   }
 
-  /** What came before is not known from effects: `book` says what the host already has. */
+  /** Rebuilds the pending work from etcd's recorded bookkeeping, after effects were missed. */
   rebase(node: Node, book: RecordedBook): void {
     const { log } = node;
     const from = Math.max(book.inProgress + 1, log.first);
@@ -91,21 +91,21 @@ export class Handover {
     this.complete = true;
   }
 
-  /** The hard state to write, unless it is what the host has already: term and vote may have gone there and back. */
+  /** The hard state to write, unless it equals the one that the host already has. */
   get movedTo(): HardState | undefined {
     const { hardState, taken } = this;
     if (hardState === undefined || taken === undefined) return hardState;
     return this.voted || hardState.commit !== taken.commit ? hardState : undefined;
   }
 
-  /** Whether the term or the vote is another than the host has. */
+  /** Whether the term or vote differs from the host's. */
   get voted(): boolean {
     const { hardState, taken } = this;
     if (hardState === undefined) return false;
     return taken === undefined || hardState.term !== taken.term || idOf(hardState.vote) !== idOf(taken.vote);
   }
 
-  /** The host of `node` has collected everything. */
+  /** Resets after a `Ready`. */
   clear(node: Node): void {
     this.taken = hardStateOf(node);
     if (this.entries.length > 0) this.entries = [];
@@ -137,18 +137,18 @@ export class Handover {
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i];
       if (entry.index !== ++this.through) {
-        this.problem ??= `an Apply brings index ${entry.index} where ${this.through} is next`;
+        this.problem ??= `an Apply has index ${entry.index}, expected ${this.through}`;
         this.through = entry.index;
       } else if (!log.knows(entry.index) || !sameEntry(entry, log.at(entry.index))) {
-        this.problem ??= `an Apply brings at index ${entry.index} what is not in the log`;
+        this.problem ??= `the entry applied at index ${entry.index} differs from the log`;
       }
     }
     if (this.through > handedOut(after)) {
-      this.problem ??= `an Apply brings index ${this.through}, which is not committed or not durable yet`;
+      this.problem ??= `an Apply includes index ${this.through}, which is not yet committed and durable`;
     }
   }
 
-  /** What the host itself has reported as durable needs no more writing. */
+  /** Drops pending writes that the host has already reported as durable. */
   #forgetWritten({ stable, pendingSnapshot }: Node): void {
     const { entries } = this;
     if (entries.length > 0 && entries[0].index <= stable) entries.splice(0, stable - entries[0].index + 1);
@@ -156,7 +156,7 @@ export class Handover {
   }
 }
 
-/** Up to where a node has handed out committed entries: what is durable and not behind a snapshot to come. */
+/** The last index that is both committed and durable, or the index of a pending snapshot. */
 export function handedOut({ pendingSnapshot, commit, stable }: Node): number {
   return O.isSome(pendingSnapshot) ? pendingSnapshot.value.index : Math.min(commit, stable);
 }

@@ -1,12 +1,12 @@
 /**
- * Judges a recording: every transition, every `init`, every ready line.
+ * Checks a reducer against an etcd-io/raft recording: every start, transition and `Ready`.
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Effect, Outbox } from "../../../core/mod.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { parseLine } from "./check_line.ts";
+import { parseLine } from "./parse_line.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
@@ -15,17 +15,17 @@ import { countIn, type Disagreement, emptyReport, type Report, SAMPLES, type Tal
 import { RunMemory } from "./run_memory.ts";
 import { type StepFunction, Subject, type Verdict } from "./subject.ts";
 
-/** For judges of reducers: what is judged, and what is said meanwhile. */
+/** Options for {@linkcode judgeFile}. */
 export interface JudgeFileOptions {
-  /** Another reducer than the core's. */
+  /** The reducer to check. Default: `step`. */
   readonly step?: StepFunction | undefined;
-  /** Counts what is read. */
+  /** Accumulates the number of bytes read. */
   readonly count?: ReadCount;
-  /** Is called now and then what has come of it so far. */
+  /** Called with the partial report after each batch of lines. */
   readonly tell?: (report: Report) => Promise<void>;
 }
 
-/** For judges of reducers: compares the recording of etcd-io/raft at `path` with one. Throws {@linkcode BadInput} if it is no recording. */
+/** Checks a reducer against the etcd-io/raft recording at `path`. Throws {@linkcode BadInput} for an invalid file. */
 export async function judgeFile(path: string, { count, step, tell }: JudgeFileOptions = {}): Promise<Report> {
   const judge = new Judge(path, step);
   for await (const lines of readLines(path, count)) {
@@ -35,9 +35,9 @@ export async function judgeFile(path: string, { count, step, tell }: JudgeFileOp
   return judge.finish();
 }
 
-/** For judges of reducers: compares the lines of one recording of etcd-io/raft with one, in order. */
+/** Checks a reducer against an etcd-io/raft recording, line by line. */
 export class Judge {
-  /** What has come of the lines so far. */
+  /** The results so far. */
   readonly report: Report = emptyReport();
   readonly #file: string;
   readonly #step: StepFunction | undefined;
@@ -47,7 +47,7 @@ export class Judge {
   #memory = new RunMemory();
   #tally: Tally = { total: 0, agree: 0, excluded: 0, disagree: 0 };
 
-  /** `file` is the name by which disagreements and bad lines are reported; `step` is judged, or else the core's reducer. */
+  /** `file` names the input in reports. `step` defaults to the core reducer. */
   constructor(file: string, step?: StepFunction) {
     this.#file = file;
     this.#step = step;
@@ -58,12 +58,12 @@ export class Judge {
     return this.#number;
   }
 
-  /** The name of the run that it belongs to. */
+  /** The name of the current run. */
   get run(): string {
     return this.#header?.run ?? "";
   }
 
-  /** Judges the next line. */
+  /** Checks the next line. */
   line(text: string): void {
     this.#number++;
     if (isBlank(text)) return;
@@ -72,10 +72,10 @@ export class Judge {
     this.#dispatch(line.right);
   }
 
-  /** What it has come to. */
+  /** Returns the final report. Throws if the file had no transitions. */
   finish(): Report {
     if (this.report.transitions.total === 0) {
-      throw new BadInput(`${this.#file}: there is no transition to judge. Name a file that holds recorded runs.`);
+      throw new BadInput(`${this.#file}: the file has no transitions. Pass a file with recorded runs.`);
     }
     return this.report;
   }

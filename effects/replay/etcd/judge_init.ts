@@ -1,5 +1,5 @@
 /**
- * Judges a load line with `init`: our `start` must arrive at the state in which the library has constructed the node.
+ * Checks that `start` produces the state in which etcd constructed a node.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import type { RecordedInit } from "./recorded.ts";
 import type { RunMemory } from "./run_memory.ts";
 import { toOptions } from "./to_node.ts";
 
-/** Starts a node from what was recorded, notes in `found` where it is not as recorded, and returns its outbox. */
+/** Starts a node from its recorded storage, adds any differences to `found` and returns the outbox. */
 export function judgeInit(init: RecordedInit, expected: Expected, memory: RunMemory, found: Differences): Outbox {
   const { id, options, log, snapshot, timeout } = expected;
   const { hardState, applied, confState } = init;

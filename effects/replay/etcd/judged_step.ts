@@ -1,5 +1,5 @@
 /**
- * What a transition has come to, and what was recorded of it.
+ * A step's result paired with its recorded counterpart.
  *
  * @module
  */
@@ -15,7 +15,7 @@ export interface JudgedStep {
   readonly after: Node;
   /** The state recorded after. */
   readonly expected: Expected;
-  /** What was recorded to have changed. */
+  /** The recorded delta. */
   readonly set: RecordedDelta;
   /** The election timeouts that were drawn, if any. */
   readonly drew: readonly number[];

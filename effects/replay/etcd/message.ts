@@ -1,5 +1,5 @@
 /**
- * Messages between the recorded form and ours.
+ * Converts recorded etcd messages to reducer inputs.
  *
  * @module
  */
@@ -13,10 +13,10 @@ import { isPosition } from "./foreign.ts";
 import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
 import type { RunMemory } from "./run_memory.ts";
 
-/** Why a recorded message is none of ours: it is work for a storage thread, and no input. */
+/** Marks a message that is addressed to a storage thread and is not a reducer input. */
 export type Unrepresentable = "NoInput";
 
-/** What `recorded` says to `node`, in one message of ours, in two, or in none at all. */
+/** Converts a recorded message to zero, one or two equivalent inputs for `node`. */
 export function toMessages(
   recorded: RecordedMessage,
   node: Pick<Node, "id" | "term" | "role">,
@@ -24,7 +24,7 @@ export function toMessages(
 ): Either<Unrepresentable, readonly Message[]> {
   const { type, entries = NONE, term = 0 } = recorded;
   switch (type) {
-    case "MsgReadIndexResp": // which read is answered, is said by exactly one entry; otherwise only the term counts
+    case "MsgReadIndexResp": // without exactly one entry to identify the read, only the term has an effect
       if (entries.length !== 1) return term > node.term ? E.right([onlyTerm(node.id, term)]) : NOTHING;
       break;
     case "MsgStorageAppend":
@@ -34,20 +34,20 @@ export function toMessages(
       if (entries.length === 0) return term > node.term ? E.right([onlyTerm(node.id, term)]) : NOTHING;
       break;
   }
-  // The library sends a request on in the name of whoever asked, and fills in the node itself where that is nobody.
+  // etcd forwards a request with its original sender, or with the node's own ID if it has none.
   const unnamed = type === "MsgTransferLeader" && recorded.from === undefined && node.role === "follower";
   const message = toMessage(unnamed ? { ...recorded, from: node.id } : recorded, node.id, memory);
   if (term === node.term || !isHostMessage(message)) return E.right([message]);
-  // Term 0 says that the rule of terms is skipped; a Persisted that is not compared with any term is one of this term.
+  // Term 0 skips the term check, so such a Persisted counts for the current term.
   if (term === 0) return E.right([message.type === "Persisted" ? { ...message, term: node.term } : message]);
-  // The library applies the rule of terms to whatever has a term, also to what comes from its own host (§5.1).
+  // etcd applies the term rules (§5.1) to local messages too, if they carry a term.
   if (term < node.term) return message.type === "Persisted" ? E.right([message]) : NOTHING;
   return E.right([onlyTerm(node.id, term), message]);
 }
 
 const NOTHING: Either<Unrepresentable, readonly Message[]> = E.right([]);
 
-/** A peer message that says nothing but that there is a higher term. */
+/** A message whose only effect is to raise the receiver's term. */
 function onlyTerm(to: NodeId, term: number): Message {
   return { type: "RequestVoteResponse", from: 0, to, term, granted: false };
 }
@@ -59,7 +59,7 @@ export function isHostMessage(message: Message): message is HostMessage {
 
 export const NONE: readonly RecordedEntry[] = [];
 
-/** What `recorded` says to node `id`, whatever its term is. */
+/** Converts one message for node `id`, without applying the term rules. */
 export function toMessage(recorded: RecordedMessage, id: NodeId, memory: RunMemory): Message {
   const { index = 0, logTerm = 0, commit = 0, reject = false, entries = NONE, context } = recorded;
   const from = typeof recorded.from === "number" ? recorded.from : 0;
@@ -143,14 +143,14 @@ export function toMessage(recorded: RecordedMessage, id: NodeId, memory: RunMemo
       return { type: "Applied", index: entries[entries.length - 1].index ?? 0 };
     case "MsgStorageAppend":
     case "MsgStorageApply":
-      throw new Error(`Cannot read ${recorded.type}: it is no input.`);
+      throw new Error(`${recorded.type} is not a reducer input.`);
   }
 }
 
 /** The context of a campaign that a leadership transfer has started: "CampaignTransfer". */
 export const TRANSFER = "Q2FtcGFpZ25UcmFuc2Zlcg==";
 
-/** The context of a heartbeat is a position in 8 bytes, little-endian. A shorter one is a position that nobody has. */
+/** Decodes a heartbeat context: 8 bytes, little-endian. A shorter one yields the invalid position -1. */
 function toPosition(context: string | undefined, memory: RunMemory): Option<number> {
   if (context === undefined || context === "") return O.none;
   const bytes = memory.bytes(context);

@@ -1,5 +1,5 @@
 /**
- * The lines of a recording. Each is one JSON object; what kind of line it is shows in the members that it has.
+ * The JSON lines of an etcd-io/raft recording. A line's fields determine its kind.
  *
  * @module
  */
@@ -8,10 +8,10 @@ import { Base64, Count, exactly } from "../../runtime/input/json.ts";
 import { RecordedConfChange, RecordedConfig, RecordedMessage, RecordedSnapshot } from "./recorded_message.ts";
 import { RecordedDelta, type RecordedRole, RecordedState } from "./recorded_state.ts";
 
-/** For judges of reducers: how a run was made. It decides what may be excluded from judging it. */
+/** How a recorded run was produced. This determines which exclusion rules apply. */
 export type RunKind = "example" | "suite" | "random" | "fuzz";
 
-/** A run begins: all nodes of the run before it are forgotten. */
+/** Starts a new run with its own nodes. */
 export interface HeaderLine {
   readonly run: string;
   readonly kind: RunKind;
@@ -20,14 +20,14 @@ export interface HeaderLine {
   readonly parameters?: { readonly [name: string]: unknown };
 }
 
-/** What a node has stored and what its application says when it is started. */
+/** The stored state and applied index from which a node starts. */
 export interface RecordedInit {
   readonly hardState: RecordedHardState | null;
   readonly confState: RecordedConfig;
   readonly applied: number;
 }
 
-/** What is stored besides the log. */
+/** etcd's HardState. */
 export interface RecordedHardState {
   readonly term: number;
   readonly vote: number;
@@ -44,7 +44,7 @@ export interface RecordedRawNode {
 export interface LoadLine {
   readonly node: string;
   readonly load: RecordedState;
-  /** Present right after the construction of the node: what it was constructed from. */
+  /** The inputs from which the node was constructed. Present only for a new node. */
   readonly init?: RecordedInit;
   /** Present where the application collects the pending work in ready lines. */
   readonly rawNode?: RecordedRawNode;
@@ -62,7 +62,7 @@ export interface RecordedRead {
   readonly context?: string;
 }
 
-/** How a call came out. */
+/** The outputs and state changes of one call. */
 export interface RecordedOutcome {
   readonly node: string;
   readonly send?: readonly RecordedMessage[];
@@ -80,7 +80,7 @@ export interface StepLine extends RecordedOutcome {
   readonly step: RecordedMessage;
 }
 
-/** The logical clock went on by one tick. */
+/** The node was ticked. */
 export interface TickLine extends RecordedOutcome {
   readonly tick: true;
 }
@@ -93,13 +93,13 @@ export interface ConfLine extends RecordedOutcome {
 /** One call of one node. */
 export type TransitionLine = StepLine | TickLine | ConfLine;
 
-/** Who leads, and what the node is. */
+/** etcd's SoftState. */
 export interface RecordedSoftState {
   readonly lead: number;
   readonly role: RecordedRole;
 }
 
-/** What the application was handed. */
+/** etcd's Ready. */
 export interface RecordedReady {
   readonly softState?: RecordedSoftState;
   readonly hardState?: RecordedHardState;
@@ -114,7 +114,7 @@ export interface RecordedReady {
   readonly onAdvance?: readonly RecordedMessage[];
 }
 
-/** What had been handed out before. */
+/** RawNode's bookkeeping of the work that earlier Readys contained. */
 export interface RecordedBook {
   readonly softState: RecordedSoftState;
   readonly hardState: RecordedHardState;
@@ -204,5 +204,6 @@ const Ready: t.Type<ReadyLine> = exactly("ReadyLine", {
   }),
 });
 
-/** Codec of {@linkcode Line}. It says what a line is; {@linkcode checkLine} says the same many times faster. */
-export const Line: t.Type<Line> = t.union([Header, Load, Poke, Step, Tick, Conf, Ready]);
+/** The codec for each kind of line, by the field that identifies it. Frequent kinds come first. */
+export const LINE_CODECS: readonly (readonly [field: string, codec: t.Decoder<unknown, Line> & { is: t.Is<Line> }])[] =
+  [["step", Step], ["tick", Tick], ["ready", Ready], ["conf", Conf], ["poke", Poke], ["load", Load], ["run", Header]];

@@ -1,12 +1,12 @@
 /**
- * Messages and entries as they are recorded: the members that a message has are those that are neither zero nor empty.
+ * Recorded messages and entries. Zero and empty message fields are omitted.
  *
  * @module
  */
 import * as t from "io-ts";
 import { Base64, Count, exactly } from "../../runtime/input/json.ts";
 
-/** `normal` when present differs from absent only in the encoded size. */
+/** An explicit `normal` differs from an absent type only in its encoded size. */
 export type RecordedEntryType = "normal" | "confChange" | "confChangeV2";
 
 /** One node's part of a recorded configuration change. */
@@ -22,13 +22,13 @@ export interface RecordedConfChange {
   readonly context?: string;
 }
 
-/** An entry. A member is absent if and only if the field is absent in the encoded entry. */
+/** An entry. A field is present exactly if it is present in the protobuf encoding. */
 export interface RecordedEntry {
   readonly term?: number;
   readonly index?: number;
   readonly type?: RecordedEntryType;
   readonly data?: string;
-  /** What `data` says; not part of the entry. */
+  /** The decoded `data` of a configuration change. It is not part of the entry. */
   readonly cc?: RecordedConfChange;
 }
 
@@ -54,7 +54,7 @@ export type RecordedMessageType = keyof typeof MESSAGE_TYPES;
 /** A sender or receiver: a node, or one of the local storage threads. */
 export type RecordedAddress = number | "append" | "apply";
 
-/** A message. Which members it has depends on its type. */
+/** A message. Its type determines which fields it has. */
 export interface RecordedMessage {
   readonly type: RecordedMessageType;
   readonly from?: RecordedAddress;

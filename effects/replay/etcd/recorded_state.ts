@@ -1,5 +1,5 @@
 /**
- * A node's state as it is recorded, and what changes of it.
+ * Recorded node states and deltas.
  *
  * @module
  */
@@ -7,7 +7,6 @@ import * as t from "io-ts";
 import { Count, exactly } from "../../runtime/input/json.ts";
 import { RecordedConfig, RecordedEntry, RecordedMessage, RecordedSnapshot } from "./recorded_message.ts";
 
-/** The part that a node plays. */
 export type RecordedRole = "follower" | "preCandidate" | "candidate" | "leader";
 
 /** A position in the log. */
@@ -23,7 +22,7 @@ export interface RecordedLog {
   readonly pendingSnapshot: RecordedSnapshot | null;
 }
 
-/** What changes of a log: `snapshot` cuts it off at the front, `from` and `entries` replace its end. */
+/** A log delta: `snapshot` compacts the prefix, and `entries` replace the suffix that starts at `from`. */
 export interface RecordedLogDelta {
   readonly snapshot?: RecordedPosition;
   readonly from?: number;
@@ -32,7 +31,7 @@ export interface RecordedLogDelta {
   readonly pendingSnapshot?: RecordedSnapshot | null;
 }
 
-/** What a node keeps of a peer. */
+/** etcd's Progress. */
 export interface RecordedProgress {
   readonly match: number;
   readonly next: number;
@@ -42,7 +41,7 @@ export interface RecordedProgress {
   readonly recentActive: boolean;
   readonly msgAppFlowPaused: boolean;
   readonly isLearner: boolean;
-  /** Last index and payload bytes of every message on its way, oldest first. */
+  /** The last index and payload bytes of each message in flight, oldest first. */
   readonly inflights: readonly (readonly number[])[];
 }
 
@@ -75,7 +74,7 @@ export interface RecordedOptions {
   readonly stepDownOnRemoval: boolean;
 }
 
-/** Everything but the log and the peers: members that a delta replaces as a whole. */
+/** The fields that a delta replaces whole: all except the log and the progress. */
 export interface RecordedMembers {
   readonly id: number;
   readonly term: number;
@@ -106,7 +105,7 @@ export interface RecordedState extends RecordedMembers {
   readonly progress: { readonly [id: string]: RecordedProgress };
 }
 
-/** What changes of a state. A peer that is `null` is gone. */
+/** A state delta. A null progress removes that peer. */
 export interface RecordedDelta extends Partial<RecordedMembers> {
   readonly log?: RecordedLogDelta;
   readonly progress?: { readonly [id: string]: RecordedProgress | null };

@@ -1,5 +1,5 @@
 /**
- * What judging recordings has come to.
+ * The results of a conformance check.
  *
  * @module
  */
@@ -8,9 +8,9 @@ import type { Difference } from "./difference.ts";
 import { ALLOWED, type RuleName } from "./exclusions.ts";
 import type { RunKind } from "./recorded.ts";
 
-/** For judges of reducers: how many lines of a kind were judged, and how. */
+/** Counts of checked lines by outcome. */
 export interface Tally {
-  /** Lines that were judged. */
+  /** All checked lines. */
   total: number;
   /** Lines on which the reducer does what was recorded. */
   agree: number;
@@ -20,7 +20,7 @@ export interface Tally {
   disagree: number;
 }
 
-/** For judges of reducers: one line on which the reducer and the recording differ. */
+/** A line on which the reducer and the recording differ. */
 export interface Disagreement {
   /** The name of the file. */
   readonly file: string;
@@ -30,19 +30,19 @@ export interface Disagreement {
   readonly run: string;
   /** The key of the node within the run. */
   readonly node: string;
-  /** What was judged. */
+  /** The kind of line. */
   readonly what: "transition" | "ready" | "init";
   /** The input, as recorded. */
   readonly input: unknown;
-  /** The members that differ. */
+  /** The fields that differ. */
   readonly differences: readonly Difference[];
 }
 
-/** For judges of reducers: what has happened in the recorded runs. */
+/** Counts of the events in the recorded runs. */
 export interface Summary {
   /** Recorded runs. */
   runs: number;
-  /** Nodes, each start counted. */
+  /** Node starts, including restarts. */
   nodes: number;
   /** Nodes that became leader. */
   elected: number;
@@ -54,17 +54,17 @@ export interface Summary {
   snapshotsInstalled: number;
   /** Inputs that were refused, as recorded. */
   refused: number;
-  /** Why campaigns began: by the reason of the role change. */
+  /** Campaigns by reason. */
   readonly campaigns: Map<RoleChanged["reason"]["type"], number>;
-  /** Why nodes gave up a role or changed their leader. */
+  /** Step-downs and leader changes by reason. */
   readonly followings: Map<RoleChanged["reason"]["type"], number>;
 }
 
-/** For judges of reducers: all that is counted. It is changed in place, line by line. */
+/** The results of a conformance check, updated in place for each line. */
 export interface Report {
   /** Lines that show a transition. */
   readonly transitions: Tally;
-  /** Lines that show what is to be written and sent. */
+  /** Lines that show a `Ready`. */
   readonly ready: Tally;
   /** Load lines that show a start. */
   readonly init: Tally;
@@ -74,14 +74,13 @@ export interface Report {
   readonly byKind: Map<RunKind, Tally>;
   /** The first disagreements. */
   readonly samples: Disagreement[];
-  /** What has happened in the runs. */
+  /** Event counts. */
   readonly summary: Summary;
 }
 
-/** Of how many disagreements the details are kept. */
+/** The maximum number of disagreements kept in detail. */
 export const SAMPLES = 20;
 
-/** A report of nothing. */
 export function emptyReport(): Report {
   return {
     transitions: emptyTally(),
@@ -104,7 +103,6 @@ export function emptyReport(): Report {
   };
 }
 
-/** A tally of nothing. */
 export function emptyTally(): Tally {
   return { total: 0, agree: 0, excluded: 0, disagree: 0 };
 }
@@ -141,7 +139,7 @@ export function countIn<K>(counts: Map<K, number>, key: K, count = 1): void {
   counts.set(key, (counts.get(key) ?? 0) + count);
 }
 
-/** The kinds of runs in which more is excluded than may be, each with a sentence. */
+/** One message for each kind of run that exceeds its exclusion limit. */
 export function excesses({ byKind }: Report): readonly string[] {
   return [...byKind].flatMap(([kind, { total, excluded }]) =>
     excluded <= ALLOWED[kind] * total ? [] : [
@@ -150,7 +148,7 @@ export function excesses({ byKind }: Report): readonly string[] {
   );
 }
 
-/** Whether nothing differs and no more is excluded than may be. */
+/** Whether there are no disagreements and the exclusions are within their limits. */
 export function isGood(report: Report): boolean {
   const { transitions, ready, init } = report;
   return transitions.disagree + ready.disagree + init.disagree === 0 && excesses(report).length === 0;

@@ -1,12 +1,12 @@
 /**
- * What is remembered for the length of one run: the bytes that were decoded and the tickets that were given out.
+ * Per-run tables of decoded bytes and request tickets.
  *
  * @module
  */
 import { type Bytes, NO_BYTES, type Ticket } from "../../../core/mod.ts";
 import { fromBase64 } from "../../runtime/bytes.ts";
 
-/** Decodes each base64 string of a run once, so that equal bytes are mostly the same object; gives out tickets. */
+/** Caches decoded base64, so that equal payloads compare by identity, and allocates tickets. */
 export class RunMemory {
   readonly #bytes = new Map<string, Bytes>();
   readonly #contexts: string[] = [];

@@ -1,12 +1,8 @@
 /**
- * Translates one run of a recording of etcd's library into recordings of its nodes.
+ * Translates one run of an etcd-io/raft recording into native recordings of its nodes.
  *
- * What is recorded of a node becomes messages that our reducer takes; each is judged as `conform` does it, so that a
- * translation which differs from the recording is noticed. Two things have no message: a state that was set from outside, which
- * becomes a gap without steps and the keyframe behind it; and the election timeout that the library has drawn, which becomes
- * the random number of the next tick.
- *
- * These recordings have no times. The lines are in the order in which the calls happened: their numbers are the times.
+ * Each call becomes reducer inputs, checked as in `conform`. A state that was set directly becomes a gap followed by a
+ * keyframe. A recorded election timeout becomes the next tick's random number. Line numbers serve as timestamps.
  *
  * @module
  */
@@ -27,7 +23,7 @@ export interface TranslatedRecording {
   readonly name: string;
   /** The file holds the steps of all nodes in their order. */
   readonly sequenced: true;
-  /** There are no times: those of the steps are their lines. */
+  /** Line numbers replace timestamps. */
   readonly timed: false;
   /** Tests of the library have several nodes with one id. */
   readonly sharesId: true;
@@ -41,7 +37,7 @@ export interface TranslatedRun {
   readonly recordings: readonly TranslatedRecording[];
 }
 
-/** Steps of a node from a state that was recorded, up to the next one that the reducer does not come to. */
+/** A recorded state and the inputs that follow, up to the next state that was set directly. */
 interface Part {
   /** Where the state is recorded. */
   readonly place: Place;
@@ -51,16 +47,16 @@ interface Part {
   readonly inputs: Input[];
 }
 
-/** What is recorded under one name: a node from one start to the end. */
+/** One incarnation of a node, identified by its key in the recording. */
 interface Followed {
   readonly id: NodeId;
   subject: Subject;
   readonly parts: Part[];
-  /** The state that the steps have come to; null while the recorded one is none that our nodes can have. */
+  /** The current state. Null while the reducer's types cannot represent the recorded one. */
   node: Node | null;
 }
 
-/** Follows the lines of one run. */
+/** Translates the lines of one run. */
 export class RunReading {
   readonly #header: HeaderLine;
   readonly #verify: boolean;
@@ -92,7 +88,7 @@ export class RunReading {
     return { run, recordings: isEmpty ? [] : nodes.map((lives) => recordingOf(run, lives)) };
   }
 
-  /** A name that is loaded again goes on from the state that is loaded. */
+  /** Loading an existing key replaces that node's state. */
   #load(line: LoadLine, place: Place): void {
     const subject = new Subject(line, this.#header.kind, this.#memory);
     if (subject.init?.type === "disagree" && this.#verify) throw disagreement(subject.init, place);
@@ -111,12 +107,12 @@ export class RunReading {
     for (const message of subject.input) {
       add(followed, message.type === "Tick" ? { ...message, random: random ?? 0 } : message, place);
     }
-    // What is not judged is believed; and where the library panics, nothing of what it was told counts.
+    // Adopt the recorded state after an excluded transition, and after a panic, which discards the whole input.
     if (verdict.type !== "agree" || (line.panic !== undefined && subject.input.length > 1)) setState(followed, place);
   }
 }
 
-/** The recording of a node that was started as often as it has `lives`. */
+/** Builds a node's recording from its incarnations. */
 function recordingOf(cluster: string, lives: readonly Followed[]): TranslatedRecording {
   const [{ id, parts: [{ place }] }] = lives;
   const parts = lives.flatMap(({ parts }, life) => parts.map((part) => ({ ...part, run: life + 1 })));
@@ -135,7 +131,7 @@ function add(followed: Followed, message: Message, { at }: Place): void {
   [followed.node] = step(followed.node, message);
 }
 
-/** The host has changed the state itself: its storage, which a message can say, or anything else. */
+/** Translates a direct state change: to messages if only storage changed, otherwise to a keyframe. */
 function poke(followed: Followed, line: PokeLine, place: Place): void {
   const { node, subject } = followed;
   subject.poke(line);
@@ -155,7 +151,7 @@ function setState(followed: Followed, place: Place): void {
   parts.push({ place, node: followed.node, before, inputs: [] });
 }
 
-/** The random number by which our node draws the recorded election timeout, if it has none; null if none does. */
+/** The `Tick.random` that yields the recorded election timeout, or null if that timeout is out of range. */
 function randomFor({ node, subject }: Followed): number | null {
   if (node === null || O.isSome(node.timeout) || E.isLeft(subject.node)) return 0;
   const { options: { electionTick }, timeout } = subject.node.right;
@@ -163,7 +159,7 @@ function randomFor({ node, subject }: Followed): number | null {
   return random > 0 && random < 1 ? random : null;
 }
 
-/** Names that have one id and follow each other are a node that was started again. */
+/** Groups incarnations into nodes. Consecutive keys with the same ID are restarts. */
 function livesIn(followed: Iterable<Followed>): readonly (readonly Followed[])[] {
   const nodes: Followed[][] = [];
   for (const one of followed) {
@@ -194,6 +190,6 @@ function* placed(runs: readonly Run[], places: readonly Place[]): Generator<Plac
 
 function disagreement({ differences }: Extract<Verdict, { readonly type: "disagree" }>, place: Place): Disagreement {
   const [{ expected, field, got }] = differences;
-  const values = `${JSON.stringify(expected)} was recorded, and ${JSON.stringify(got)} came out`;
-  return new Disagreement(place, `the reducer comes to something else: "${field}": ${values}`);
+  const values = `recorded ${JSON.stringify(expected)}, got ${JSON.stringify(got)}`;
+  return new Disagreement(place, `the reducer disagrees with the recording: "${field}": ${values}`);
 }

@@ -1,6 +1,6 @@
 /**
- * What a host says of its storage. Hosts of etcd's library make snapshots and cut the log without telling the library, which
- * looks at the storage when it needs it; ours tell their node.
+ * Translates storage changes to host messages. etcd's hosts snapshot and compact without notifying the library, whereas
+ * the reducer must be notified.
  *
  * @module
  */
@@ -21,7 +21,7 @@ function snapshotReport({ snapshot }: Node): Message {
   return O.isSome(snapshot) ? { type: "SnapshotAvailable", ...snapshot.value } : { type: "SnapshotUnavailable" };
 }
 
-/** Our log is cut only behind a snapshot, even where the library's storage has none to give at the moment. */
+/** The reducer compacts only up to an available snapshot, so supply a placeholder if etcd's storage has none. */
 function compaction({ index, term }: EntryId, after: Node): readonly Message[] {
   const { configuration, snapshot } = after;
   const isCovered = O.isSome(snapshot) && snapshot.value.index >= index;

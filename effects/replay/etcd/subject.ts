@@ -1,5 +1,5 @@
 /**
- * One node of a recording: its recorded state, the equal node of ours, and what is judged of both.
+ * Tracks one recorded node alongside the equivalent reducer state, and compares the two.
  *
  * @module
  */
@@ -31,20 +31,20 @@ import type { RecordedDelta } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
 import { toNode } from "./to_node.ts";
 
-/** What comes of judging one line. */
+/** The outcome of checking one line. */
 export type Verdict =
   | { readonly type: "agree" }
   | { readonly type: "excluded"; readonly rule: Rule }
   | { readonly type: "disagree"; readonly differences: Differences["list"] };
 
-/** For judges of reducers: what is judged, the reducer of the core or that of another version of it. */
+/** A reducer to check: the core's `step` or another version of it. */
 export type StepFunction = (node: Node, message: Message) => Step;
 
-/** Follows one node of a run. */
+/** One node under comparison. */
 export class Subject {
   /** The effects of the last transition; none where there was no step. */
   outbox: Outbox = NO_EFFECTS;
-  /** The input of the node in the last transition; nothing where that cannot be said in messages of ours. */
+  /** The inputs of the last transition. Empty if they cannot be represented. */
   input: readonly Message[] = NOTHING_SAID;
   /** How many entries were recorded to have been committed in the last transition. */
   committed = 0;
@@ -53,7 +53,7 @@ export class Subject {
   readonly #step: StepFunction;
   readonly #rawNode: RecordedRawNode | undefined;
   readonly #expected: Expected;
-  /** What {@linkcode judgeInit} has found, if the line has an `init`. */
+  /** The result of checking the node's start, if the load line has an `init`. */
   readonly init: Verdict | undefined;
   /** The node that equals the recorded state, or why there is none; undefined until it is asked for. */
   #node: Either<string, Node> | undefined;
@@ -74,7 +74,7 @@ export class Subject {
     if (E.isRight(node)) this.#handover?.add(node.right, outbox);
   }
 
-  /** The host has changed the state itself. */
+  /** Applies a direct state change. */
   poke({ poke }: PokeLine): void {
     const before = this.#node;
     applyDelta(this.#expected, poke, this.#memory);
@@ -84,7 +84,7 @@ export class Subject {
     this.#handover?.poked(before.right, after.right, poke.log);
   }
 
-  /** Judges one call. */
+  /** Checks one transition. */
   transition(line: TransitionLine): Verdict {
     this.outbox = NO_EFFECTS;
     this.input = NOTHING_SAID;
@@ -99,7 +99,7 @@ export class Subject {
     return verdict;
   }
 
-  /** Judges what the host was handed. */
+  /** Checks one `Ready`. */
   ready(line: ReadyLine): Verdict {
     const node = this.#current();
     if (E.isLeft(node)) return this.#excluded(`state: ${node.left}`, O.some(RULES.StateSetByHand));
@@ -155,7 +155,7 @@ export class Subject {
       this.#node = undefined;
       return this.#verdict(line, before, found);
     }
-    // Everything agrees, so that the node after equals the state recorded after, but for the timeout that was drawn.
+    // The node equals the recorded state except for a newly chosen timeout, so reuse it.
     this.#handover?.add(after, this.outbox);
     if (drew.length > 0) {
       const drawn = draft(after);
@@ -188,16 +188,19 @@ export class Subject {
 
   #excluded(why: string, rule: O.Option<Rule>): Verdict {
     if (O.isSome(rule) && rule.value.kind === this.#kind) return { type: "excluded", rule: rule.value };
-    return { type: "disagree", differences: [{ field: why, expected: "a correct one", got: "this", echo: false }] };
+    return {
+      type: "disagree",
+      differences: [{ field: why, expected: "a valid value", got: "an invalid value", echo: false }],
+    };
   }
 
-  /** From here on, our effects alone do not say any more what the host was handed. */
+  /** Discards the accumulated effects, which no longer match the recording. */
   #loseCount(): void {
     this.#handover = undefined;
   }
 }
 
-/** Feeds `input` to a node; if any of it is turned away, the node stays as it was. */
+/** Steps through `input`. A refusal of any message leaves the node unchanged. */
 function stepAll(before: Node, input: readonly Message[], step: StepFunction): Step {
   if (input.length === 1) return step(before, input[0]);
   let after = before;

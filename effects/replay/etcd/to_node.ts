@@ -30,7 +30,7 @@ import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
 
-/** The node in the state `expected`, or why there is none: such states can only be set by hand. */
+/** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */
 export function toNode(expected: Expected, memory: RunMemory): Either<string, Node> {
   const { id, role, config, isLearner, progress, log } = expected;
   const members = configuration(config);
@@ -150,21 +150,21 @@ function toReadRequests(
   for (const one of recorded) {
     const request = one.type === "MsgReadIndex" ? toMessage(one, id, memory) : undefined;
     if (request?.type !== "ReadIndex" && request?.type !== "ForwardedReadIndex") {
-      return E.left(`a ${one.type} is no read request`);
+      return E.left(`${one.type} is not a read request`);
     }
     requests.push(request);
   }
   return E.right(requests);
 }
 
-/** What is kept of the peers by their ids follows from the configuration. */
+/** Describes a mismatch between the recorded progress and the configuration, if any. */
 export function strangeProgress(
   progress: Expected["progress"],
   { members, learners }: Configuration,
 ): string | undefined {
   let count = 0;
   for (const id in progress) {
-    if (!members.includes(Number(id))) return `progress of ${id}, which is no member of config`;
+    if (!members.includes(Number(id))) return `progress for node ${id}, which is not in config`;
     if (progress[id].isLearner !== learners.includes(Number(id))) {
       return `isLearner in the progress of ${id} does not follow from config`;
     }

@@ -1,7 +1,6 @@
 /**
- * Translates recordings of etcd's library into those of nodes, so that whatever reads recordings needs to know one kind.
- *
- * A file holds many runs, each of a cluster of its own. `run_reading.ts` translates one of them.
+ * Translates etcd-io/raft recordings to native ones, so that other tools need only one format. A file can hold many
+ * independent runs.
  *
  * @module
  */
@@ -9,15 +8,15 @@ import * as E from "fp-ts/lib/Either.js";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
 import { type Place, RecordingError } from "../recording/record.ts";
-import { parseLine } from "./check_line.ts";
+import { parseLine } from "./parse_line.ts";
 import type { HeaderLine } from "./recorded.ts";
 import { RunReading, type TranslatedRun } from "./run_reading.ts";
 
-/** How to translate. */
+/** Options for {@linkcode translateRun}. */
 export interface TranslateOptions {
   /** The name of the run to translate; needed if the file holds several. */
   readonly run?: string | undefined;
-  /** Whether it is an error if the reducer comes to something else than was recorded; true if it is not given. */
+  /** Whether to fail if the reducer disagrees with the recording. Default: true. */
   readonly verify?: boolean | undefined;
 }
 
@@ -30,8 +29,8 @@ export function isEtcdHeader(text: string): boolean {
 }
 
 /**
- * One run of `file`, whose lines are read to the end. Throws {@linkcode BadInput} if the run is not there or has to be chosen,
- * and {@linkcode RecordingError} for a line that is wrong.
+ * Translates one run. Throws {@linkcode BadInput} if the run is missing or ambiguous, and {@linkcode RecordingError}
+ * for an invalid line.
  */
 export async function translateRun(file: string, lines: Lines, options: TranslateOptions = {}): Promise<TranslatedRun> {
   const reading = new FileReading(
@@ -62,10 +61,10 @@ export async function* translateRuns(file: string, lines: Lines): AsyncGenerator
   if (last !== null) yield last;
 }
 
-/** So many names of runs are enough to see what they are like. */
+/** The maximum number of run names listed in an error. */
 const NAMED = 3;
 
-/** Throws {@linkcode BadInput} unless the run `wanted` is among those of `file`; if none is named, there has to be one only. */
+/** Throws {@linkcode BadInput} unless `wanted` names a run, or is omitted and the file has exactly one. */
 function checkRun(file: string, names: readonly string[], wanted?: string): void {
   if (names.length === 0) throw new BadInput(`${file}: there is no run in this file.`);
   if (wanted === undefined ? names.length === 1 : names.includes(wanted)) return;
@@ -76,7 +75,7 @@ function checkRun(file: string, names: readonly string[], wanted?: string): void
   throw new BadInput(`${file}: ${runs} in this file, ${why}. Choose one with --run: ${list}.`);
 }
 
-/** Follows the lines of one file. */
+/** Splits a file into runs and translates the selected ones. */
 class FileReading {
   /** The names of the runs so far. */
   readonly names: string[] = [];
@@ -87,7 +86,7 @@ class FileReading {
   #wanted = 0;
   #run: RunReading | null = null;
 
-  /** `isWanted` is asked for the name of each run, and the how many-th wanted one it would be. */
+  /** `isWanted` receives each run's name and the position it would have among the selected runs, from 1. */
   constructor(file: string, verify = true, isWanted: (name: string, number: number) => boolean) {
     this.#file = file;
     this.#verify = verify;
@@ -113,7 +112,7 @@ class FileReading {
     return run;
   }
 
-  /** Something is wrong with the last line. */
+  /** An error at the current line. */
   failure(reason: string): RecordingError {
     return new RecordingError(this.#place, reason);
   }
