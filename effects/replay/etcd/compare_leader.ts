@@ -19,9 +19,9 @@ import { withoutForeign } from "./foreign.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedProgress } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
-import type { JudgedStep } from "./judged_step.ts";
+import type { ComparedStep } from "./compared_step.ts";
 
-export function compareLeader(leader: Leader, outcome: JudgedStep, found: Differences): void {
+export function compareLeader(leader: Leader, outcome: ComparedStep, found: Differences): void {
   const { before, expected, set, memory } = outcome;
   const { heartbeatElapsed, transfer, pendingConfIndex, uncommittedSize, reads } = leader.own;
   if (heartbeatElapsed !== expected.heartbeatElapsed) {
@@ -99,7 +99,7 @@ function compareAcks(acks: readonly ReadAck[], expected: Expected["readOnly"]["a
 function compareProgress(
   leader: Leader,
   led: Leader | undefined,
-  { expected, set }: JudgedStep,
+  { expected, set }: ComparedStep,
   found: Differences,
 ): void {
   const { configuration, own: { progress } } = leader;

@@ -32,7 +32,7 @@ let lastPosition = 0;
 let lastContext = "AAAAAAAAAAA=";
 
 /** A message's scalar fields in the recorded form. */
-export interface Plain {
+export interface ScalarFields {
   readonly type: string;
   readonly from: NodeId;
   readonly to: NodeId;
@@ -45,7 +45,7 @@ export interface Plain {
   readonly context: string | undefined;
 }
 
-export function plain(message: PeerMessage): Plain {
+export function scalarFields(message: PeerMessage): ScalarFields {
   switch (message.type) {
     case "Append": {
       const { prev, commit } = message;
@@ -95,13 +95,13 @@ function members(
   reject = false,
   rejectHint = 0,
   context?: string,
-): Plain {
+): ScalarFields {
   return { type, from, to, term, logTerm, index, commit, reject, rejectHint, context };
 }
 
 /** Whether `message` equals the recorded one in every field. */
 export function isMessage(message: PeerMessage, recorded: RecordedMessage, memory: RunMemory): boolean {
-  const ours = plain(message);
+  const ours = scalarFields(message);
   return ours.type === recorded.type && ours.from === (recorded.from ?? 0) && ours.to === (recorded.to ?? 0) &&
     ours.term === (recorded.term ?? 0) && ours.logTerm === (recorded.logTerm ?? 0) &&
     ours.index === (recorded.index ?? 0) && ours.commit === (recorded.commit ?? 0) &&
@@ -146,7 +146,7 @@ function hasSnapshot(message: PeerMessage, { snapshot }: RecordedMessage, memory
 
 /** Converts a message to the recorded form, for reports. */
 export function describeMessage(message: PeerMessage): unknown {
-  const present = Object.entries(plain(message)).filter(([, value]) => value !== 0 && value !== false && value);
+  const present = Object.entries(scalarFields(message)).filter(([, value]) => value !== 0 && value !== false && value);
   const described: { [member: string]: unknown } = Object.fromEntries(present);
   if ("entries" in message && message.entries.length > 0) described.entries = message.entries.map(describeEntry);
   if (message.type === "ForwardedReadIndex" || message.type === "ReadIndexResponse") {

@@ -24,12 +24,12 @@ import { type Expected, lastIndex } from "./expected.ts";
 import type { RecordedSnapshot } from "./recorded_message.ts";
 import type { RecordedLogDelta, RecordedOptions } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
-import { strangeProgress } from "./to_node.ts";
+import { progressMismatch } from "./to_node.ts";
 import { compareLeader, compareRequests } from "./compare_leader.ts";
-import type { JudgedStep } from "./judged_step.ts";
+import type { ComparedStep } from "./compared_step.ts";
 
 /** Adds each difference between the node and the recorded state to `found`. */
-export function compareNode(outcome: JudgedStep, found: Differences): void {
+export function compareNode(outcome: ComparedStep, found: Differences): void {
   const { before, after, expected, set, memory } = outcome;
   if (after.id !== expected.id) found.add("id", expected.id, after.id);
   if (after.term !== expected.term) found.add("term", expected.term, after.term);
@@ -67,7 +67,7 @@ export function compareNode(outcome: JudgedStep, found: Differences): void {
 }
 
 /** etcd picks a timeout at the reset, and the reducer at the next tick. Otherwise the timeouts must be equal. */
-function compareTimeout({ after, expected, drew }: JudgedStep, found: Differences): void {
+function compareTimeout({ after, expected, drew }: ComparedStep, found: Differences): void {
   const { timeout } = after;
   if (drew.length === 0) {
     const got = O.isSome(timeout) ? timeout.value : "none: to be drawn";
@@ -113,7 +113,7 @@ function compareSnapshot(
   }
 }
 
-function compareLog({ before, after, expected, set, memory }: JudgedStep, found: Differences): void {
+function compareLog({ before, after, expected, set, memory }: ComparedStep, found: Differences): void {
   const { log, stable, pendingSnapshot } = after;
   if (stable !== expected.log.stable) found.add("log.stable", expected.log.stable, stable);
   const named = set.log ?? NOTHING;
@@ -146,7 +146,7 @@ function compareLog({ before, after, expected, set, memory }: JudgedStep, found:
 
 const NOTHING: RecordedLogDelta = {};
 
-function compareConfiguration({ before, after, expected, set }: JudgedStep, found: Differences): void {
+function compareConfiguration({ before, after, expected, set }: ComparedStep, found: Differences): void {
   const { configuration, id } = after;
   const changed = before === undefined || configuration !== before.configuration || set.config !== undefined;
   if (changed && !sameConfiguration(configuration, expected.config)) {
@@ -154,8 +154,8 @@ function compareConfiguration({ before, after, expected, set }: JudgedStep, foun
   }
   if (changed || set.isLearner !== undefined) found.same("isLearner", expected.isLearner, isLearner(configuration, id));
   if (!changed && set.progress === undefined) return;
-  const strange = strangeProgress(expected.progress, configuration);
-  if (strange !== undefined) found.add("progress", `the recording has ${strange}`, configuration.members);
+  const mismatch = progressMismatch(expected.progress, configuration);
+  if (mismatch !== undefined) found.add("progress", `the recording has ${mismatch}`, configuration.members);
 }
 
 function compareVotes(votes: Votes, expected: Expected["votes"], found: Differences): void {

@@ -17,7 +17,7 @@ import type { RecordedDelta } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
 
 /** The outbox's `Refused` or `Fault` effect, if any. */
-export function objection(outbox: Outbox): Refused | Fault | undefined {
+export function refusalIn(outbox: Outbox): Refused | Fault | undefined {
   for (let i = 0; i < outbox.length; i++) {
     const effect = outbox[i];
     if (effect.type === "Refused" || effect.type === "Fault") return effect;
@@ -33,7 +33,7 @@ export function comparePanic(
   outbox: Outbox,
   found: Differences,
 ): void {
-  if (objection(outbox) === undefined) return found.add("panic", text, "accepted");
+  if (refusalIn(outbox) === undefined) return found.add("panic", text, "accepted");
   if (after !== before) found.add("panic: the node", "unchanged", "another node");
   if (outbox.length > 1) found.add("panic: the outbox", "nothing but the refusal", outbox.map(({ type }) => type));
 }

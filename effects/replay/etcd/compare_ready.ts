@@ -8,7 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { HardState, Node } from "../../../core/mod.ts";
 import type { Differences } from "./difference.ts";
 import { describeEntry, fromSnapshot, isSnapshot, sameEntry, sameNumbers } from "./entries.ts";
-import { fromHardState, handedOut, type Handover } from "./handover.ts";
+import { appliableIndex, fromHardState, type PendingReady } from "./pending_ready.ts";
 import type { ReadyLine, RecordedHardState, RecordedRawNode } from "./recorded.ts";
 import type { RunMemory } from "./run_memory.ts";
 
@@ -16,34 +16,34 @@ import type { RunMemory } from "./run_memory.ts";
 export function compareReady(
   { ready, book }: ReadyLine,
   node: Node,
-  handover: Handover,
+  pendingReady: PendingReady,
   rawNode: RecordedRawNode | undefined,
   memory: RunMemory,
   found: Differences,
 ): void {
-  if (!handover.complete) handover.rebase(node, book);
-  if (handover.problem !== undefined) found.add("effects", "effects that follow each other", handover.problem);
-  compareEntries(ready.entries, node, handover, found);
-  compareHardStates("ready.hardState", ready.hardState, handover.movedTo, found);
+  if (!pendingReady.complete) pendingReady.rebase(node, book);
+  if (pendingReady.problem !== undefined) found.add("effects", "effects that follow each other", pendingReady.problem);
+  compareEntries(ready.entries, node, pendingReady, found);
+  compareHardStates("ready.hardState", ready.hardState, pendingReady.changedHardState, found);
   const state: HardState = { term: node.term, vote: node.vote, commit: node.commit };
-  if (handover.movedTo === undefined) compareHardStates("book.hardState", book.hardState, state, found);
-  const { snapshot } = handover;
+  if (pendingReady.changedHardState === undefined) compareHardStates("book.hardState", book.hardState, state, found);
+  const { snapshot } = pendingReady;
   if (ready.snapshot === undefined || snapshot === undefined) {
     found.same("ready.snapshot", ready.snapshot, snapshot === undefined ? undefined : fromSnapshot(snapshot));
   } else if (!isSnapshot(snapshot, ready.snapshot, memory)) {
     found.add("ready.snapshot", ready.snapshot, fromSnapshot(snapshot));
   }
   // etcd's MustSync ignores snapshots, unlike `Persist.sync`.
-  found.same("ready.mustSync", ready.mustSync, handover.voted || handover.entries.length > 0);
+  found.same("ready.mustSync", ready.mustSync, pendingReady.voted || pendingReady.entries.length > 0);
   compareSoftState(ready.softState, book.softState, node, found);
-  compareCommitted(ready.committedEntries, book.applying, node, handover, rawNode, found);
-  handover.clear(node);
+  compareCommitted(ready.committedEntries, book.applying, node, pendingReady, rawNode, found);
+  pendingReady.clear(node);
 }
 
 function compareEntries(
   expected: readonly number[] | undefined,
   { log }: Node,
-  { entries }: Handover,
+  { entries }: PendingReady,
   found: Differences,
 ): void {
   const range = entries.length === 0 ? [] : [entries[0].index, entries[entries.length - 1].index];
@@ -89,7 +89,7 @@ function compareCommitted(
   expected: readonly number[] | undefined,
   applying: number,
   node: Node,
-  handover: Handover,
+  pendingReady: PendingReady,
   rawNode: RecordedRawNode | undefined,
   found: Differences,
 ): void {
@@ -99,14 +99,14 @@ function compareCommitted(
     }
     return;
   }
-  const due = Math.max(handedOut(node), node.applied);
-  if (Math.max(handover.through, node.applied) !== due) {
-    found.add("Apply: up to", due, handover.through);
+  const due = Math.max(appliableIndex(node), node.applied);
+  if (Math.max(pendingReady.through, node.applied) !== due) {
+    found.add("Apply: up to", due, pendingReady.through);
   }
   if (rawNode === undefined || !rawNode.asyncStorageWrites) return;
-  const taken = Math.max(handover.applied ?? applying, node.applied);
+  const taken = Math.max(pendingReady.applied ?? applying, node.applied);
   if (applying !== taken) found.add("book.applying", applying, taken);
-  handover.applied = expected === undefined ? taken : expected[1];
+  pendingReady.applied = expected === undefined ? taken : expected[1];
   const paged = rawNode.maxCommittedSizePerReady !== null;
   if (expected === undefined) {
     if (!paged && taken < due) found.add("ready.committedEntries", expected, [taken + 1, due]);

@@ -62,7 +62,7 @@ export interface Case {
 }
 
 /** The rule that excludes these differences, if any. */
-export function excuse({ kind, line, before, expected, differences, memory }: Case): Option<Rule> {
+export function findExclusion({ kind, line, before, expected, differences, memory }: Case): Option<Rule> {
   if (kind !== "fuzz") return O.none;
   if (differences.every(({ echo }) => echo) && carriesForeign(line, before, expected)) {
     return O.some(RULES.ForeignMember);

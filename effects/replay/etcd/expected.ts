@@ -8,8 +8,8 @@ import { toEntry } from "./entries.ts";
 import type { RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
 import type {
   RecordedDelta,
+  RecordedFields,
   RecordedLogDelta,
-  RecordedMembers,
   RecordedPosition,
   RecordedProgress,
   RecordedState,
@@ -27,7 +27,7 @@ export interface ExpectedLog {
 
 /** A node's mutable recorded state. */
 export type Expected =
-  & { -readonly [M in keyof RecordedMembers]: RecordedMembers[M] }
+  & { -readonly [M in keyof RecordedFields]: RecordedFields[M] }
   & { readonly log: ExpectedLog; readonly progress: { [id: string]: RecordedProgress } };
 
 /** Creates the expected state from a load line. */
@@ -51,14 +51,14 @@ export function applyDelta(expected: Expected, delta: RecordedDelta, memory: Run
         if (delta.progress !== undefined) applyProgressDelta(expected.progress, delta.progress);
         break;
       default:
-        replace(expected, delta, member as keyof RecordedMembers);
+        replace(expected, delta, member as keyof RecordedFields);
     }
   }
 }
 
-function replace<M extends keyof RecordedMembers>(
-  expected: { -readonly [N in M]: RecordedMembers[N] },
-  delta: Partial<Pick<RecordedMembers, M>>,
+function replace<M extends keyof RecordedFields>(
+  expected: { -readonly [N in M]: RecordedFields[N] },
+  delta: Partial<Pick<RecordedFields, M>>,
   member: M,
 ): void {
   const value = delta[member];

@@ -7,9 +7,9 @@
 import { fromBase64 } from "../../runtime/bytes.ts";
 import type { RecordedEntry, RecordedMessage, RecordedMessageType } from "./recorded_message.ts";
 
-type Member = keyof RecordedMessage;
+type Field = keyof RecordedMessage;
 
-const OWN: { readonly [T in RecordedMessageType]: readonly Member[] } = {
+const VALID_FIELDS: { readonly [T in RecordedMessageType]: readonly Field[] } = {
   MsgHup: [],
   MsgBeat: [],
   MsgCheckQuorum: [],
@@ -38,7 +38,7 @@ const OWN: { readonly [T in RecordedMessageType]: readonly Member[] } = {
 
 /** A copy of `message` without foreign fields. */
 export function withoutForeign(message: RecordedMessage): RecordedMessage {
-  let own: readonly Member[] = OWN[message.type];
+  let own: readonly Field[] = VALID_FIELDS[message.type];
   if (message.type === "MsgReadIndex" && message.from === undefined) own = ["entries"]; // a local request
   const kept = Object.fromEntries(
     Object.entries(message).filter(([member]) => member === "type" || own.some((one) => one === member)),

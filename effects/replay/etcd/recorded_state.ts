@@ -75,7 +75,7 @@ export interface RecordedOptions {
 }
 
 /** The fields that a delta replaces whole: all except the log and the progress. */
-export interface RecordedMembers {
+export interface RecordedFields {
   readonly id: number;
   readonly term: number;
   readonly vote: number;
@@ -100,13 +100,13 @@ export interface RecordedMembers {
 }
 
 /** The state of a node. */
-export interface RecordedState extends RecordedMembers {
+export interface RecordedState extends RecordedFields {
   readonly log: RecordedLog;
   readonly progress: { readonly [id: string]: RecordedProgress };
 }
 
 /** A state delta. A null progress removes that peer. */
-export interface RecordedDelta extends Partial<RecordedMembers> {
+export interface RecordedDelta extends Partial<RecordedFields> {
   readonly log?: RecordedLogDelta;
   readonly progress?: { readonly [id: string]: RecordedProgress | null };
 }
@@ -165,7 +165,7 @@ const Options: t.Type<RecordedOptions> = exactly("RecordedOptions", {
   stepDownOnRemoval: t.boolean,
 });
 
-const MEMBERS = {
+const FIELDS = {
   id: Count,
   term: Count,
   vote: Count,
@@ -190,14 +190,14 @@ const MEMBERS = {
 
 /** Codec of {@linkcode RecordedState}. */
 export const RecordedState: t.Type<RecordedState> = exactly("RecordedState", {
-  ...MEMBERS,
+  ...FIELDS,
   log: Log,
   progress: t.record(t.string, Progress),
 });
 
 /** Codec of {@linkcode RecordedDelta}. */
 export const RecordedDelta: t.Type<RecordedDelta> = exactly("RecordedDelta", {}, {
-  ...MEMBERS,
+  ...FIELDS,
   log: LogDelta,
   progress: t.record(t.string, t.union([Progress, t.null])),
 });

@@ -16,15 +16,15 @@ import {
   type Step,
   step as coreStep,
 } from "../../../core/mod.ts";
-import { compareConfState, compareOutbox, comparePanic, objection } from "./compare_outbox.ts";
+import { compareConfState, compareOutbox, comparePanic, refusalIn } from "./compare_outbox.ts";
 import { compareNode } from "./compare_node.ts";
 import { compareReady } from "./compare_ready.ts";
 import { Differences } from "./difference.ts";
 import { toConfChange } from "./entries.ts";
-import { excuse, type Rule, RULES } from "./exclusions.ts";
+import { findExclusion, type Rule, RULES } from "./exclusions.ts";
 import { applyDelta, expect, type Expected } from "./expected.ts";
-import { Handover } from "./handover.ts";
-import { judgeInit } from "./judge_init.ts";
+import { PendingReady } from "./pending_ready.ts";
+import { compareInit } from "./compare_init.ts";
 import { toMessages, type Unrepresentable } from "./message.ts";
 import type { LoadLine, PokeLine, ReadyLine, RecordedRawNode, RunKind, TransitionLine } from "./recorded.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
@@ -45,7 +45,7 @@ export class Subject {
   /** The effects of the last transition; none where there was no step. */
   outbox: Outbox = NO_EFFECTS;
   /** The inputs of the last transition. Empty if they cannot be represented. */
-  input: readonly Message[] = NOTHING_SAID;
+  input: readonly Message[] = NO_INPUTS;
   /** How many entries were recorded to have been committed in the last transition. */
   committed = 0;
   readonly #kind: RunKind;
@@ -57,7 +57,7 @@ export class Subject {
   readonly init: Verdict | undefined;
   /** The node that equals the recorded state, or why there is none; undefined until it is asked for. */
   #node: Either<string, Node> | undefined;
-  #handover: Handover | undefined;
+  #pendingReady: PendingReady | undefined;
 
   constructor({ load, init, rawNode }: LoadLine, kind: RunKind, memory: RunMemory, step: StepFunction = coreStep) {
     this.#kind = kind;
@@ -66,12 +66,12 @@ export class Subject {
     this.#rawNode = rawNode;
     this.#expected = expect(load, memory);
     const node = this.#current();
-    if (E.isRight(node)) this.#handover = new Handover(node.right, init !== undefined);
+    if (E.isRight(node)) this.#pendingReady = new PendingReady(node.right, init !== undefined);
     if (init === undefined) return;
     const found = new Differences();
-    const outbox = judgeInit(init, this.#expected, memory, found);
+    const outbox = compareInit(init, this.#expected, memory, found);
     this.init = found.none ? AGREE : { type: "disagree", differences: found.list };
-    if (E.isRight(node)) this.#handover?.add(node.right, outbox);
+    if (E.isRight(node)) this.#pendingReady?.add(node.right, outbox);
   }
 
   /** Applies a direct state change. */
@@ -80,22 +80,22 @@ export class Subject {
     applyDelta(this.#expected, poke, this.#memory);
     this.#node = undefined;
     const after = this.#current();
-    if (before === undefined || E.isLeft(before) || E.isLeft(after)) return this.#loseCount();
-    this.#handover?.poked(before.right, after.right, poke.log);
+    if (before === undefined || E.isLeft(before) || E.isLeft(after)) return this.#discardPending();
+    this.#pendingReady?.poked(before.right, after.right, poke.log);
   }
 
   /** Checks one transition. */
   transition(line: TransitionLine): Verdict {
     this.outbox = NO_EFFECTS;
-    this.input = NOTHING_SAID;
+    this.input = NO_INPUTS;
     this.committed = 0;
     const before = this.#current();
-    if (E.isLeft(before)) return this.#unjudged(line, `state before: ${before.left}`, O.some(RULES.StateSetByHand));
+    if (E.isLeft(before)) return this.#skip(line, `state before: ${before.left}`, O.some(RULES.StateSetByHand));
     const input = this.#input(line, before.right);
-    if (E.isLeft(input)) return this.#unjudged(line, `input: ${input.left}`, O.some(RULES.ForeignMember));
+    if (E.isLeft(input)) return this.#skip(line, `input: ${input.left}`, O.some(RULES.ForeignMember));
     this.input = input.right;
-    const verdict = this.#judge(line, before.right, input.right);
-    if (verdict.type !== "agree") this.#loseCount();
+    const verdict = this.#compare(line, before.right, input.right);
+    if (verdict.type !== "agree") this.#discardPending();
     return verdict;
   }
 
@@ -104,8 +104,8 @@ export class Subject {
     const node = this.#current();
     if (E.isLeft(node)) return this.#excluded(`state: ${node.left}`, O.some(RULES.StateSetByHand));
     const found = new Differences();
-    this.#handover ??= new Handover(node.right, false);
-    compareReady(line, node.right, this.#handover, this.#rawNode, this.#memory, found);
+    this.#pendingReady ??= new PendingReady(node.right, false);
+    compareReady(line, node.right, this.#pendingReady, this.#rawNode, this.#memory, found);
     return found.none ? AGREE : { type: "disagree", differences: found.list };
   }
 
@@ -124,7 +124,7 @@ export class Subject {
     return E.right([{ type: "ApplyConfChange", change: toConfChange(line.conf, this.#memory) }]);
   }
 
-  #judge(line: TransitionLine, before: Node, input: readonly Message[]): Verdict {
+  #compare(line: TransitionLine, before: Node, input: readonly Message[]): Verdict {
     const { panic, set = NO_CHANGE, drew = NOTHING_DRAWN } = line;
     const memory = this.#memory;
     const found = new Differences();
@@ -138,12 +138,12 @@ export class Subject {
     }
     if (panic !== undefined) {
       if (threw === undefined) comparePanic(panic, before, after, this.outbox, found);
-      this.#handover = undefined;
+      this.#pendingReady = undefined;
       return this.#verdict(line, before, found);
     }
     if (line.set !== undefined) applyDelta(this.#expected, set, memory);
     this.committed = this.#expected.commit - before.commit;
-    const refused = objection(this.outbox);
+    const refused = refusalIn(this.outbox);
     if (refused !== undefined) {
       found.add("panic", "none", refused);
     } else if (threw === undefined) {
@@ -156,7 +156,7 @@ export class Subject {
       return this.#verdict(line, before, found);
     }
     // The node equals the recorded state except for a newly chosen timeout, so reuse it.
-    this.#handover?.add(after, this.outbox);
+    this.#pendingReady?.add(after, this.outbox);
     if (drew.length > 0) {
       const drawn = draft(after);
       drawn.timeout = O.some(this.#expected.timeout);
@@ -168,7 +168,7 @@ export class Subject {
 
   #verdict(line: TransitionLine, before: Node, found: Differences): Verdict {
     if (found.none) return AGREE;
-    const rule = excuse({
+    const rule = findExclusion({
       kind: this.#kind,
       line,
       before,
@@ -179,10 +179,10 @@ export class Subject {
     return O.isSome(rule) ? { type: "excluded", rule: rule.value } : { type: "disagree", differences: found.list };
   }
 
-  #unjudged(line: TransitionLine, why: string, rule: O.Option<Rule>): Verdict {
+  #skip(line: TransitionLine, why: string, rule: O.Option<Rule>): Verdict {
     if (line.set !== undefined && line.panic === undefined) applyDelta(this.#expected, line.set, this.#memory);
     this.#node = undefined;
-    this.#loseCount();
+    this.#discardPending();
     return this.#excluded(why, rule);
   }
 
@@ -195,8 +195,8 @@ export class Subject {
   }
 
   /** Discards the accumulated effects, which no longer match the recording. */
-  #loseCount(): void {
-    this.#handover = undefined;
+  #discardPending(): void {
+    this.#pendingReady = undefined;
   }
 }
 
@@ -207,7 +207,7 @@ function stepAll(before: Node, input: readonly Message[], step: StepFunction): S
   const outbox: Effect[] = [];
   for (const message of input) {
     const [next, effects] = step(after, message);
-    if (objection(effects) !== undefined) return [next === after ? before : next, effects];
+    if (refusalIn(effects) !== undefined) return [next === after ? before : next, effects];
     after = next;
     outbox.push(...effects);
   }
@@ -218,7 +218,7 @@ const AGREE: Verdict = { type: "agree" };
 
 const NO_CHANGE: RecordedDelta = {};
 
-const NOTHING_SAID: readonly Message[] = [];
+const NO_INPUTS: readonly Message[] = [];
 
 const NOTHING_DRAWN: readonly number[] = [];
 

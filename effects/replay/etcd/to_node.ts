@@ -36,8 +36,8 @@ export function toNode(expected: Expected, memory: RunMemory): Either<string, No
   const members = configuration(config);
   if (!sameConfiguration(members, config)) return E.left("the lists of config are not in ascending order");
   if (isLearner !== config.learners.includes(id)) return E.left("isLearner does not follow from config");
-  const strange = strangeProgress(progress, members);
-  if (strange !== undefined) return E.left(strange);
+  const mismatch = progressMismatch(progress, members);
+  if (mismatch !== undefined) return E.left(mismatch);
   const gap = gapIn(log);
   if (gap !== undefined) return E.left(gap);
   const heldReads = toReadRequests(expected.pendingReadIndex, id, memory);
@@ -158,7 +158,7 @@ function toReadRequests(
 }
 
 /** Describes a mismatch between the recorded progress and the configuration, if any. */
-export function strangeProgress(
+export function progressMismatch(
   progress: Expected["progress"],
   { members, learners }: Configuration,
 ): string | undefined {

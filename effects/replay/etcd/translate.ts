@@ -10,7 +10,7 @@ import { isBlank } from "../../runtime/input/text_lines.ts";
 import { type Place, RecordingError } from "../recording/record.ts";
 import { parseLine } from "./parse_line.ts";
 import type { HeaderLine } from "./recorded.ts";
-import { RunReading, type TranslatedRun } from "./run_reading.ts";
+import { RunTranslator, type TranslatedRun } from "./run_translator.ts";
 
 /** Options for {@linkcode translateRun}. */
 export interface TranslateOptions {
@@ -33,7 +33,7 @@ export function isEtcdHeader(text: string): boolean {
  * for an invalid line.
  */
 export async function translateRun(file: string, lines: Lines, options: TranslateOptions = {}): Promise<TranslatedRun> {
-  const reading = new FileReading(
+  const reading = new FileTranslator(
     file,
     options.verify,
     (name, number) => name === (options.run ?? name) && number === 1,
@@ -50,7 +50,7 @@ export async function translateRun(file: string, lines: Lines, options: Translat
 
 /** Every run of `file`, one after the other, whether the reducer agrees with them or not. */
 export async function* translateRuns(file: string, lines: Lines): AsyncGenerator<TranslatedRun> {
-  const reading = new FileReading(file, false, () => true);
+  const reading = new FileTranslator(file, false, () => true);
   for await (const some of lines) {
     for (const line of some) {
       const run = reading.take(line);
@@ -62,21 +62,21 @@ export async function* translateRuns(file: string, lines: Lines): AsyncGenerator
 }
 
 /** The maximum number of run names listed in an error. */
-const NAMED = 3;
+const MAX_LISTED = 3;
 
 /** Throws {@linkcode BadInput} unless `wanted` names a run, or is omitted and the file has exactly one. */
 function checkRun(file: string, names: readonly string[], wanted?: string): void {
   if (names.length === 0) throw new BadInput(`${file}: there is no run in this file.`);
   if (wanted === undefined ? names.length === 1 : names.includes(wanted)) return;
-  const some = names.slice(0, NAMED).map((name) => `"${name}"`).join(", ");
-  const list = names.length > NAMED ? `${some} and ${names.length - NAMED} more` : some;
+  const some = names.slice(0, MAX_LISTED).map((name) => `"${name}"`).join(", ");
+  const list = names.length > MAX_LISTED ? `${some} and ${names.length - MAX_LISTED} more` : some;
   const why = wanted === undefined ? "each of a cluster of its own" : `and none is called "${wanted}"`;
   const runs = names.length === 1 ? "there is one run" : `there are ${names.length} runs`;
   throw new BadInput(`${file}: ${runs} in this file, ${why}. Choose one with --run: ${list}.`);
 }
 
 /** Splits a file into runs and translates the selected ones. */
-class FileReading {
+class FileTranslator {
   /** The names of the runs so far. */
   readonly names: string[] = [];
   readonly #file: string;
@@ -84,7 +84,7 @@ class FileReading {
   readonly #isWanted: (name: string, number: number) => boolean;
   #line = 0;
   #wanted = 0;
-  #run: RunReading | null = null;
+  #run: RunTranslator | null = null;
 
   /** `isWanted` receives each run's name and the position it would have among the selected runs, from 1. */
   constructor(file: string, verify = true, isWanted: (name: string, number: number) => boolean) {
@@ -122,7 +122,7 @@ class FileReading {
     this.names.push(header.run);
     if (this.#isWanted(header.run, this.#wanted + 1)) {
       this.#wanted++;
-      this.#run = new RunReading(header, this.#verify);
+      this.#run = new RunTranslator(header, this.#verify);
     }
     return before;
   }

@@ -48,7 +48,7 @@ interface Part {
 }
 
 /** One incarnation of a node, identified by its key in the recording. */
-interface Followed {
+interface Incarnation {
   readonly id: NodeId;
   subject: Subject;
   readonly parts: Part[];
@@ -57,11 +57,11 @@ interface Followed {
 }
 
 /** Translates the lines of one run. */
-export class RunReading {
+export class RunTranslator {
   readonly #header: HeaderLine;
   readonly #verify: boolean;
   readonly #memory = new RunMemory();
-  readonly #nodes = new Map<string, Followed>();
+  readonly #nodes = new Map<string, Incarnation>();
 
   constructor(header: HeaderLine, verify: boolean) {
     this.#header = header;
@@ -71,17 +71,17 @@ export class RunReading {
   take(line: Exclude<Line, HeaderLine>, place: Place): void {
     if ("ready" in line) return;
     if ("load" in line) return this.#load(line, place);
-    const followed = this.#nodes.get(line.node);
-    if (followed === undefined) {
+    const incarnation = this.#nodes.get(line.node);
+    if (incarnation === undefined) {
       throw new RecordingError(place, `nothing was loaded for node "${line.node}" in this run`);
     }
-    if ("poke" in line) poke(followed, line, place);
-    else this.#transition(followed, line, place);
+    if ("poke" in line) poke(incarnation, line, place);
+    else this.#transition(incarnation, line, place);
   }
 
   translated(): TranslatedRun {
     const { run } = this.#header;
-    const nodes = livesIn(this.#nodes.values());
+    const nodes = groupByNode(this.#nodes.values());
     const isEmpty = nodes.every((lives) =>
       lives.every(({ parts }) => parts.every(({ inputs }) => inputs.length === 0))
     );
@@ -92,28 +92,30 @@ export class RunReading {
   #load(line: LoadLine, place: Place): void {
     const subject = new Subject(line, this.#header.kind, this.#memory);
     if (subject.init?.type === "disagree" && this.#verify) throw disagreement(subject.init, place);
-    const followed = this.#nodes.get(line.node) ?? { id: line.load.id, subject, parts: [], node: null };
-    followed.subject = subject;
-    this.#nodes.set(line.node, followed);
-    setState(followed, place);
+    const incarnation = this.#nodes.get(line.node) ?? { id: line.load.id, subject, parts: [], node: null };
+    incarnation.subject = subject;
+    this.#nodes.set(line.node, incarnation);
+    setState(incarnation, place);
   }
 
-  #transition(followed: Followed, line: TransitionLine, place: Place): void {
-    const { subject } = followed;
-    const random = "tick" in line ? randomFor(followed) : 0;
-    if (random === null) setState(followed, place);
+  #transition(incarnation: Incarnation, line: TransitionLine, place: Place): void {
+    const { subject } = incarnation;
+    const random = "tick" in line ? randomFor(incarnation) : 0;
+    if (random === null) setState(incarnation, place);
     const verdict = subject.transition(line);
     if (verdict.type === "disagree" && this.#verify) throw disagreement(verdict, place);
     for (const message of subject.input) {
-      add(followed, message.type === "Tick" ? { ...message, random: random ?? 0 } : message, place);
+      add(incarnation, message.type === "Tick" ? { ...message, random: random ?? 0 } : message, place);
     }
     // Adopt the recorded state after an excluded transition, and after a panic, which discards the whole input.
-    if (verdict.type !== "agree" || (line.panic !== undefined && subject.input.length > 1)) setState(followed, place);
+    if (verdict.type !== "agree" || (line.panic !== undefined && subject.input.length > 1)) {
+      setState(incarnation, place);
+    }
   }
 }
 
 /** Builds a node's recording from its incarnations. */
-function recordingOf(cluster: string, lives: readonly Followed[]): TranslatedRecording {
+function recordingOf(cluster: string, lives: readonly Incarnation[]): TranslatedRecording {
   const [{ id, parts: [{ place }] }] = lives;
   const parts = lives.flatMap(({ parts }, life) => parts.map((part) => ({ ...part, run: life + 1 })));
   const runs = parts.map(({ before, inputs, node, run }): Run => {
@@ -125,34 +127,34 @@ function recordingOf(cluster: string, lives: readonly Followed[]): TranslatedRec
   return { name: `${place.file}/node-${id}`, sequenced: true, timed: false, sharesId: true, records };
 }
 
-function add(followed: Followed, message: Message, { at }: Place): void {
-  if (followed.node === null) return;
-  followed.parts[followed.parts.length - 1].inputs.push({ message, ms: at });
-  [followed.node] = step(followed.node, message);
+function add(incarnation: Incarnation, message: Message, { at }: Place): void {
+  if (incarnation.node === null) return;
+  incarnation.parts[incarnation.parts.length - 1].inputs.push({ message, ms: at });
+  [incarnation.node] = step(incarnation.node, message);
 }
 
 /** Translates a direct state change: to messages if only storage changed, otherwise to a keyframe. */
-function poke(followed: Followed, line: PokeLine, place: Place): void {
-  const { node, subject } = followed;
+function poke(incarnation: Incarnation, line: PokeLine, place: Place): void {
+  const { node, subject } = incarnation;
   subject.poke(line);
   const reports = node === null || E.isLeft(subject.node) ? null : storageReports(line.poke, node, subject.node.right);
-  if (reports === null) setState(followed, place);
-  else for (const message of reports) add(followed, message, place);
+  if (reports === null) setState(incarnation, place);
+  else for (const message of reports) add(incarnation, message, place);
 }
 
 /** From here on the node has the recorded state. */
-function setState(followed: Followed, place: Place): void {
-  const { parts, subject: { node } } = followed;
-  followed.node = E.isRight(node) ? node.right : null;
-  if (followed.node === null) return;
+function setState(incarnation: Incarnation, place: Place): void {
+  const { parts, subject: { node } } = incarnation;
+  incarnation.node = E.isRight(node) ? node.right : null;
+  if (incarnation.node === null) return;
   const last = parts[parts.length - 1];
   const before = last === undefined ? 0 : last.before + last.inputs.length;
   if (last?.inputs.length === 0) parts.pop();
-  parts.push({ place, node: followed.node, before, inputs: [] });
+  parts.push({ place, node: incarnation.node, before, inputs: [] });
 }
 
 /** The `Tick.random` that yields the recorded election timeout, or null if that timeout is out of range. */
-function randomFor({ node, subject }: Followed): number | null {
+function randomFor({ node, subject }: Incarnation): number | null {
   if (node === null || O.isSome(node.timeout) || E.isLeft(subject.node)) return 0;
   const { options: { electionTick }, timeout } = subject.node.right;
   const random = (O.getOrElse(() => electionTick)(timeout) - electionTick + 0.5) / electionTick;
@@ -160,9 +162,9 @@ function randomFor({ node, subject }: Followed): number | null {
 }
 
 /** Groups incarnations into nodes. Consecutive keys with the same ID are restarts. */
-function livesIn(followed: Iterable<Followed>): readonly (readonly Followed[])[] {
-  const nodes: Followed[][] = [];
-  for (const one of followed) {
+function groupByNode(incarnation: Iterable<Incarnation>): readonly (readonly Incarnation[])[] {
+  const nodes: Incarnation[][] = [];
+  for (const one of incarnation) {
     if (one.parts.length === 0) continue;
     const before = nodes.find((lives) =>
       lives[0].id === one.id && lastLine(lives[lives.length - 1]) < one.parts[0].place.at
@@ -173,7 +175,7 @@ function livesIn(followed: Iterable<Followed>): readonly (readonly Followed[])[]
   return nodes;
 }
 
-function lastLine({ parts }: Followed): number {
+function lastLine({ parts }: Incarnation): number {
   const { inputs, place } = parts[parts.length - 1];
   return inputs.length === 0 ? place.at : inputs[inputs.length - 1].ms;
 }

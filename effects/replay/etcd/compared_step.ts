@@ -9,7 +9,7 @@ import type { RecordedDelta } from "./recorded_state.ts";
 import type { RunMemory } from "./run_memory.ts";
 
 /** A node after a step, and what it is compared with. */
-export interface JudgedStep {
+export interface ComparedStep {
   /** The node before the step, which equals the state recorded before; none where there was no step. */
   readonly before: Node | undefined;
   readonly after: Node;

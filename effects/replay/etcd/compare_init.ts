@@ -15,7 +15,7 @@ import type { RunMemory } from "./run_memory.ts";
 import { toOptions } from "./to_node.ts";
 
 /** Starts a node from its recorded storage, adds any differences to `found` and returns the outbox. */
-export function judgeInit(init: RecordedInit, expected: Expected, memory: RunMemory, found: Differences): Outbox {
+export function compareInit(init: RecordedInit, expected: Expected, memory: RunMemory, found: Differences): Outbox {
   const { id, options, log, snapshot, timeout } = expected;
   const { hardState, applied, confState } = init;
   const started = start({ id, options: toOptions(options) }, {

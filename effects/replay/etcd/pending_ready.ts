@@ -19,7 +19,7 @@ import type { RecordedBook, RecordedHardState } from "./recorded.ts";
 import type { RecordedLogDelta } from "./recorded_state.ts";
 
 /** The mutable sum of a node's effects since the last `Ready`. */
-export class Handover {
+export class PendingReady {
   /** Entries to write, without gaps. */
   entries: Entry[] = [];
   /** The last hard state to write, if there is one. */
@@ -39,7 +39,7 @@ export class Handover {
 
   /** `complete` is true for a newly started node. */
   constructor(node: Node, complete: boolean) {
-    this.through = complete ? node.applied : handedOut(node);
+    this.through = complete ? node.applied : appliableIndex(node);
     this.applied = complete ? node.applied : undefined;
     this.taken = complete ? hardStateOf(node) : undefined;
     this.complete = complete;
@@ -72,7 +72,7 @@ export class Handover {
     const { first, last } = after.log;
     if (log.from !== undefined) this.#write(after.log.slice(Math.max(log.from, first), last.index));
     if (log.pendingSnapshot !== undefined) this.snapshot = O.toUndefined(after.pendingSnapshot);
-    this.through = Math.max(this.through, handedOut(after));
+    this.through = Math.max(this.through, appliableIndex(after));
     this.#forgetWritten(after);
   }
 
@@ -85,14 +85,14 @@ export class Handover {
     const { term, vote, commit } = book.hardState;
     this.taken = { term, vote: idOrNone(vote), commit };
     this.hardState = hardStateOf(node);
-    this.through = handedOut(node);
+    this.through = appliableIndex(node);
     this.applied = undefined;
     this.problem = undefined;
     this.complete = true;
   }
 
   /** The hard state to write, unless it equals the one that the host already has. */
-  get movedTo(): HardState | undefined {
+  get changedHardState(): HardState | undefined {
     const { hardState, taken } = this;
     if (hardState === undefined || taken === undefined) return hardState;
     return this.voted || hardState.commit !== taken.commit ? hardState : undefined;
@@ -143,7 +143,7 @@ export class Handover {
         this.problem ??= `the entry applied at index ${entry.index} differs from the log`;
       }
     }
-    if (this.through > handedOut(after)) {
+    if (this.through > appliableIndex(after)) {
       this.problem ??= `an Apply includes index ${this.through}, which is not yet committed and durable`;
     }
   }
@@ -157,7 +157,7 @@ export class Handover {
 }
 
 /** The last index that is both committed and durable, or the index of a pending snapshot. */
-export function handedOut({ pendingSnapshot, commit, stable }: Node): number {
+export function appliableIndex({ pendingSnapshot, commit, stable }: Node): number {
   return O.isSome(pendingSnapshot) ? pendingSnapshot.value.index : Math.min(commit, stable);
 }
 
