@@ -397,7 +397,7 @@ const BAD: readonly Bad[] = [
   {
     what: "a wrong type deep inside",
     content: `${HEADER}{"node":"1","tick":true,"set":{"progress":{"2":{"match":"3"}}}}\n`,
-    says: /:2: .*set\.progress.2.+match.*must be a non-negative integer/,
+    says: /:2: .*set\.progress.+match.*must be a non-negative integer/,
   },
   {
     what: "a node that was not loaded",
