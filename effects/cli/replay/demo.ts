@@ -1,5 +1,5 @@
 /**
- * `demo`: simulates an election, replication and a leader crash, explains the run and opens the viewer.
+ * `demo`: simulates an election, replication and a leader crash, explains the run and opens the playground.
  *
  * @module
  */
@@ -40,9 +40,14 @@ function showIn(
   output: Output,
   interrupt?: AbortSignal,
 ): TaskEither<Problem, ExitCode> {
-  if (text || (open && !hasDisplay())) return TE.right(0);
+  if (text) return TE.right(0);
   output.out("");
-  const options = { files: [folder], port, open, run: undefined, follow: false, json: false, hash: "#play" };
+  if (open && !hasDisplay()) {
+    output.out("No display was found. Run `demo --no-open` to serve the interactive playground.");
+    return TE.right(0);
+  }
+  output.out("Try it yourself in the playground. Its Replay tab shows the run above.");
+  const options = { files: [folder], port, open, run: undefined, follow: false, json: false, hash: "#playground" };
   return view(options, output, interrupt);
 }
 

@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { bundle } from "./bundle.ts";
 
 const HERE = new URL("./", import.meta.url);
@@ -11,10 +12,18 @@ const HERE = new URL("./", import.meta.url);
 /** Bundles the page into `folder`. */
 export async function buildPage(folder: string): Promise<void> {
   await Deno.mkdir(folder, { recursive: true });
+  // Classic scripts, because browsers do not load modules from file: URLs.
   for (const [entry, name] of [["page/main.tsx", "page.js"], ["page/worker.ts", "worker.js"]]) {
-    await Deno.writeTextFile(`${folder}/${name}`, await bundle(HERE, entry, "--platform=browser", "--minify"));
+    await Deno.writeTextFile(
+      `${folder}/${name}`,
+      await bundle(HERE, entry, "--platform=browser", "--format=iife", "--minify"),
+    );
   }
-  for (const name of ["page.html", "page.css"]) await Deno.copyFile(new URL(`page/${name}`, HERE), `${folder}/${name}`);
+  const styles = ["page/page.css", "page/playground/playground.css"].map((path) =>
+    Deno.readTextFile(new URL(path, HERE))
+  );
+  await Deno.writeTextFile(`${folder}/page.css`, (await Promise.all(styles)).join(""));
+  await Deno.copyFile(new URL("page/page.html", HERE), `${folder}/page.html`);
 }
 
-if (import.meta.main) await buildPage(decodeURIComponent(new URL("built", HERE).pathname));
+if (import.meta.main) await buildPage(fileURLToPath(new URL("built", HERE)));

@@ -8,7 +8,7 @@ import type { RunEnd, TimelineColumns } from "../timeline/timeline.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 import type { TimelineEvent } from "./events.ts";
 import type { Moment } from "./moment.ts";
-import type { Verdict } from "./verdict.ts";
+import type { Safety, Verdict } from "./verdict.ts";
 
 /** A recording that the server has. */
 export interface SourceInfo extends Omit<FoundRecording, "files"> {
@@ -37,8 +37,8 @@ export interface ForkRequest {
 
 /** A request from the page to the worker. */
 export type Request =
-  /** With `whole`, skips the preview and responds only after reading everything. */
-  | { readonly type: "open"; readonly whole: boolean }
+  /** Opens `files`, or the server's recordings if there are none. `whole` skips the preview. */
+  | { readonly type: "open"; readonly files: readonly File[]; readonly whole: boolean }
   | { readonly type: "moment"; readonly branch: number; readonly number: number; readonly entries: number }
   | {
     readonly type: "search";
@@ -81,10 +81,15 @@ export interface Branch extends Verdict {
   readonly events: readonly TimelineEvent[];
   /** The first step that differs from the parent branch, or 0 without a parent. */
   readonly differsFrom: number;
+  /** Null except for the recorded branch of a message log. */
+  readonly safety: Safety | null;
 }
 
 /** The worker's response to a request. */
 export type Answer =
+  /** The page is hosted as static files, so there are no recordings. */
+  | { readonly type: "static" }
+  | { readonly type: "cancelled" }
   | { readonly type: "opened"; readonly branch: Branch; readonly live: boolean; readonly complete: boolean }
   | { readonly type: "moment"; readonly moment: Moment }
   | { readonly type: "found"; readonly number: number | null; readonly problem: string | null }

@@ -39,6 +39,8 @@ const HEADERS: Readonly<Record<string, string>> = {
   "content-security-policy":
     "default-src 'self'; img-src 'self' data:; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'",
   "cross-origin-resource-policy": "same-origin",
+  // Lets the page distinguish a failure of this server from a static host, which has no recordings.
+  "server": "raftfold",
   "cache-control": "no-store",
   "x-content-type-options": "nosniff",
 };

@@ -6,6 +6,7 @@
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings } from "../findings/explain_findings.ts";
 import { findingsOf } from "../findings/findings_of.ts";
+import { type LogReport, stepAtLine } from "../message_log/report.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** The diagnosis of a timeline. */
@@ -26,4 +27,18 @@ export function verdictOf(timeline: Timeline): Verdict {
   // Diagnosis needs timestamps.
   if (first === undefined) return NO_VERDICT;
   return findings.length > 0 ? { findings, allClear: "" } : { findings, allClear: first.text };
+}
+
+/** A message log's safety report, linked to the timeline. */
+export interface Safety {
+  readonly report: LogReport;
+  /** The step for each line that the report cites. */
+  readonly steps: Readonly<Record<number, number>>;
+}
+
+/** Finds the steps of a report's violations and their evidence. */
+export function safetyOf(timeline: Timeline, report: LogReport): Safety {
+  const lines = report.violations.flatMap((violation) => [violation, ...violation.evidence]).map(({ line }) => line);
+  const steps = Object.fromEntries(lines.map((line) => [line, stepAtLine(timeline, line)]));
+  return { report, steps };
 }

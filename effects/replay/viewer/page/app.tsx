@@ -1,67 +1,113 @@
 /**
- * The page: the timeline above, the selected step below.
+ * The page's layout: a header, and either the playground or the replay of a recording.
  *
  * @module
  */
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { isTimed } from "./axis.ts";
 import { Bar } from "./bar.tsx";
 import { Events } from "./events.tsx";
 import { Findings } from "./findings.tsx";
 import { extent } from "./format_time.ts";
 import { ForkForm } from "./fork_form.tsx";
-import { Icon } from "./icon.tsx";
-import { KEYS, listenToKeys } from "./keys.ts";
+import { Icon, IconButton } from "./icon.tsx";
+import { KEYS, listenToKeys, timelineShortcut } from "./keys.ts";
 import { Legend, Meanings } from "./legend.tsx";
 import { Logs } from "./logs.tsx";
 import { MapView } from "./map.tsx";
 import { Nodes } from "./nodes.tsx";
+import { open } from "./open.ts";
+import { Playground } from "./playground/playground.tsx";
+import { IllustrationNote, Violations } from "./violations.tsx";
 import { SearchBox } from "./search_box.tsx";
 import { LanesView } from "./stage.tsx";
-import { branch, live, moment, now, problem, progress, status, theme, waiting } from "./store.ts";
+import { branch, live, moment, now, problem, progress, status, tab, theme, waiting } from "./store.ts";
 import { StepPanel } from "./step_panel.tsx";
 
 export function App(): JSX.Element {
-  useEffect(() => listenToKeys({ search: focusSearch, fork: openFork }), []);
+  const hasTimeline = tab.value === "replay" && branch.value !== null;
   return (
     <>
       <header>
         <h1>raftfold</h1>
-        <Summary />
-        {branch.value === null ? null : <SearchBox />}
-        <button type="button" class="theme" aria-label="Light or dark" title="Light or dark" onClick={toggleTheme}>
-          <Icon name="theme" />
-        </button>
+        <nav class="buttons" aria-label="Mode">
+          <button type="button" aria-pressed={tab.value === "playground"} onClick={() => tab.value = "playground"}>
+            Playground
+          </button>
+          <button type="button" aria-pressed={tab.value === "replay"} onClick={() => tab.value = "replay"}>
+            Replay
+          </button>
+        </nav>
+        {hasTimeline
+          ? (
+            <>
+              <Summary />
+              <SearchBox />
+            </>
+          )
+          : null}
+        <div class="buttons tools">
+          <OpenButton />
+          <IconButton label="Light or dark" icon="theme" onClick={toggleTheme} />
+        </div>
       </header>
-      {branch.value === null ? <Opening /> : (
-        <main>
-          <Announcement />
-          <aside aria-label="What happened">
-            <Findings />
-            <Events />
-          </aside>
-          <div class="time">
-            <MapView />
-            <LanesView />
-            <Legend />
-            <Bar />
-            <Status />
-          </div>
-          <div class="panels">
-            <div>
-              <StepPanel />
-              <ForkForm />
-              <Help />
-            </div>
-            <div>
-              <Logs />
-              <Nodes />
-            </div>
-          </div>
-        </main>
-      )}
+      {tab.value === "playground" ? <Playground /> : hasTimeline ? <Replay /> : <Opening />}
       <Problem />
+    </>
+  );
+}
+
+function Replay(): JSX.Element {
+  useLayoutEffect(() => listenToKeys((event) => timelineShortcut(event, { search: focusSearch, fork: openFork })), []);
+  return (
+    <main>
+      <Announcement />
+      <aside aria-label="What happened">
+        <Violations />
+        <Findings />
+        <Events />
+      </aside>
+      <div class="time">
+        <IllustrationNote />
+        <MapView />
+        <LanesView />
+        <Legend />
+        <Bar />
+        <Status />
+      </div>
+      <div class="panels">
+        <div>
+          <StepPanel />
+          <ForkForm />
+          <Help />
+        </div>
+        <div>
+          <Logs />
+          <Nodes />
+        </div>
+      </div>
+    </main>
+  );
+}
+
+function OpenButton(): JSX.Element {
+  const input = useRef<HTMLInputElement>(null);
+  return (
+    <>
+      <button type="button" title="Open a log, or drop one on the page" onClick={() => input.current?.click()}>
+        Open…
+      </button>
+      <input
+        ref={input}
+        type="file"
+        multiple
+        hidden
+        onChange={({ currentTarget }) => {
+          if (currentTarget.files?.length) void open([...currentTarget.files]);
+          currentTarget.value = ""; // so that choosing the same file again reloads it
+        }}
+      />
     </>
   );
 }
@@ -82,12 +128,19 @@ function Problem(): JSX.Element | null {
 function Opening(): JSX.Element {
   return (
     <main class="opening">
-      {problem.value !== "" ? null : (
-        <p role="status">
-          {waiting.value === "" ? status.value : waiting.value}{" "}
-          <progress max={1} value={progress.value} aria-label="Loading progress" />
-        </p>
-      )}
+      {status.value === ""
+        ? (
+          <p>
+            Drop a message log from raftfold, TinyKV or etcd-io/raft here, or choose Open. The file stays in your
+            browser.
+          </p>
+        )
+        : (
+          <p role="status">
+            {waiting.value === "" ? status.value : waiting.value}{" "}
+            <progress max={1} value={progress.value} aria-label="Loading progress" />
+          </p>
+        )}
     </main>
   );
 }

@@ -5,7 +5,7 @@
  */
 import type { JSX } from "preact";
 import { isTimed } from "./axis.ts";
-import { Icon } from "./icon.tsx";
+import { IconButton } from "./icon.tsx";
 import { play } from "./player.ts";
 import { axis, branch, branches, following, length, live, now, selected, shown, view } from "./store.ts";
 import { go, goToEnd, jump, nextEvent, setScale, show, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";
@@ -37,20 +37,6 @@ export function Bar(): JSX.Element {
       <Branches />
     </div>
   );
-}
-
-function IconButton({ label, icon, onClick }: IconButtonProps): JSX.Element {
-  return (
-    <button type="button" aria-label={label} title={label} onClick={onClick}>
-      <Icon name={icon} />
-    </button>
-  );
-}
-
-interface IconButtonProps {
-  readonly label: string;
-  readonly icon: Parameters<typeof Icon>[0]["name"];
-  readonly onClick: () => void;
 }
 
 /** Switches the axis between time, which shows gaps, and steps, which separates bursts. */

@@ -1,40 +1,49 @@
 /**
- * The page's side of its worker: sends requests, and receives answers and news.
+ * The page's connection to its worker.
  *
  * @module
  */
 import type { Answer, FromWorker, Request, WorkerEvent } from "../protocol.ts";
 
-/** The worker, as the page knows it. */
 class Client {
-  /** Is called with the news of the worker. */
-  onEvent: (news: WorkerEvent) => void = () => {};
-  readonly #worker = new Worker("worker.js", { type: "module" });
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
-  #asked = 0;
+  readonly #pending = new Map<number, (answer: Answer) => void>();
+  #port: Worker | MessagePort | null = null;
+  #nextId = 0;
 
-  constructor() {
-    this.#worker.onmessage = ({ data }: MessageEvent<FromWorker>) => {
-      if (data.id === null) return this.onEvent(data.news);
-      const settle = this.#waiting.get(data.id);
-      this.#waiting.delete(data.id);
-      settle?.(data.answer);
-    };
-    this.#worker.onerror = ({ message }) => {
-      for (const settle of this.#waiting.values()) settle({ type: "failed", message });
-      this.#waiting.clear();
+  /** Starts a new worker. The previous one is discarded with its recordings, and its pending requests are cancelled. */
+  start(onEvent: (event: WorkerEvent) => void): void {
+    if (this.#port instanceof Worker) this.#port.terminate();
+    else this.#port?.close();
+    this.#settleAll({ type: "cancelled" });
+    this.#port = connect(() => this.#settleAll({ type: "failed", message: "worker.js failed. Reload the page." }));
+    this.#port.onmessage = ({ data }: MessageEvent<FromWorker>) => {
+      if (data.id === null) return onEvent(data.news);
+      this.#pending.get(data.id)?.(data.answer);
+      this.#pending.delete(data.id);
     };
   }
 
-  /** Asks, and resolves with the answer. */
+  /** Sends a request and resolves with the response. */
   ask(request: Request): Promise<Answer> {
-    const id = ++this.#asked;
+    const id = ++this.#nextId;
     return new Promise((resolve) => {
-      this.#waiting.set(id, resolve);
-      this.#worker.postMessage({ id, request });
+      this.#pending.set(id, resolve);
+      this.#port?.postMessage({ id, request });
     });
+  }
+
+  #settleAll(answer: Answer): void {
+    for (const settle of this.#pending.values()) settle(answer);
+    this.#pending.clear();
   }
 }
 
-/** The worker of this page. */
+function connect(onerror: () => void): Worker | MessagePort {
+  if (location.protocol !== "file:") return Object.assign(new Worker("worker.js"), { onerror });
+  // Browsers refuse workers on file: URLs, so the same script runs in the page and finds its port on its element.
+  const { port1, port2 } = new MessageChannel();
+  document.head.append(Object.assign(document.createElement("script"), { src: "worker.js", port: port2, onerror }));
+  return port1;
+}
+
 export const client: Client = new Client();

@@ -39,3 +39,17 @@ export function Icon({ name }: { name: keyof typeof PATHS }): JSX.Element {
     </svg>
   );
 }
+
+export function IconButton({ label, icon, onClick }: IconButtonProps): JSX.Element {
+  return (
+    <button type="button" aria-label={label} title={label} onClick={onClick}>
+      <Icon name={icon} />
+    </button>
+  );
+}
+
+interface IconButtonProps {
+  readonly label: string;
+  readonly icon: keyof typeof PATHS;
+  readonly onClick: () => void;
+}

@@ -21,17 +21,19 @@ export const KEYS: readonly (readonly [keys: string, what: string])[] = [
   ["f", "fork from here"],
 ];
 
-/** Listens to keys, unless they are meant for what has the focus. */
-export function listenToKeys(actions: { search(): void; fork(): void }): void {
-  addEventListener("keydown", (event) => {
+/** Runs shortcuts, unless the focused element handles the key. Returns a function that stops listening. */
+export function listenToKeys(shortcut: (event: KeyboardEvent) => (() => void) | null): () => void {
+  const listener = (event: KeyboardEvent): void => {
     const { target } = event;
     if (target instanceof HTMLElement && handlesKey(target, event.key)) return;
     if (event.ctrlKey || event.metaKey || event.altKey) return;
-    const act = actionOf(event, actions);
+    const act = shortcut(event);
     if (act === null) return;
     event.preventDefault();
     act();
-  });
+  };
+  addEventListener("keydown", listener);
+  return () => removeEventListener("keydown", listener);
 }
 
 /** Whether the focused element handles this key itself. */
@@ -42,7 +44,11 @@ function handlesKey(element: HTMLElement, key: string): boolean {
   return element.matches("input:not([type=range]), textarea, select");
 }
 
-function actionOf({ key, shiftKey }: KeyboardEvent, actions: { search(): void; fork(): void }): (() => void) | null {
+/** The timeline's action for a key, if any. */
+export function timelineShortcut(
+  { key, shiftKey }: KeyboardEvent,
+  actions: { search(): void; fork(): void },
+): (() => void) | null {
   switch (key) {
     case "ArrowLeft":
       return () => go(selected.value - (shiftKey ? 10 : 1));

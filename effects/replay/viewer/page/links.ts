@@ -5,7 +5,7 @@
  */
 import { type Address, formatAddress, parseAddress } from "./address.ts";
 import { client } from "./client.ts";
-import { branches, complete, moment, now, problem, selected, shown, status } from "./store.ts";
+import { branches, complete, moment, now, problem, selected, shown, status, tab } from "./store.ts";
 import { jump, show } from "./navigation.ts";
 
 /** Selects the step in the URL fragment. */
@@ -44,6 +44,7 @@ export function syncUrl(): void {
   const known = moment.value;
   const step = selected.value;
   clearTimeout(syncTimer);
+  if (tab.value !== "replay") return;
   // The step's details lag behind the selection until the worker responds.
   if (now.value !== null || shown.value !== 0 || known === null || known.number !== step) return;
   const hash = formatAddress({ step, at: step === 0 ? null : { node: known.node, run: known.run, step: known.step } });

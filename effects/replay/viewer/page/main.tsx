@@ -1,16 +1,42 @@
 /**
- * Where the page begins.
+ * The page's entry point: routing by URL fragment, and dropped files.
  *
  * @module
  */
+import { effect } from "@preact/signals";
 import { render } from "preact";
+import { PRESETS } from "../playground/presets.ts";
 import { App } from "./app.tsx";
-import { goToAddress } from "./links.ts";
+import { goToAddress, syncUrl } from "./links.ts";
+import { loadSelected } from "./moments.ts";
 import { open } from "./open.ts";
-import { theme } from "./store.ts";
+import { load, preset } from "./playground/store.ts";
+import { tab, theme } from "./store.ts";
 
+load(PRESETS[0]);
+route();
 const root = document.getElementById("app");
 if (root !== null) render(<App />, root);
+
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => theme.value++);
-addEventListener("hashchange", () => void goToAddress());
+addEventListener("hashchange", route);
+addEventListener("dragover", (event) => event.preventDefault());
+addEventListener("drop", (event) => {
+  const files = [...event.dataTransfer?.files ?? []];
+  if (files.length === 0) return;
+  event.preventDefault();
+  void open(files);
+});
+effect(() => void loadSelected());
+effect(syncUrl);
+effect(() => {
+  if (tab.value === "playground") history.replaceState(null, "", `#playground=${preset.value.id}`);
+});
 void open();
+
+function route(): void {
+  const id = new URLSearchParams(location.hash.slice(1)).get("playground");
+  if (id === null) void goToAddress();
+  else load(PRESETS.find((preset) => preset.id === id) ?? PRESETS[0]);
+  tab.value = id === null ? "replay" : "playground";
+}

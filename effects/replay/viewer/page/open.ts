@@ -3,13 +3,12 @@
  *
  * @module
  */
-import { batch, effect } from "@preact/signals";
+import { batch } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
 import type { Branch, WorkerEvent } from "../protocol.ts";
 import { parseAddress } from "./address.ts";
 import { client } from "./client.ts";
-import { numberOf, syncUrl } from "./links.ts";
-import { loadSelected } from "./moments.ts";
+import { numberOf } from "./links.ts";
 import { play } from "./player.ts";
 import {
   axis,
@@ -20,9 +19,11 @@ import {
   length,
   live,
   moment,
+  now,
   problem,
   progress,
   scale,
+  tab,
 } from "./store.ts";
 import { selected, shown, status, view, waiting } from "./store.ts";
 import { choose, goToEnd, jump } from "./navigation.ts";
@@ -31,22 +32,42 @@ import { moved, type View, whole, within } from "./view.ts";
 /** The initial view, kept to detect whether the user has navigated. */
 let untouched: View | null = null;
 
-/** Opens what the server has. */
-export async function open(): Promise<void> {
-  client.onEvent = onEvent;
+/** Opens local files, or without any the server's recordings. */
+export async function open(files: readonly File[] = []): Promise<void> {
+  if (files.length > 0) reset();
+  else if (location.protocol === "file:") return showPlayground();
+  client.start(onEvent);
   // A preview may lack the linked step, or number it differently.
-  const answer = await client.ask({ type: "open", whole: parseAddress(location.hash) !== null });
+  const answer = await client.ask({ type: "open", files, whole: parseAddress(location.hash) !== null });
+  if (answer.type === "static") return showPlayground();
   if (answer.type === "failed") {
     status.value = "";
     problem.value = answer.message;
-    return;
   }
   if (answer.type !== "opened") return;
   live.value = answer.live;
   complete.value = answer.complete;
+  if (answer.complete) progress.value = 1;
   await begin(answer.branch);
-  effect(() => void loadSelected());
-  effect(syncUrl);
+}
+
+function showPlayground(): void {
+  status.value = "";
+  tab.value = "playground";
+}
+
+/** Clears everything that belongs to the previous recording. */
+function reset(): void {
+  batch(() => {
+    tab.value = "replay";
+    branches.value = [];
+    shown.value = selected.value = progress.value = 0;
+    moment.value = chosen.value = now.value = null;
+    following.value = false;
+    problem.value = waiting.value = "";
+    status.value = "Opening the file …";
+  });
+  history.replaceState(null, "", "#");
 }
 
 /** Shows the first branch. */
@@ -59,7 +80,9 @@ async function begin(branch: Branch): Promise<void> {
     status.value = "";
     view.value = whole(axis.value);
     if (step !== null) arrive(step);
-    else if (live.value) followFrom(RECENT_MS);
+    else if (branch.safety?.report.violations.length) {
+      arrive(branch.safety.steps[branch.safety.report.violations[0].line]);
+    } else if (live.value) followFrom(RECENT_MS);
     else if (plays) play();
     else if (branch.findings.length > 0) choose(branch.findings[0]);
     else selected.value = Math.min(1, branch.length);

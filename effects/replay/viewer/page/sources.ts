@@ -1,26 +1,50 @@
 /**
- * Downloads recordings as sources for a timeline.
+ * Reads served recordings and local files as sources for a timeline.
  *
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
 import { isGzip } from "../../../runtime/input/gzip.ts";
 import { TextLines } from "../../../runtime/input/text_lines.ts";
+import { kindOfHead } from "../../open/kind_of_head.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
-import type { SourceInfo } from "../protocol.ts";
+import type { ServedSources, SourceInfo } from "../protocol.ts";
 
 /** Opens the first `share` (0 to 1) of each recording. `read` receives the size of each downloaded chunk. */
 export async function sourcesOf(
   infos: readonly SourceInfo[],
   read: (bytes: number) => void,
-  share = 1,
+  share: number,
+  localFiles: readonly File[],
 ): Promise<readonly NodeRecording[]> {
   const sources: NodeRecording[] = [];
-  for (const info of infos) {
-    const downloader = new Downloader(share < 1 ? Math.ceil(info.bytes * share) : Infinity, read);
+  for (const [i, info] of infos.entries()) {
+    const downloader = new Downloader(share < 1 ? Math.ceil(info.bytes * share) : Infinity, read, localFiles[i]);
     sources.push(...await readRecordings({ ...info, files: info.segments }, readerOf(info, downloader)));
   }
   return sources;
+}
+
+/** Lists local files as the server lists its recordings. */
+export async function describeFiles(files: readonly File[]): Promise<ServedSources> {
+  const sources = await Promise.all(
+    files.map(async (file): Promise<SourceInfo> => ({
+      name: file.name,
+      format: await formatOf(file),
+      segments: [encodeURIComponent(file.name)],
+      bytes: file.size,
+    })),
+  );
+  if (sources.length > 1 && sources.some(({ format }) => format === "log" || format === "etcd")) {
+    throw new Error(`A log holds a whole cluster, so open one at a time. Got ${sources.length} files.`);
+  }
+  return { sources, live: false };
+}
+
+async function formatOf(file: File): Promise<SourceInfo["format"]> {
+  const { value: head = new Uint8Array() } = await (await decompressed(file.stream())).getReader().read();
+  const kind = kindOfHead(head);
+  return kind === "segment" ? "segments" : kind;
 }
 
 // Readers accept a truncated last record, as after a crash, so any prefix is a valid recording.
@@ -39,16 +63,16 @@ async function* linesAt(url: string, downloader: Downloader): AsyncGenerator<rea
   if (downloader.left > 0) yield text.end();
 }
 
-/** Downloads files, up to a total byte limit. */
+/** Streams URLs, or one local file in their place, up to a total byte limit. */
 class Downloader {
   readonly #read: (bytes: number) => void;
 
-  constructor(public left: number, read: (bytes: number) => void) {
+  constructor(public left: number, read: (bytes: number) => void, readonly localFile?: File) {
     this.#read = read;
   }
 
   async *chunks(url: string): AsyncGenerator<Bytes> {
-    const response = await fetch(url);
+    const response = this.localFile === undefined ? await fetch(url) : new Response(this.localFile);
     if (!response.ok || response.body === null) throw new Error(`The server does not have ${url} any more.`);
     const reader = (await decompressed(response.body.pipeThrough(this.#limit()))).getReader();
     for (;;) {

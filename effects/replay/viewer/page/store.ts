@@ -12,6 +12,7 @@ import { currentPalette, type Palette } from "./palette.ts";
 import { type Pieces, piecesOf } from "./pieces.ts";
 import type { View } from "./view.ts";
 
+export const tab: Signal<"playground" | "replay"> = signal("replay");
 /** The status text, or "". */
 export const status: Signal<string> = signal("Opening the recordings …");
 /** Loading progress, from 0 to 1. */

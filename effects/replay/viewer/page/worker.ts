@@ -9,27 +9,35 @@ import { forkTimeline } from "../../fork/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
 import type { Timeline } from "../../timeline/timeline.ts";
 import { messageIn } from "../../message_log/any_message.ts";
+import type { LogReport } from "../../message_log/report.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
 import { momentOf } from "../moment.ts";
 import type { Answer, Branch, FromWorker, Request, RequestEnvelope, ServedSources } from "../protocol.ts";
 import { find } from "../search.ts";
-import { NO_VERDICT, verdictOf } from "../verdict.ts";
-import { sourcesOf } from "./sources.ts";
+import { NO_VERDICT, safetyOf, verdictOf } from "../verdict.ts";
+import { describeFiles, sourcesOf } from "./sources.ts";
 
 /** The recorded timeline, and its forks. */
 const timelines: Timeline[] = [];
 let live = false;
+let report: LogReport | undefined;
+let localFiles: readonly File[] = [];
 
-addEventListener("message", ({ data }: MessageEvent<RequestEnvelope>) => {
+/** The worker's global scope, or the port that `client.ts` attaches when this script runs in the page. */
+const port: Pick<MessagePort, "onmessage" | "postMessage"> =
+  Reflect.get(globalThis.document?.currentScript ?? {}, "port") ?? self;
+
+port.onmessage = ({ data }: MessageEvent<RequestEnvelope>) => {
   void answer(data.request).then((answer) => post({ id: data.id, answer }));
-});
+};
 
 async function answer(request: Request): Promise<Answer> {
   try {
     switch (request.type) {
       case "open":
-        return await open(request.whole);
+        localFiles = request.files;
+        return await open(request.whole || localFiles.length > 0);
       case "moment": {
         const { branch, number, entries } = request;
         return { type: "moment", moment: momentOf(timelines[branch], number, entries) };
@@ -50,10 +58,13 @@ async function answer(request: Request): Promise<Answer> {
 
 async function open(whole: boolean): Promise<Answer> {
   for (;;) {
-    const served = await fetchSources();
+    const served = localFiles.length > 0 ? await describeFiles(localFiles) : await fetchSources();
+    if (served === null) return { type: "static" };
     live = served.live;
     const bytes = sizeOf(served);
-    let share = live || whole || bytes <= SHORT_BYTES ? 1 : PREVIEW_BYTES / bytes;
+    // A prefix of a message log would give an incomplete safety report.
+    const isLog = served.sources.some(({ format }) => format === "log");
+    let share = live || isLog || whole || bytes <= SHORT_BYTES ? 1 : PREVIEW_BYTES / bytes;
     let built = await load(served, share);
     // The preview may not reach the requested run, so retry with the whole file.
     if (E.isLeft(built) && share < 1) built = await load(served, share = 1);
@@ -86,7 +97,8 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
   let done = 0;
   const read = (bytes: number): void => post({ id: null, news: { type: "progress", done: done += bytes, total } });
   try {
-    const sources = await sourcesOf(served.sources, read, share);
+    const sources = await sourcesOf(served.sources, read, share, localFiles);
+    report = sources[0]?.report;
     const built = await buildTimeline(sources, { verify: !served.live && share === 1 });
     return E.isLeft(built) ? E.left(built.left.message) : built;
   } catch (error) {
@@ -107,7 +119,7 @@ async function refresh(): Promise<void> {
   try {
     const served = await fetchSources();
     const now = JSON.stringify(served);
-    if (now !== seen) await readAgain(served);
+    if (served !== null && now !== seen) await readAgain(served);
     seen = now;
   } catch {
     // The server may be restarting, so keep polling.
@@ -131,8 +143,12 @@ async function readAgain(served: ServedSources): Promise<void> {
   else post({ id: null, news: { type: "failed", message: built.left } });
 }
 
-async function fetchSources(): Promise<ServedSources> {
-  return await (await fetch("sources.json")).json();
+/** Lists the server's recordings. Returns null on a static host. */
+async function fetchSources(): Promise<ServedSources | null> {
+  const response = await fetch("sources.json");
+  if (response.ok && response.headers.get("content-type")?.includes("json")) return await response.json();
+  if (response.headers.get("server") !== "raftfold") return null;
+  throw new Error(await response.text());
 }
 
 function search({ backwards, branch, from, text }: Extract<Request, { readonly type: "search" }>): Answer {
@@ -169,10 +185,11 @@ function branchOf(branch: number, name: string, differsFrom: number, isWhole = t
     .map(({ end, first, last, node }) => ({ lane: nodes.indexOf(node), first, last, end }));
   return {
     ...{ branch, name, nodes, length, columns, runs: spans, events: eventsOf(timeline), differsFrom },
-    ...isWhole && branch === 0 ? verdictOf(timeline) : NO_VERDICT,
+    safety: branch === 0 && report !== undefined ? safetyOf(timeline, report) : null,
+    ...isWhole && branch === 0 && !report?.isIllustration ? verdictOf(timeline) : NO_VERDICT,
   };
 }
 
 function post(message: FromWorker): void {
-  postMessage(message);
+  port.postMessage(message);
 }

@@ -22,7 +22,11 @@ export interface Note {
 
 type Stepped = Extract<ClusterEvent, { readonly type: "stepped" }>;
 
-const LOSSES = { dropped: "is dropped", partitioned: "is lost on a broken link", down: "is lost: the receiver is down" };
+const LOSSES = {
+  dropped: "is dropped",
+  partitioned: "is lost on a broken link",
+  down: "is lost: the receiver is down",
+};
 
 /** Explains changes to the network, which cause no cluster event. */
 export function narrateAction([method, ...ids]: Action): Note[] {
@@ -90,7 +94,10 @@ function narrateInput(step: Stepped): Note[] {
   if (message.type === "RequestVoteResponse" && after.role === "candidate") {
     const votes = after.own.filter(({ granted }) => granted).length;
     const tally = `${votes} of the ${majority(after.configuration.voters.length)} votes it needs`;
-    return note("election", `Node ${id} gets ${message.granted ? "a vote" : "a refusal"} from node ${from} and has ${tally}.`);
+    return note(
+      "election",
+      `Node ${id} gets ${message.granted ? "a vote" : "a refusal"} from node ${from} and has ${tally}.`,
+    );
   }
   if (message.type === "AppendResponse" && after.role === "leader") {
     const retry = step.outbox.find((effect) => effect.type === "Send")?.message;
@@ -128,7 +135,10 @@ function describeVote(voter: Node, request: RequestVote): string {
 function narrateAppend({ before, after }: Stepped, { prev, from }: Append): Note[] {
   const { id, log } = after;
   if (!before.log.matches(prev.index, prev.term)) {
-    return note("log", `Node ${id} rejects an Append: it has no entry of term ${prev.term} at index ${prev.index} (§5.3).`);
+    return note(
+      "log",
+      `Node ${id} rejects an Append: it has no entry of term ${prev.term} at index ${prev.index} (§5.3).`,
+    );
   }
   if (log === before.log) return note("routine", `Node ${id} acknowledges an Append without new entries.`);
   const conflict = firstReplaced(before.log, log);

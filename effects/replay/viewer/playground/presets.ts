@@ -45,7 +45,8 @@ export const PRESETS: readonly Preset[] = [
       caption: "The leader stops. Nodes 2 and 5 time out at the same moment, and both campaign for term 2.",
       script: [["crash", 1], ["campaign", 2], ["campaign", 5], ["tick"], ["tick"]],
     }, {
-      caption: "Each reaches one voter first. A node votes only once per term, so both end with two of the three votes needed.",
+      caption:
+        "Each reaches one voter first. A node votes only once per term, so both end with two of the three votes needed.",
       script: [["deliver", { from: 5, to: 4 }], isQuiet],
     }, {
       caption: "Every node picks a new random timeout. The first to expire starts a new term and wins it (§5.2).",
@@ -59,7 +60,8 @@ export const PRESETS: readonly Preset[] = [
     options: { raft, latency: 4 },
     leader: 1,
     chapters: [{
-      caption: "A partition leaves leader 1 with only node 2. It accepts x=1, but two copies out of five cannot commit it.",
+      caption:
+        "A partition leaves leader 1 with only node 2. It accepts x=1, but two copies out of five cannot commit it.",
       script: [["partition", 1, 2], ["propose", "x=1", 1], isQuiet],
     }, {
       caption: "The majority elects node 4 and commits x=2. There are now two leaders, but in different terms.",
@@ -85,13 +87,16 @@ export const PRESETS: readonly Preset[] = [
       },
     },
     chapters: [{
-      caption: "Crashes have left missing and conflicting entries, as in Figure 7. Node 1 wins; only node 2 has a better log and refuses.",
+      caption:
+        "Crashes have left missing and conflicting entries, as in Figure 7. Node 1 wins; only node 2 has a better log and refuses.",
       script: [["campaign", 1], leads(1)],
     }, {
-      caption: "Each Append names the entry before it. Nodes 3, 4 and 5 lack that entry, so they reject it and hint where to retry.",
+      caption:
+        "Each Append names the entry before it. Nodes 3, 4 and 5 lack that entry, so they reject it and hint where to retry.",
       script: [(cluster) => cluster.inFlight({ type: "AppendResponse" }).length > 0, ["tick"], ["tick"]],
     }, {
-      caption: "The leader resends from the last matching entry. Followers delete their conflicting entries, and all logs agree (§5.3).",
+      caption:
+        "The leader resends from the last matching entry. Followers delete their conflicting entries, and all logs agree (§5.3).",
       script: [allCommit(9)],
     }],
   },
@@ -104,21 +109,50 @@ export const PRESETS: readonly Preset[] = [
     leader: 2,
     chapters: [{
       caption: "(a) Node 1 wins term 2. Its entry at index 2 reaches only node 2.",
-      script: [["campaign", 1], leads(1), ["tick"], ["drop", { to: 3 }], ["drop", { to: 4 }], ["drop", { to: 5 }], isQuiet],
+      script: [
+        ["campaign", 1],
+        leads(1),
+        ["tick"],
+        ["drop", { to: 3 }],
+        ["drop", { to: 4 }],
+        ["drop", { to: 5 }],
+        isQuiet,
+      ],
     }, {
-      caption: "(b) Node 1 stops. Node 5 wins term 3 with the votes of nodes 3 and 4, and appends a different entry at index 2.",
+      caption:
+        "(b) Node 1 stops. Node 5 wins term 3 with the votes of nodes 3 and 4, and appends a different entry at index 2.",
       script: [["crash", 1], ["campaign", 5], leads(5), ["tick"], ["drop", { from: 5 }]],
     }, {
       caption: "(c) Node 5 stops. Node 1 returns, wins term 4 and copies its old entry to node 3. " +
         "A majority now stores that entry, but it is not committed.",
-      script: [["crash", 5], ["restart", 1], ["campaign", 1], isQuiet, ["campaign", 1], leads(1), ["disconnect", 1, 4], (cluster) => {
-        const node = cluster.node(1);
-        return node.role === "leader" && node.own.progress[2].match === 2;
-      }, ["tick"]],
+      script: [
+        ["crash", 5],
+        ["restart", 1],
+        ["campaign", 1],
+        isQuiet,
+        ["campaign", 1],
+        leads(1),
+        ["disconnect", 1, 4],
+        (cluster) => {
+          const node = cluster.node(1);
+          return node.role === "leader" && node.own.progress[2].match === 2;
+        },
+        ["tick"],
+      ],
     }, {
-      caption: "(d) Node 1 stops again. Node 5 wins term 5 and overwrites the entry, so committing it would have been unsafe (§5.4.2). " +
+      caption:
+        "(d) Node 1 stops again. Node 5 wins term 5 and overwrites the entry, so committing it would have been unsafe (§5.4.2). " +
         "For ending (e), return to step 3, then choose Fork and Play.",
-      script: [["crash", 1], ["drop", { from: 1 }], ["heal"], ["restart", 5], ["campaign", 5], isQuiet, ["campaign", 5], allCommit(3)],
+      script: [
+        ["crash", 1],
+        ["drop", { from: 1 }],
+        ["heal"],
+        ["restart", 5],
+        ["campaign", 5],
+        isQuiet,
+        ["campaign", 5],
+        allCommit(3),
+      ],
     }],
   },
 ];
@@ -129,7 +163,9 @@ export function framesOf(preset: Preset): Frame[] {
   preset.chapters.forEach(({ script }, chapter) => {
     for (const item of script) {
       const { cluster } = frames[frames.length - 1];
-      const actions = typeof item === "function" ? new Array<Action>(cluster.tickUntil(item).now - cluster.now).fill(["tick"]) : [item];
+      const actions = typeof item === "function"
+        ? new Array<Action>(cluster.tickUntil(item).now - cluster.now).fill(["tick"])
+        : [item];
       for (const action of actions) frames.push(nextFrame(frames[frames.length - 1], action, chapter));
     }
   });

@@ -60,7 +60,9 @@ export function toDenoTest({ size, options, leader }: Setup, frames: readonly Fr
     `  const cluster = createCluster(${size}, ${literal(options)})${calls.map((call) => `\n    .${call}`).join("")};`,
     "",
     `  assertEquals(cluster.leaders(), ${literal(cluster.leaders())});`,
-    `  assertEquals(cluster.ids.map((id) => cluster.node(id).term), ${literal(cluster.ids.map((id) => cluster.node(id).term))});`,
+    `  assertEquals(cluster.ids.map((id) => cluster.node(id).term), ${
+      literal(cluster.ids.map((id) => cluster.node(id).term))
+    });`,
     ...cluster.ids.flatMap((id) => [
       `  assertEquals(cluster.logTerms(${id}), ${literal(cluster.logTerms(id))});`,
       `  assertEquals(cluster.applied(${id}), ${literal(cluster.applied(id))});`,

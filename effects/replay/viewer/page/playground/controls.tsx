@@ -8,7 +8,23 @@ import type { JSX } from "preact";
 import { PRESETS } from "../../playground/presets.ts";
 import { toDenoTest } from "../../playground/run.ts";
 import { IconButton } from "../icon.tsx";
-import { act, cluster, cursor, fork, frames, load, playing, preset, runIndex, runs, seek, selectedNode, speed, stepBack, stepForward } from "./store.ts";
+import {
+  act,
+  cluster,
+  cursor,
+  fork,
+  frames,
+  load,
+  playing,
+  preset,
+  runIndex,
+  runs,
+  seek,
+  selectedNode,
+  speed,
+  stepBack,
+  stepForward,
+} from "./store.ts";
 
 /** The command to propose. If it is empty, a numbered one is used. */
 const command = signal("");
@@ -30,23 +46,46 @@ export const KEYS: readonly (readonly [keys: string, description: string])[] = [
 /** The action of a shortcut key, if any. */
 export function shortcut({ key }: KeyboardEvent): (() => void) | null {
   if (cluster.value.ids.includes(Number(key))) return () => selectedNode.value = Number(key);
-  const actions: Readonly<Record<string, () => void>> = { " ": togglePlay, arrowleft: stepBack, arrowright: stepForward, t: timeOut, s: togglePower, p: propose, i: isolate, h: heal, d: dropOldest, f: fork };
+  const actions: Readonly<Record<string, () => void>> = {
+    " ": togglePlay,
+    arrowleft: stepBack,
+    arrowright: stepForward,
+    t: timeOut,
+    s: togglePower,
+    p: propose,
+    i: isolate,
+    h: heal,
+    d: dropOldest,
+    f: fork,
+  };
   return actions[key.toLowerCase()] ?? null;
 }
 
 export function Scenarios(): JSX.Element {
   return (
     <div class="row scenarios" role="group" aria-label="Scenario">
-      {PRESETS.map((one) => <button key={one.id} type="button" aria-pressed={one === preset.value} onClick={() => load(one)}>{one.title}</button>)}
+      {PRESETS.map((one) => (
+        <button
+          key={one.id}
+          type="button"
+          aria-pressed={one === preset.value}
+          onClick={() => load(one)}
+        >
+          {one.title}
+        </button>
+      ))}
     </div>
   );
 }
 
 export function SaveButtons(): JSX.Element {
-  const saveTest = (): void => download("playground_test.ts", toDenoTest(preset.value, frames.value.slice(0, cursor.value + 1)));
+  const saveTest = (): void =>
+    download("playground_test.ts", toDenoTest(preset.value, frames.value.slice(0, cursor.value + 1)));
   return (
     <div class="row saving">
-      <button type="button" onClick={() => download("playground.jsonl", cluster.value.messageLog())}>Save message log</button>
+      <button type="button" onClick={() => download("playground.jsonl", cluster.value.messageLog())}>
+        Save message log
+      </button>
       <button type="button" onClick={saveTest}>Save as deno test</button>
     </div>
   );
@@ -57,17 +96,36 @@ export function Playback(): JSX.Element {
     <div class="row playback" role="group" aria-label="Playback">
       <div class="buttons">
         <IconButton label="Previous event" icon="back" onClick={stepBack} />
-        <IconButton label={playing.value ? "Pause" : "Play"} icon={playing.value ? "pause" : "run"} onClick={togglePlay} />
+        <IconButton
+          label={playing.value ? "Pause" : "Play"}
+          icon={playing.value ? "pause" : "run"}
+          onClick={togglePlay}
+        />
         <IconButton label="Next event" icon="on" onClick={stepForward} />
       </div>
-      <input type="range" aria-label="Rewind" aria-valuetext={`tick ${cluster.value.now}`} min={0} max={frames.value.length - 1} value={cursor.value}
-        onInput={(event) => seek(Number(event.currentTarget.value))} />
+      <input
+        type="range"
+        aria-label="Rewind"
+        aria-valuetext={`tick ${cluster.value.now}`}
+        min={0}
+        max={frames.value.length - 1}
+        value={cursor.value}
+        onInput={(event) => seek(Number(event.currentTarget.value))}
+      />
       <span class="where">tick {cluster.value.now}</span>
-      <select aria-label="Speed" value={speed.value} onChange={(event) => speed.value = Number(event.currentTarget.value)}>
+      <select
+        aria-label="Speed"
+        value={speed.value}
+        onChange={(event) => speed.value = Number(event.currentTarget.value)}
+      >
         {[0.25, 0.5, 1, 2, 4, 8].map((factor) => <option key={factor} value={factor}>{factor}×</option>)}
       </select>
       {runs.value.length < 2 ? null : (
-        <select aria-label="Run" value={runIndex.value} onChange={(event) => seek(Infinity, Number(event.currentTarget.value))}>
+        <select
+          aria-label="Run"
+          value={runIndex.value}
+          onChange={(event) => seek(Infinity, Number(event.currentTarget.value))}
+        >
           {runs.value.map((_, i) => <option key={i} value={i}>{i === 0 ? "Original" : `Fork ${i}`}</option>)}
         </select>
       )}
@@ -92,7 +150,14 @@ export function NodeActions(): JSX.Element {
         <button type="button" onClick={togglePower}>{isUp ? "Stop" : "Restart"}</button>
         <button type="button" aria-disabled={!canTimeOut()} onClick={timeOut}>Time out</button>
         <form onSubmit={submit}>
-          <input type="text" aria-label="Command" maxLength={40} placeholder={defaultCommand()} value={command.value} onInput={(event) => command.value = event.currentTarget.value} />
+          <input
+            type="text"
+            aria-label="Command"
+            maxLength={40}
+            placeholder={defaultCommand()}
+            value={command.value}
+            onInput={(event) => command.value = event.currentTarget.value}
+          />
           <button type="submit" aria-disabled={!isUp}>Propose</button>
         </form>
       </div>
@@ -100,7 +165,18 @@ export function NodeActions(): JSX.Element {
         <b>Links</b>
         {cluster.value.ids.filter((peer) => peer !== id).map((peer) => {
           const isOpen = cluster.value.isConnected(id, peer);
-          return <button key={peer} type="button" role="switch" aria-checked={isOpen} aria-label={`Link to node ${peer}`} onClick={() => act([isOpen ? "disconnect" : "connect", id, peer])}>{peer}</button>;
+          return (
+            <button
+              key={peer}
+              type="button"
+              role="switch"
+              aria-checked={isOpen}
+              aria-label={`Link to node ${peer}`}
+              onClick={() => act([isOpen ? "disconnect" : "connect", id, peer])}
+            >
+              {peer}
+            </button>
+          );
         })}
         <button type="button" onClick={isolate}>Isolate</button>
         <button type="button" onClick={heal}>Heal</button>

@@ -9,7 +9,20 @@ import type { Node } from "../../../../../core/node.ts";
 import { detailsOf } from "../../../timeline/describe.ts";
 import { Shape } from "../shape.tsx";
 import { PacketSymbol } from "./ring.tsx";
-import { act, cluster, cursor, frame, frames, playing, preset, runIndex, runs, seek, showRoutine, visibleNotes } from "./store.ts";
+import {
+  act,
+  cluster,
+  cursor,
+  frame,
+  frames,
+  playing,
+  preset,
+  runIndex,
+  runs,
+  seek,
+  showRoutine,
+  visibleNotes,
+} from "./store.ts";
 
 const MIN_COLUMNS = 12;
 const MAX_COLUMNS = 100;
@@ -24,9 +37,23 @@ export function Guide(): JSX.Element {
       <div class="row">
         <h2>{title}</h2>
         {chapters.map((_, i) => (
-          <button key={i} type="button" aria-label={`Step ${i + 1}`} aria-pressed={i === chapter} onClick={() => seek(runs.value[0].findLastIndex((frame) => frame.chapter === i), 0)}>{i + 1}</button>
+          <button
+            key={i}
+            type="button"
+            aria-label={`Step ${i + 1}`}
+            aria-pressed={i === chapter}
+            onClick={() => seek(runs.value[0].findLastIndex((frame) => frame.chapter === i), 0)}
+          >
+            {i + 1}
+          </button>
         ))}
-        {hasMore ? <button type="button" class="primary" aria-disabled={playing.value} onClick={() => playing.value = true}>Continue</button> : null}
+        {hasMore
+          ? (
+            <button type="button" class="primary" aria-disabled={playing.value} onClick={() => playing.value = true}>
+              Continue
+            </button>
+          )
+          : null}
       </div>
       <p aria-live="polite">
         {chapter === null
@@ -44,25 +71,36 @@ export function LogTable(): JSX.Element {
   const indexes = Array.from({ length: Math.max(last, MIN_COLUMNS) }, (_, i) => i + 1).slice(-MAX_COLUMNS);
   useEffect(() => {
     const cell = region.current?.querySelectorAll("th")[indexes.indexOf(last) + 1];
-    if (cell && region.current) region.current.scrollLeft = cell.offsetLeft + cell.offsetWidth - region.current.clientWidth;
+    if (cell && region.current) {
+      region.current.scrollLeft = cell.offsetLeft + cell.offsetWidth - region.current.clientWidth;
+    }
   }, [last]);
   return (
     <section class="entries">
       <h2>Logs</h2>
       <div ref={region} class="scroll" tabIndex={0} role="region" aria-label="Logs">
         <table>
-          <thead><tr><th scope="col">index</th>{indexes.map((index) => <th key={index} scope="col">{index}</th>)}</tr></thead>
+          <thead>
+            <tr>
+              <th scope="col">index</th>
+              {indexes.map((index) => <th key={index} scope="col">{index}</th>)}
+            </tr>
+          </thead>
           <tbody>
             {nodes.map((node) => (
               <tr key={node.id}>
-                <th scope="row"><Shape role={cluster.value.isUp(node.id) ? node.role : "down"} /> {node.id}</th>
+                <th scope="row">
+                  <Shape role={cluster.value.isUp(node.id) ? node.role : "down"} /> {node.id}
+                </th>
                 {indexes.map((index) => <EntryCell key={index} node={node} index={index} />)}
               </tr>
             ))}
           </tbody>
         </table>
       </div>
-      <p class="legend">Each entry shows its term and command. Solid entries are committed; dashed entries are not yet.</p>
+      <p class="legend">
+        Each entry shows its term and command. Solid entries are committed; dashed entries are not yet.
+      </p>
     </section>
   );
 }
@@ -72,7 +110,12 @@ function EntryCell({ node: { log, commit }, index }: { node: Node; index: number
   const { term, data } = log.at(index);
   const command = new TextDecoder().decode(data) || "no-op";
   const state = index <= commit ? "committed" : "uncommitted";
-  return <td class={`entry term${term % 6} ${state}`} title={`${command}, term ${term}, ${state}`}>{term}<small>{command}</small></td>;
+  return (
+    <td class={`entry term${term % 6} ${state}`} title={`${command}, term ${term}, ${state}`}>
+      {term}
+      <small>{command}</small>
+    </td>
+  );
 }
 
 export function Explanations(): JSX.Element {
@@ -80,20 +123,35 @@ export function Explanations(): JSX.Element {
   for (let i = cursor.value; i >= 0 && items.length < MAX_NOTES; i--) {
     const past = frames.value[i];
     const age = items.length === 0 ? "latest" : "";
-    items.push(...visibleNotes(past).map(({ kind, text }, j) => (
-      <li key={`${i}-${j}`} class={age} data-kind={kind}><span class="where">{past.cluster.now}</span> {text}</li>
-    )).reverse());
+    items.push(
+      ...visibleNotes(past).map(({ kind, text }, j) => (
+        <li key={`${i}-${j}`} class={age} data-kind={kind}>
+          <span class="where">{past.cluster.now}</span> {text}
+        </li>
+      )).reverse(),
+    );
   }
   return (
     <section class="notes">
       <div class="row">
         <h2>What happened</h2>
-        <label><input type="checkbox" checked={showRoutine.value} onChange={(event) => showRoutine.value = event.currentTarget.checked} /> every message</label>
+        <label>
+          <input
+            type="checkbox"
+            checked={showRoutine.value}
+            onChange={(event) => showRoutine.value = event.currentTarget.checked}
+          />{" "}
+          every message
+        </label>
       </div>
       <ol tabIndex={0} aria-label="Explanations, newest first">
-        {items.length > 0 ? items : <li class="none">A follower starts an election when the timer around it runs out.</li>}
+        {items.length > 0
+          ? items
+          : <li class="none">A follower starts an election when the timer around it runs out.</li>}
       </ol>
-      <p class="announce" aria-live="polite">{playing.value ? "" : visibleNotes(frame.value).map(({ text }) => text).join(" ")}</p>
+      <p class="announce" aria-live="polite">
+        {playing.value ? "" : visibleNotes(frame.value).map(({ text }) => text).join(" ")}
+      </p>
     </section>
   );
 }
@@ -114,9 +172,18 @@ export function InFlight(): JSX.Element {
           const name = `${message.type} from ${message.from} to ${message.to}`;
           return (
             <li key={id}>
-              <svg viewBox="-12 -12 24 24" width="20" height="20" aria-hidden="true"><PacketSymbol message={message} /></svg>
-              <span>{message.from}→{message.to} {message.type}<small>{[message.term > 0 ? `term ${message.term}` : "", detailsOf(message)].filter(Boolean).join(", ")}</small></span>
-              <button type="button" aria-label={`Deliver ${name}`} onClick={() => handle("deliver", id)}>Deliver</button>
+              <svg viewBox="-12 -12 24 24" width="20" height="20" aria-hidden="true">
+                <PacketSymbol message={message} />
+              </svg>
+              <span>
+                {message.from}→{message.to} {message.type}
+                <small>
+                  {[message.term > 0 ? `term ${message.term}` : "", detailsOf(message)].filter(Boolean).join(", ")}
+                </small>
+              </span>
+              <button type="button" aria-label={`Deliver ${name}`} onClick={() => handle("deliver", id)}>
+                Deliver
+              </button>
               <button type="button" aria-label={`Drop ${name}`} onClick={() => handle("drop", id)}>Drop</button>
             </li>
           );

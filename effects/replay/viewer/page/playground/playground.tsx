@@ -27,7 +27,13 @@ export function Playground(): JSX.Element {
       <Explanations />
       <InFlight />
       <SaveButtons />
-      <p class="row shortcuts legend">{KEYS.map(([keys, description]) => <span key={keys}><kbd>{keys}</kbd> {description}</span>)}</p>
+      <p class="row shortcuts legend">
+        {KEYS.map(([keys, description]) => (
+          <span key={keys}>
+            <kbd>{keys}</kbd> {description}
+          </span>
+        ))}
+      </p>
     </main>
   );
 }

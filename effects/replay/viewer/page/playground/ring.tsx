@@ -33,7 +33,9 @@ export function PacketSymbol({ message }: { message: PeerMessage }): JSX.Element
   return (
     <g class={`symbol ${isRejection(message) ? "rejection" : kind} ${isResponse ? "response" : ""}`}>
       <circle r={kind === "heartbeat" ? 5 : 10} />
-      {kind === "heartbeat" ? null : isResponse
+      {kind === "heartbeat"
+        ? null
+        : isResponse
         ? <path d={isRejection(message) ? "M-4-4 4 4M4-4-4 4" : "M-5 0-1 4 5-4"} />
         : <text y="4">{"entries" in message ? message.entries.length : "?"}</text>}
     </g>
@@ -52,7 +54,11 @@ function Link({ a, b }: { a: number; b: number }): JSX.Element {
   const isOpen = cluster.value.isConnected(a, b);
   const line = `M${from.x} ${from.y}L${to.x} ${to.y}`;
   return (
-    <g class={isOpen ? "wire" : "wire broken"} aria-hidden="true" onClick={() => act([isOpen ? "disconnect" : "connect", a, b])}>
+    <g
+      class={isOpen ? "wire" : "wire broken"}
+      aria-hidden="true"
+      onClick={() => act([isOpen ? "disconnect" : "connect", a, b])}
+    >
       <title>{`${isOpen ? "Break" : "Restore"} the link between nodes ${a} and ${b}`}</title>
       <path class="target" d={line} />
       <path class="line" d={line} />
@@ -67,8 +73,16 @@ function NodeCircle({ node, isUp }: { node: Node; isUp: boolean }): JSX.Element 
   const select = (): void => void (selectedNode.value = id);
   const labelY = y < 0 ? -60 : 70;
   return (
-    <g class={`server ${role}`} transform={`translate(${x} ${y})`} role="button" tabindex={0}
-      aria-label={`Node ${id}, ${role}, term ${term}`} aria-pressed={selectedNode.value === id} onClick={select} onFocus={select}>
+    <g
+      class={`server ${role}`}
+      transform={`translate(${x} ${y})`}
+      role="button"
+      tabindex={0}
+      aria-label={`Node ${id}, ${role}, term ${term}`}
+      aria-pressed={selectedNode.value === id}
+      onClick={select}
+      onFocus={select}
+    >
       <circle class="halo" r={TIMER_RADIUS + 6} />
       <circle class="body" r={NODE_RADIUS} />
       {isUp && node.role !== "leader" ? <Timer node={node} /> : null}
@@ -92,7 +106,15 @@ function NodeCircle({ node, isUp }: { node: Node; isUp: boolean }): JSX.Element 
 /** An arc that shrinks with the time left until the election timeout. */
 function Timer({ node: { timeout, electionElapsed } }: { node: Node }): JSX.Element {
   const left = O.isSome(timeout) ? Math.max(0, 1 - (electionElapsed + phase.value) / timeout.value) : 1;
-  return <circle class="timer" r={TIMER_RADIUS} pathLength={1} stroke-dasharray={`${left} 1`} transform="rotate(-90)" />;
+  return (
+    <circle
+      class="timer"
+      r={TIMER_RADIUS}
+      pathLength={1}
+      stroke-dasharray={`${left} 1`}
+      transform="rotate(-90)"
+    />
+  );
 }
 
 function Packets(): JSX.Element {
@@ -107,11 +129,19 @@ function Packets(): JSX.Element {
         const margin = TIMER_RADIUS + 12;
         const along = margin + progress * (length - 2 * margin);
         // Packets keep to the right of their link, and those sent together travel side by side.
-        const siblings = packets.filter((other) => other.id < id && other.sentAt === sentAt && other.message.from === message.from && other.message.to === message.to);
+        const siblings = packets.filter((other) =>
+          other.id < id && other.sentAt === sentAt && other.message.from === message.from &&
+          other.message.to === message.to
+        );
         const aside = 6 + 12 * Math.min(siblings.length, 3);
         return (
-          <g key={id} class="packet" transform={`translate(${from.x + dx * along - dy * aside} ${from.y + dy * along + dx * aside})`}
-            opacity={cluster.value.isConnected(message.from, message.to) ? 1 : 1 - progress} onPointerDown={() => act(["drop", { id }])}>
+          <g
+            key={id}
+            class="packet"
+            transform={`translate(${from.x + dx * along - dy * aside} ${from.y + dy * along + dx * aside})`}
+            opacity={cluster.value.isConnected(message.from, message.to) ? 1 : 1 - progress}
+            onPointerDown={() => act(["drop", { id }])}
+          >
             <title>{`Drop this ${message.type}`}</title>
             <circle r="14" fill="transparent" />
             <PacketSymbol message={message} />

@@ -68,7 +68,9 @@ export function fork(): void {
 /** Applies an action to the visible frame, and forks first if later frames exist. */
 export function act(action: Action): void {
   try {
-    if (cursor.value >= MAX_FRAMES) throw new Error(`The run has reached its limit of ${MAX_FRAMES} steps. Save it or reset it.`);
+    if (cursor.value >= MAX_FRAMES) {
+      throw new Error(`The run has reached its limit of ${MAX_FRAMES} steps. Save it or reset it.`);
+    }
     const next = nextFrame(frame.value, action);
     batch(() => {
       if (cursor.value < frames.value.length - 1) fork();

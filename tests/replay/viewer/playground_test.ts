@@ -1,0 +1,153 @@
+/** The playground and dropped logs, in a real browser. */
+import { assert, assertEquals, assertNotEquals, assertStringIncludes } from "@std/assert";
+import { fileURLToPath } from "node:url";
+import type { Page } from "playwright-core";
+import { findings } from "./accessibility.ts";
+import { inBrowser } from "./browser.ts";
+import { opened, press, until, waitForStep } from "./demo_page.ts";
+
+const STATIC_PAGE = new URL("../../../effects/replay/viewer/built/page.html", import.meta.url);
+
+const TWO_LEADERS = [
+  "msg_type:MsgHeartbeat to:3 from:1 term:1",
+  "an unrelated line",
+  "<b id=injected>bold</b> msg_type:MsgHeartbeat to:3 from:2 term:1",
+  "msg_type:MsgHeartbeat to:2 from:1 term:1",
+].join("\n");
+
+const button = (page: Page, name: string | RegExp) => page.getByRole("button", { name, exact: true });
+const explained = (page: Page, text: string) => page.locator(".notes li", { hasText: text }).first().waitFor();
+
+/** Opens the static files. Reduced motion makes the playground start paused. */
+async function openPaused(page: Page, preset = "five"): Promise<void> {
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  await page.goto(`${STATIC_PAGE}#playground=${preset}`);
+  await button(page, "Play").waitFor();
+}
+
+async function drop(page: Page, text: string): Promise<void> {
+  await page.evaluate(`{
+    const dataTransfer = new DataTransfer();
+    dataTransfer.items.add(new File([${JSON.stringify(text)}], "dropped.log"));
+    document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
+  }`);
+}
+
+async function save(page: Page, name: string): Promise<string> {
+  const [download] = await Promise.all([page.waitForEvent("download"), button(page, name).click()]);
+  return await Deno.readTextFile(await download.path());
+}
+
+Deno.test(inBrowser("on a static host, the playground starts by itself and elects a leader", async (page) => {
+  await using server = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    ({ url }) =>
+      fetch(new URL(`.${new URL(url).pathname}`, STATIC_PAGE)).catch(() => new Response(null, { status: 404 })),
+  );
+  await page.goto(`http://127.0.0.1:${server.addr.port}/page.html`);
+  const timer = () => page.locator(".timer").first().getAttribute("stroke-dasharray");
+  const initial = await timer();
+  await until(async () => await timer() !== initial);
+  await page.getByLabel("Speed").selectOption("8");
+  await button(page, /leader, term/).waitFor();
+  await explained(page, "commits entry 1");
+}));
+
+Deno.test(inBrowser("the playground works by keyboard alone", async (page) => {
+  await openPaused(page, "three");
+  await press(page, "2", "t", "d");
+  await explained(page, "RequestVote from node 2 to node 1 is dropped");
+  await press(page, "ArrowRight", "ArrowRight");
+  await button(page, "Node 2, leader, term 1").waitFor();
+  await press(page, "p", "i");
+  await explained(page, "Leader 2 appends “x=1”");
+  assertEquals(await page.locator(".wire.broken").count(), 2);
+  await press(page, "h", "s");
+  await button(page, "Node 2, down, term 1").waitFor();
+  await press(page, "s");
+  await button(page, "Node 2, follower, term 1").waitFor();
+  const tabTo = (label: string) =>
+    until(async () => {
+      await press(page, "Tab");
+      return await page.evaluate("document.activeElement.ariaLabel") === label;
+    });
+  await tabTo("Link to node 1");
+  await press(page, "Space");
+  await explained(page, "The link between nodes 3 and 1 breaks");
+  await tabTo("Deliver Append from 2 to 3");
+  await press(page, "Enter");
+  await explained(page, "Node 3 stores entry 1");
+  assertEquals(await page.evaluate("document.activeElement.ariaLabel"), "Messages in flight");
+}));
+
+Deno.test(inBrowser("clicks drop messages and break links, and acting in the past forks the run", async (page) => {
+  await openPaused(page);
+  await button(page, "Time out").click();
+  await page.locator(".packet").first().click();
+  await explained(page, "to node 2 is dropped");
+  await page.locator(".wire").first().click();
+  await explained(page, "nodes 1 and 2 breaks");
+  await page.getByLabel("Rewind").fill("0");
+  await button(page, "Stop").click();
+  await button(page, "Node 1, down, term 0").waitFor();
+  await page.getByLabel("Run", { exact: true }).selectOption("Original");
+  await button(page, "Node 1, candidate, term 1").waitFor();
+}));
+
+Deno.test(inBrowser("a preset pauses after each step, and its saved log opens in the replay tab", async (page) => {
+  await openPaused(page, "stale-leader");
+  await page.getByLabel("Speed").selectOption("8");
+  for (const leaders of [1, 2]) {
+    await button(page, "Continue").click();
+    await button(page, "Play").waitFor();
+    assertEquals(await page.locator(".server.leader").count(), leaders);
+  }
+  await page.getByLabel("Command").fill("<i id=injected>");
+  await press(page, "Enter");
+  await explained(page, "<i id=injected>");
+  assertStringIncludes(await save(page, "Save as deno test"), '.propose("<i id=injected>", 1)');
+  await drop(page, await save(page, "Save message log"));
+  await page.getByRole("heading", { name: "No violation is provable" }).waitFor();
+  await button(page, "Playground").click();
+  await button(page, "Node 4, leader, term 2").waitFor();
+}));
+
+Deno.test(
+  inBrowser(
+    "a dropped log replaces the recording and opens at its first violation",
+    (page) =>
+      opened(page, async () => {
+        await waitForStep(page, 1);
+        await drop(page, "not a log");
+        assertStringIncludes(await page.getByRole("alert").innerText(), "TinyKV");
+        await drop(page, TWO_LEADERS);
+        await page.locator(".safety summary", { hasText: "Line 3" }).first().waitFor();
+        await page.locator(".step .message", { hasText: "Heartbeat from 2" }).waitFor();
+        assertStringIncludes(await page.locator(".safety code").first().innerText(), "<b id=injected>");
+        assertEquals(await page.locator("#injected").count(), 0);
+        await page.getByRole("link", { name: "Line 1" }).first().click();
+        await page.locator(".step .message", { hasText: "Heartbeat from 1" }).waitFor();
+        assertEquals(await findings(page), []);
+      }),
+  ),
+);
+
+for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {
+  Deno.test(
+    inBrowser(`the playground fits ${width} pixels and is accessible in the ${colorScheme} theme`, async (page) => {
+      await openPaused(page, "stale-leader");
+      await button(page, "Step 2").click();
+      await press(page, "ArrowLeft", "ArrowLeft");
+      assertNotEquals(await page.locator(".packet").count(), 0);
+      assertEquals(await page.evaluate("document.documentElement.scrollWidth"), width);
+      for (const one of await page.locator("button").all()) {
+        const box = await one.boundingBox();
+        assert(box !== null && box.width >= 32 && box.height >= 32, "the touch target is too small");
+      }
+      assertEquals(await findings(page), []);
+      if (width === 1440 && Deno.env.get("RAFTFOLD_PICTURES") === "1") {
+        await page.screenshot({ path: fileURLToPath(new URL("../../../docs/playground.png", import.meta.url)) });
+      }
+    }, { viewport: { width, height: 820 }, colorScheme }),
+  );
+}

@@ -1,0 +1,82 @@
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { framesOf, PRESETS } from "../../../effects/replay/viewer/playground/presets.ts";
+import { nextFrame, toDenoTest } from "../../../effects/replay/viewer/playground/run.ts";
+import { createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";
+
+/** The cluster at the end of each chapter, and all explanations. */
+function play(id: string): { ends: TestCluster[]; text: string } {
+  const frames = framesOf(PRESETS.find((preset) => preset.id === id)!);
+  return {
+    ends: frames.filter(({ chapter }, i) => chapter !== frames[i + 1]?.chapter).map(({ cluster }) => cluster),
+    text: frames.flatMap(({ notes }) => notes.map(({ text }) => text)).join("\n"),
+  };
+}
+
+const logs = (cluster: TestCluster) => cluster.ids.map((id) => cluster.logTerms(id).join(""));
+
+describe("playground presets do what their captions say", () => {
+  it("split vote", () => {
+    const { ends: [, split, resolved], text } = play("split-vote");
+    for (const node of [split.node(2), split.node(5)]) {
+      assertEquals(node.role === "candidate" && node.own.filter(({ granted }) => granted).length, 2);
+    }
+    assertEquals(resolved.node(resolved.leader()).term, 3);
+    assertEquals(resolved.leader(), split.tickUntil((c) => c.inFlight().length > 0).inFlight()[0].message.from);
+    assertStringIncludes(text, "Node 4 refuses to vote for node 2: it already voted for node 5");
+  });
+
+  it("stale leader", () => {
+    const { ends: [partitioned, elected, healed], text } = play("stale-leader");
+    assertEquals([logs(partitioned), partitioned.applied(1)], [["11", "11", "1", "1", "1"], []]);
+    assertEquals([elected.leaders(), elected.applied(4)], [[4, 1], ["x=2"]]);
+    assertEquals([healed.leaders(), healed.applied(1)], [[4], ["x=2"]]);
+    assertStringIncludes(text, "Node 1 deletes its conflicting entry 2 and stores entries 2–3 from leader 4.");
+  });
+
+  it("log repair", () => {
+    const { ends: [, , repaired], text } = play("log-repair");
+    assertEquals(logs(repaired), new Array(5).fill("111445567"));
+    assertEquals(text.match(/Node \d (refuses|rejects)/g), [
+      "Node 2 refuses",
+      "Node 3 rejects",
+      "Node 4 rejects",
+      "Node 5 rejects",
+    ]);
+  });
+
+  it("Figure 8, with both endings", () => {
+    const { ends, text } = play("figure-8");
+    assertEquals(ends.map((cluster) => logs(cluster).join(" ")), [
+      "12 12 1 1 1",
+      "12 12 1 1 13",
+      "124 124 12 1 13",
+      "124 135 135 135 135",
+    ]);
+    assertEquals([ends[2].node(1).commit, ends[2].tick(6).node(1).commit], [1, 3]);
+    assertMatch(text, /node 3 matches up to index 2, but may not commit/);
+  });
+});
+
+describe("a saved playground run", () => {
+  for (const preset of PRESETS) {
+    it(`passes as a test and replays without a violation: ${preset.title}`, () => {
+      const frames = framesOf(preset);
+      for (let i = 0; i < 90; i++) {
+        frames.push(nextFrame(frames.at(-1)!, i === 70 ? ["propose", '"); `${é}\\\n', 3] : ["tick"]));
+      }
+      let assertions = 0;
+      new Function("Deno", "createCluster", "assertEquals", toDenoTest(preset, frames).replace(/^import .*/gm, ""))(
+        { test: (_: string, body: () => void) => body() },
+        createCluster,
+        (actual: unknown, expected: unknown) => assertEquals(actual, expected, `assertion ${++assertions}`),
+      );
+      assertEquals(assertions, 2 + 2 * preset.size);
+      const report = checkLog(frames.at(-1)!.cluster.messageLog());
+      assert(E.isRight(report));
+      assertEquals(report.right.violations, []);
+    });
+  }
+});
