@@ -97,7 +97,7 @@ test("view rejects invalid files and invalid or busy ports", () =>
     const taken = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     const cases: readonly (readonly [args: readonly string[], error: string])[] = [
       [[`${folder}/none`], "none: "],
-      [[`${folder}/text`], "text: this is no recording."],
+      [[`${folder}/text`], "text: no Raft messages found."],
       [[`${folder}/run`, "--port", "x"], '"x" is no port.'],
       [[`${folder}/run`, "--port", "65536"], '"65536" is no port.'],
       [[`${folder}/run`, "--port", `${taken.addr.port}`], `port ${taken.addr.port} is in use.`],

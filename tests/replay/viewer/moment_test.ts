@@ -1,5 +1,12 @@
 /** The viewer's step details and search. */
-import { assert, assertArrayIncludes, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
+import {
+  assert,
+  assertArrayIncludes,
+  assertEquals,
+  assertGreater,
+  assertMatch,
+  assertStringIncludes,
+} from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Entry, type EntryId, type Message } from "../../../core/mod.ts";
 import { buildTimeline, placedRecordsOf, runOf } from "../../../effects/replay/mod.ts";
@@ -12,7 +19,7 @@ import { NO_VERDICT, verdictOf } from "../../../effects/replay/viewer/verdict.ts
 import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
-import { demoTimeline, firstStep } from "./timelines.ts";
+import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";
 
 const test = testsThatNeed("read", "write");
 let opened: ReturnType<typeof demoTimeline> | null = null;
@@ -76,24 +83,23 @@ test("the leader that lost its power is down until it restarts", async () => {
 test("the demonstration elects, loses its leader, and recovers", async () => {
   const timeline = await demo();
   const events = eventsOf(timeline);
-  assertEquals(events.map(({ text }) => text), [
-    "Node 1 asks for votes",
-    "Node 1 leads term 1",
-    "Node 1 crashes",
-    "Node 2 asks for votes",
-    "Node 2 leads term 2",
-    "Node 1 restarts",
-    "Node 2 is shut down",
-    "Node 1 is shut down",
-    "Node 3 is shut down",
-  ]);
   const [crash] = timeline.runs.filter(({ end }) => end === "cut");
-  assertEquals(events[2], { kind: "stops", number: crash.last, text: "Node 1 crashes", times: 1 });
+  const successor = timeline.step(secondLeader(timeline)).node;
+  assertMatch(
+    events.map(({ text }) => text).join("\n"),
+    new RegExp(
+      `${crash.node} leads term 1.*${crash.node} crashes.*${successor} asks for votes.*${successor} leads term.*${crash.node} restarts`,
+      "s",
+    ),
+  );
+  assertEquals(events.filter(({ text }) => text.endsWith("is shut down")).length, 3);
+  assertArrayIncludes(events, [{ kind: "stops", number: crash.last, text: `Node ${crash.node} crashes`, times: 1 }]);
 });
 
 test("the leader's crash is diagnosed, and a run without timestamps is not", async () => {
   const [{ cause }] = verdictOf(await demo()).findings;
-  assertEquals(cause, { type: "Crashed", node: 1, leader: true, times: 1 });
+  const [{ node }] = (await demo()).runs.filter(({ end }) => end === "cut");
+  assertEquals(cause, { type: "Crashed", node, leader: true, times: 1 });
   assertEquals(verdictOf(await storyOf([{ type: "Tick", random: 0 }, { type: "Campaign" }])), NO_VERDICT);
 });
 
@@ -225,11 +231,12 @@ test("an invalid query lists the valid terms", async () => {
 
 test("a key is found where it is proposed, one write after the other", async () => {
   const timeline = await demo();
-  const [first] = writesOf(timeline, "a").writes.map(({ step }) => step).reverse();
-  assertEquals(found(timeline, "key a"), first);
-  assertEquals(found(timeline, "a"), first, "a word that means nothing else is a key");
-  const second = found(timeline, "a", first ?? 0);
-  assertEquals(found(timeline, "a", second ?? 0, true), first);
+  const key = [..."abcdefgh"].find((key) => writesOf(timeline, key).writes.length > 1) ?? "a";
+  const [first] = writesOf(timeline, key).writes.map(({ step }) => step).reverse();
+  assertEquals(found(timeline, `key ${key}`), first);
+  assertEquals(found(timeline, key), first, "a word that means nothing else is a key");
+  const second = found(timeline, key, first ?? 0);
+  assertEquals(found(timeline, key, second ?? 0, true), first);
   const none = find(timeline, "constructor", { from: 0 });
   assertStringIncludes(E.isLeft(none) ? none.left : "", "No write of constructor is in these recordings.");
 });
@@ -241,7 +248,8 @@ test("a time is where the search begins, and a step of a node has its own number
   assertEquals(found(timeline, "1.5 s"), from);
   assertEquals(found(timeline, "at 1.5 s"), from);
   assertEquals(found(timeline, "1.5 s election"), found(timeline, "election", from - 1));
-  assertEquals(found(timeline, "step 2:17"), timeline.find(2, 1, 17));
+  const { node } = timeline.step(secondLeader(timeline));
+  assertEquals(found(timeline, `step ${node}:17`), timeline.find(node, 1, 17));
 });
 
 test("a time of day is found in a line of a log, and one that is not there is refused", async () => {

@@ -88,8 +88,9 @@ Deno.test(inBrowser("clicks drop messages and break links, and acting in the pas
   await page.locator(".wire").first().click();
   await explained(page, "nodes 1 and 2 breaks");
   await page.getByLabel("Rewind").fill("0");
+  await button(page, /^Node 3/).click();
   await button(page, "Stop").click();
-  await button(page, "Node 1, down, term 0").waitFor();
+  await button(page, "Node 3, down, term 0").waitFor();
   await page.getByLabel("Run", { exact: true }).selectOption("Original");
   await button(page, "Node 1, candidate, term 1").waitFor();
 }));
@@ -124,7 +125,7 @@ Deno.test(
         await page.locator(".safety summary", { hasText: "Line 3" }).first().waitFor();
         await page.locator(".step .message", { hasText: "Heartbeat from 2" }).waitFor();
         assertStringIncludes(await page.locator(".safety code").first().innerText(), "<b id=injected>");
-        assertEquals(await page.locator("#injected").count(), 0);
+        assertEquals(await page.locator("#injected, .step .bad").count(), 0);
         await page.getByRole("link", { name: "Line 1" }).first().click();
         await page.locator(".step .message", { hasText: "Heartbeat from 1" }).waitFor();
         assertEquals(await findings(page), []);

@@ -75,7 +75,7 @@ describe("a saved playground run", () => {
       );
       assertEquals(assertions, 2 + 2 * preset.size);
       const report = checkLog(frames.at(-1)!.cluster.messageLog());
-      assert(E.isRight(report));
+      assert(E.isRight(report), JSON.stringify(report));
       assertEquals(report.right.violations, []);
     });
   }

@@ -5,8 +5,8 @@
  */
 import type { Bytes } from "../../../../core/entry.ts";
 import { isGzip } from "../../../runtime/input/gzip.ts";
-import { TextLines } from "../../../runtime/input/text_lines.ts";
-import { kindOfHead } from "../../open/kind_of_head.ts";
+import { isBlank, TextLines, type TextLinesOptions } from "../../../runtime/input/text_lines.ts";
+import { HEAD_BYTES, kindOfContent } from "../../open/content_kind.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "../protocol.ts";
 
@@ -43,7 +43,9 @@ export async function describeFiles(files: readonly File[]): Promise<ServedSourc
 
 async function formatOf(file: File): Promise<SourceInfo["format"]> {
   const { value: head = new Uint8Array() } = await (await decompressed(file.stream())).getReader().read();
-  const kind = kindOfHead(head);
+  const firstLine = new TextLines({ fatal: false }).push(head).find((line) => !isBlank(line)) ?? "";
+  const kind = await kindOfContent(head.subarray(0, HEAD_BYTES), () => Promise.resolve(firstLine));
+  if (kind === "other") throw new Error(`${file.name} is not a recording or a message log.`);
   return kind === "segment" ? "segments" : kind;
 }
 
@@ -51,14 +53,19 @@ async function formatOf(file: File): Promise<SourceInfo["format"]> {
 function readerOf({ name }: SourceInfo, downloader: Downloader): FileReader {
   return {
     chunks: (url) => downloader.chunks(url),
-    lines: (url) => linesAt(url, downloader),
+    lines: (url, _count, options) => linesAt(url, downloader, options),
+    canReread: true,
     isDone: () => downloader.left <= 0,
     nameOf: (url) => `${name}/${decodeURIComponent(url.slice(url.lastIndexOf("/") + 1))}`,
   };
 }
 
-async function* linesAt(url: string, downloader: Downloader): AsyncGenerator<readonly string[]> {
-  const text = new TextLines();
+async function* linesAt(
+  url: string,
+  downloader: Downloader,
+  options?: TextLinesOptions,
+): AsyncGenerator<readonly string[]> {
+  const text = new TextLines(options);
   for await (const bytes of downloader.chunks(url)) yield text.push(bytes);
   if (downloader.left > 0) yield text.end();
 }

@@ -7,12 +7,12 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../fork/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
-import type { Timeline } from "../../timeline/timeline.ts";
+import { MARKS, type Timeline } from "../../timeline/timeline.ts";
 import { messageIn } from "../../message_log/any_message.ts";
 import type { LogReport } from "../../message_log/report.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
-import { momentOf } from "../moment.ts";
+import { type Moment, momentOf } from "../moment.ts";
 import type { Answer, Branch, FromWorker, Request, RequestEnvelope, ServedSources } from "../protocol.ts";
 import { find } from "../search.ts";
 import { NO_VERDICT, safetyOf, verdictOf } from "../verdict.ts";
@@ -40,7 +40,8 @@ async function answer(request: Request): Promise<Answer> {
         return await open(request.whole || localFiles.length > 0);
       case "moment": {
         const { branch, number, entries } = request;
-        return { type: "moment", moment: momentOf(timelines[branch], number, entries) };
+        const moment = momentOf(timelines[branch], number, entries);
+        return { type: "moment", moment: report?.isIllustration ? withoutLosses(moment) : moment };
       }
       case "search":
         return search(request);
@@ -181,12 +182,21 @@ function fork({ branch, fork: { at, drop, insert } }: Extract<Request, { readonl
 function branchOf(branch: number, name: string, differsFrom: number, isWhole = true): Branch {
   const timeline = timelines[branch];
   const { columns, length, nodes, runs } = timeline;
+  if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
   const spans = runs.filter(({ first }) => first > 0)
     .map(({ end, first, last, node }) => ({ lane: nodes.indexOf(node), first, last, end }));
   return {
     ...{ branch, name, nodes, length, columns, runs: spans, events: eventsOf(timeline), differsFrom },
     safety: branch === 0 && report !== undefined ? safetyOf(timeline, report) : null,
     ...isWhole && branch === 0 && !report?.isIllustration ? verdictOf(timeline) : NO_VERDICT,
+  };
+}
+
+// A message that the reducer would send and another implementation's log lacks may never have been sent.
+function withoutLosses(moment: Moment): Moment {
+  return {
+    ...moment,
+    deliveries: moment.deliveries.map((sent) => sent.received === null ? { ...sent, fate: "unknown" } : sent),
   };
 }
 

@@ -15,7 +15,7 @@ export function Playground(): JSX.Element {
   useLayoutEffect(() => listenToKeys(shortcut), []);
   useLayoutEffect(animate, []);
   return (
-    <main class="playground">
+    <main class="playground" onClick={releaseFocus}>
       <Scenarios />
       <Guide />
       <section class="board">
@@ -36,4 +36,9 @@ export function Playground(): JSX.Element {
       </p>
     </main>
   );
+}
+
+// After a mouse click, Space should pause instead of pressing that button again. Keyboard clicks have a `detail` of 0.
+function releaseFocus({ detail, target }: MouseEvent): void {
+  if (detail > 0 && target instanceof Element) target.closest("button")?.blur();
 }

@@ -76,14 +76,17 @@ function NodeCircle({ node, isUp }: { node: Node; isUp: boolean }): JSX.Element 
     <g
       class={`server ${role}`}
       transform={`translate(${x} ${y})`}
-      role="button"
-      tabindex={0}
-      aria-label={`Node ${id}, ${role}, term ${term}`}
-      aria-pressed={selectedNode.value === id}
-      onClick={select}
-      onFocus={select}
     >
-      <circle class="halo" r={TIMER_RADIUS + 6} />
+      <circle
+        class="halo"
+        r={TIMER_RADIUS + 6}
+        role="button"
+        tabindex={0}
+        aria-label={`Node ${id}, ${role}, term ${term}`}
+        aria-pressed={selectedNode.value === id}
+        onClick={select}
+        onFocus={select}
+      />
       <circle class="body" r={NODE_RADIUS} />
       {isUp && node.role !== "leader" ? <Timer node={node} /> : null}
       <text class="id" y="-10">{id}</text>
