@@ -79,9 +79,7 @@ export function leavesJoint(change: ConfChange): boolean {
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { changeConfiguration } from "./conf_change.ts";
- * import { ofVoters } from "./configuration.ts";
- * import { NO_BYTES } from "./entry.ts";
+ * import { changeConfiguration, NO_BYTES, ofVoters } from "@raftfold/raftfold/core";
  *
  * const add4 = { transition: "auto", changes: [{ type: "addNode", id: 4 }], context: NO_BYTES } as const;
  * const after = changeConfiguration(ofVoters(1, 2, 3), add4);

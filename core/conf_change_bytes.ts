@@ -32,8 +32,7 @@ export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValu
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { decodeConfChange, proposeConfChange } from "./conf_change_bytes.ts";
- * import { NO_BYTES } from "./entry.ts";
+ * import { decodeConfChange, NO_BYTES, proposeConfChange } from "@raftfold/raftfold/core";
  *
  * const change = { transition: "auto", changes: [{ type: "addNode", id: 4 }], context: NO_BYTES } as const;
  * assertEquals(decodeConfChange(proposeConfChange(change)), E.right(change));

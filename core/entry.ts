@@ -73,7 +73,7 @@ export const ORIGIN: EntryId = { index: 0, term: 0 };
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
- * import { proposal } from "./entry.ts";
+ * import { proposal } from "@raftfold/raftfold/core";
  *
  * assertEquals(proposal(new Uint8Array([1, 2, 3])).size, 5);
  * ```

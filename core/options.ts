@@ -85,7 +85,7 @@ export const DEFAULT_OPTIONS: Required<Options> = {
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { options } from "./options.ts";
+ * import { options } from "@raftfold/raftfold/core";
  *
  * assertEquals(E.isRight(options({ electionTick: 20 })), true);
  * assertEquals(E.isLeft(options({ electionTick: 1 })), true);

@@ -101,8 +101,7 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { DEFAULT_OPTIONS } from "./options.ts";
- * import { bootstrap } from "./start.ts";
+ * import { bootstrap, DEFAULT_OPTIONS } from "@raftfold/raftfold/core";
  *
  * const node = bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]);
  * assertEquals(E.isRight(node) && node.right.configuration.voters, [1, 2, 3]);

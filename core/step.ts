@@ -28,9 +28,7 @@ export type Step = readonly [node: Node, outbox: Outbox];
  * ```ts
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
- * import { DEFAULT_OPTIONS } from "./options.ts";
- * import { bootstrap } from "./start.ts";
- * import { step } from "./step.ts";
+ * import { bootstrap, DEFAULT_OPTIONS, step } from "@raftfold/raftfold/core";
  *
  * const node = bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]);
  * if (E.isRight(node)) {
