@@ -17,8 +17,9 @@ Deno.test(inBrowser(
     inFolder(async (folder) => {
       await recordDemo(folder);
       // Simulates a running node that has not flushed its recording.
-      const path = `${folder}/node-2/00000001.recording`;
-      await Deno.truncate(path, Math.floor((await Deno.stat(path)).size * 0.9));
+      const segments = [...Deno.readDirSync(`${folder}/node-2`)].map(({ name }) => name).sort();
+      const path = `${folder}/node-2/${segments.at(-1)}`;
+      await Deno.truncate(path, Math.floor((await Deno.stat(path)).size * 0.8));
       const timeline = await timelineAt(folder);
       const isUnknown = (number: number): boolean =>
         timeline.step(number).deliveries.some(({ fate, to }) => fate === "unknown" && to === 2);

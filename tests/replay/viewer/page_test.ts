@@ -19,7 +19,7 @@ Deno.test(
     (page) =>
       opened(page, async (timeline) => {
         const [crash] = timeline.runs.filter(({ end }) => end === "cut");
-        const finding = page.getByRole("button", { name: new RegExp(`^Leader ${crash.node} crashed`), pressed: true });
+        const finding = page.getByRole("button", { name: new RegExp(`Leader ${crash.node} crashed`), pressed: true });
         await finding.waitFor();
         await waitForStep(page, crash.last);
         await press(page, "End");
@@ -100,10 +100,10 @@ Deno.test(inBrowser("playback advances by recorded time and can be paused", asyn
     await waitForStep(page, 1);
     await press(page, "0");
     await page.clock.pauseAt(3_600_000); // from here on, the test controls the clock
-    await page.getByRole("button", { name: "Play" }).click();
+    await page.getByRole("button", { name: "Play", exact: true }).click();
     await page.clock.runFor(7_000);
     await page.getByRole("button", { name: "Pause" }).click();
-    await page.getByRole("button", { name: "Play" }).waitFor();
+    await page.getByRole("button", { name: "Play", exact: true }).waitFor();
     const { at } = timeline.columns;
     const middle = (at[0] + at[timeline.length - 1]) / 2;
     const text = await page.locator(".where").innerText();
@@ -389,7 +389,7 @@ Deno.test(inBrowser(
       await page.getByRole("row", { name: new RegExp(`^${down.node} down`) }).waitFor();
       await page.locator(".step li", { hasText: `to ${down.node}: the receiver was down` }).waitFor();
       if (Deno.env.get("RAFTFOLD_PICTURES") !== "1") return;
-      await page.getByRole("button", { name: /^Leader \d crashed/ }).click();
+      await page.getByRole("button", { name: /Leader \d crashed/ }).click();
       await waitForStep(page, down.last);
       await page.screenshot({
         path: decodeURIComponent(new URL("../../../docs/viewer.png", import.meta.url).pathname),

@@ -99,7 +99,7 @@ Deno.test(inBrowser(
       await waitForStep(page, 5);
       await press(page, "Enter");
       await waitForStep(page, 6);
-      await page.getByRole("button", { name: "Play" }).waitFor();
+      await page.getByRole("button", { name: "Play", exact: true }).waitFor();
       await unfold(page, "Keys");
       await press(page, "ArrowLeft");
       await waitForStep(page, 5);

@@ -44,9 +44,10 @@ Deno.test(inBrowser(
         await Deno.writeFile(`${folder}/packed/${name}.gz`, file.readable.pipeThrough(new CompressionStream("gzip")));
       }
       const segments = await seen(page, [`${folder}/run`]);
-      const { length } = await timelineAt(`${folder}/run`);
+      const timeline = await timelineAt(`${folder}/run`);
+      const { length } = timeline;
       assertStringIncludes(segments[0], `${length.toLocaleString("en")} steps of 3 nodes`);
-      assertStringIncludes(segments[1], "follower"); // the node with the last step
+      assertStringIncludes(segments[1], timeline.after(length).role);
       assertEquals(await seen(page, lines.sort()), segments);
       assertEquals(await seen(page, packed.sort()), segments);
       assertEquals(await seen(page, [`${folder}/packed`]), segments, "a folder with such files");

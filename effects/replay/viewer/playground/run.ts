@@ -53,7 +53,7 @@ export function toDenoTest({ size, options, leader }: Setup, frames: readonly Fr
   }
   const { cluster } = frames[frames.length - 1];
   return [
-    `import { assertEquals } from ${literal("jsr:@std/assert@^1")};`,
+    `import { assertEquals } from ${literal("@std/assert")};`,
     `import { createCluster } from ${literal("@raftfold/raftfold/testing")};`,
     "",
     `Deno.test("playground run", () => {`,
