@@ -127,7 +127,7 @@ function invalidOperation(index: number): HttpProblem {
 function valueIn([found, due]: readonly StepReply[]): unknown {
   if (found.type !== "Values" || due.type !== "Deadlines") return unexpected(found);
   const [value] = found.values;
-  if (O.isNone(value)) return { value: null };
+  if (O.isNone(value)) return { value: null, ...found.wrongType && { wrongType: true } };
   const expires = O.toUndefined(due.deadlines[0]);
   return { value: jsonOf(value.value, "utf8"), ...(expires === Infinity ? {} : { expires }) };
 }

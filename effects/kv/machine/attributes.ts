@@ -1,53 +1,62 @@
 /**
- * What there is to say of a value besides its bytes, as a store keeps it.
+ * The stored type and deadline of a key. A string without a deadline has no attributes row. A collection also has an
+ * empty value in the `default` family, so that scans and counts include it.
  *
  * ```text
- * attributes  kind of the value (1): 0 for a string, as all of them are today · deadline (8), milliseconds since 1970
- * due         deadline (8, the highest byte first, so that keys are in the order of their deadlines) · key
+ * attributes  type (1) · deadline in Unix milliseconds, or 0 (8) · collections only: root page id (6)
+ * due         deadline (8, big-endian, so that rows sort by deadline) · key
  * ```
- *
- * A string without a deadline has none.
  *
  * @module
  */
-import type { Bytes } from "../../../core/entry.ts";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { concatBytes } from "../../runtime/bytes.ts";
+import { UINT48, withUint48 } from "../engine/words.ts";
 import { StoreFailure } from "../store/store.ts";
 
-const STRING = 0;
-const LENGTH = 9;
-const DEADLINE = 8;
+const TYPES = ["string", "hash", "list", "set", "zset", "stream"] as const;
+const DEADLINE_BYTES = 8;
 
-/** The attributes of a string that lives until `deadline`. */
-export function attributesOf(deadline: number): Bytes {
-  const bytes = new Uint8Array(LENGTH);
-  bytes[0] = STRING;
-  new DataView(bytes.buffer).setBigUint64(1, BigInt(deadline));
-  return bytes;
+export type KeyType = (typeof TYPES)[number];
+
+export interface Attributes {
+  readonly type: KeyType;
+  /** `Infinity` if the key does not expire. */
+  readonly deadline: number;
+  /** The root of a collection's first tree. Its second tree has the next id. */
+  readonly root: number;
 }
 
-/** The deadline in the attributes of a value. */
-export function deadlineIn(attributes: Bytes): number {
-  if (attributes.length !== LENGTH || attributes[0] !== STRING) {
-    throw new StoreFailure(
-      `Cannot read a value of kind ${attributes[0]}: a later version of this program has stored it.`,
-    );
+export const PLAIN_STRING: Attributes = { type: "string", deadline: Infinity, root: 0 };
+
+export function encodeAttributes({ type, deadline, root }: Attributes): Bytes {
+  const rest = dueRow(deadline === Infinity ? 0 : deadline, type === "string" ? NO_BYTES : withUint48(root));
+  return concatBytes([Uint8Array.of(TYPES.indexOf(type)), rest]);
+}
+
+export function decodeAttributes(bytes: Bytes): Attributes {
+  const type = TYPES.at(bytes[0]);
+  if (type === undefined || bytes.length !== 1 + DEADLINE_BYTES + (type === "string" ? 0 : UINT48)) {
+    throw new StoreFailure(`Cannot read a value of type ${bytes[0]}: it was stored by a newer version.`);
   }
-  return readDeadline(attributes, 1);
+  const root = type === "string" ? 0 : readNumber(bytes, 1 + DEADLINE_BYTES, bytes.length);
+  return { type, deadline: readNumber(bytes, 1, 1 + DEADLINE_BYTES) || Infinity, root };
 }
 
-/** The name under which `key` is found when its deadline has come. */
-export function dueAt(deadline: number, key: Bytes): Bytes {
-  const bytes = new Uint8Array(DEADLINE + key.length);
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(deadline));
-  bytes.set(key, DEADLINE);
+/** The row key in the `due` family. */
+export function dueRow(deadline: number, key: Bytes): Bytes {
+  const bytes = new Uint8Array(DEADLINE_BYTES + key.length);
+  for (let i = DEADLINE_BYTES - 1; i >= 0; i--, deadline = Math.floor(deadline / 256)) bytes[i] = deadline % 256;
+  bytes.set(key, DEADLINE_BYTES);
   return bytes;
 }
 
-/** The deadline and the key in such a name. */
-export function readDue(due: Bytes): { readonly deadline: number; readonly key: Bytes } {
-  return { deadline: readDeadline(due, 0), key: due.subarray(DEADLINE) };
+export function decodeDueRow(row: Bytes): { readonly deadline: number; readonly key: Bytes } {
+  return { deadline: readNumber(row, 0, DEADLINE_BYTES), key: row.slice(DEADLINE_BYTES) };
 }
 
-function readDeadline({ buffer, byteOffset }: Bytes, at: number): number {
-  return Number(new DataView(buffer, byteOffset).getBigUint64(at));
+function readNumber(bytes: Bytes, from: number, to: number): number {
+  let number = 0;
+  while (from < to) number = number * 256 + bytes[from++];
+  return number;
 }

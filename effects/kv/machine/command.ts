@@ -6,7 +6,10 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
+import type { Call } from "../engine/call.ts";
+import type { RespReply } from "../engine/reply.ts";
 import type { ColumnFamily, Pair } from "../store/pair.ts";
+import type { KvEvent, ScriptLog } from "./events.ts";
 import type { Deadlines, Get, GetDeadlines, GetLengths, Lengths, Values } from "./query.ts";
 
 /** What every command has. */
@@ -145,7 +148,7 @@ export interface Expectation {
 }
 
 /** A part of a transaction: a command, or a query that is answered at once. */
-export type TransactionStep = Exclude<KvCommand, Transaction> | Get | GetLengths | GetDeadlines;
+export type TransactionStep = Exclude<KvCommand, Transaction | Run> | Get | GetLengths | GetDeadlines;
 
 /**
  * Executes commands and queries, one after the other, with nothing in between. The steps name their families. Reply: `Executed`.
@@ -170,6 +173,12 @@ export interface Publish extends InDefault, Tagged<"Publish"> {
   readonly message: Bytes;
 }
 
+/** Executes Redis requests, transactions and scripts, in order. Reply: `Ran`. */
+export interface Run extends InDefault, Tagged<"Run"> {
+  /** The calls. A failing call does not affect the others. */
+  readonly calls: readonly Call[];
+}
+
 /**
  * A command. Nodes of version 0.1 know those up to `CompareAndSet`, and stop at others: propose them when the log has a time
  * (`Status.time`), since no such node is a member then.
@@ -191,7 +200,8 @@ export type KvCommand =
   | Transaction
   | Publish
   | SetBit
-  | Clear;
+  | Clear
+  | Run;
 
 /** Whether the value was stored, and what there was before where that was asked for. */
 export interface Written extends Tagged<"Written"> {
@@ -233,7 +243,8 @@ export interface Failed extends Tagged<"Failed"> {
     | "NoKey"
     | "Exists"
     | "NoDeadlines"
-    | "CannotClear";
+    | "CannotClear"
+    | "WrongType";
 }
 
 /** What came of a transaction. */
@@ -241,10 +252,20 @@ export interface Executed extends Tagged<"Executed"> {
   /** Whether it was executed; otherwise something was not as expected, or a command has failed that must not. */
   readonly executed: boolean;
   /** For each step, what it returns by itself: of a transaction that was not executed, up to the one that has failed. */
-  readonly replies: readonly (Exclude<KvReply, Executed> | Values | Lengths | Deadlines)[];
+  readonly replies: readonly (Exclude<KvReply, Executed | Ran> | Values | Lengths | Deadlines)[];
   /** Which expectation was the first that did not hold: its place among them. */
   readonly unexpected?: number;
 }
 
+/** The result of a `Run`. */
+export interface Ran extends Tagged<"Ran"> {
+  /** One Redis reply per call. Watchers receive none. */
+  readonly replies: readonly RespReply[];
+  /** The effects, in order. Only watchers can rely on receiving them. */
+  readonly changes?: readonly KvEvent[];
+  /** The output of `redis.log`, if any. */
+  readonly logs?: readonly ScriptLog[];
+}
+
 /** A reply. */
-export type KvReply = Written | Count | Integer | Value | Failed | Executed;
+export type KvReply = Written | Count | Integer | Value | Failed | Executed | Ran;

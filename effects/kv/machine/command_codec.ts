@@ -21,6 +21,7 @@
  *   Publish        channel · message to the end
  *   SetBit         1 if it is set, 0 if it is cleared (1) · offset · key
  *   Clear          nothing
+ *   Run            see `engine/call_codec.ts`
  * lifetime       kind (1) · milliseconds, or until when, if there are any
  * ```
  *
@@ -37,8 +38,9 @@ import { readOption, writeOption } from "../../runtime/wire/option.ts";
 import { decode, type Reader } from "../../runtime/wire/reader.ts";
 import { Slab } from "../../runtime/wire/slab.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
+import { readCalls, writeCalls } from "../engine/call_codec.ts";
 import { COLUMN_FAMILIES, type ColumnFamily, type Pair } from "../store/pair.ts";
-import type { KvCommand, Lifetime, Set, Transaction } from "./command.ts";
+import type { KvCommand, Lifetime, Run, Set, Transaction } from "./command.ts";
 import { readInt64, writeInt64 } from "./int64.ts";
 import { type CommandCodec, readTransaction, writeTransaction } from "./transaction_codec.ts";
 
@@ -55,13 +57,14 @@ export const kvCommandCodec: Codec<KvCommand> = {
 const KINDS = [
   ...["Set", "SetMany", "Delete", "AppendValue", "Increment", "CompareAndSet"] as const,
   ...["Take", "SetNew", "SetRange", "AddDecimal", "Copy"] as const,
-  ...["SetLiving", "Expire", "Transaction", "Publish", "SetBit", "Clear"] as const,
+  ...["SetLiving", "Expire", "Transaction", "Publish", "SetBit", "Clear", "Run"] as const,
 ];
 const CONDITIONS = ["always", "ifAbsent", "ifPresent"] as const;
 const EXPIRE_CONDITIONS = [
   ...["always", "ifForever", "ifMortal", "ifEarlier", "ifLater", "ifMortalAndLater"] as const,
 ];
 const LIFETIMES = ["Kept", "Forever", "For", "Until"] as const;
+const DEFAULT_ONLY: ReadonlySet<string> = new globalThis.Set(["SetLiving", "Expire", "Transaction", "Publish", "Run"]);
 const KIND_BITS = 15;
 const FAMILY_SHIFT = 4;
 const FAMILY_BITS = 3;
@@ -92,7 +95,7 @@ function encodeCommand(command: KvCommand): Bytes {
 
 function writeCommand(writer: Writer, command: KvCommand): void {
   const kind = placeOf(command.type, KINDS);
-  const family = placeOf(command.cf, COLUMN_FAMILIES);
+  const family = placeOf(command.cf, DEFAULT_ONLY.has(command.type) ? ["default"] : COLUMN_FAMILIES);
   writer.u8(kind & KIND_BITS | family << FAMILY_SHIFT | (kind & ~KIND_BITS) << HIGH_SHIFT);
   writeRest(writer, command);
 }
@@ -156,6 +159,8 @@ function writeRest(writer: Writer, command: KvCommand): void {
       writer.u8(command.on ? 1 : 0);
       writer.varint(command.offset);
       return writer.bytes(checked(command.key));
+    case "Run":
+      return writeCalls(writer, command.calls);
     case "Clear":
       return;
   }
@@ -251,7 +256,7 @@ function readCondition(reader: Reader): Pick<Set, "condition" | "returnOld"> {
   return { condition, returnOld: (flags & RETURN_OLD) !== 0 };
 }
 
-function readInDefault(reader: Reader, type: "SetLiving" | "Expire" | "Transaction" | "Publish"): KvCommand {
+function readInDefault(reader: Reader, type: "SetLiving" | "Expire" | "Transaction" | "Publish" | "Run"): KvCommand {
   const cf = "default";
   switch (type) {
     case "SetLiving": {
@@ -266,6 +271,8 @@ function readInDefault(reader: Reader, type: "SetLiving" | "Expire" | "Transacti
     }
     case "Transaction":
       return { type, cf, ...readTransaction(reader, STEPS) };
+    case "Run":
+      return { type, cf, calls: readCalls(reader) };
     case "Publish":
       return { type, cf, channel: reader.bytes(), message: reader.remaining() };
   }
@@ -290,9 +297,11 @@ function readLifetime(reader: Reader): Lifetime {
 const STEPS: CommandCodec = { write: writeCommand, read: readStep };
 
 /** Looks first, so that bytes of many transactions in each other are not read one in the other. */
-function readStep(reader: Reader): Exclude<KvCommand, Transaction> {
+function readStep(reader: Reader): Exclude<KvCommand, Transaction | Run> {
   const command = kindIn(reader.peek()) === "Transaction" ? null : readCommand(reader);
-  if (command === null || command.type === "Transaction") throw reader.failure("a transaction contains another one");
+  if (command === null || command.type === "Transaction" || command.type === "Run") {
+    throw reader.failure("a transaction contains another one");
+  }
   return command;
 }
 

@@ -1,259 +1,244 @@
 /**
- * The pairs as commands and queries see them: a key whose deadline has passed by the log's time is gone, for every node from the
- * same entry on, although it is removed from the store only later.
+ * The keys as commands and queries see them. A key is invisible from the first entry whose log time reaches its
+ * deadline, even if its rows are deleted later.
  *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { fail, WRONG_TYPE } from "../engine/errors.ts";
+import { awaited, type Steps } from "../engine/steps.ts";
 import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
-import type { PairStore, ValueLengths } from "../store/store.ts";
-import { attributesOf, deadlineIn, dueAt, readDue } from "./attributes.ts";
-import { ExpiredKeys } from "./expired_keys.ts";
-import { type Due, Upcoming } from "./upcoming.ts";
+import type { PairStore } from "../store/store.ts";
+import {
+  type Attributes,
+  decodeAttributes,
+  decodeDueRow,
+  dueRow,
+  encodeAttributes,
+  PLAIN_STRING,
+} from "./attributes.ts";
+import { Journal } from "./journal.ts";
+import { Pages } from "./pages.ts";
+import { Registries } from "./registries.ts";
 
-/** So many keys whose deadline has passed are removed with each batch. */
-const REMOVED_AT_ONCE = 1_000;
-
-/** So many are counted before other work goes on. */
-const COUNTED_AT_ONCE = 2_000;
+/** The cleanup done at each timestamp in the log. Replicas must agree on these numbers to stay byte-identical. */
+const EXPIRED_PER_SWEEP = 1_000;
+const PAGES_PER_SWEEP = 500;
 
 export class KeySpace {
-  readonly #store: PairStore;
-  readonly #upcoming: Upcoming;
-  #time = 0;
-  /** What was removed because it had fallen due. */
-  readonly expired: ExpiredKeys = new ExpiredKeys();
-  /** What undoes each change that may have to be undone. */
-  #undo: (() => void)[] | null = null;
+  readonly journal: Journal = new Journal();
+  readonly elements: Pages;
+  readonly registries: Registries;
+  /** The log time of the current command or query, in Unix milliseconds. */
+  time = 0;
+  /** A lower bound of all stored deadlines. */
+  #nextDeadline = 0;
 
-  /** The pairs in `store`. */
-  constructor(store: PairStore) {
-    this.#store = store;
-    this.#upcoming = new Upcoming(async (limit) => {
-      if (store.keepsAttributes !== true) return [];
-      const { pairs } = await store.scan("due", NO_BYTES, limit);
-      return pairs.map(({ key }) => readDue(key.slice()));
-    });
-    if (store.keepsAttributes === true && store.count("due") === 0) this.#upcoming.clear();
-    else this.#look();
+  constructor(readonly store: PairStore) {
+    this.elements = new Pages(store, "elements", this.journal);
+    this.registries = new Registries(new Pages(store, "system", this.journal));
+    this.reset();
   }
 
-  /** The log's time, as of the last command. */
-  get time(): number {
-    return this.#time;
+  /** The earliest deadline, or an earlier time; `Infinity` if no key expires. */
+  get nextDeadline(): number {
+    return this.#nextDeadline;
   }
 
-  /** When the log has to say what time it is; null if no key has a deadline. */
-  get due(): number | null {
-    const { isLooking, next } = this.#upcoming;
-    return isLooking || next === Infinity ? null : next;
+  /** The type, deadline and root of a key in the `default` family, if it exists. */
+  describe(key: Bytes): Attributes | undefined {
+    const attributes = this.#attributesOf("default", key);
+    if (attributes !== PLAIN_STRING) return attributes.deadline > this.time ? attributes : undefined;
+    return O.isSome(this.#storedLength("default", key)) ? attributes : undefined;
   }
 
-  /** The value of `key`. */
+  /** The value of a string; none for a missing key or a collection. */
   get(cf: ColumnFamily, key: Bytes): Option<Bytes> {
-    return this.#isGone(cf, key) ? O.none : this.#store.get(cf, key);
+    const value = this.#getStored(cf, key);
+    return O.isSome(value) && this.isCollection(cf, key, value.value) ? O.none : value;
   }
 
-  /** The length of the value of `key`. Values may be large, and reading one takes time that heartbeats need. */
+  /** Like `get`, but a collection fails the command. */
+  getString(cf: ColumnFamily, key: Bytes): Option<Bytes> {
+    const value = this.#getStored(cf, key);
+    return O.isSome(value) && this.isCollection(cf, key, value.value) ? fail(WRONG_TYPE) : value;
+  }
+
+  /** Passing the stored value saves a lookup for every non-empty string. */
+  isCollection(cf: ColumnFamily, key: Bytes, stored: Bytes = NO_BYTES): boolean {
+    if (stored.length > 0 || !this.elements.isUsed) return false;
+    const { type, deadline } = this.#attributesOf(cf, key);
+    return type !== "string" && deadline > this.time;
+  }
+
+  /** The length of a value without reading it; 0 for a collection. */
   lengthOf(cf: ColumnFamily, key: Bytes): Option<number> {
-    if (this.#isGone(cf, key)) return O.none;
-    return this.#store.lengthOf === undefined
-      ? pipe(this.#store.get(cf, key), O.map(({ length }) => length))
-      : this.#store.lengthOf(cf, key);
+    return this.isExpired(cf, key) ? O.none : this.#storedLength(cf, key);
   }
 
-  /** The same for many keys. */
-  lengthsOf(cf: ColumnFamily, keys: readonly Bytes[]): ValueLengths | Promise<ValueLengths> {
-    if (this.#store.lengthsOf === undefined || keys.length === 1) return keys.map((key) => this.lengthOf(cf, key));
-    const lengths = this.#store.lengthsOf(cf, keys);
-    if (!this.hasRemains(cf)) return lengths;
-    const living = (lengths: ValueLengths): ValueLengths =>
-      lengths.map((length, i) => this.#isGone(cf, keys[i]) ? O.none : length);
-    return lengths instanceof Promise ? lengths.then(living) : living(lengths);
+  has(cf: ColumnFamily, key: Bytes): boolean {
+    return O.isSome(this.lengthOf(cf, key));
   }
 
-  /** Up to `limit` pairs from `start` on. There are fewer also where some are gone. */
-  scan(cf: ColumnFamily, start: Bytes, limit: number): Pairs | Promise<Pairs> {
-    const found = this.#store.scan(cf, start, limit);
-    if (!this.hasRemains(cf)) return found;
-    const living = (found: Pairs): Pairs => ({
-      ...found,
-      pairs: found.pairs.filter(({ key }) => !this.#isGone(cf, key)),
-    });
-    return found instanceof Promise ? found.then(living) : living(found);
+  isExpired(cf: ColumnFamily, key: Bytes): boolean {
+    return this.#nextDeadline <= this.time && this.#attributesOf(cf, key).deadline <= this.time;
   }
 
-  /** The number of keys, with those that are gone and not removed yet: see `hasRemains`. */
-  count(cf: ColumnFamily): number | Promise<number> {
-    return this.#store.count(cf);
+  /** None if the key is missing or does not expire. */
+  deadlineOf(key: Bytes): Option<number> {
+    const { deadline } = this.#attributesOf("default", key);
+    return deadline > this.time && deadline < Infinity ? O.some(deadline) : O.none;
   }
 
-  /** Whether there may be keys that are gone and not removed yet. While many keys are looked at, nothing may be changed then. */
-  hasRemains(cf: ColumnFamily): boolean {
-    return this.#upcoming.next <= this.#time && cf === "default";
-  }
-
-  /** The number of keys without those. It has a `pause` now and then. */
-  async countLiving(cf: ColumnFamily, pause: () => Promise<void>): Promise<number> {
-    let living = await this.#store.count(cf);
-    for (let start = NO_BYTES;;) {
-      const { pairs, next } = await this.#store.scan("due", start, COUNTED_AT_ONCE);
-      const later = pairs.findIndex(({ key }) => readDue(key).deadline > this.#time);
-      living -= later < 0 ? pairs.length : later;
-      if (later >= 0 || O.isNone(next)) return living;
-      start = next.value;
-      await pause();
+  /** The number of keys that have not expired. */
+  *count(cf: ColumnFamily): Steps<number> {
+    let count = yield* awaited(this.store.count(cf));
+    if (cf === "default") {
+      for (const row of this.#expiredRows(Infinity)) {
+        row instanceof Promise ? yield row : count--;
+      }
     }
+    return count;
   }
 
-  /** Sets a value, which lives for ever. */
-  put(cf: ColumnFamily, key: Bytes, value: Bytes): void {
-    this.#forgetDeadline(cf, key);
-    this.#put(cf, key, value);
+  /** Replaces a key of any type and clears its deadline, unless `attributes` has one. */
+  put(cf: ColumnFamily, key: Bytes, value: Bytes, attributes: Attributes = PLAIN_STRING): void {
+    this.journal.charge(key.length + value.length);
+    if (cf === "default") this.setAttributes(key, attributes);
+    this.#write(cf, key, value);
   }
 
-  /** Changes a value, which lives as long as before. */
+  /** Changes a string and keeps its deadline. */
   update(cf: ColumnFamily, key: Bytes, value: Bytes): void {
-    if (this.#isGone(cf, key)) this.#forgetDeadline(cf, key);
-    this.#put(cf, key, value);
+    if (this.isExpired(cf, key)) return this.put(cf, key, value);
+    this.journal.charge(key.length + value.length);
+    if (cf === "default") this.touch(key);
+    this.#write(cf, key, value);
   }
 
-  remove(cf: ColumnFamily, key: Bytes): void {
-    this.#forgetDeadline(cf, key);
-    this.#remove(cf, key);
+  /** `keepsElements` is for a collection that moves to another key. */
+  remove(cf: ColumnFamily, key: Bytes, keepsElements = false): void {
+    if (cf === "default") this.setAttributes(key, PLAIN_STRING, keepsElements);
+    this.#write(cf, key, null);
   }
 
-  /** Removes every key; false if the store cannot do that at once. */
+  /** Changes the attributes of a key. If its root changes, the old elements are discarded. */
+  setAttributes(key: Bytes, attributes: Attributes, keepsElements = false): void {
+    this.touch(key);
+    this.#replaceAttributes(key, attributes, keepsElements);
+  }
+
+  /** Aborts the transactions that watch `key`. */
+  touch(key: Bytes): void {
+    if (this.registries.watches.size > 0) this.registries.watches.delete(key);
+  }
+
+  /** Removes every key. Returns false if the store cannot. */
   clear(cf: ColumnFamily): boolean {
-    if (this.#store.clear === undefined) return false;
-    const families: readonly StoredFamily[] = cf === "default" ? [cf, "attributes", "due"] : [cf];
-    for (const family of families) {
-      const undo = this.#store.clear(family);
-      this.#undo?.push(undo);
+    if (this.store.clear === undefined) return false;
+    const families: StoredFamily[] = cf === "default" ? [cf, "attributes", "due"] : [cf];
+    if (cf === "default" && this.elements.isUsed) {
+      families.push("elements");
+      this.elements.reset();
     }
-    if (cf !== "default") return true;
-    this.#upcoming.clear();
-    this.#undo?.push(() => this.#upcoming.forget());
+    for (const family of families) {
+      const undo = this.store.clear(family);
+      this.journal.undo?.push(undo);
+    }
     return true;
   }
 
-  /** Whether keys can have a deadline in this store: one that was written before they could does not keep it. */
-  get keepsDeadlines(): boolean {
-    return this.#store.keepsAttributes === true;
+  /** Deletes a bounded number of expired keys and discarded pages, and returns those keys. Call before a batch writes. */
+  *sweep(): Steps<readonly Bytes[]> {
+    const keys: Bytes[] = [];
+    const rows = this.#expiredRows(EXPIRED_PER_SWEEP);
+    let row = rows.next();
+    for (; !row.done; row = rows.next()) row.value instanceof Promise ? yield row.value : keys.push(row.value);
+    for (const key of keys) {
+      this.#replaceAttributes(key, PLAIN_STRING, false);
+      this.#write("default", key, null);
+      yield;
+    }
+    this.#nextDeadline = row.value;
+    for (const pages of [this.elements, this.registries.pages]) {
+      for (let i = 0; i < PAGES_PER_SWEEP && pages.hasGarbage; i++) yield void pages.collect();
+    }
+    return keys;
   }
 
-  /** When `key` of the family `default` falls due; none if it lives for ever, or does not exist. */
-  deadlineOf(key: Bytes): Option<number> {
-    return pipe(this.#storedDeadline(key), O.filter((deadline) => deadline > this.#time));
-  }
-
-  /** Has `key` of the family `default`, which exists, live until `deadline`, or for ever. The store has to keep deadlines. */
-  setDeadline(key: Bytes, deadline: Option<number>): void {
-    this.#forgetDeadline("default", key);
-    if (O.isNone(deadline)) return;
-    const due = { deadline: deadline.value, key: key.slice() };
-    this.#put("attributes", key, attributesOf(due.deadline));
-    this.#put("due", dueAt(due.deadline, key), NO_BYTES);
-    this.#upcoming.add(due);
-  }
-
-  /** What `read` sees at `time`: after a restart, nothing may have been applied that says what time it is. */
-  asOf<A>(time: number | undefined, read: () => A): A {
-    const applied = this.#time;
-    this.#time = time ?? applied;
+  /** Drops everything cached. Call after the store was restored. */
+  reset(): void {
+    this.journal.commit();
+    this.elements.reset();
+    this.registries.pages.reset();
+    this.#nextDeadline = this.store.keepsAttributes !== true || this.store.count("due") === 0 ? Infinity : 0;
+    if (this.#nextDeadline > 0 || this.store.keepsCollections !== true) return;
     try {
-      return read();
-    } finally {
-      this.#time = applied;
+      const first = this.store.scan("due", NO_BYTES, 1);
+      if ("pairs" in first && first.pairs.length > 0) this.#nextDeadline = decodeDueRow(first.pairs[0].key).deadline;
+    } catch {
+      // 0 is a valid bound. The first sweep fails in the same way, at a point where the node can repair the store.
     }
   }
 
-  /** The same for a read that takes a while. Nothing else may be read or changed meanwhile. */
-  async longAsOf<A>(time: number | undefined, read: () => Promise<A>): Promise<A> {
-    const applied = this.#time;
-    this.#time = time ?? applied;
-    try {
-      return await read();
-    } finally {
-      this.#time = applied;
+  /** Yields up to `limit` expired keys, with promises to wait for in between, and returns the deadline after them. */
+  *#expiredRows(limit: number): Generator<Bytes | Promise<unknown>, number> {
+    if (this.#nextDeadline > this.time) return this.#nextDeadline;
+    let start = O.some(dueRow(this.#nextDeadline, NO_BYTES));
+    for (let size = 16; O.isSome(start); size = Math.min(4 * size, EXPIRED_PER_SWEEP)) {
+      let page = this.store.scan("due", start.value, size);
+      if (page instanceof Promise || size > 16) page = yield* awaited(page) as Generator<Promise<unknown>, Pairs>;
+      for (const pair of page.pairs) {
+        const { deadline, key } = decodeDueRow(pair.key);
+        if (deadline > this.time || limit-- === 0) return deadline;
+        yield key;
+      }
+      start = page.next;
     }
+    return Infinity;
   }
 
-  /** The log has come to `time`. Before its next commands, some of the keys that are gone are removed. */
-  advance(time: number): void {
-    this.#time = Math.max(this.#time, time);
-    for (let i = 0; i < REMOVED_AT_ONCE && this.#upcoming.take(this.#time, this.#removeDue); i++);
+  #getStored(cf: ColumnFamily, key: Bytes): Option<Bytes> {
+    const value = this.isExpired(cf, key) ? O.none : this.store.get(cf, key);
+    if (O.isSome(value)) this.journal.charge(value.value.length);
+    return value;
   }
 
-  readonly #removeDue = ({ deadline, key }: Due): void => {
-    const stored = this.#storedDeadline(key);
-    if (O.isNone(stored) || stored.value !== deadline) return;
-    this.remove("default", key);
-    this.expired.add(key);
-  };
-
-  /** To be called behind every batch. */
-  committed(): void {
-    if (this.#upcoming.next <= this.#time) this.#look();
+  #storedLength(cf: ColumnFamily, key: Bytes): Option<number> {
+    return this.store.lengthOf?.(cf, key) ?? O.map(({ length }: Bytes) => length)(this.store.get(cf, key));
   }
 
-  /** The store has another state. */
-  restored(): void {
-    this.#upcoming.forget();
-    this.#look();
+  #attributesOf(cf: ColumnFamily, key: Bytes): Attributes {
+    if (cf !== "default" || this.#nextDeadline === Infinity && !this.elements.isUsed) return PLAIN_STRING;
+    const row = this.store.get("attributes", key);
+    return O.isSome(row) ? decodeAttributes(row.value) : PLAIN_STRING;
   }
 
-  /** From now on, whatever is changed can be undone. */
-  remember(): void {
-    this.#undo = [];
+  #replaceAttributes(key: Bytes, next: Attributes, keepsElements: boolean): void {
+    const old = this.#attributesOf("default", key);
+    if (old.deadline === next.deadline && old.root === next.root) return;
+    if (old.type !== "string" && old.root !== next.root && !keepsElements) {
+      this.elements.drop(old.root);
+      this.elements.drop(old.root + 1);
+    }
+    if (old.deadline < Infinity) this.#write("due", dueRow(old.deadline, key), null);
+    if (next.deadline < Infinity) this.#write("due", dueRow(next.deadline, key), NO_BYTES);
+    this.#write(
+      "attributes",
+      key,
+      next.type === "string" && next.deadline === Infinity ? null : encodeAttributes(next),
+    );
+    this.#nextDeadline = Math.min(this.#nextDeadline, next.deadline);
   }
 
-  /** What was changed since `remember` stands, or is undone. */
-  forget(stands: boolean): void {
-    const undo = this.#undo ?? [];
-    this.#undo = null;
-    if (!stands) { for (const one of undo.reverse()) one(); }
-  }
-
-  #put(family: StoredFamily, key: Bytes, value: Bytes): void {
-    this.#undo?.push(this.#restoring(family, key));
-    this.#store.put(family, key, value);
-  }
-
-  #remove(family: StoredFamily, key: Bytes): void {
-    this.#undo?.push(this.#restoring(family, key));
-    this.#store.remove(family, key);
-  }
-
-  #restoring(family: StoredFamily, key: Bytes): () => void {
-    const before = this.#store.get(family, key);
-    return () => O.isSome(before) ? this.#store.put(family, key, before.value) : this.#store.remove(family, key);
-  }
-
-  /** Where the store fails, whoever uses it next hears of that. */
-  #look(): void {
-    this.#upcoming.look().catch(() => {});
-  }
-
-  #isGone(cf: ColumnFamily, key: Bytes): boolean {
-    if (!this.hasRemains(cf)) return false;
-    const deadline = this.#storedDeadline(key);
-    return O.isSome(deadline) && deadline.value <= this.#time;
-  }
-
-  #storedDeadline(key: Bytes): Option<number> {
-    if (this.#upcoming.next === Infinity || this.#store.keepsAttributes !== true) return O.none;
-    return pipe(this.#store.get("attributes", key), O.map(deadlineIn));
-  }
-
-  #forgetDeadline(cf: ColumnFamily, key: Bytes): void {
-    if (cf !== "default") return;
-    const deadline = this.#storedDeadline(key);
-    if (O.isNone(deadline)) return;
-    this.#remove("attributes", key);
-    this.#remove("due", dueAt(deadline.value, key));
+  #write(family: StoredFamily, key: Bytes, value: Bytes | null): void {
+    if (this.journal.undo !== null) {
+      const previous = O.toNullable(this.store.get(family, key));
+      this.journal.undo.push(() => this.#write(family, key, previous));
+    }
+    if (value === null) this.store.remove(family, key);
+    else this.store.put(family, key, value);
   }
 }

@@ -1,54 +1,118 @@
 /**
- * RaftKV as a replicated state machine: what commands do to pairs, and what queries see.
+ * RaftKV as a replicated state machine.
  *
  * @module
  */
+import type { Bytes } from "../../../core/entry.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
-import type { StateMachine } from "../../runtime/node/state_machine.ts";
+import { digestOf } from "../../runtime/node/integrity/digest.ts";
+import type { Batch, QueriedAt, Restored, StateMachine } from "../../runtime/node/state_machine.ts";
+import type { WatchHooks } from "../../runtime/node/watch/watch_event.ts";
+import { Engine } from "../engine/engine.ts";
+import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/steps.ts";
 import type { KvStore } from "../store/store.ts";
-import { answerInSteps, answerQuery, takesSteps } from "./answer_query.ts";
-import { Batches } from "./batches.ts";
+import { answerQuery } from "./answer_query.ts";
 import type { KvCommand, KvReply } from "./command.ts";
 import { kvCommandCodec } from "./command_codec.ts";
 import { execute } from "./execute.ts";
-import { toWatchers } from "./key_changes.ts";
+import { ExpiredKeys } from "./expired_keys.ts";
+import { toWatchers, watchedBytes } from "./key_changes.ts";
 import { KeySpace } from "./key_space.ts";
+import { kvMerging } from "./merging.ts";
 import type { KvAnswer, KvQuery } from "./query.ts";
 import { kvReplyCodec } from "./reply_codec.ts";
 import { SlowReads } from "./slow_reads.ts";
+import { transact } from "./transaction.ts";
 
-/** The state machine that keeps its pairs in `store`. Nothing else may use that store. */
-export function kvStateMachine(store: KvStore): StateMachine<KvCommand, KvReply, KvQuery, KvAnswer> {
+/** How often an idle leader appends a timestamp while deleted collections are being reclaimed. */
+const GARBAGE_INTERVAL_MS = 50;
+
+/** Creates the RaftKV state machine. It needs exclusive use of `store`. */
+export function kvStateMachine(
+  store: KvStore,
+): StateMachine<KvCommand, KvReply, KvQuery, KvAnswer> & WatchHooks<KvReply> {
   const { clock = systemClock, durability } = store;
   const space = new KeySpace(store);
-  const batches = new Batches({ store, clock, space, execute });
+  const engine = new Engine(space);
+  const scheduler = new Scheduler(clock);
   const reads = new SlowReads(clock);
+  const expired = new ExpiredKeys();
+  const allPages = [space.elements, space.registries.pages];
+  let appliedTime = 0;
+  let swept: readonly Bytes[] = [];
+  let hasGarbage = false;
+
+  function* applyBatch(batch: Batch<KvCommand, KvReply>): Steps<readonly KvReply[] | Promise<readonly KvReply[]>> {
+    const { commands, index, time = appliedTime, stamped = time !== appliedTime } = batch;
+    space.time = appliedTime = time;
+    // Batch boundaries differ between replicas, but a timestamp starts a batch on all of them.
+    swept = stamped ? yield* space.sweep() : [];
+    for (const key of swept) expired.add(key);
+    const replies: KvReply[] = [];
+    for (const command of commands) {
+      const work: Work<KvReply> = command.type === "Run"
+        ? engine.apply(command)
+        : command.type === "Transaction"
+        ? transact(space, command)
+        : execute(space, command);
+      if (replies.push(isSteps(work) ? yield* work : work) < commands.length) yield;
+    }
+    for (const pages of allPages) if (pages.isDirty) yield* pages.flush();
+    hasGarbage = allPages.some((pages) => pages.hasGarbage);
+    const records = batch.records(replies);
+    return store.commit(index, durability === undefined ? [] : records)?.then(() => replies) ?? replies;
+  }
+
+  function* answer(query: KvQuery, at: QueriedAt | undefined): Steps<KvAnswer> {
+    space.time = at?.time ?? appliedTime;
+    if (query.type === "GetExpired") return expired.after(query.after);
+    return yield* query.type === "Read" ? engine.read(query) : answerQuery(space, query);
+  }
+
+  function* restoreFrom(chunks: AsyncIterable<Bytes>, at: Restored): Steps<void> {
+    yield* awaited(store.restore(chunks, at));
+    space.reset();
+  }
+
+  /** Starts `work` between two batches, without holding up the next one. */
+  function* between<A>(work: () => A): Steps<readonly [A]> {
+    yield;
+    return [work()];
+  }
+
   return {
     codec: { command: kvCommandCodec, reply: kvReplyCodec },
-    apply: (batch) => batches.apply(batch),
+    merging: kvMerging,
+    apply(batch) {
+      const replies = scheduler.run(applyBatch(batch));
+      return replies instanceof Promise ? replies.then((ready) => ready) : replies;
+    },
     query(query, at) {
-      if (space.asOf(at?.time, () => takesSteps(space, query))) {
-        return batches.read((pause) => space.longAsOf(at?.time, () => answerInSteps(space, query, { clock, pause })));
-      }
-      const read = (): KvAnswer | Promise<KvAnswer> => space.asOf(at?.time, () => answerQuery(space, query, clock));
       const now = reads.now();
-      if (batches.areUnderWay || !reads.hasTime(now)) return reads.run(() => batches.between(read));
-      const answer = read(); // as most are answered
+      if (!reads.hasTime(now)) return reads.run(() => scheduler.run(answer(query, at)));
+      const result = scheduler.run(answer(query, at));
       reads.ended(now);
-      return answer;
+      return result;
     },
-    due: () => space.due,
+    due() {
+      const next = Math.min(space.nextDeadline, hasGarbage ? appliedTime + GARBAGE_INTERVAL_MS : Infinity);
+      return next < Infinity ? next : null;
+    },
     toWatchers,
+    watchedBytes,
+    expiredToWatchers: () =>
+      swept.length === 0
+        ? undefined
+        : { type: "Ran", replies: [], changes: swept.map((key) => ({ type: "Deleted", cf: "default", key })) },
+    digest: () => digestOf(store.snapshot()),
     snapshot: () => store.snapshot(),
-    restore: async (chunks, at) => {
-      await batches.between(() => store.restore(chunks, at));
-      space.restored();
-    },
+    restore: async (chunks, at) => await scheduler.run(restoreFrom(chunks, at)),
     durability: durability === undefined ? undefined : {
       index: durability.index,
       records: durability.records,
+      wasCorrupt: durability.wasCorrupt,
       durable: () => durability.durable(),
-      sync: async () => await batches.between(() => durability.sync()),
+      sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
     },
   };
 }

@@ -6,7 +6,10 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
+import type { Call } from "../engine/call.ts";
+import type { RespReply } from "../engine/reply.ts";
 import type { ColumnFamily, Pairs } from "../store/pair.ts";
+import type { ScriptLog } from "./events.ts";
 
 /** The values of keys. Answer: `Values`. */
 export interface Get extends Tagged<"Get"> {
@@ -70,8 +73,20 @@ export interface GetExpired extends Tagged<"GetExpired"> {
   readonly after: number;
 }
 
+/** Executes read-only Redis requests. Answer: `Replies`. */
+export interface Read extends Tagged<"Read"> {
+  /** The column family. */
+  readonly cf: "default";
+  /** The calls. A write among them gets an error reply. */
+  readonly calls: readonly Call[];
+  /** Stops after the call whose reply brings the total above this many bytes. Default: no limit. */
+  readonly maxBytes?: number;
+  /** The time for `TTL` and `TIME` in Unix milliseconds, if it is later than the log time. */
+  readonly now?: number;
+}
+
 /** A query. */
-export type KvQuery = Get | GetLengths | GetDeadlines | AskAll | Scan | CountKeys | GetExpired;
+export type KvQuery = Get | GetLengths | GetDeadlines | AskAll | Scan | CountKeys | GetExpired | Read;
 
 /** What was asked for, in the order of the keys. */
 export interface Values extends Tagged<"Values"> {
@@ -79,6 +94,8 @@ export interface Values extends Tagged<"Values"> {
   readonly values: readonly Option<Bytes>[];
   /** When the value falls due, if that was asked for and there is such a time. */
   readonly deadline?: number;
+  /** Set if one of the keys holds a collection. Its value is none. */
+  readonly wrongType?: true;
 }
 
 /** How long the values are, in the order of the keys. */
@@ -119,5 +136,19 @@ export interface Expired extends Tagged<"Expired"> {
   readonly count: number;
 }
 
+/** The result of a `Read`. */
+export interface Replies extends Tagged<"Replies"> {
+  /** One Redis reply per call, or fewer if `maxBytes` was reached. */
+  readonly replies: readonly RespReply[];
+  /** Requests to propose in a `Run`, so that other nodes know the cursors and scripts of these calls. */
+  readonly followUps: Call["requests"];
+  /** The output of `redis.log`. */
+  readonly logs: readonly ScriptLog[];
+  /** Whether this node's store can apply `Run` commands. */
+  readonly keepsCollections: boolean;
+  /** The number of loaded scripts, if the query had no calls. */
+  readonly scripts?: number;
+}
+
 /** An answer. */
-export type KvAnswer = Values | Lengths | Deadlines | Answers | ScannedPairs | Size | Expired;
+export type KvAnswer = Values | Lengths | Deadlines | Answers | ScannedPairs | Size | Expired | Replies;

@@ -10,6 +10,7 @@
  *   Value     value to the end
  *   Executed  bit 4 of the kind: executed; bit 5: the place of what was not as expected follows · number of replies · each with
  *             its length
+ *   Ran       number of replies · each as in `engine/call_codec.ts`
  * in a transaction also
  *   Values    number · for each 1 and the value, or 0
  *   Lengths   number · for each 1 and the length, or 0
@@ -29,6 +30,7 @@ import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from
 import { decode, Reader } from "../../runtime/wire/reader.ts";
 import { Slab } from "../../runtime/wire/slab.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
+import { readList, readRespReply, writeList, writeRespReply } from "../engine/call_codec.ts";
 import type { Executed, Failed, KvReply } from "./command.ts";
 import { MAX_COMMAND_LENGTH } from "./command_codec.ts";
 import { readInt64, writeInt64 } from "./int64.ts";
@@ -45,6 +47,7 @@ const EXECUTED = 5;
 const VALUES = 6;
 const LENGTHS = 7;
 const DEADLINES = 8;
+const RAN = 9;
 const CONDITION_HELD = 16;
 const HAS_OLD = 32;
 const HAS_PLACE = 32;
@@ -58,6 +61,7 @@ const REASONS = new Enumeration<Failed["reason"]>("reason", {
   Exists: 5,
   NoDeadlines: 6,
   CannotClear: 7,
+  WrongType: 8,
 });
 
 /** By far the most frequent replies. */
@@ -105,6 +109,9 @@ function writeReply(writer: Writer, reply: AnyReply): void {
       );
       if (reply.unexpected !== undefined) writer.varint(reply.unexpected);
       return writeList(writer, reply.replies, writeNested);
+    case "Ran":
+      writer.u8(RAN);
+      return writeList(writer, reply.replies, (_, one) => writeRespReply(writer, one));
     case "Values":
       writer.u8(VALUES);
       return writeList(writer, reply.values, (writer, value) => writeOption(writer, value, writeBytes));
@@ -115,11 +122,6 @@ function writeReply(writer: Writer, reply: AnyReply): void {
       writer.u8(DEADLINES);
       return writeList(writer, reply.deadlines, writeDeadline);
   }
-}
-
-function writeList<A>(writer: Writer, list: readonly A[], write: (writer: Writer, item: A) => void): void {
-  writer.varint(list.length);
-  for (const item of list) write(writer, item);
 }
 
 function writeNested(writer: Writer, reply: AnyReply): void {
@@ -179,6 +181,8 @@ function readReply(reader: Reader): AnyReply {
       const unexpected = reader.varint();
       return { type: "Executed", executed: false, replies: readList(reader, readNested), unexpected };
     }
+    case RAN:
+      return { type: "Ran", replies: readList(reader, () => readRespReply(reader)) };
     case VALUES:
       return { type: "Values", values: readList(reader, (reader) => readOption(reader, readCopy)) };
     case LENGTHS:
@@ -190,15 +194,11 @@ function readReply(reader: Reader): AnyReply {
   }
 }
 
-function readList<A>(reader: Reader, read: (reader: Reader) => A): readonly A[] {
-  return Array.from({ length: reader.count() }, () => read(reader));
-}
-
 function readNested(reader: Reader): Executed["replies"][number] {
   const nested = new Reader(reader.bytes());
   const reply = readReply(nested);
   nested.end();
-  if (reply.type === "Executed") throw reader.failure("a transaction contains another one");
+  if (reply.type === "Executed" || reply.type === "Ran") throw reader.failure("a transaction contains another one");
   return reply;
 }
 

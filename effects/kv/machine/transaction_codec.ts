@@ -14,12 +14,12 @@ import * as O from "fp-ts/lib/Option.js";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { COLUMN_FAMILIES } from "../store/pair.ts";
-import type { Expectation, KvCommand, Transaction, TransactionStep } from "./command.ts";
+import type { Expectation, KvCommand, Run, Transaction, TransactionStep } from "./command.ts";
 
 /** A command by itself: how a step is written and read. */
 export interface CommandCodec {
   readonly write: (writer: Writer, command: KvCommand) => void;
-  readonly read: (reader: Reader) => Exclude<KvCommand, Transaction>;
+  readonly read: (reader: Reader) => Exclude<KvCommand, Transaction | Run>;
 }
 
 const QUERY = 128;
@@ -42,6 +42,9 @@ export function writeTransaction(writer: Writer, transaction: Transaction, { wri
   writer.varint(steps.length);
   const nested = new Writer(256);
   for (const step of steps) {
+    if (["Transaction", "Run"].includes(step.type)) {
+      throw new TypeError(`Cannot encode a ${step.type} inside a transaction.`);
+    }
     nested.reset();
     if (isQuery(step)) writeQuery(nested, step);
     else write(nested, step);

@@ -17,18 +17,17 @@ import { systemRandom } from "../../runtime/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
+import type { CommandTable } from "../engine/command_table.ts";
 import { announcedBy } from "./address.ts";
 import { allCommands } from "./all_commands.ts";
-import { type Client, newClient } from "./client_state.ts";
-import type { CommandTable } from "./command_table.ts";
+import { Backend } from "./backend.ts";
+import { BlockedClients } from "./blocked_clients.ts";
 import { Connection } from "./client_connection.ts";
-import { newCounters, type RespCounters, type ServerContext } from "./context.ts";
-import { Cursors } from "./cursors.ts";
+import { type Client, newClient } from "./client_state.ts";
+import { type CommandSpec, newCounters, type RespCounters, type ServerContext } from "./context.ts";
 import { Flusher } from "./flusher.ts";
 import { DEFAULT_RESP_LIMITS } from "./limits.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
-import { ReturningClients } from "./returning_clients.ts";
-import { KnownScripts } from "./scripts/known_scripts.ts";
 import { closeSoftly, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
 import { UnreadReplies } from "./unread_replies.ts";
@@ -61,7 +60,7 @@ const PAUSE_MS = 20; // after a failed accept: it may be that no more files can 
 export class Acceptor implements RespServer {
   readonly #listener: Listener;
   readonly #context: ServerContext;
-  readonly #commands: CommandTable = allCommands();
+  readonly #commands: CommandTable<CommandSpec> = allCommands();
   readonly #flusher: Flusher;
   readonly #time: Pick<Clock, "now">;
   readonly #unread: UnreadReplies;
@@ -86,27 +85,24 @@ export class Acceptor implements RespServer {
     this.#time = turnTime(clock);
     this.#unread = new UnreadReplies(limits.maxUnreadBytes);
     this.#hasRoom = options.hasRoom ?? (() => true);
-    const random = options.random ?? systemRandom;
-    this.#failures = limitRepeats(options.logger ?? errorLogger, { clock, everyMs: 60_000 });
+    const { node, logger = errorLogger, clientAddress = announcedBy(node), random = systemRandom } = options;
+    const access = { node, clock, logger, clientAddress };
+    const backend = new Backend(access, limits, random);
+    this.#failures = limitRepeats(logger, { clock, everyMs: 60_000 });
     this.#context = {
-      node: options.node,
+      ...access,
       limits,
-      clock,
-      logger: options.logger ?? errorLogger,
       startedAt: clock.now(),
       get port() {
         return listener.addr.port;
       },
       password: options.password ?? (() => O.none),
       readOnlyDefault: options.readOnlyDefault ?? false,
-      clientAddress: options.clientAddress ?? announcedBy(options.node),
       info: options.info ?? (() => ({})),
-      random,
-      cursors: new Cursors(random, limits.maxCursors),
-      scripts: new KnownScripts(),
-      subscriptions: new Subscriptions(options.node, options.logger ?? errorLogger),
+      backend,
+      blocked: new BlockedClients(access, backend),
+      subscriptions: new Subscriptions(node, logger),
       clients: this.#clients,
-      returning: new ReturningClients(),
       counters: newCounters(),
     };
     // Before anything is accepted, so that a failure ends that, too.
@@ -138,6 +134,7 @@ export class Acceptor implements RespServer {
     const cancel = clock.after(limits.closeTimeoutMs, () => this.#connections.forEach((one) => one.close()));
     await this.#accepting;
     while (this.#served.size > 0) await Promise.all(this.#served);
+    this.#context.blocked.close();
     cancel();
   }
 
@@ -211,7 +208,6 @@ export class Acceptor implements RespServer {
     await served.run();
     this.#connections.delete(served);
     this.#clients.delete(client.id);
-    this.#context.cursors.release(client.id);
     this.#context.subscriptions.release(client);
   }
 

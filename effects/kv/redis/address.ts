@@ -8,7 +8,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
-import type { RespNode } from "./context.ts";
+import type { RespNode } from "./node_access.ts";
 
 /** Where the members say that Redis clients reach them. */
 export function announcedBy(node: Pick<RespNode, "status">): (id: NodeId) => Option<Address> {

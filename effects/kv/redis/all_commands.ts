@@ -1,58 +1,35 @@
 /**
- * Every command of the server.
+ * The commands that clients can send.
  *
  * @module
  */
-import { CommandTable } from "./command_table.ts";
-import * as bits from "./commands/bits.ts";
-import { CAS } from "./commands/cas.ts";
+import { DATA_COMMANDS } from "../commands/mod.ts";
+import { CommandTable } from "../engine/command_table.ts";
 import { CLIENT } from "./commands/client.ts";
 import { CLUSTER } from "./commands/cluster.ts";
 import { commandCommand } from "./commands/command.ts";
 import { CONFIG } from "./commands/config.ts";
-import * as connection from "./commands/connection.ts";
-import * as counters from "./commands/counters.ts";
-import * as expiry from "./commands/expiry.ts";
-import * as flush from "./commands/flush.ts";
-import { INFO } from "./commands/info.ts";
-import * as keys from "./commands/keys.ts";
-import { LCS } from "./commands/lcs.ts";
-import * as moves from "./commands/moves.ts";
-import { OBJECT } from "./commands/object.ts";
-import * as publish from "./commands/publish.ts";
-import * as ranges from "./commands/ranges.ts";
+import { dataCommand } from "./commands/data.ts";
+import { INFO, TIME } from "./commands/info.ts";
 import { RAFT } from "./commands/raft.ts";
 import { ROLE } from "./commands/role.ts";
-import { KEYS, SCAN } from "./commands/scan.ts";
-import { evalCommands, SCRIPT } from "./commands/scripts.ts";
-import * as set from "./commands/set.ts";
-import * as strings from "./commands/strings.ts";
-import { TIME } from "./commands/time.ts";
-import * as transactions from "./commands/transactions.ts";
+import { transactionCommands } from "./commands/transactions.ts";
 import { WAIT } from "./commands/wait.ts";
+import type { CommandSpec } from "./context.ts";
+import * as connection from "./commands/connection.ts";
+import * as publish from "./commands/publish.ts";
 
-/** A table of all of them, which describes itself. */
-export function allCommands(): CommandTable {
-  const table: CommandTable = new CommandTable([
-    ...Object.values(strings),
-    ...Object.values(set),
-    ...Object.values(ranges),
-    ...Object.values(counters),
-    ...Object.values(bits),
-    ...[CAS, LCS],
-    ...Object.values(keys),
-    ...Object.values(expiry),
-    ...Object.values(moves),
-    ...Object.values(flush),
-    ...[SCAN, KEYS, OBJECT, WAIT],
+export function allCommands(): CommandTable<CommandSpec> {
+  const local = [
     ...Object.values(connection),
-    ...[transactions.MULTI, transactions.DISCARD, transactions.WATCH, transactions.UNWATCH],
-    transactions.execCommand(() => table),
-    ...[CLIENT, CONFIG, INFO, TIME, ROLE, CLUSTER, RAFT],
-    ...evalCommands(() => table),
-    SCRIPT,
+    ...transactionCommands(() => table),
+    ...[CLIENT, CONFIG, INFO, TIME, ROLE, CLUSTER, RAFT, WAIT],
     ...Object.values(publish),
     commandCommand(() => table),
-  ]);
+  ];
+  const data = DATA_COMMANDS.all.filter(({ flags, name }) =>
+    !flags.includes("internal") && !local.some((one) => one.name === name)
+  );
+  const table: CommandTable<CommandSpec> = new CommandTable([...data.map(dataCommand), ...local]);
   return table;
 }

@@ -4,18 +4,19 @@
  * @module
  */
 import type { Clock } from "../../runtime/clock/clock.ts";
+import type { CommandTable } from "../engine/command_table.ts";
+import { NOTHING, type RespReply } from "../engine/reply.ts";
 import { isSubscribed } from "./client_state.ts";
-import type { CommandTable } from "./command_table.ts";
-import type { CommandContext } from "./context.ts";
+import type { CommandContext, CommandSpec } from "./context.ts";
 import type { Flusher } from "./flusher.ts";
-import type { RespReply } from "./reply.ts";
 import { RequestHandler } from "./request_handler.ts";
-import { closeSoftly, type Socket, writeAll } from "./socket.ts";
+import { closeSoftly, ReadAhead, type Socket, writeAll } from "./socket.ts";
 import type { UnreadReplies } from "./unread_replies.ts";
 
 /** Reads requests, has them handled, and writes replies, until one side closes the connection. */
 export class Connection {
   readonly #socket: Socket;
+  readonly #input: ReadAhead;
   readonly #context: CommandContext;
   readonly #flusher: Flusher;
   readonly #time: Pick<Clock, "now">;
@@ -29,7 +30,7 @@ export class Connection {
 
   /** A connection that has just been accepted. */
   constructor(socket: Socket, context: CommandContext, { commands, flusher, time, unread }: {
-    readonly commands: CommandTable;
+    readonly commands: CommandTable<CommandSpec>;
     readonly flusher: Flusher;
     readonly time: Pick<Clock, "now">;
     readonly unread: UnreadReplies;
@@ -41,6 +42,8 @@ export class Connection {
     this.#unread = unread;
     this.#handler = new RequestHandler(context, commands, () => this.#progress());
     context.client.push = (message) => this.#push(message);
+    context.client.disconnect = () => this.close();
+    this.#input = new ReadAhead(socket, context.server.limits.maxUnansweredBytes);
   }
 
   /** Where the client comes from. */
@@ -50,9 +53,10 @@ export class Connection {
 
   /** Serves the client. Resolves when the connection is closed, for whatever reason. */
   async run(): Promise<void> {
-    const { client, server: { clock, logger, returning } } = this.#context;
+    const { client, server: { clock, logger } } = this.#context;
     try {
       const ending = await this.#serveRequests();
+      client.unblock?.(NOTHING);
       while (!this.#closed && !this.#isDone()) await this.#nextProgress();
       if (ending === "closed by the server" && !this.#closed) {
         await closeSoftly(this.#socket, clock, () => this.close());
@@ -62,7 +66,6 @@ export class Connection {
       if (!this.#closed) logger.log("debug", "The connection of a client broke.", fields);
     } finally {
       this.close();
-      returning.left(client);
     }
   }
 
@@ -76,6 +79,7 @@ export class Connection {
   /** Reads nothing more, and closes when every request that was started is answered. */
   stop(): void {
     this.#stopping = true;
+    this.#context.client.unblock?.(NOTHING);
     this.#progress();
   }
 
@@ -84,6 +88,7 @@ export class Connection {
     if (this.#closed) return;
     this.#closed = true;
     this.#socket.close();
+    this.#context.client.unblock?.(NOTHING);
     this.#wake();
   }
 
@@ -94,28 +99,29 @@ export class Connection {
   }
 
   async #serveRequests(): Promise<"closed by the server" | "closed by the client"> {
-    const { client, server: { counters, returning } } = this.#context;
+    const { client, server: { counters } } = this.#context;
     for (;;) {
       const wants = this.#handler.advance();
       this.#requestFlush();
       if (wants === "nothing") return "closed by the server";
       if (this.#stopping || this.#closed) return "closed by the client";
       if (wants === "bytes") {
-        const count = await this.#socket.read(this.#handler.room());
+        const count = await this.#input.read(this.#handler.room());
         if (count === null) return "closed by the client"; // its requests are answered nevertheless: it may still read
         counters.bytesReceived += count;
-        const now = this.#time.now();
-        returning.heard(client, now);
-        client.heardAt = now;
+        client.heardAt = this.#time.now();
         this.#handler.received(count);
-      } else await this.#nextProgress();
+      } else {
+        // A blocked client that has disconnected must not consume an element.
+        if (client.unblock !== undefined) this.#input.watchForEnd(() => client.unblock?.(NOTHING));
+        await this.#nextProgress();
+      }
     }
   }
 
   async #write(): Promise<void> {
     const { writer } = this.#handler;
     this.#writing = true;
-    this.#context.client.answeredAt = this.#time.now();
     try {
       while (writer.size > 0) {
         this.#context.server.counters.bytesSent += writer.size;

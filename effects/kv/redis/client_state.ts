@@ -6,9 +6,10 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import type { WatchedKey } from "../engine/call.ts";
+import type { Protocol, RespReply } from "../engine/reply.ts";
+import type { Expectation } from "../machine/command.ts";
 import type { QueuedTransaction } from "./queued_transaction.ts";
-import type { Protocol, RespReply } from "./reply.ts";
-import type { SeenKey } from "./seen_key.ts";
 
 /** To what a client can subscribe. Channels of `SSUBSCRIBE` are those of `SUBSCRIBE`, but the client is told in other words. */
 export type TopicKind = "channel" | "pattern" | "shard";
@@ -23,8 +24,6 @@ export interface Client {
   readonly since: number;
   /** When something arrived from it last. */
   heardAt: number;
-  /** When something was sent to it last. */
-  answeredAt: number;
   /** Whether it has given the password, or needed none when it connected. */
   authenticated: boolean;
   /** The version of the protocol in which it is answered. */
@@ -36,11 +35,15 @@ export interface Client {
   /** The transaction that it has begun. */
   transaction: Option<QueuedTransaction>;
   /** What it watches: the keys as they were. */
-  watched: readonly SeenKey[];
+  watched: readonly (WatchedKey | Expectation)[];
   /** The names to which it has subscribed; in the keys, each character is a byte. Only `Subscriptions` changes them. */
   readonly topics: Readonly<Record<TopicKind, Map<string, Bytes>>>;
   /** Sends it a message for which it has not asked. */
   push: (message: RespReply) => void;
+  /** Closes the connection at once. */
+  disconnect: () => void;
+  /** Set during a blocking command: ends the wait with this reply. */
+  unblock: ((reply: RespReply) => void) | undefined;
   /** When it asked for a database that does not exist, and has chosen no other since. */
   databaseRefusedAt: Option<number>;
   /** The name from `CLIENT SETNAME`, or empty. */
@@ -65,7 +68,6 @@ export function newClient(
     address,
     since,
     heardAt: since,
-    answeredAt: since,
     authenticated,
     protocol: 2,
     tracking: false,
@@ -74,6 +76,8 @@ export function newClient(
     watched: [],
     topics: { channel: new Map(), pattern: new Map(), shard: new Map() },
     push: () => {},
+    disconnect: () => {},
+    unblock: undefined,
     databaseRefusedAt: O.none,
     name: "",
     library: "",

@@ -7,23 +7,17 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
-import type { RaftNode } from "../../runtime/node/raft_node.ts";
-import type { Random } from "../../runtime/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import type { KvCommand, KvReply } from "../machine/command.ts";
-import type { KvAnswer, KvQuery } from "../machine/query.ts";
+import type { CommandInfo } from "../engine/command_table.ts";
+import type { DataCommand } from "../engine/context.ts";
+import type { Action } from "./action.ts";
+import type { Backend } from "./backend.ts";
+import type { BlockedClients } from "./blocked_clients.ts";
 import type { Client } from "./client_state.ts";
-import type { Cursors } from "./cursors.ts";
 import type { RespLimits } from "./limits.ts";
-import type { ReturningClients } from "./returning_clients.ts";
-import type { KnownScripts } from "./scripts/known_scripts.ts";
+import type { RespNode } from "./node_access.ts";
+import type { RespRequest } from "./request_parser.ts";
 import type { Subscriptions } from "./subscriptions.ts";
-
-/** The part of a node that the server uses. */
-export type RespNode = Pick<
-  RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>,
-  "id" | "propose" | "read" | "status" | "transferLeadership" | "changeMembers" | "compact" | "watch"
->;
 
 /** Sections of `INFO` by name, each with its fields by name. */
 export type InfoSections = Readonly<Record<string, Readonly<Record<string, string | number>>>>;
@@ -54,7 +48,6 @@ export interface ServerContext {
   readonly limits: RespLimits;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly random: Random;
   /** When the server started, by its clock. */
   readonly startedAt: number;
   /** The port that it listens on. */
@@ -67,18 +60,12 @@ export interface ServerContext {
   readonly clientAddress: (id: NodeId) => Option<Address>;
   /** More sections of `INFO`. */
   readonly info: () => InfoSections;
-  /** The keys at which scans continue. */
-  readonly cursors: Cursors;
-  /** The scripts that clients have sent. */
-  readonly scripts: KnownScripts;
+  readonly backend: Backend;
+  readonly blocked: BlockedClients;
   readonly subscriptions: Subscriptions;
   readonly clients: ReadonlyMap<number, Client>;
-  readonly returning: ReturningClients;
   readonly counters: RespCounters;
 }
-
-/** What is needed to have the node do something. */
-export type NodeAccess = Pick<ServerContext, "node" | "clock" | "clientAddress">;
 
 /** The server, and the client that sent the request. */
 export interface CommandContext {
@@ -86,6 +73,15 @@ export interface CommandContext {
   readonly client: Client;
   /** Whether the request is a part of a transaction, where nothing waits; false if it is not given. */
   readonly isInTransaction?: boolean;
+}
+
+/** A command as the server handles it. */
+export interface CommandSpec extends CommandInfo {
+  readonly subcommands?: readonly CommandSpec[];
+  /** Its definition, if it runs in the state machine. */
+  readonly data?: DataCommand;
+  /** Turns a request with a valid arity into an action. It may change the client's state. */
+  readonly interpret: (request: RespRequest, context: CommandContext) => Action;
 }
 
 export function newCounters(): RespCounters {

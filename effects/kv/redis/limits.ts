@@ -3,9 +3,10 @@
  *
  * @module
  */
+import { type CallLimits, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
 
 /** Bounds on requests, replies and connections. */
-export interface RespLimits {
+export interface RespLimits extends CallLimits {
   /** Connections at a time. A further one takes the place of an idle one, or gets an error and is closed. */
   readonly maxConnections: number;
   /** Milliseconds without a request after which a connection is closed if its place is needed. */
@@ -18,8 +19,6 @@ export interface RespLimits {
   readonly maxInlineBytes: number;
   /** Bytes of all the words of one request. */
   readonly maxRequestBytes: number;
-  /** Bytes to which `APPEND` extends a value. */
-  readonly maxAppendedBytes: number;
   /** Unanswered requests of a connection. While there are more, nothing is read from it. */
   readonly maxUnanswered: number;
   /** Bytes of those requests. A larger request runs alone. */
@@ -33,12 +32,6 @@ export interface RespLimits {
   readonly maxUnreadBytes: number;
   /** Bytes of what a connection has subscribed to; each name counts for 64 more. */
   readonly maxSubscriptionBytes: number;
-  /** Cursors of `SCAN` that are remembered for a connection. Its oldest is forgotten first. */
-  readonly maxCursors: number;
-  /** Keys that one `SCAN` looks at, whatever its `COUNT`. */
-  readonly maxScanCount: number;
-  /** Keys that `KEYS` returns. If more match, it returns an error. */
-  readonly maxKeys: number;
   /** Milliseconds until connections with unanswered requests are closed when the server stops. */
   readonly closeTimeoutMs: number;
 }
@@ -48,20 +41,17 @@ const MIB = 1024 * KIB;
 
 /** The defaults. */
 export const DEFAULT_RESP_LIMITS: RespLimits = {
+  ...DEFAULT_CALL_LIMITS,
   maxConnections: 4_000, // each takes a file descriptor, of which the log needs some
   idleMs: 300_000, // clients that are gone would keep their places for hours; pools may keep connections for as long as there is room
   maxArguments: 1_048_576,
   maxBulkBytes: 8 * MIB, // a longer one could not be stored
   maxInlineBytes: 64 * KIB,
   maxRequestBytes: 16 * MIB,
-  maxAppendedBytes: 16 * MIB,
   maxUnanswered: 4_096,
   maxUnansweredBytes: MIB,
   maxUnwrittenBytes: MIB,
   maxUnreadBytes: 512 * MIB,
   maxSubscriptionBytes: MIB,
-  maxCursors: 4_096,
-  maxScanCount: 10_000,
-  maxKeys: 100_000,
   closeTimeoutMs: 2_000,
 };

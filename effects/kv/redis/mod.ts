@@ -3,7 +3,8 @@
  *
  * @module
  */
-export { type InfoSections, type RespCounters, type RespNode } from "./context.ts";
+export { type InfoSections, type RespCounters } from "./context.ts";
+export type { RespNode } from "./node_access.ts";
 export { DEFAULT_RESP_LIMITS, type RespLimits } from "./limits.ts";
 export type { RespServer, RespServerOptions } from "./options.ts";
 export { respServer } from "./server.ts";

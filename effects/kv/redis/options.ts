@@ -11,8 +11,9 @@ import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import type { InfoSections, RespCounters, RespNode } from "./context.ts";
+import type { InfoSections, RespCounters } from "./context.ts";
 import type { RespLimits } from "./limits.ts";
+import type { RespNode } from "./node_access.ts";
 
 /** How a server is started. */
 export interface RespServerOptions {

@@ -1,60 +1,63 @@
 /**
- * Runs the requests of one connection concurrently, with the results of running them one after the other.
+ * Runs the requests of one connection concurrently, with the same results as running them in order.
  *
- * Redis executes one request after the other. Here, neighbouring reads run together, and so do neighbouring writes,
- * which the log brings into the order in which they were proposed. A read waits for the writes before it, and a write for
- * the reads before it, because a linearizable read promises to be new enough, not to be old enough.
+ * Adjacent reads run together, and so do adjacent writes, which the log keeps in order. A read waits for earlier
+ * writes. A write waits for earlier reads, because a linearizable read may observe any write that commits before it
+ * returns.
  *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
-import type { Action, Change, Put, Query, ReadKeys, ReadLengths } from "./action.ts";
-import { BROKEN_READ, BROKEN_WRITE, proposeChange, putPairs, readLengths, readValues, runQuery } from "./ask_node.ts";
+import { OK, type RespReply, sizeOfReply } from "../engine/reply.ts";
+import type { KvCommand } from "../machine/command.ts";
+import { kvMerging } from "../machine/merging.ts";
+import type { Action, Put, ReadAction } from "./action.ts";
 import type { ServerContext } from "./context.ts";
-import { type Group, type GroupRules, Neighbours } from "./neighbours.ts";
-import type { ErrorReply, RespReply } from "./reply.ts";
+import { BROKEN_READ, BROKEN_WRITE } from "./error_replies.ts";
 import { ReplyOrder, type Slot } from "./reply_order.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
-/** What is under way. Requests of different kinds wait for each other; "alone" waits for its own kind, too. */
+/** Requests of different kinds never overlap, and "alone" requests do not overlap each other. */
 type Kind = "nothing" | "reads" | "writes" | "alone";
 
-const MOST_READS = 4; // of values that are under way at the same time, each with as many bytes as may be unwritten
-const MOST_LARGE = 4; // other requests that are under way at the same time, and whose replies may be large
-
-const READS: GroupRules<ReadKeys | ReadLengths> = {
-  most: 256,
-  weigh: ({ keys }) => keys.length,
-  isAlike: (one, other) => one.stale === other.stale,
-};
-const PUTS: GroupRules<Put> = {
-  most: 65_536,
-  weigh: ({ pair: { key, value } }) => key.length + value.length,
-  isAlike: () => true,
+const KINDS: Readonly<Record<Action["type"], Kind>> = {
+  Respond: "nothing",
+  Close: "nothing",
+  Read: "reads",
+  Put: "writes",
+  Write: "writes",
+  RunAlone: "alone",
 };
 
-/** Starts requests and writes their replies in order. */
+/** Adjacent actions that are submitted together, and the slots for their replies. */
+interface Group<A> {
+  readonly actions: A[];
+  readonly slots: Slot[];
+}
+
+const MAX_GROUP_SIZE = 256;
+const MAX_GROUP_BYTES = 65_536;
+/** Each query in flight may return `maxUnwrittenBytes`. */
+const MAX_QUERIES = 4;
+/** Bounds on the writes in flight whose replies may be large. The bound adapts to the size of recent replies. */
+const [MIN_WINDOW, MAX_WINDOW] = [4, 256];
+
 export class Pipeline {
   readonly #server: ServerContext;
   readonly #writer: ReplyWriter;
   readonly #replies: ReplyOrder;
   readonly #progress: () => void;
   #kind: Kind = "nothing";
-  #underWay = 0;
-  /** Whether a command is looked at that may be refused: later ones must not overtake it. */
-  #checking = false;
-  /** Requests under way whose replies may be large, besides reads of values. */
+  #inFlight = 0;
   #large = 0;
-  readonly #reads = new Neighbours<ReadKeys>(READS);
-  readonly #lengths = new Neighbours<ReadLengths>(READS);
-  readonly #puts = new Neighbours<Put>(PUTS);
-  /** Reads of values that wait until the client has taken earlier replies. */
-  #postponed: Group<ReadKeys>[] = [];
-  /** Reads of values under way. */
-  #reading = 0;
+  #window = MIN_WINDOW;
+  #puts: Group<Put> | undefined;
+  #putBytes = 0;
+  /** Reads that have not started, possibly because the client has not consumed earlier replies. */
+  readonly #reads: Group<ReadAction>[] = [];
+  #queries = 0;
 
-  /** A pipeline that writes to `writer` and calls `progress` whenever it has. */
+  /** Calls `progress` after writing replies to `writer`. */
   constructor(server: ServerContext, writer: ReplyWriter, progress: () => void) {
     this.#server = server;
     this.#writer = writer;
@@ -62,189 +65,126 @@ export class Pipeline {
     this.#progress = progress;
   }
 
-  /** Requests that have no reply yet. */
   get unanswered(): number {
     return this.#replies.unanswered;
   }
 
-  /** Bytes of those requests. */
   get unansweredBytes(): number {
     return this.#replies.unansweredBytes;
   }
 
-  /** Whether an action runs that has to run alone. */
+  /** Whether a `RunAlone` action is in flight. */
   get alone(): boolean {
     return this.#kind === "alone";
   }
 
-  /** Whether `action` may start now. If not, it may later, when there was progress. */
+  /** Whether `action` may start now. If not, ask again after progress. */
   accepts(action: Action): boolean {
-    const kind = kindOf(action);
-    if (this.#checking && kind !== "nothing" || this.#large >= MOST_LARGE && mayBeLarge(action)) return false;
+    if (this.#large >= this.#window && action.type === "Write" && mayBeLarge(action.command)) return false;
+    const kind = KINDS[action.type];
     return this.#kind === "nothing" || kind === "nothing" || (kind === this.#kind && kind !== "alone");
   }
 
-  /** Starts an action that is accepted; `size` are the bytes of its request. */
+  /** Starts an accepted action whose request has `size` bytes. */
   start(action: Action, size: number): void {
+    if (action.type === "Respond") return this.#replies.add(action.reply);
+    if (action.type === "Close") return O.isSome(action.reply) ? this.#replies.add(action.reply.value) : undefined;
+    this.#kind = KINDS[action.type];
+    this.#inFlight++;
+    const slot = this.#replies.open(size);
     switch (action.type) {
-      case "Respond":
-        return this.#replies.add(action.reply);
-      case "Close":
-        if (O.isSome(action.reply)) this.#replies.add(action.reply.value);
-        return;
-      case "ReadKeys":
-        if (this.#reads.isClosedTo(action)) this.#startReads();
-        return this.#reads.add(action, this.#open("reads", size));
-      case "ReadLengths":
-        if (this.#lengths.isClosedTo(action)) this.#startLengths();
-        return this.#lengths.add(action, this.#open("reads", size));
-      case "Put":
-        if (this.#puts.isClosedTo(action)) this.#startPuts();
-        return this.#puts.add(action, this.#open("writes", size));
-      case "Query":
-        return this.#query(action, this.#open("reads", size));
-      case "Change": {
-        const slot = this.#open("writes", size);
-        this.#startPuts(); // they come first
-        return this.#change(action, slot);
+      case "Read": {
+        const last = this.#reads.at(-1);
+        if (last?.actions[0].stale === action.stale && last.slots.length < MAX_GROUP_SIZE) {
+          return append(last, action, slot);
+        }
+        return void this.#reads.push({ actions: [action], slots: [slot] });
       }
+      case "Put":
+        if (this.#puts?.slots.length === MAX_GROUP_SIZE || this.#putBytes + size > MAX_GROUP_BYTES) this.#startPuts();
+        this.#putBytes += size;
+        return append(this.#puts ??= { actions: [], slots: [] }, action, slot);
+      case "Write":
+        this.#startPuts();
+        return void this.#write([slot], () => this.#server.backend.write(action), mayBeLarge(action.command));
       case "RunAlone":
-        return this.#run([this.#open("alone", size)], BROKEN_WRITE, listOf(() => action.run()));
+        return void this.#write([slot], action.run, false);
     }
   }
 
-  /** Starts the reads and writes that were collected to run together. */
+  /** Submits the reads and writes that were grouped. */
   startCollected(): void {
-    this.#startReads();
-    this.#startLengths();
+    this.resume();
     this.#startPuts();
   }
 
-  /** Starts reads that wait, as far as the client has taken earlier replies. */
+  /** Starts waiting reads while the client keeps up with the replies. */
   resume(): void {
-    const { maxUnwrittenBytes } = this.#server.limits;
-    while (this.#postponed.length > 0 && this.#reading < MOST_READS && this.#writer.unsent < maxUnwrittenBytes) {
-      const group = this.#postponed.shift();
-      if (group !== undefined) this.#read(group);
+    while (this.#queries < MAX_QUERIES && this.#writer.unsent < this.#server.limits.maxUnwrittenBytes) {
+      const group = this.#reads.shift();
+      if (group === undefined) return;
+      this.#read(group);
     }
-  }
-
-  #open(kind: Kind, size: number): Slot {
-    this.#kind = kind;
-    this.#underWay++;
-    return this.#replies.open(size);
-  }
-
-  #startReads(): void {
-    const group = this.#reads.take();
-    if (group === undefined) return;
-    this.#postponed.push(group);
-    this.resume();
-  }
-
-  #startLengths(): void {
-    const group = this.#lengths.take();
-    if (group !== undefined) this.#run(group.slots, BROKEN_READ, readLengths(this.#server, group.actions));
   }
 
   #startPuts(): void {
-    const group = this.#puts.take();
-    if (group !== undefined) this.#run(group.slots, BROKEN_WRITE, putPairs(this.#server, group.actions));
+    if (this.#puts === undefined) return;
+    const { actions, slots } = this.#puts;
+    const command = actions.length === 1 ? actions[0].command : kvMerging.merge(actions.map(({ command }) => command));
+    [this.#puts, this.#putBytes] = [undefined, 0];
+    void this.#write(slots, () => this.#server.backend.write({ command, reply: () => OK }), false);
   }
 
-  /** Reads as many values as may be unwritten. The requests that are left over wait until the client has taken these. */
-  #read({ actions, slots }: Group<ReadKeys>): void {
-    this.#reading++;
-    this.#run(slots, BROKEN_READ, readValues(this.#server, actions), (done) => {
-      this.#reading--;
-      if (done < slots.length) this.#postponed.unshift({ actions: actions.slice(done), slots: slots.slice(done) });
+  #read({ actions, slots }: Group<ReadAction>): void {
+    const finish = (replies: readonly RespReply[]): void => {
+      const { length } = replies;
+      this.#queries--;
+      for (let i = 0; i < length; i++) slots[i].reply = replies[i];
+      if (length < slots.length) this.#reads.unshift({ actions: actions.slice(length), slots: slots.slice(length) });
+      this.#replied(length);
+    };
+    this.#queries++;
+    this.#server.backend.read(actions.map(({ call }) => call), actions[0].stale).then(finish, (cause) => {
+      this.#logFailure(cause);
+      finish(slots.map(() => BROKEN_READ));
     });
   }
 
-  #query(action: Query, slot: Slot): void {
-    this.#large++;
-    this.#run([slot], BROKEN_READ, listOf(() => runQuery(this.#server, action)), () => this.#large--);
-  }
-
-  #change(action: Change, slot: Slot): void {
-    const isLarge = mayBeLarge(action);
+  async #write(slots: readonly Slot[], work: () => Promise<RespReply>, isLarge: boolean): Promise<void> {
+    let reply: RespReply = BROKEN_WRITE;
     if (isLarge) this.#large++;
-    const { refusal } = action;
-    this.#run(
-      [slot],
-      BROKEN_WRITE,
-      listOf(() => refusal === undefined ? proposeChange(this.#server, action) : this.#proposeUnless(refusal, action)),
-      () => void (isLarge && this.#large--),
-    );
-  }
-
-  /** Later commands wait until this one is proposed or refused. */
-  async #proposeUnless(refusal: () => Promise<Option<ErrorReply>>, action: Change): Promise<RespReply> {
-    this.#checking = true;
-    let reply: RespReply | Promise<RespReply>;
     try {
-      const refused = await refusal();
-      reply = O.isSome(refused) ? refused.value : proposeChange(this.#server, action);
-    } finally {
-      this.#checking = false;
+      reply = await work();
+    } catch (cause) {
+      this.#logFailure(cause);
     }
-    this.#progress();
-    return await reply;
+    if (isLarge) {
+      const fitting = this.#server.limits.maxUnwrittenBytes / sizeOfReply(reply);
+      this.#window = Math.max(MIN_WINDOW, Math.min(MAX_WINDOW, 2 * this.#window, fitting));
+      this.#large--;
+    }
+    for (const slot of slots) slot.reply = reply;
+    this.#replied(slots.length);
   }
 
-  /** Gives the slots the replies of `work`, or `broken` to all of them if it fails. `over` hears how many have one. */
-  #run(
-    slots: readonly Slot[],
-    broken: RespReply,
-    work: Promise<readonly RespReply[]>,
-    over: (done: number) => void = () => {},
-  ): void {
-    void work.then((replies) => this.#replied(slots, replies, over), (cause) => {
-      this.#server.logger.log("error", "A request could not be carried out.", { cause: String(cause) });
-      this.#replied(slots, slots.map(() => broken), over);
-    });
-  }
-
-  /** Slots for which there is no reply stay open. */
-  #replied(slots: readonly Slot[], replies: readonly RespReply[], over: (done: number) => void): void {
-    const done = replies.length;
-    for (let i = 0; i < done; i++) slots[i].reply = replies[i];
-    over(done);
-    this.#underWay -= done;
-    if (this.#underWay === 0) this.#kind = "nothing";
+  #replied(count: number): void {
+    this.#inFlight -= count;
+    if (this.#inFlight === 0) this.#kind = "nothing";
     this.#replies.writeKnown();
-    if (this.#postponed.length > 0) this.resume();
+    if (this.#reads.length > 0) this.resume();
     this.#progress();
   }
-}
 
-/** The one reply of `work` as a list. */
-async function listOf(work: () => Promise<RespReply>): Promise<readonly RespReply[]> {
-  return [await work()];
-}
-
-function kindOf(action: Action): Kind {
-  switch (action.type) {
-    case "Respond":
-    case "Close":
-      return "nothing";
-    case "ReadKeys":
-    case "ReadLengths":
-    case "Query":
-      return "reads";
-    case "Put":
-    case "Change":
-      return "writes";
-    case "RunAlone":
-      return "alone";
+  #logFailure(cause: unknown): void {
+    this.#server.logger.log("error", "A request failed with an internal error", { cause: String(cause) });
   }
 }
 
-/** Whether the reply to an action that is no read of values may hold values. */
-function mayBeLarge(action: Action): boolean {
-  if (action.type === "Query") return true;
-  if (action.type !== "Change") return false;
-  const { command } = action;
-  if (command.type === "Set" || command.type === "SetLiving") return command.returnOld;
-  return command.type === "Take" || command.type === "Transaction";
+function append<A>(group: Group<A>, action: A, slot: Slot): void {
+  group.actions.push(action);
+  group.slots.push(slot);
+}
+
+function mayBeLarge(command: KvCommand): boolean {
+  return "returnOld" in command ? command.returnOld : command.type === "Take" || command.type === "Run";
 }

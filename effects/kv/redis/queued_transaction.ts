@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { error, line, type RespReply } from "./reply.ts";
+import { error, line, type RespReply } from "../engine/reply.ts";
 import type { RespRequest } from "./request_parser.ts";
 
 /** What a client may send in a transaction that is not a part of it. */
@@ -25,7 +25,7 @@ export class QueuedTransaction {
     if (this.#size > mostBytes) {
       this.isAborted = true;
       this.requests.length = 0;
-      return error(`ERR the transaction has more than ${mostBytes} bytes`);
+      return error(`ERR a transaction must be at most ${mostBytes} bytes`);
     }
     this.requests.push(request.map((word) => word.slice()));
     return QUEUED;

@@ -6,10 +6,10 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { error, type ErrorReply } from "../engine/reply.ts";
 import { type Action, answer } from "./action.ts";
 import { type Client, isSubscribed } from "./client_state.ts";
-import type { CommandSpec } from "./command_table.ts";
-import { error, type ErrorReply } from "./reply.ts";
+import type { CommandSpec } from "./context.ts";
 
 /**
  * A client that has read the refusal may give the connection back to its pool, and then somebody else gets it, whose requests are
@@ -44,6 +44,6 @@ export function refusalOf(spec: CommandSpec, client: Client, now: () => number):
   return O.some(isOver ? { type: "Close", reply: O.some(IN_DATABASE) } : answer(IN_DATABASE));
 }
 
-function usesKeys({ flags }: CommandSpec): boolean {
-  return flags.includes("write") || flags.includes("readonly");
+function usesKeys({ data, group }: CommandSpec): boolean {
+  return data !== undefined && group !== "pubsub";
 }

@@ -3,9 +3,9 @@
  *
  * @module
  */
+import type { RespReply } from "../engine/reply.ts";
 import type { ServerContext } from "./context.ts";
 import { withClue } from "./error_replies.ts";
-import type { RespReply } from "./reply.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
 /** The place of a reply in the order. */

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
-import type { Protocol, RespReply, Switch } from "./reply.ts";
+import { forProtocol, type Protocol, type RespReply, type SwitchReply } from "../engine/reply.ts";
 
 const FIRST_SIZE = 1_024;
 const LARGEST_KEPT = 262_144; // a buffer that had to grow beyond this is not kept for later
@@ -84,6 +84,10 @@ export class ReplyWriter {
         return;
       case "Nil":
         return this.#protocol === 3 ? this.#line(UNDERSCORE, "") : this.#integer(DOLLAR, -1);
+      case "Pairs":
+      case "Entries":
+        return this.#encode(forProtocol(reply, this.#protocol));
+      case "Blocked":
       case "NoList":
         return this.#protocol === 3 ? this.#line(UNDERSCORE, "") : this.#integer(STAR, -1);
       case "Map":
@@ -94,16 +98,16 @@ export class ReplyWriter {
         return this.#items(this.#protocol === 3 ? TILDE : STAR, reply.items.length, reply.items);
       case "Verbatim":
         return this.#verbatim(reply.bytes);
-      case "Newer":
-        if (this.#protocol === 2) return this.#encode(reply.older);
-        return this.#line(reply.line.charCodeAt(0), reply.line.slice(1));
+      case "Versioned":
+        if (this.#protocol === 2) return this.#encode(reply.resp2);
+        return this.#line(reply.resp3.charCodeAt(0), reply.resp3.slice(1));
       case "Switch":
         this.#switch(reply);
         return this.#encode(reply.reply);
     }
   }
 
-  #switch({ protocol = this.#protocol, unwanted = this.#unwanted }: Switch): void {
+  #switch({ protocol = this.#protocol, unwanted = this.#unwanted }: SwitchReply): void {
     this.#protocol = protocol;
     this.#unwanted = unwanted === 0 ? 0 : Math.max(unwanted, this.#unwanted);
   }

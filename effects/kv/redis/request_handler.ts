@@ -8,17 +8,18 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { type CommandTable, findSubcommand, fitsArity, type FoundCommand } from "../engine/command_table.ts";
+import { unknownCommand, unknownSubcommand, wrongArity } from "../engine/errors.ts";
+import { error } from "../engine/reply.ts";
+import { isWord } from "../engine/words.ts";
 import { type Action, answer } from "./action.ts";
-import { type CommandTable, findSubcommand, fitsArity, type FoundCommand } from "./command_table.ts";
-import type { CommandContext } from "./context.ts";
-import { NO_AUTH, unknownCommand, unknownSubcommand, wrongArity } from "./error_replies.ts";
-import { RequestParser, type RespRequest } from "./request_parser.ts";
+import type { CommandContext, CommandSpec } from "./context.ts";
+import { NO_AUTH } from "./error_replies.ts";
 import { Pipeline } from "./pipeline.ts";
 import { isQueued } from "./queued_transaction.ts";
 import { refusalOf } from "./refusal.ts";
-import { error } from "./reply.ts";
-import { isWord } from "./words.ts";
 import { ReplyWriter } from "./reply_writer.ts";
+import { RequestParser, type RespRequest } from "./request_parser.ts";
 
 /** What a handler waits for: more bytes, progress with its unanswered requests, or nothing, because it has ended. */
 export type Waiting = "bytes" | "progress" | "nothing";
@@ -33,14 +34,14 @@ interface Held {
 export class RequestHandler {
   readonly writer: ReplyWriter = new ReplyWriter();
   readonly #context: CommandContext;
-  readonly #commands: CommandTable;
+  readonly #commands: CommandTable<CommandSpec>;
   readonly #parser: RequestParser;
   readonly #pipeline: Pipeline;
   #held: Option<Held> = O.none;
   #over = false;
 
   /** Calls `progress` when replies arrive outside of `advance`. */
-  constructor(context: CommandContext, commands: CommandTable, progress: () => void) {
+  constructor(context: CommandContext, commands: CommandTable<CommandSpec>, progress: () => void) {
     this.#context = context;
     this.#commands = commands;
     this.#parser = new RequestParser(context.server.limits);
@@ -129,7 +130,7 @@ export class RequestHandler {
   }
 
   /** Checks a request in the order of Redis: the command exists, the number of words fits, the client is authenticated. */
-  #find(request: RespRequest): Either<Action, FoundCommand> {
+  #find(request: RespRequest): Either<Action, FoundCommand<CommandSpec>> {
     const { client, server } = this.#context;
     let found = this.#commands.find(request[0]);
     if (O.isNone(found)) return E.left(isFromBrowser(request[0]) ? HANG_UP : answer(unknownCommand(request)));

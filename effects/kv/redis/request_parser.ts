@@ -6,8 +6,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
+import { parseSafe } from "../engine/integer.ts";
 import { splitInline } from "./inline.ts";
-import { parseSafe } from "./integer.ts";
 import type { RespLimits } from "./limits.ts";
 
 /**

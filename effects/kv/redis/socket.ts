@@ -3,7 +3,8 @@
  *
  * @module
  */
-import type { Bytes } from "../../../core/entry.ts";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { concatBytes } from "../../runtime/bytes.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 
 /** A connection: a part of `Deno.TcpConn`. */
@@ -40,5 +41,46 @@ export async function closeSoftly(socket: Socket, clock: Clock, close: () => voi
   } finally {
     cancel();
     close();
+  }
+}
+
+/** Reads from a socket, and can read ahead to notice a disconnect while requests are not being consumed. */
+export class ReadAhead {
+  readonly #socket: Socket;
+  readonly #maxBytes: number;
+  #buffered: Bytes = NO_BYTES;
+  #pending: Promise<void> | undefined;
+  #hasEnded = false;
+  #onEnd: (() => void) | undefined;
+
+  constructor(socket: Socket, maxBytes: number) {
+    this.#socket = socket;
+    this.#maxBytes = maxBytes;
+  }
+
+  read(into: Bytes): Promise<number | null> {
+    this.#onEnd = undefined;
+    if (this.#buffered.length === 0) {
+      return this.#pending?.then(() => this.read(into)) ??
+        (this.#hasEnded ? Promise.resolve(null) : this.#socket.read(into));
+    }
+    const taken = this.#buffered.subarray(0, into.length);
+    into.set(taken);
+    this.#buffered = this.#buffered.subarray(taken.length);
+    return Promise.resolve(taken.length);
+  }
+
+  /** Calls `onEnd` if the peer disconnects before the next `read`. */
+  watchForEnd(onEnd: () => void): void {
+    this.#onEnd = onEnd;
+    if (this.#hasEnded) return onEnd();
+    if (this.#pending !== undefined || this.#buffered.length >= this.#maxBytes) return;
+    const chunk = new Uint8Array(Math.max(1_024, this.#buffered.length));
+    this.#pending = this.#socket.read(chunk).catch(() => null).then((count) => {
+      this.#pending = undefined;
+      if (count === null) this.#hasEnded = true;
+      else this.#buffered = concatBytes([this.#buffered, chunk.subarray(0, count)]);
+      if (this.#onEnd !== undefined) this.watchForEnd(this.#onEnd);
+    });
   }
 }

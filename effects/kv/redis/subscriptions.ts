@@ -4,22 +4,21 @@
  *
  * @module
  */
-import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { RaftNode } from "../../runtime/node/raft_node.ts";
 import type { AppliedCommand } from "../../runtime/node/watch/watch_event.ts";
-import type { KvCommand, KvReply, Publish } from "../machine/command.ts";
-import { keyChanges } from "../machine/key_changes.ts";
-import type { Expired, KvAnswer, KvQuery } from "../machine/query.ts";
+import { matchesGlob } from "../engine/glob.ts";
+import { bulk, type RespReply, text } from "../engine/reply.ts";
+import { asLatin1 } from "../engine/words.ts";
+import type { KvCommand, KvReply } from "../machine/command.ts";
+import { eventsOf } from "../machine/key_changes.ts";
+import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { Client, TopicKind } from "./client_state.ts";
-import { matchesGlob } from "./glob.ts";
-import { isAboutKeys, keyEvent, keyEvents } from "./key_events.ts";
-import { bulk, type RespReply, text } from "./reply.ts";
-import { asLatin1 } from "./words.ts";
+import { keyEvent, keyEvents, matchesKeyEvents } from "./key_events.ts";
 
 /** The part of a node that is followed. */
-type WatchedNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "read" | "watch">;
+type WatchedNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "watch">;
 
 /** A channel or a pattern to which somebody has subscribed. */
 interface Topic {
@@ -36,10 +35,7 @@ export class Subscriptions {
     shard: new Map(),
   };
   /** Those that may be about changes of keys: only for them, these are looked at. */
-  readonly #aboutKeys = new Set<Topic>();
-  /** The keys that had fallen due when it was looked last, and the time of the log then. */
-  #expired: Promise<Expired> = Promise.resolve({ type: "Expired", keys: [], count: Infinity });
-  #lookedAt = 0;
+  readonly #keyEventTopics = new Set<Topic>();
   /** Ends the watch; null while nobody has subscribed to anything. */
   #watch: AbortController | null = null;
 
@@ -53,10 +49,7 @@ export class Subscriptions {
     const key = asLatin1(name);
     const topic = this.#topics[kind].get(key) ?? { name: name.slice(), clients: new Set() };
     this.#topics[kind].set(key, topic);
-    if (isAboutKeys(kind, name)) {
-      if (this.#aboutKeys.size === 0) this.#expired = this.#expiredAfter(Infinity);
-      this.#aboutKeys.add(topic);
-    }
+    if (matchesKeyEvents(kind, name)) this.#keyEventTopics.add(topic);
     topic.clients.add(client);
     client.topics[kind].set(key, topic.name);
     if (this.#watch === null) void this.#follow(this.#watch = new AbortController());
@@ -68,7 +61,7 @@ export class Subscriptions {
     client.topics[kind].delete(key);
     if (topic === undefined || !topic.clients.delete(client) || topic.clients.size > 0) return;
     this.#topics[kind].delete(key);
-    this.#aboutKeys.delete(topic);
+    this.#keyEventTopics.delete(topic);
     if (Object.values(this.#topics).some(({ size }) => size > 0)) return;
     this.#watch?.abort();
     this.#watch = null;
@@ -100,39 +93,44 @@ export class Subscriptions {
   async #follow({ signal }: AbortController): Promise<void> {
     try {
       for await (const event of this.#node.watch({ snapshot: false, signal })) {
-        if ("time" in event) await this.#tellExpired(event.time);
-        if (event.type === "Applied") this.#tellOf(event);
+        if (event.type === "Missed") break;
+        if (signal.aborted) return;
+        if ("expired" in event) this.#deliverExpired(event.expired);
+        if (event.type === "Applied") this.#deliverEvents(event);
       }
     } catch (cause) {
-      this.#logger.log("error", "Subscribers are told nothing any more.", { cause: String(cause) });
+      this.#logger.log("error", "Cannot follow the log for subscribers", { cause: String(cause) });
+    }
+    if (signal.aborted) return;
+    // As in Redis, a disconnect is how subscribers learn that they have missed messages.
+    const clients = new Set(
+      Object.values(this.#topics).flatMap((topics) => [...topics.values()].flatMap((topic) => [...topic.clients])),
+    );
+    this.#logger.log("warn", "Disconnecting subscribers that missed messages", { clients: clients.size });
+    for (const client of clients) {
+      this.release(client);
+      client.disconnect();
     }
   }
 
-  /** What falls due is removed before the first command with a later time. */
-  async #tellExpired(time: number): Promise<void> {
-    if (this.#aboutKeys.size === 0 || time <= this.#lookedAt) return;
-    this.#lookedAt = time;
-    const { count } = await this.#expired;
-    this.#expired = this.#expiredAfter(count);
-    for (const key of (await this.#expired).keys) {
-      for (const { channel, message } of keyEvent(key, "expired")) this.#tell(channel, message);
+  #deliverExpired(expired: KvReply | undefined): void {
+    if (expired?.type !== "Ran" || this.#keyEventTopics.size === 0) return;
+    for (const change of expired.changes ?? []) {
+      for (const { channel, message } of "key" in change ? keyEvent(change.key, "expired") : []) {
+        this.#deliver(channel, message);
+      }
     }
   }
 
-  async #expiredAfter(count: number): Promise<Expired> {
-    const answer = await this.#node.read({ type: "GetExpired", cf: "default", after: count }, { consistency: "stale" });
-    return E.isRight(answer) && answer.right.type === "Expired" ? answer.right : { type: "Expired", keys: [], count };
-  }
-
-  #tellOf(event: AppliedCommand<KvCommand, KvReply>): void {
-    for (const { channel, message } of publishedBy(event.command)) this.#tell(channel, message);
-    if (this.#aboutKeys.size === 0) return;
-    for (const change of keyChanges(event)) {
-      for (const { channel, message } of keyEvents(change)) this.#tell(channel, message);
+  #deliverEvents(event: AppliedCommand<KvCommand, KvReply>): void {
+    if (this.#keyEventTopics.size === 0 && !["Publish", "Transaction", "Run"].includes(event.command.type)) return;
+    for (const change of eventsOf(event)) {
+      const messages = change.type === "Publish" ? [change] : this.#keyEventTopics.size > 0 ? keyEvents(change) : [];
+      for (const { channel, message } of messages) this.#deliver(channel, message);
     }
   }
 
-  #tell(channel: Bytes, message: Bytes): void {
+  #deliver(channel: Bytes, message: Bytes): void {
     const key = asLatin1(channel);
     const content = [bulk(channel), bulk(message)];
     push(this.#topics.channel.get(key), [text("message"), ...content]);
@@ -147,10 +145,4 @@ export class Subscriptions {
 
 function push(topic: Topic | undefined, items: readonly RespReply[]): void {
   for (const client of topic?.clients ?? []) client.push({ type: "Push", items });
-}
-
-/** What a command that was executed has published. */
-function publishedBy(command: KvCommand): readonly Publish[] {
-  if (command.type === "Transaction") return command.steps.filter((step) => step.type === "Publish");
-  return command.type === "Publish" ? [command] : [];
 }

@@ -181,6 +181,8 @@ function hasKeys(command: KvCommand): boolean {
         command.steps.every((step) => "keys" in step ? step.keys.length > 0 : hasKeys(step));
     case "Publish":
       return command.channel.length > 0;
+    case "Run":
+      return command.calls.length > 0;
     case "Clear":
       return true; // its opcode is distinctive enough
     default:
@@ -224,11 +226,20 @@ function describeCommand(command: KvCommand): string {
       return `have ${quoted(command.key)} live${describeLifetime(command.lifetime)}`;
     case "Transaction":
       return `at once: ${some(command.steps.map(describeStep))}`;
+    case "Run":
+      return `run ${some(command.calls.flatMap(({ requests }) => requests.map(describeRequest)))}`;
     case "Clear":
       return "delete every key";
     case "Publish":
       return `publish ${quoted(command.message)} on ${quoted(command.channel)}`;
   }
+}
+
+function describeRequest(words: readonly Bytes[]): string {
+  const shown = words.slice(0, 5).map((word, i) =>
+    i === 0 ? quoted(word).replaceAll('"', "").toUpperCase() : quoted(word)
+  );
+  return `${shown.join(" ")}${words.length > shown.length ? " …" : ""}`;
 }
 
 function describeStep(step: TransactionStep): string {

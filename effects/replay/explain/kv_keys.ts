@@ -5,6 +5,9 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { KvCommand } from "../../kv/machine/command.ts";
+import * as O from "fp-ts/lib/Option.js";
+import { DATA_COMMANDS } from "../../kv/commands/mod.ts";
+import { fitsArity, keysIn } from "../../kv/engine/command_table.ts";
 import { isQuery } from "../../kv/machine/transaction_codec.ts";
 
 /** Returns the part of `command` that may change a key accepted by `meant`, or null. */
@@ -22,9 +25,15 @@ export function partAbout(command: KvCommand, meant: (key: Bytes) => boolean): K
     case "Transaction": {
       const steps = command.steps.flatMap((step) => {
         const part = isQuery(step) ? null : partAbout(step, meant);
-        return part === null || part.type === "Transaction" ? [] : [part];
+        return part === null || part.type === "Transaction" || part.type === "Run" ? [] : [part];
       });
       return steps.length === 0 ? null : { ...command, steps };
+    }
+    case "Run": {
+      const calls = command.calls
+        .map((call) => ({ ...call, requests: call.requests.filter((request) => mayWrite(request, meant)) }))
+        .filter(({ requests }) => requests.length > 0);
+      return calls.length === 0 ? null : { ...command, calls };
     }
     case "Copy":
       return meant(command.to) || (command.remove && meant(command.key)) ? command : null;
@@ -42,4 +51,11 @@ export function keysChangedBy(command: KvCommand): readonly Bytes[] {
   const keys: Bytes[] = [];
   partAbout(command, (key) => keys.push(key) === 0);
   return keys;
+}
+
+/** For a script, only the keys that it declares are known. */
+function mayWrite(request: readonly Bytes[], meant: (key: Bytes) => boolean): boolean {
+  const spec = request.length === 0 ? undefined : O.toUndefined(DATA_COMMANDS.commandOf(request))?.spec;
+  if (!spec?.isWrite || spec.name === "watch" || !fitsArity(spec, request.length)) return false;
+  return /^flush(db|all)$/.test(spec.name) || keysIn(spec, request).some((key) => meant(key));
 }

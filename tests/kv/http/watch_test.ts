@@ -8,6 +8,7 @@ import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { startThree } from "../cluster.ts";
 import { assertProblem, serverTest, type Subject } from "./client.ts";
+import { servedKv } from "../../runtime/status/served_kv.ts";
 
 const bytes = (text: string): Bytes => new TextEncoder().encode(text);
 const TIME = 1_767_225_600_000;
@@ -21,7 +22,12 @@ function addEvent({ node }: Subject, index: number, command: KvCommand, reply?: 
 }
 
 /** Reads a watch stream until it contains `last`. */
-async function listen({ ask }: Subject, path: string, last: string, headers: HeadersInit = {}): Promise<string> {
+async function listen(
+  { ask }: Pick<Subject, "ask">,
+  path: string,
+  last: string,
+  headers: HeadersInit = {},
+): Promise<string> {
   const response = await ask("GET", path, { headers, signal: AbortSignal.timeout(10_000) });
   assertEquals([response.status, response.headers.get("content-type")], [200, "text/event-stream"]);
   let text = "";
@@ -142,3 +148,21 @@ testsThatNeed("net")(
     for (const { node } of nodes) await node.close({ handOver: false });
   },
 );
+
+testsThatNeed("net")("every node reports an expiry once, under the same event id", async () => {
+  await using kv = await servedKv();
+  const { headers } = kv;
+  const store = async (path: string) =>
+    assertEquals(await kv.statusCode(1, `/raw/default/${path}`, { method: "PUT", headers }), 204);
+  for (const path of ["a?ttl=1", "b?ttl=1"]) await store(path);
+  await kv.clock.advance(3_000);
+  await store("end");
+  await kv.clock.advance(500);
+  const watch = (id: number, after: string) =>
+    listen({ ask: (_, path, init) => fetch(kv.url(id) + path, init) }, `/watch?after=${after}`, "end", headers);
+  const expiries = (text: string) =>
+    [...text.matchAll(/id: (.*)\n.*"key":"(.)","expired":true/g)].map(([, id, key]) => ({ id, key }));
+  const all = expiries(await watch(1, "0"));
+  assertEquals(all.map(({ key }) => key), ["a", "b"]);
+  assertEquals(expiries(await watch(2, all[0].id)), all.slice(1));
+});

@@ -191,7 +191,7 @@ Deno.test("the codec of replies", async (t) => {
   });
 
   await t.step("refuses what is no reply", () => {
-    for (const hex of ["", "05", "40", "0308", "0100ff", "1000", "01", "0200", "03"]) {
+    for (const hex of ["", "05", "40", "0309", "0100ff", "1000", "01", "0200", "03"]) {
       assert(E.isLeft(kvReplyCodec.decode(Uint8Array.fromHex(hex))), hex);
     }
   });

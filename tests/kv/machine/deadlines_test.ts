@@ -1,5 +1,5 @@
 /**
- * Keys that live until a time of the log, on both stores.
+ * Key expiry, on both stores.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { testsThatNeed } from "../../permissions.ts";
 import { apply, collect, countOf, del, type KvMachine, pairsOf, set, streamOf, valuesOf } from "../store/kv_support.ts";
 import { withSqlite } from "../store/sqlite_support.ts";
 
-/** More than the state machine remembers, or removes at once. */
+/** More keys than one sweep deletes. */
 const MANY = 5_000;
 
 function living(key: string, time: number): KvCommand {
@@ -33,7 +33,7 @@ async function expiredAfter(machine: KvMachine, after: number): Promise<readonly
 async function removesAll(store: KvStore): Promise<void> {
   const machine = kvStateMachine(store);
   let index = 0;
-  // In no order, and some of them twice, of which the last counts.
+  // The keys are shuffled, and each deadline is overwritten once.
   const keys = Array.from({ length: MANY }, (_, i) => i * 3571 % MANY);
   for (let at = 0; at < MANY; at += 500) {
     await apply(
@@ -46,29 +46,28 @@ async function removesAll(store: KvStore): Promise<void> {
   assertEquals(await countOf(machine), MANY);
   for (const time of [2_009, MANY + 9]) {
     await apply(machine, ++index, [], [], time);
-    // At once, they are gone for everybody; from the store, they are removed step by step.
+    // Expired keys are invisible at once, although their rows remain.
     const left = MANY + 9 - time + 2;
     assertEquals([await countOf(machine), (await pairsOf(machine)).length], [left, left]);
     assertEquals(await valuesOf(machine, ["1999", "7", "for ever"]), [null, "for ever", "1"]);
   }
   for (let batch = 0; await store.count("due") > 0; batch++) {
     assertLessOrEqual(batch, MANY / 1_000 + 3);
-    await apply(machine, ++index, [], [], MANY + 9);
-    await countOf(machine); // it has looked for more by then
+    await apply(machine, ++index, [], [], MANY + 10 + batch);
   }
   assertEquals([await store.count("default"), await store.count("attributes"), machine.due?.()], [2, 0, null]);
   const expired = await Promise.all([0, MANY - 3, Infinity].map((after) => expiredAfter(machine, after)));
   assertEquals([expired[0].length, expired[1], expired[2]], [MANY - 2, [`${MANY - 1}`], []]);
 }
 
-Deno.test("keys that are due are gone at once, and removed step by step, in memory", () => removesAll(memoryStore()));
+Deno.test("expired keys vanish at once and are deleted incrementally (memory)", () => removesAll(memoryStore()));
 
 testsThatNeed("read", "write")(
-  "keys that are due are gone at once, and removed step by step, in SQLite",
+  "expired keys vanish at once and are deleted incrementally (SQLite)",
   () => withSqlite({ layerBytes: 20_000 }, removesAll),
 );
 
-Deno.test("what keeps a value keeps its deadline, and what stores a new one does not", async () => {
+Deno.test("modifying a value keeps its TTL, and replacing it clears the TTL", async () => {
   const machine = kvStateMachine(memoryStore());
   const change = async (command: KvCommand): Promise<number | null> => {
     await apply(machine, 1, [living("k", 50), command], [], 10);
@@ -84,19 +83,19 @@ Deno.test("what keeps a value keeps its deadline, and what stores a new one does
   assertEquals(await deadlineOf(machine, "moved"), 50);
 });
 
-Deno.test("a snapshot has the deadlines, and a time that nobody has written since", async () => {
+Deno.test("a snapshot keeps deadlines, and queries apply them at their own time", async () => {
   const [machine, other] = [kvStateMachine(memoryStore()), kvStateMachine(memoryStore())];
   await apply(machine, 1, [living("a", 50), living("b", 60)], [], 10);
   await other.restore(streamOf(await collect(machine.snapshot())), { index: 1, records: [] });
   const query = { type: "Get", cf: "default", keys: [bytes("a"), bytes("b")] } as const;
   const [both, one] = [[O.some(bytes("1")), O.some(bytes("1"))], [O.none, O.some(bytes("1"))]];
-  for (const [time, values] of [[50, one], [49, both], [50, one]] as const) { // what one read was told is none of the next one's
+  for (const [time, values] of [[50, one], [49, both], [50, one]] as const) { // One query's time must not affect the next.
     assertEquals(await other.query(query, { time }), { type: "Values", values });
   }
   assertEquals(other.due?.(), 50);
 });
 
-Deno.test("keys cannot expire in a store that does not keep their deadlines", async () => {
+Deno.test("a store without keepsAttributes rejects TTLs", async () => {
   const store: KvStore = memoryStore();
   const old = new Proxy(store, {
     get: (target, name) => {

@@ -51,7 +51,7 @@ const transaction = (steps: readonly (TransactionStep | KvCommand)[]): Transacti
   type: "Transaction",
   cf: "default",
   expected: [],
-  steps: steps.filter((step) => step.type !== "Transaction"),
+  steps: steps.filter((step) => step.type !== "Transaction" && step.type !== "Run"),
   allOrNothing: false,
 });
 
@@ -119,6 +119,7 @@ Deno.test("the changes of keys are what commands have done, and nothing else", a
       if (change.type === "AllDeleted") return "-*";
       if (change.type === "Deleted") return `-${text(change.key)}`;
       if (change.type === "Expires") return `${text(change.key)}<${change.deadline}`;
+      if (change.type === "Changed") return change.event;
       const until = change.deadline === undefined ? "" : `<${change.deadline}`;
       return `${text(change.key)}${
         change.value === undefined ? `:${change.length}` : `=${text(change.value)}`

@@ -29,6 +29,7 @@ export class Model {
 
   /** Applies a command at a time of the log. */
   apply(command: KvCommand, time = 0): KvReply {
+    if (command.type === "Run") throw new Error("the model covers only typed commands");
     this.timeIs(time);
     const values = this.#families.get("default");
     const pairs = this.#families.get(command.cf) ?? new Map<string, string>();
@@ -191,7 +192,7 @@ export class Model {
       return { type: "Deadlines", deadlines };
     }
     const reply = this.apply(step, time);
-    if (reply.type === "Executed") throw new Error("a transaction in a transaction");
+    if (reply.type === "Executed" || reply.type === "Ran") throw new Error("a transaction in a transaction");
     return reply;
   }
 

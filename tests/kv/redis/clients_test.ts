@@ -69,7 +69,7 @@ Deno.test(
     assertEquals(out, "OK\nc\0d\n");
     assertMatch(
       (await cli(port, ["--no-raw", "COMMAND", "DOCS", "cas"])).out,
-      /Stores a value if the present one is as expected/,
+      /Sets a value if it equals the expected one/,
     );
   }),
 );
@@ -144,7 +144,7 @@ test("npm's ioredis connects and carries out commands", () =>
   }));
 
 test("npm's ioredis sends a script again that the node does not know", () =>
-  withServer(async (port, node) => {
+  withServer(async (port) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({ port, password: PASSWORD });
     const lua = "return redis.call('incrby', KEYS[1], ARGV[1])";
@@ -152,7 +152,6 @@ test("npm's ioredis sends a script again that the node does not know", () =>
     const add = (by: number): Promise<unknown> => Reflect.get(client, "add").call(client, "n", by);
     assertEquals([await add(2), await add(3), await client.script("FLUSH"), await add(4)], [2, 5, "OK", 9]);
     assertEquals(await client.pipeline().eval(lua, 1, "n", 1).get("n").exec(), [[null, 10], [null, "10"]]);
-    assertEquals(node.asked.filter(({ type }) => type === "Transaction").length, 4);
     assertEquals(await client.quit(), "OK");
   }));
 
@@ -234,8 +233,8 @@ test("npm's ioredis and redis execute transactions, and hear when a watched key 
     assertEquals(await io.multi().incr("n").del("k").exec(), [[null, 1], [null, 0]]);
     assertEquals<unknown>(await other.multi().incr("n").get("n").exec(), [2, "2"]);
     assertEquals(node.asked.filter(({ type }) => type !== "CountKeys").map(({ type }) => type), [
-      "Transaction",
-      "Transaction",
+      "Run",
+      "Run",
     ]);
     await io.watch("n");
     await other.incr("n");

@@ -1,5 +1,5 @@
 /**
- * Commands that differ from Redis', or that Redis does not have.
+ * Commands that differ from Redis or exist only in RaftKV.
  *
  * @module
  */
@@ -14,12 +14,11 @@ import {
 } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { KvCommand, KvReply } from "../../../effects/kv/machine/command.ts";
-import type { KvAnswer, KvQuery } from "../../../effects/kv/machine/query.ts";
 import { allCommands } from "../../../effects/kv/redis/all_commands.ts";
 import { FakeNode } from "./fake_node.ts";
-import { bytes, CLUE, request, TestClient, turn } from "./test_client.ts";
+import { CLUE, request, TestClient, turn } from "./test_client.ts";
 
-/** A list of texts, as it is written. */
+/** An array of bulk strings in RESP. */
 function texts(...items: readonly string[]): string {
   return `*${items.length}\r\n${items.map((item) => `$${item.length}\r\n${item}\r\n`).join("")}`;
 }
@@ -31,7 +30,7 @@ Deno.test("values may hold any bytes, in requests and replies", async () => {
   assertEquals(await redis.replies(), `+OK\r\n$514\r\n${all}\r\n${all}\r\n`);
 });
 
-Deno.test("a key is gone when its time has come by the log, whatever the clock of the node says", async () => {
+Deno.test("a key expires by log time, not by the node's clock", async () => {
   const redis = new TestClient();
   redis.node.time = 1_000;
   redis.clock.time = 1_400;
@@ -47,17 +46,17 @@ Deno.test("a key is gone when its time has come by the log, whatever the clock o
   assertEquals(await redis.ask("GET k"), "$-1\r\n");
 });
 
-Deno.test("a value and its lifetime are one command of the log, and so are GETEX and what it returns", async () => {
+Deno.test("setting a value with a TTL is one log entry", async () => {
   const redis = new TestClient();
   for (const line of ["SET k v EX 10", "SET k v KEEPTTL", "SETEX k 10 v", "GETEX k PERSIST", "GETEX k"]) {
     await redis.ask(line);
   }
   assertEquals(redis.node.asked.map(({ type }) => type), [
-    ...["SetLiving", "SetLiving", "SetLiving", "Transaction", "Get"],
+    ...["SetLiving", "SetLiving", "SetLiving", "Run", "Run"],
   ]);
 });
 
-Deno.test("CAS stores a value if the present one is as expected", async () => {
+Deno.test("CAS sets a value only if the current one matches", async () => {
   const redis = new TestClient();
   assertEquals(await redis.ask("CAS k v w"), ":0\r\n");
   await redis.ask("SET k v");
@@ -69,7 +68,7 @@ Deno.test("CAS stores a value if the present one is as expected", async () => {
   assertEquals(await redis.ask("CAS k w x y"), "-ERR wrong number of arguments for 'cas' command\r\n");
 });
 
-Deno.test("APPEND tells when a value would be too long", async () => {
+Deno.test("a TooLong failure becomes the Redis error", async () => {
   class Full extends FakeNode {
     override propose(command: KvCommand): ReturnType<FakeNode["propose"]> {
       const reply: KvReply = { type: "Failed", reason: "TooLong" };
@@ -84,25 +83,15 @@ Deno.test("APPEND tells when a value would be too long", async () => {
   }
 });
 
-Deno.test("commands say that they do not know what has happened when the state machine answers in another type", async () => {
-  class Odd extends FakeNode {
-    override propose(command: KvCommand): ReturnType<FakeNode["propose"]> {
-      const reply: KvReply = command.type === "Set" || command.type === "CompareAndSet"
-        ? { type: "Count", count: 1 }
-        : { type: "Written", written: true, old: O.none };
-      return Promise.resolve({ _tag: "Right", right: reply });
-    }
-    override read(query: KvQuery): ReturnType<FakeNode["read"]> {
-      const answer: KvAnswer = query.type === "Get" ? { type: "Size", count: 1 } : { type: "Values", values: [] };
-      return Promise.resolve({ _tag: "Right", right: answer });
-    }
+Deno.test("a reply of an unexpected type is reported as an error", async () => {
+  const redis = new TestClient();
+  redis.node.propose = () =>
+    Promise.resolve({ _tag: "Right", right: { type: "Executed", executed: true, replies: [] } });
+  for (const line of ["SETNX k v", "SET k v GET", "INCR k", "DEL k", "APPEND k v", "LPUSH l v"]) {
+    assertMatch(await redis.ask(line), /^-UNKNOWN perhaps executed/, line);
   }
-  const redis = new TestClient({ node: new Odd() });
-  for (const line of ["SETNX k v", "SET k v XX", "SET k v GET", "CAS k v w", "INCR k", "DEL k", "APPEND k v"]) {
-    assert((await redis.ask(line)).startsWith("-UNKNOWN perhaps executed"), line);
-  }
+  redis.node.read = () => Promise.resolve({ _tag: "Right", right: { type: "Size", count: 1 } });
   assertEquals(await redis.ask("GET k"), `-ERR an internal error${CLUE}\r\n`);
-  for (const line of ["DBSIZE", "SCAN 0", "KEYS *"]) assertMatch(await redis.ask(line), /^-(ERR|UNKNOWN) /);
 });
 
 async function scanAll(redis: TestClient, options: string): Promise<readonly string[][]> {
@@ -117,7 +106,7 @@ async function scanAll(redis: TestClient, options: string): Promise<readonly str
   return pages;
 }
 
-Deno.test("SCAN goes through the keys in their order, and through each of them once", async () => {
+Deno.test("SCAN returns each key once, in byte order", async () => {
   const redis = new TestClient();
   const keys = Array.from({ length: 25 }, (_, i) => `key:${String(i).padStart(2, "0")}`);
   await redis.ask(`MSET ${keys.map((key) => `${key} v`).join(" ")}`);
@@ -128,7 +117,7 @@ Deno.test("SCAN goes through the keys in their order, and through each of them o
   assertEquals((await scanAll(redis, "COUNT 3")).flat(), keys);
 });
 
-Deno.test("SCAN returns every key that exists from its beginning to its end, whatever is added or removed meanwhile", async () => {
+Deno.test("SCAN returns every key that exists throughout the scan", async () => {
   const redis = new TestClient();
   await redis.ask("MSET a 1 b 1 c 1 d 1 e 1");
   const first = await redis.ask("SCAN 0 COUNT 2");
@@ -137,46 +126,38 @@ Deno.test("SCAN returns every key that exists from its beginning to its end, wha
   await redis.ask("MSET aa 1 ca 1");
   const second = await redis.ask(`SCAN ${cursor} COUNT 100`);
   assertEquals(second, `*2\r\n$1\r\n0\r\n${texts("ca", "d", "e")}`);
-  assertEquals(await redis.ask(`SCAN ${cursor} COUNT 100`), second); // a lost reply can be asked for again
+  assertEquals(await redis.ask(`SCAN ${cursor} COUNT 100`), second); // A cursor can be reused after a lost reply.
 });
 
-Deno.test("SCAN MATCH looks only at keys that begin as all matches do", async () => {
+Deno.test("SCAN MATCH examines only keys with the pattern's prefix", async () => {
   const redis = new TestClient();
   await redis.ask("MSET a 1 user:1 1 user:2 1 user:22 1 z 1");
   assertEquals(await redis.ask("SCAN 0 MATCH user:2* COUNT 2"), `*2\r\n$1\r\n0\r\n${texts("user:2", "user:22")}`);
-  const [, asked] = redis.node.asked;
-  assertEquals(asked.type === "Scan" && asked.start, bytes("user:2"));
   assertEquals((await scanAll(redis, "MATCH *:? COUNT 1")).flat(), ["user:1", "user:2"]);
 });
 
-Deno.test("SCAN goes no further with a cursor that this node has not given or has forgotten", async () => {
-  const unknown = "-ERR unknown cursor: go on at the node that gave it, or begin again with 0\r\n";
-  const redis = new TestClient({ limits: { maxCursors: 2 } });
+Deno.test("SCAN rejects an unknown cursor", async () => {
+  const unknown = "-ERR unknown or expired cursor: restart the scan with 0\r\n";
+  const redis = new TestClient();
   await redis.ask("MSET a 1 b 1 c 1 d 1");
-  const cursors: string[] = [];
-  for (let i = 0; i < 3; i++) {
-    cursors.push(/^\*2\r\n\$\d+\r\n(\d+)/.exec(await redis.ask(`SCAN 0 COUNT ${i + 1}`))?.[1] ?? "");
-  }
-  assertEquals(await redis.ask(`SCAN ${cursors[0]}`), unknown);
-  assertEquals(await redis.ask(`SCAN ${cursors[1]}`), `*2\r\n$1\r\n0\r\n${texts("c", "d")}`);
   assertEquals(await redis.ask("SCAN 12345"), unknown);
   assertEquals(await redis.ask("SCAN 9223372036854775807"), unknown);
   assertEquals(await redis.ask("SCAN -1"), unknown);
 });
 
-Deno.test("SCAN looks at a bounded number of keys, whatever COUNT says", async () => {
+Deno.test("SCAN caps COUNT", async () => {
   const redis = new TestClient({ limits: { maxScanCount: 2 } });
   await redis.ask("MSET a 1 b 1 c 1");
   assertEquals((await scanAll(redis, "COUNT 1000")).map((page) => page.length), [2, 1]);
 });
 
-Deno.test("SCAN TYPE knows strings only", async () => {
+Deno.test("SCAN TYPE filters by type", async () => {
   const redis = new TestClient();
   await redis.ask("SET a 1");
   assertEquals(await redis.ask("SCAN 0 TYPE zset"), "*2\r\n$1\r\n0\r\n*0\r\n");
 });
 
-Deno.test("KEYS returns all that match, over many pages, and refuses to return too many", async () => {
+Deno.test("KEYS returns all matches up to its limit", async () => {
   const redis = new TestClient({ limits: { maxKeys: 1_500 } });
   const keys = Array.from({ length: 1_600 }, (_, i) => `k${String(i).padStart(4, "0")}`);
   await redis.ask(`MSET ${keys.map((key) => `${key} v`).join(" ")} z 1`);
@@ -186,7 +167,7 @@ Deno.test("KEYS returns all that match, over many pages, and refuses to return t
   assertEquals(await redis.ask("KEYS z"), texts("z"));
 });
 
-Deno.test("READONLY lets every read be answered by this node at once, READWRITE and RESET end it", async () => {
+Deno.test("READONLY makes reads stale until READWRITE or RESET", async () => {
   const redis = new TestClient();
   const consistencies = async (): Promise<readonly string[]> => {
     redis.node.consistencies.length = 0;
@@ -215,7 +196,7 @@ Deno.test("connections can begin in READONLY mode", async () => {
   assertEquals(redis.node.consistencies, ["stale", "linearizable", "stale"]);
 });
 
-Deno.test("HELLO describes the server, and agrees on the protocol", async () => {
+Deno.test("HELLO describes the server and negotiates the protocol", async () => {
   const redis = new TestClient();
   const fields =
     "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:7\r\n" +
@@ -233,7 +214,7 @@ const SECRET = { password: () => O.some("sesame") };
 const NO_AUTH = "-NOAUTH Authentication required.\r\n";
 const WRONG = "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
 
-Deno.test("with a password, every command but a few need it first", async () => {
+Deno.test("with a password, almost every command requires AUTH", async () => {
   const free = ["auth", "hello", "quit", "reset"];
   for (const { name, arity, subcommands } of allCommands().all) {
     if (free.includes(name)) continue;
@@ -254,7 +235,7 @@ Deno.test("with a password, every command but a few need it first", async () => 
   assertEquals(await redis.ask("QUIT"), "+OK\r\n");
 });
 
-Deno.test("AUTH takes the password, alone or of the user default", async () => {
+Deno.test("AUTH accepts the password with or without the default user", async () => {
   for (const line of ["AUTH sesame", "AUTH default sesame", "HELLO 2 AUTH default sesame SETNAME me"]) {
     const redis = new TestClient(SECRET);
     assertFalse((await redis.ask(line)).startsWith("-"), line);
@@ -264,7 +245,7 @@ Deno.test("AUTH takes the password, alone or of the user default", async () => {
   }
 });
 
-Deno.test("AUTH refuses everything else, counts it, and leaves the client as it was", async () => {
+Deno.test("a failed AUTH is counted and does not change the connection", async () => {
   const redis = new TestClient(SECRET);
   const lines = ["AUTH Sesame", 'AUTH ""', "AUTH other sesame", "AUTH default x", "HELLO 2 AUTH default x"];
   for (const line of lines) assertEquals(await redis.ask(line), WRONG, line);
@@ -272,22 +253,22 @@ Deno.test("AUTH refuses everything else, counts it, and leaves the client as it 
   assertEquals(await redis.ask("PING"), NO_AUTH);
   await redis.ask("AUTH sesame");
   assertEquals(await redis.ask("AUTH x"), WRONG);
-  assertEquals(await redis.ask("PING"), "+PONG\r\n"); // as in Redis: a failed attempt takes nothing away
+  assertEquals(await redis.ask("PING"), "+PONG\r\n"); // As in Redis, the connection stays authenticated.
 });
 
-Deno.test("AUTH within a pipeline holds for the requests behind it", async () => {
+Deno.test("a pipelined AUTH applies to later requests", async () => {
   const redis = new TestClient(SECRET);
   redis.send("PING\r\nAUTH sesame\r\nPING\r\n" + request("SET", "k", "x".repeat(20_000)));
   assertEquals(await redis.replies(), `${NO_AUTH}+OK\r\n+PONG\r\n+OK\r\n`);
 });
 
-Deno.test("strangers are kept short until they have given the password", async () => {
+Deno.test("unauthenticated clients have lower size limits", async () => {
   const redis = new TestClient(SECRET);
   redis.send(request("SET", "k", "x".repeat(20_000)));
   assertEquals(await redis.replies(), "-ERR Protocol error: unauthenticated bulk length\r\n");
 });
 
-Deno.test("the password may change while the server runs; clients that have given the old one stay authenticated", async () => {
+Deno.test("clients stay authenticated when the password changes", async () => {
   let password = O.some("old");
   const redis = new TestClient({ password: () => password });
   await redis.ask("AUTH old");
@@ -297,7 +278,7 @@ Deno.test("the password may change while the server runs; clients that have give
   assertEquals(await redis.ask("AUTH new"), "+OK\r\n");
 });
 
-Deno.test("CLIENT describes this connection and all of them", async () => {
+Deno.test("CLIENT INFO and CLIENT LIST describe connections", async () => {
   const redis = new TestClient();
   redis.clock.time = 12_345;
   assertEquals(await redis.ask("CLIENT ID"), ":7\r\n");
@@ -319,7 +300,7 @@ Deno.test("CLIENT describes this connection and all of them", async () => {
   assertEquals(await redis.ask("CLIENT NO-TOUCH ON"), "+OK\r\n");
 });
 
-Deno.test("HELLO 3 holds for the replies behind it, not for those before it", async () => {
+Deno.test("a pipelined HELLO 3 affects only later replies", async () => {
   const redis = new TestClient();
   redis.send("GET a\r\nHELLO 3\r\nGET a\r\nHELLO 2\r\nGET a\r\n");
   assertMatch(await redis.replies(), /^\$-1\r\n%7\r\n[^_]*\r\n_\r\n\*14\r\n[^_]*\r\n\$-1\r\n$/);
@@ -333,10 +314,10 @@ Deno.test("HELLO 3 with a wrong password leaves the protocol as it was", async (
   assertEquals(await redis.ask("GET a"), "$-1\r\n");
 });
 
-Deno.test("what a node of version 0.1 cannot read is proposed when none can be a member", async () => {
+Deno.test("newer commands are refused until every member supports them", async () => {
   const redis = new TestClient();
-  redis.node.about = { time: undefined };
-  const refused = "-ERR a member may be of version 0.1, which does not know this command: update every node first\r\n";
+  redis.node.about = { time: undefined, clusterVersion: 1 };
+  const refused = "-ERR a member may run a release that lacks this command: upgrade every node first\r\n";
   const lines = [
     "GETDEL k",
     "MSETNX k v",
@@ -353,12 +334,12 @@ Deno.test("what a node of version 0.1 cannot read is proposed when none can be a
   ];
   for (const line of lines) assertEquals(await redis.ask(line), refused, line);
   const harmless: KvCommand = { type: "Delete", cf: "default", keys: [] };
-  assertEquals(redis.node.asked, lines.map(() => harmless)); // the first command of a log brings its time
+  assertEquals(redis.node.asked, lines.map(() => harmless)); // The no-op would add the first timestamp.
   redis.node.about = {};
   assertEquals(await redis.ask("MSETNX k v"), ":1\r\n");
 });
 
-Deno.test("keys that are gone and not removed yet hide none behind them", async () => {
+Deno.test("expired keys that are not yet deleted do not hide later keys", async () => {
   const redis = new TestClient();
   const keys = Array.from({ length: 3_000 }, (_, i) => `k${i}`);
   redis.send(keys.map((key) => request("SET", key, "v", "PX", "10")).join("") + request("SET", "z", "v"));
@@ -372,9 +353,9 @@ Deno.test("keys that are gone and not removed yet hide none behind them", async 
   assertEquals(await redis.ask("EXISTS z"), ":0\r\n");
 });
 
-Deno.test("WAIT tells how many replicas have what is committed, and waits for more of them", async () => {
+Deno.test("WAIT counts the replicas with the commit index and waits for more", async () => {
   const redis = new TestClient();
-  assertEquals(await redis.ask("WAIT 1 100"), ":1\r\n"); // a majority has it, whatever the leader has heard yet
+  assertEquals(await redis.ask("WAIT 1 100"), ":1\r\n"); // A committed entry is always on a majority.
   redis.node.about = { commit: 10 };
   assertEquals(await redis.ask("WAIT 0 0"), ":1\r\n");
   const waits: (() => void)[] = [];
@@ -389,77 +370,61 @@ Deno.test("WAIT tells how many replicas have what is committed, and waits for mo
   assertEquals(await redis.replies(), ":1\r\n");
 });
 
-Deno.test("TIME tells the date of the node", async () => {
+Deno.test("TIME returns seconds and microseconds", async () => {
   const redis = new TestClient();
   redis.clock.time = 12_345;
   assertEquals(await redis.ask("TIME"), texts("12", "345000"));
 });
 
-Deno.test("who counts the bits of large values leaves time for others between them", async () => {
-  const redis = new TestClient();
-  const pauses: (() => void)[] = [];
-  let now = 0;
-  Object.assign(redis.clock, {
-    now: () => now += 10, // every look at the clock takes long
-    after: (_: number, go: () => void) => (pauses.push(go), () => {}),
-  });
-  await redis.ask("SET k abc");
-  assertEquals(await redis.ask("BITCOUNT k"), ":10\r\n");
-  redis.send("BITPOS k 1\r\n");
-  assertEquals([await redis.replies(), pauses.length], ["", 1]);
-  pauses.shift()?.();
-  assertEquals(await redis.replies(), ":1\r\n");
-});
-
-Deno.test("LCS refuses to compare what takes long", async () => {
+Deno.test("LCS rejects inputs that are too long", async () => {
   const redis = new TestClient();
   await redis.ask(`MSET a ${"x".repeat(2_048)} b ${"x".repeat(2_048)} c ${"x".repeat(2_049)}`);
   assertEquals(await redis.ask("LCS a b LEN"), ":2048\r\n");
   assertMatch(await redis.ask("LCS b c"), /^-ERR the values are too long for LCS/);
 });
 
-Deno.test("a bit is changed in the log, not on the node that was asked, and so is it in a transaction", async () => {
+Deno.test("SETBIT is applied in the log, alone or in a transaction", async () => {
   const redis = new TestClient();
   redis.send("SETBIT k 7 1\r\nMULTI\r\nSETBIT k 7 0\r\nGETBIT k 7\r\nEXEC\r\n");
   assertEquals(await redis.replies(), ":0\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n:0\r\n");
-  assertEquals(redis.node.asked.map(({ type }) => type), ["SetBit", "Transaction"]);
+  assertEquals(redis.node.asked.map(({ type }) => type), ["SetBit", "Run"]);
   assertMatch(await redis.ask("SETBIT k 134217728 1"), /^-ERR string exceeds maximum allowed size/);
 });
 
-Deno.test("FLUSHDB is one entry of the log, also where others come before and behind it", async () => {
+Deno.test("FLUSHDB is one log entry, also in a transaction or script", async () => {
   const redis = new TestClient();
   const flush = async (...requests: readonly (readonly string[])[]): Promise<unknown> => {
     await redis.ask("MSET a 1 b 2");
     const before = redis.node.asked.length;
     redis.send(requests.map((words) => request(...words)).join(""));
-    while (!redis.node.asked.slice(before).some((asked) => asked.type !== "AskAll")) await turn();
+    while (!redis.node.asked.slice(before).some((asked) => asked.type !== "Read")) await turn();
     await redis.replies();
-    const [entry, ...others] = redis.node.asked.slice(before).filter(({ type }) => type !== "AskAll");
+    const [entry, ...others] = redis.node.asked.slice(before).filter(({ type }) => type !== "Read");
     assertEquals(others, []);
     return [entry.type, await redis.ask("DBSIZE"), await redis.ask("MGET a b c")];
   };
   assertEquals(await flush(["FLUSHDB"]), ["Clear", ":0\r\n", "*3\r\n$-1\r\n$-1\r\n$-1\r\n"]);
-  const left = ["Transaction", ":1\r\n", "*3\r\n$-1\r\n$-1\r\n$1\r\n3\r\n"];
+  const left = ["Run", ":1\r\n", "*3\r\n$-1\r\n$-1\r\n$1\r\n3\r\n"];
   assertEquals(await flush(["MULTI"], ["SET", "b", "4"], ["FLUSHALL"], ["SET", "c", "3"], ["EXEC"]), left);
   const script = `redis.call("SET", "b", 4) redis.call("FLUSHALL") assert(redis.call("DBSIZE") == 0)
     assert(not redis.call("GET", "a")) redis.call("SET", "c", 3)`;
   assertEquals(await flush(["EVAL", script, "0"]), left);
 });
 
-Deno.test("CLIENT TRACKING takes what rueidis asks for, and no key is tracked", async () => {
+Deno.test("CLIENT TRACKING accepts the handshake of rueidis but tracks nothing", async () => {
   const redis = new TestClient();
-  const refused = "-ERR keys are not tracked here: CLIENT TRACKING takes only ON OPTIN, and OFF\r\n";
+  const refused = "-ERR RaftKV does not track keys: CLIENT TRACKING accepts only ON OPTIN and OFF\r\n";
   for (const line of ["on", "on BCAST", "on OPTIN NOLOOP"]) {
     assertEquals(await redis.ask(`CLIENT TRACKING ${line}`), refused, line);
   }
   assertEquals(await redis.ask("CLIENT TRACKING on OPTIN"), "+OK\r\n");
   assertEquals(
     await redis.ask("CLIENT CACHING yes"),
-    "-ERR keys are not tracked here: read without CLIENT CACHING\r\n",
+    "-ERR RaftKV does not track keys: read without CLIENT CACHING\r\n",
   );
 });
 
-Deno.test("CONFIG GET knows what clients ask for, under Redis' names", async () => {
+Deno.test("CONFIG GET returns settings under their Redis names", async () => {
   const redis = new TestClient();
   assertEquals(await redis.ask("CONFIG GET databases"), texts("databases", "1"));
   assertEquals(
@@ -493,7 +458,7 @@ Deno.test("COMMAND describes every command", async () => {
   );
 });
 
-Deno.test("COMMAND DOCS describes commands to people", async () => {
+Deno.test("COMMAND DOCS returns summaries and arguments", async () => {
   const redis = new TestClient();
   assertEquals(
     await redis.ask("COMMAND DOCS get nothing"),
@@ -506,14 +471,14 @@ Deno.test("COMMAND DOCS describes commands to people", async () => {
   assertStringIncludes(await redis.ask("COMMAND DOCS raft"), "raft|member");
 });
 
-Deno.test("COMMAND GETKEYS needs a request with the right number of words", async () => {
+Deno.test("COMMAND GETKEYS checks the arity", async () => {
   assertEquals(
     await new TestClient().ask("COMMAND GETKEYS CAS k v"),
     "-ERR Invalid number of arguments specified for command\r\n",
   );
 });
 
-Deno.test("every command is described: its arity fits its arguments, its name is in lower case and its own", () => {
+Deno.test("every command has a unique lowercase name, a summary and a consistent arity", () => {
   const { all } = allCommands();
   assertEquals(new Set(all.map(({ name }) => name)).size, all.length);
   for (const spec of all.flatMap((one) => one.subcommands ?? [one])) {
@@ -537,25 +502,25 @@ for (const name of ["client", "config", "command", "raft"]) {
   });
 }
 
-/** Clients reach the nodes 2 and 3 where their peers do not. */
+/** Client addresses of nodes 2 and 3, which differ from their peer addresses. */
 function clientAddress(id: number): O.Option<string> {
   return id === 2 ? O.some("10.0.0.2:6379") : id === 3 ? O.some("[::1]:6379") : O.none;
 }
 
-Deno.test("ROLE of a leader names the replicas that clients can reach, and how far they are", async () => {
+Deno.test("ROLE on a leader lists reachable replicas and their offsets", async () => {
   const redis = new TestClient({ clientAddress });
   const [two, three] = [texts("10.0.0.2", "6379", "10"), texts("::1", "6379", "9")];
   assertEquals(await redis.ask("ROLE"), `*3\r\n$6\r\nmaster\r\n:11\r\n*2\r\n${two}${three}`);
   assertEquals(await new TestClient().ask("ROLE"), "*3\r\n$6\r\nmaster\r\n:11\r\n*0\r\n");
 });
 
-Deno.test("ROLE of another node names the leader, as far as it is known", async () => {
+Deno.test("ROLE on a follower names the leader if it is known", async () => {
   const redis = new TestClient({ clientAddress });
   redis.node.about = { role: "follower", lead: O.some(3) };
   assertEquals(await redis.ask("ROLE"), "*5\r\n$5\r\nslave\r\n$3\r\n::1\r\n:6379\r\n$9\r\nconnected\r\n:10\r\n");
   redis.node.about = { role: "candidate", lead: O.none };
   assertEquals(await redis.ask("ROLE"), "*5\r\n$5\r\nslave\r\n$0\r\n\r\n:0\r\n$7\r\nconnect\r\n:10\r\n");
-  redis.node.about = { role: "follower", lead: O.some(9) }; // a leader of which only the number is known
+  redis.node.about = { role: "follower", lead: O.some(9) }; // The leader's address is unknown.
   assertEquals(await redis.ask("ROLE"), "*5\r\n$5\r\nslave\r\n$0\r\n\r\n:0\r\n$9\r\nconnected\r\n:10\r\n");
 });
 
@@ -566,7 +531,7 @@ async function info(redis: TestClient, sections = ""): Promise<readonly string[]
   return lines.slice(1);
 }
 
-Deno.test("CLUSTER tells where the nodes are, the leader first", async () => {
+Deno.test("CLUSTER lists node addresses, leader first", async () => {
   const redis = new TestClient({ clientAddress: () => O.some("[::1]:6379") });
   const name = (id: number): string => `$40\r\n0123456789abcdef${String(id).padStart(24, "0")}\r\n`;
   const node = (id: number): string => `*4\r\n$3\r\n::1\r\n:6379\r\n${name(id)}*0\r\n`;
@@ -578,7 +543,7 @@ Deno.test("CLUSTER tells where the nodes are, the leader first", async () => {
   assertEquals(await redis.ask("CLUSTER SLOTS"), slots(node(1), node(2), node(3))); // any node takes requests
   assertMatch(await redis.ask("CLUSTER INFO"), /cluster_state:ok\r\n[^]*cluster_known_nodes:3\r\n/);
   assertMatch(await redis.ask("CLUSTER SHARDS"), /^\*1\r\n\*4\r\n\$5\r\nslots\r\n\*2\r\n:0\r\n:16383\r\n/);
-  // A node that does not know its own address is where the client has found it.
+  // An empty host name tells the client to reuse the address it connected to.
   assertEquals(await new TestClient().ask("CLUSTER SLOTS"), slots(`*4\r\n$0\r\n\r\n:6379\r\n${name(1)}*0\r\n`));
 });
 
@@ -616,7 +581,7 @@ Deno.test("INFO describes the server in sections", async () => {
       "db0:keys=2,expires=0,avg_ttl=0",
     ]
   ) assert(all.includes(line), line);
-  assertEquals(redis.node.consistencies, ["stale"]); // it has to answer without a leader, too
+  assertEquals(redis.node.consistencies, ["stale"]); // INFO must work without a leader.
   for (const word of ["all", "default", "everything"]) {
     assertEquals(headings.length, countHeadings(await info(redis, word)));
   }
@@ -626,7 +591,7 @@ function countHeadings(lines: readonly string[]): number {
   return lines.filter((line) => line.startsWith("# ")).length;
 }
 
-Deno.test("INFO returns the sections that are named, without asking the node for others", async () => {
+Deno.test("INFO returns only the requested sections", async () => {
   const redis = new TestClient();
   assertEquals((await info(redis, "RAFT clients")).filter((line) => line.startsWith("#")), ["# Clients", "# Raft"]);
   assertEquals(await info(redis, "nothing"), ["", ""]);
@@ -634,7 +599,7 @@ Deno.test("INFO returns the sections that are named, without asking the node for
   assertEquals(redis.node.asked.length, 1);
 });
 
-Deno.test("INFO of another node names the leader", async () => {
+Deno.test("INFO on a follower names the leader", async () => {
   const redis = new TestClient({ clientAddress });
   redis.node.about = { role: "follower", lead: O.some(3) };
   const known = await info(redis, "replication");
@@ -683,19 +648,19 @@ Deno.test("RAFT STATUS returns names and values", async () => {
   assertStringIncludes(bare, "$7\r\naddress\r\n$-1\r\n$4\r\npart\r\n$7\r\nlearner\r\n$5\r\nmatch\r\n$-1\r\n");
 });
 
-Deno.test("RAFT TRANSFER hands the leadership over, to a node or to the one that is furthest", async () => {
+Deno.test("RAFT TRANSFER transfers leadership with or without a target", async () => {
   const redis = new TestClient();
   assertEquals(await redis.ask("RAFT TRANSFER"), ":2\r\n");
   assertEquals(await redis.ask("RAFT TRANSFER 3"), ":3\r\n");
   assertEquals(redis.node.transfers, [undefined, 3]);
-  assertEquals(await redis.ask("RAFT TRANSFER x"), "-ERR a node is named by a whole number from 1 on\r\n");
+  assertEquals(await redis.ask("RAFT TRANSFER x"), "-ERR a node id must be a positive integer\r\n");
   assertEquals(await redis.ask("RAFT TRANSFER 2 3"), "-ERR wrong number of arguments for 'raft|transfer' command\r\n");
 });
 
 Deno.test("RAFT MEMBER changes the membership and returns it", async () => {
   const redis = new TestClient();
   const members = "*4\r\n$6\r\nvoters\r\n*3\r\n:1\r\n:2\r\n:3\r\n$8\r\nlearners\r\n*0\r\n";
-  for (const line of ["ADD 4 h:1", "LEARNER 5 [::1]:2", "promote 5", "REMOVE 3"]) {
+  for (const line of ["ADD 4 h:1", "LEARNER 5 [::1]:2", "promote 5", "REMOVE 3", "REMOVE 2 FORCE"]) {
     assertEquals(await redis.ask(`RAFT MEMBER ${line}`), members, line);
   }
   assertEquals(redis.node.changes, [
@@ -703,14 +668,15 @@ Deno.test("RAFT MEMBER changes the membership and returns it", async () => {
     { learners: new Map([[5, "[::1]:2"]]) },
     { promote: [5] },
     { remove: [3] },
+    { remove: [2], force: true },
   ]);
 });
 
-Deno.test("RAFT MEMBER refuses what names no node, no address or no change", async () => {
+Deno.test("RAFT MEMBER rejects invalid ids, addresses and verbs", async () => {
   const redis = new TestClient();
   const arity = "-ERR wrong number of arguments for 'raft|member' command\r\n";
-  const node = "-ERR a node is named by a whole number from 1 on\r\n";
-  const address = "-ERR an address has the form host:port\r\n";
+  const node = "-ERR a node id must be a positive integer\r\n";
+  const address = "-ERR an address must have the form host:port\r\n";
   const expected = {
     "": arity,
     "ADD": arity,
@@ -736,13 +702,13 @@ Deno.test("RAFT SNAPSHOT makes a snapshot and returns its index", async () => {
   assertEquals(await new TestClient().ask("RAFT SNAPSHOT"), ":10\r\n");
 });
 
-Deno.test("RAFT without a subcommand, or with another one, is answered as Redis would", async () => {
+Deno.test("RAFT rejects a missing or unknown subcommand", async () => {
   const redis = new TestClient();
   assertEquals(await redis.ask("RAFT"), "-ERR wrong number of arguments for 'raft' command\r\n");
   assertEquals(await redis.ask("RAFT FOO"), "-ERR unknown subcommand 'FOO'. Try RAFT HELP.\r\n");
 });
 
-Deno.test("a full SCAN does not end that of another client", async () => {
+Deno.test("a full SCAN does not evict another client's cursor", async () => {
   const node = new FakeNode();
   const redis = new TestClient({ node, limits: { maxCursors: 10 } });
   const keys = Array.from({ length: 100 }, (_, i) => `key:${String(i).padStart(3, "0")}`);

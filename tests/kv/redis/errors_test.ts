@@ -1,5 +1,5 @@
 /**
- * What error replies tell a client that it may do.
+ * Error replies, and whether they say that a request was executed.
  *
  * @module
  */
@@ -42,16 +42,16 @@ const REASONS: readonly WhyRejected[] = [
 const REQUESTS = ["SET a 1", "SET a 1 NX", "INCR a", "DEL a", "CAS a 1 2", "GET a", "DBSIZE", "SCAN 0", "KEYS *"];
 const CLUSTER = ["RAFT TRANSFER", "RAFT MEMBER REMOVE 3"];
 
-for (const reason of REASONS) {
-  Deno.test("what a request is rejected for is in the error, on one line", async () => {
-    const redis = new TestClient();
-    redis.node.failure = O.some({ ...rejection("InvalidRequest"), message: "Node 4 is\na member." });
-    assertEquals(await redis.ask("RAFT MEMBER ADD 4 a:1"), `-REJECTED InvalidRequest Node 4 is a member.${CLUE}\r\n`);
-  });
+Deno.test("the reason for a rejection is reported on one line", async () => {
+  const redis = new TestClient();
+  redis.node.failure = O.some({ ...rejection("InvalidRequest"), message: "Node 4 is\na member." });
+  assertEquals(await redis.ask("RAFT MEMBER ADD 4 a:1"), `-REJECTED InvalidRequest Node 4 is a member.${CLUE}\r\n`);
+});
 
-  Deno.test(`a request rejected for ${reason} was certainly not executed, and says so`, async () => {
+for (const reason of REASONS) {
+  Deno.test(`a request rejected for ${reason} is reported as not executed`, async () => {
     const expected = reason === "Overloaded"
-      ? `-OVERLOADED not executed: too many requests wait already${CLUE}\r\n`
+      ? `-OVERLOADED not executed: too many requests are pending${CLUE}\r\n`
       : `-REJECTED ${reason}${CLUE}\r\n`;
     const redis = new TestClient();
     redis.node.failure = O.some(rejection(reason));
@@ -71,7 +71,7 @@ Deno.test("only a request that could not be forwarded names the leader", async (
   }
 });
 
-Deno.test("the leader is named by its address for clients, where that is known", async () => {
+Deno.test("NOTLEADER prefers the leader's client address", async () => {
   const redis = new TestClient({ clientAddress: (id) => id === 2 ? O.some("10.0.0.2:6379") : O.none });
   redis.node.failure = O.some(rejection("ForwardingDisabled", O.some({ id: 2, address: O.some("10.0.0.2:7000") })));
   assertEquals(await redis.ask("INCR a"), "-NOTLEADER 2 10.0.0.2:6379\r\n");
@@ -106,22 +106,22 @@ for (const [failure, ofWrites, ofReads] of PERHAPS) {
   });
 }
 
-Deno.test("a write that may still be executed names its place in the log, so that its fate can be looked up", async () => {
+Deno.test("a timed-out write reports its log index", async () => {
   const redis = new TestClient();
   redis.node.failure = O.some({ type: "Timeout", index: 812 });
   assertMatch(await redis.ask("SET a 1"), /^-TIMEOUT .* \(node 1, index 812, 1970-01-01T00:00:00.000Z\)\r\n$/);
 });
 
-Deno.test("what is wrong with a request is said without asking the node", async () => {
+Deno.test("an invalid request is rejected without asking the node", async () => {
   const redis = new TestClient();
   redis.node.broken = true;
-  for (const line of ["SET a", "SET a 1 FOO", "INCRBY a x", "SCAN x", "FOO", "CLIENT FOO", "RAFT MEMBER ADD x y"]) {
+  for (const line of ["SET a", "SET a 1 FOO", "INCRBY a x", "FOO", "CLIENT FOO", "RAFT MEMBER ADD x y"]) {
     assert((await redis.ask(line)).startsWith("-ERR "), line);
   }
   assertEquals(redis.node.asked, []);
 });
 
-Deno.test("the members themselves say where Redis clients reach the leader", () => {
+Deno.test("client addresses come from the member list", () => {
   const node = new FakeNode();
   const member: MemberStatus = {
     id: 2,

@@ -32,7 +32,7 @@ export function rejection(reason: WhyRejected, leader: ProposalRejected["leader"
 }
 
 /** What takes turns gets them at once. */
-const HURRIED: Clock = {
+const IMMEDIATE: Clock = {
   now: () => 0,
   soon: queueMicrotask,
   after: () => () => {},
@@ -40,7 +40,7 @@ const HURRIED: Clock = {
 
 /** Records what it was asked, and answers when the test lets it. */
 export class FakeNode implements RespNode {
-  readonly #store = memoryStore({ clock: HURRIED });
+  readonly #store = memoryStore({ clock: IMMEDIATE });
   readonly #machine = kvStateMachine(this.#store);
   readonly id = 1;
   #applied = 0;
@@ -86,6 +86,8 @@ export class FakeNode implements RespNode {
   }
 
   async read(query: KvQuery, options: ReadOptions = {}): Promise<Either<ReadError, KvAnswer>> {
+    // A query without calls only probes the store.
+    if (query.type === "Read" && query.calls.length === 0) return E.right(await this.#answer(query));
     this.asked.push(query);
     this.consistencies.push(options.consistency ?? "linearizable");
     await this.#turn();
@@ -109,6 +111,7 @@ export class FakeNode implements RespNode {
       applied: 10,
       snapshot: 1,
       time: 1,
+      clusterVersion: 3,
       configuration: ofVoters(1, 2, 3),
       members: [1, 2, 3].map((id) => ({
         id,
@@ -147,19 +150,29 @@ export class FakeNode implements RespNode {
 
   /** How many watch it. */
   watchers = 0;
-  readonly #told: WatchEvent<KvCommand, KvReply>[] = [];
-  #tell: () => void = () => {};
+  readonly #events: WatchEvent<KvCommand, KvReply>[] = [];
+  readonly #sleeping: (() => void)[] = [];
+
+  /** Sends an event to all watchers. */
+  emit(event: WatchEvent<KvCommand, KvReply>): void {
+    this.#events.push(event);
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const resolve of this.#sleeping.splice(0)) resolve();
+  }
 
   watch({ signal }: WatchOptions = {}): AsyncIterable<WatchEvent<KvCommand, KvReply>> {
-    return this.#eventsFrom(this.#told.length, signal);
+    return this.#eventsFrom(this.#events.length, signal);
   }
 
   async *#eventsFrom(at: number, signal?: AbortSignal): AsyncGenerator<WatchEvent<KvCommand, KvReply>> {
     this.watchers++;
-    signal?.addEventListener("abort", () => this.#tell());
+    signal?.addEventListener("abort", () => this.#wake());
     while (signal?.aborted !== true) {
-      if (at < this.#told.length) yield this.#told[at++];
-      else await new Promise<void>((resolve) => this.#tell = resolve);
+      if (at < this.#events.length) yield this.#events[at++];
+      else await new Promise<void>((resolve) => this.#sleeping.push(resolve));
     }
     this.watchers--;
   }
@@ -168,10 +181,11 @@ export class FakeNode implements RespNode {
     const { time } = this;
     const index = ++this.#applied;
     const [reply] = await this.#machine.apply({ commands: [command], index, time, records: () => [] });
-    const told = toWatchers(command, reply);
-    if (told !== null) {
-      this.#told.push({ type: "Applied", index, time, command, ...told === undefined ? {} : { reply: told } });
-      this.#tell();
+    const expired = this.#machine.expiredToWatchers?.();
+    if (expired !== undefined) this.emit({ type: "TimePassed", index, time, expired });
+    const kept = toWatchers(command, reply);
+    if (kept !== null) {
+      this.emit({ type: "Applied", index, time, command, ...kept === undefined ? {} : { reply: kept } });
     }
     return reply;
   }

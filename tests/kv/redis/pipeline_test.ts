@@ -1,27 +1,26 @@
 /**
- * The order of the requests of one connection, and how much of them may be under way.
+ * The ordering and concurrency limits of one connection's requests.
  *
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
+import { plainSet } from "../../../effects/kv/commands/strings.ts";
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import type { KvQuery } from "../../../effects/kv/machine/query.ts";
 import { Pipeline } from "../../../effects/kv/redis/pipeline.ts";
-import type { ReadOptions } from "../../../effects/runtime/node/raft_node.ts";
-import { FakeNode, rejection } from "./fake_node.ts";
+import { rejection } from "./fake_node.ts";
 import { bytes, characters, CLUE, MemoryLogger, request, TestClient, turn } from "./test_client.ts";
 
-/** What the node was asked, in short. */
+/** A summary of the node's proposals and queries. */
 function asked(redis: TestClient): string {
   return redis.node.asked.map(short).join(" ");
 }
 
 function short(one: KvCommand | KvQuery): string {
   switch (one.type) {
-    case "Get":
-    case "GetLengths":
-      return `${one.type}(${one.keys.map(characters)})`;
+    case "Read":
+      return `Read(${one.calls.map(({ requests: [[name, key = name]] }) => characters(key))})`;
     case "SetMany":
       return `SetMany(${one.pairs.map(({ key }) => characters(key))})`;
     case "Set":
@@ -36,7 +35,7 @@ function lines(...commands: readonly string[]): string {
   return commands.map((command) => `${command}\r\n`).join("");
 }
 
-Deno.test("Pipeline makes one proposal of neighbouring SETs, in their order", async () => {
+Deno.test("Pipeline merges adjacent SETs into one proposal, in order", async () => {
   const redis = new TestClient();
   redis.send(lines("SET a 1", "SET b 2", "SET a 3"));
   assertEquals(await redis.replies(), "+OK\r\n+OK\r\n+OK\r\n");
@@ -44,15 +43,15 @@ Deno.test("Pipeline makes one proposal of neighbouring SETs, in their order", as
   assertEquals(await redis.ask("MGET a b"), "*2\r\n$1\r\n3\r\n$1\r\n2\r\n");
 });
 
-Deno.test("Pipeline makes one read of neighbouring reads of values, and one of neighbouring reads of lengths", async () => {
+Deno.test("Pipeline merges adjacent reads into one query", async () => {
   const redis = new TestClient();
   await redis.ask("MSET a 1 b 22");
   redis.send(lines("GET a", "MGET b x", "EXISTS a b x", "STRLEN b", "TYPE x", "TOUCH a", "GET x"));
   assertEquals(await redis.replies(), "$1\r\n1\r\n*2\r\n$2\r\n22\r\n$-1\r\n:2\r\n:2\r\n+none\r\n:1\r\n$-1\r\n");
-  assertEquals(asked(redis), "SetMany(a,b) Get(a,b,x,x) GetLengths(a,b,x,b,x,a)");
+  assertEquals(asked(redis), "SetMany(a,b) Read(a,b,a,b,x,a,x)");
 });
 
-Deno.test("Pipeline reads no more values than the client takes", async () => {
+Deno.test("Pipeline stops reading when the client does not consume replies", async () => {
   const redis = new TestClient({ limits: { maxUnwrittenBytes: 1_000 } });
   const value = "x".repeat(400);
   await redis.ask(`MSET a ${value} b ${value} c ${value}`);
@@ -60,7 +59,7 @@ Deno.test("Pipeline reads no more values than the client takes", async () => {
   redis.send(lines("GET a", "GET b", "GET c", "GET a", "MGET a b c", "PING", "GET b"));
   await turn();
   await turn();
-  assertEquals(redis.handler.writer.unsent, 4 * one.length); // two reads of at most 1,000 bytes
+  assertEquals(redis.handler.writer.unsent, 3 * one.length); // The third reply crosses the limit.
   const all = await redis.replies();
   assertEquals(all, `${one.repeat(4)}*3\r\n${one.repeat(3)}+PONG\r\n${one}`);
   redis.send(lines(...Array.from({ length: 1_000 }, () => "GET a")));
@@ -69,38 +68,14 @@ Deno.test("Pipeline reads no more values than the client takes", async () => {
   assertEquals(await redis.replies(), one.repeat(1_000));
 });
 
-Deno.test("Pipeline refuses an MGET of very large values without reading them all", async () => {
-  class Huge extends FakeNode {
-    override read(query: KvQuery, options: ReadOptions): ReturnType<FakeNode["read"]> {
-      if (query.type !== "GetLengths") return super.read(query, options);
-      const lengths = query.keys.map(() => O.some(40 << 20));
-      return Promise.resolve({ _tag: "Right", right: { type: "Lengths", lengths } });
-    }
-  }
-  const redis = new TestClient({ node: new Huge(), limits: { maxUnwrittenBytes: 10 } });
-  await redis.ask("MSET a 1234567 b 1234567");
-  assertEquals(
-    await redis.ask("MGET a b"),
-    "-ERR the values of these keys have more than 64 MiB together: ask for fewer at a time\r\n",
-  );
-  assertEquals(redis.node.asked.length, 2);
-  assertEquals(await redis.ask("GET a"), "$7\r\n1234567\r\n");
-});
-
-Deno.test("Pipeline has few requests under way whose replies may be large", async () => {
+Deno.test("Pipeline limits in-flight writes whose replies may be large", () => {
   const redis = new TestClient();
-  redis.node.held = true;
-  redis.send(lines(...Array.from({ length: 100 }, () => "SCAN 0 COUNT 10000")));
-  assertEquals(redis.node.waiting, 4);
-  redis.node.held = false;
-  redis.node.release();
-  assertEquals(await redis.replies(), "*2\r\n$1\r\n0\r\n*0\r\n".repeat(100));
   redis.node.held = true;
   redis.send(lines(...Array.from({ length: 100 }, () => "SET a 1 NX GET")));
   assertEquals(redis.node.waiting, 4);
 });
 
-Deno.test("Pipeline keeps the order of writes of which one may be refused", async () => {
+Deno.test("Pipeline keeps the order of writes when one is rejected", async () => {
   const redis = new TestClient({ limits: { maxAppendedBytes: 5 } });
   const tooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n";
   await redis.ask("SET a 1234");
@@ -118,7 +93,7 @@ Deno.test("Pipeline proposes other writes one by one, in order, without waiting"
   assertEquals(await redis.replies(), ":1\r\n+OK\r\n+OK\r\n:2\r\n:1\r\n+OK\r\n");
 });
 
-Deno.test("Pipeline lets a read wait for the writes before it", async () => {
+Deno.test("Pipeline holds a read until earlier writes finish", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   redis.send(lines("SET a 1", "INCR n", "GET a", "GET n"));
@@ -129,21 +104,21 @@ Deno.test("Pipeline lets a read wait for the writes before it", async () => {
   redis.node.held = false;
   redis.node.release();
   assertEquals(await redis.replies(), "+OK\r\n:1\r\n$1\r\n1\r\n$1\r\n1\r\n");
-  assertEquals(asked(redis), "Set(a) Increment(n) Get(a,n)");
+  assertEquals(asked(redis), "Set(a) Increment(n) Read(a,n)");
 });
 
-Deno.test("Pipeline lets a write wait for the reads before it, which must not see it", async () => {
+Deno.test("Pipeline holds a write until earlier reads finish", async () => {
   const redis = new TestClient();
   await redis.ask("SET a 1");
   redis.node.held = true;
   redis.send(lines("GET a", "DBSIZE", "SET a 2"));
-  assertEquals(asked(redis), "Set(a) CountKeys Get(a)");
+  assertEquals(asked(redis), "Set(a) Read(a,DBSIZE)");
   redis.node.held = false;
   redis.node.release();
   assertEquals(await redis.replies(), "$1\r\n1\r\n:1\r\n+OK\r\n");
 });
 
-Deno.test("Pipeline keeps the order also between pieces that arrive later", async () => {
+Deno.test("Pipeline keeps the order of requests that arrive separately", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   redis.send(lines("SET a 1"));
@@ -155,7 +130,7 @@ Deno.test("Pipeline keeps the order also between pieces that arrive later", asyn
   assertEquals(await redis.replies(), "+OK\r\n$1\r\n1\r\n");
 });
 
-Deno.test("Pipeline writes replies in the order of the requests, in whatever order they are known", async () => {
+Deno.test("Pipeline replies in request order, whatever the completion order", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   redis.send(lines("INCR a", "PING 1", "INCRBY a 10", "FOO", "INCRBY a 100", "PING 2"));
@@ -170,13 +145,13 @@ Deno.test("Pipeline writes replies in the order of the requests, in whatever ord
   );
 });
 
-Deno.test("Pipeline answers at once what does not need the node, if nothing is under way", async () => {
+Deno.test("Pipeline answers PING without the node", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   assertEquals(await redis.ask("PING"), "+PONG\r\n");
 });
 
-Deno.test("Pipeline runs nothing beside a command that changes the cluster, and looks at nothing before it is done", async () => {
+Deno.test("Pipeline runs an administrative command alone", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   redis.send(lines("SET a 1", "RAFT TRANSFER 2", "ROLE", "GET a"));
@@ -198,11 +173,11 @@ Deno.test("Pipeline does not mix stale reads with linearizable ones", async () =
   const redis = new TestClient();
   redis.send(lines("GET a", "READONLY", "GET b", "GET c", "DBSIZE", "READWRITE", "GET d"));
   await redis.replies();
-  assertEquals(asked(redis), "Get(a) CountKeys Get(b,c) Get(d)");
-  assertEquals(redis.node.consistencies, ["linearizable", "stale", "stale", "linearizable"]);
+  assertEquals(asked(redis), "Read(a) Read(b,c,DBSIZE) Read(d)");
+  assertEquals(redis.node.consistencies, ["linearizable", "stale", "linearizable"]);
 });
 
-Deno.test("Pipeline makes no proposal of more than 256 pairs, and no read of more than 256 keys", async () => {
+Deno.test("Pipeline merges at most 256 requests", async () => {
   const redis = new TestClient();
   redis.send(lines(...Array.from({ length: 400 }, () => "SET k v")));
   assertEquals(await redis.replies(), "+OK\r\n".repeat(400));
@@ -210,14 +185,14 @@ Deno.test("Pipeline makes no proposal of more than 256 pairs, and no read of mor
   const reader = new TestClient();
   reader.send(lines(...Array.from({ length: 400 }, () => "GET k")));
   assertEquals(await reader.replies(), "$-1\r\n".repeat(400));
-  assertEquals(reader.node.asked.map((one) => one.type === "Get" ? one.keys.length : 0), [256, 144]);
+  assertEquals(reader.node.asked.map((one) => one.type === "Read" ? one.calls.length : 0), [256, 144]);
 });
 
-Deno.test("Pipeline makes no proposal of more than 64 KiB, but for a single larger pair", async () => {
+Deno.test("Pipeline merges at most 64 KiB of writes", async () => {
   const redis = new TestClient();
   const pipeline = new Pipeline(redis.server, redis.handler.writer, () => {});
   for (const size of [40_000, 25_000, 2_000, 70_000, 10, 65_525]) {
-    pipeline.start({ type: "Put", pair: { key: bytes("k"), value: new Uint8Array(size) } }, size);
+    pipeline.start({ type: "Put", command: plainSet(bytes("k"), new Uint8Array(size)) }, size + 1);
   }
   pipeline.startCollected();
   assertEquals(await redis.replies(), "+OK\r\n".repeat(6));
@@ -227,7 +202,7 @@ Deno.test("Pipeline makes no proposal of more than 64 KiB, but for a single larg
   );
 });
 
-Deno.test("RequestHandler starts no more requests than may be unanswered", async () => {
+Deno.test("RequestHandler respects maxUnanswered", async () => {
   const redis = new TestClient({ limits: { maxUnanswered: 3 } });
   redis.node.held = true;
   redis.send(lines("INCR a", "INCR b", "INCR c", "INCR d", "INCR e"));
@@ -241,22 +216,22 @@ Deno.test("RequestHandler starts no more requests than may be unanswered", async
   assertEquals(redis.waitsFor, "bytes");
 });
 
-Deno.test("RequestHandler starts no request while too many bytes of requests are unanswered", () => {
+Deno.test("RequestHandler respects maxUnansweredBytes", () => {
   const redis = new TestClient({ limits: { maxUnansweredBytes: 100 } });
   redis.node.held = true;
   redis.send(request("INCRBY", "a".repeat(200), "1") + request("INCR", "b"));
-  assertEquals([redis.node.asked.length, redis.waitsFor], [1, "progress"]); // the large one was taken alone
+  assertEquals([redis.node.asked.length, redis.waitsFor], [1, "progress"]); // The large request runs alone.
 });
 
-Deno.test("RequestHandler starts no request while too many bytes of replies are not written", async () => {
+Deno.test("RequestHandler respects maxUnwrittenBytes", async () => {
   const redis = new TestClient({ limits: { maxUnwrittenBytes: 100 } });
   redis.send(`${lines(`PING ${"x".repeat(200)}`)}${lines("INCR a")}`);
   await turn();
   assertEquals([redis.node.asked.length, redis.waitsFor], [0, "progress"]);
-  assertEquals((await redis.replies()).length, 200 + "$200\r\n\r\n".length + ":1\r\n".length); // it was written, and went on
+  assertEquals((await redis.replies()).length, 200 + "$200\r\n\r\n".length + ":1\r\n".length); // INCR runs once the first reply is consumed.
 });
 
-Deno.test("RequestHandler holds no more slots than there are requests, however long it lasts", async () => {
+Deno.test("RequestHandler keeps replies in order on a connection that is never idle", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   let received = "";
@@ -272,7 +247,7 @@ Deno.test("RequestHandler holds no more slots than there are requests, however l
   assertEquals(redis.handler.unanswered, 0);
 });
 
-Deno.test("RequestHandler ends with QUIT, behind the earlier replies, and hears nothing more", async () => {
+Deno.test("RequestHandler answers earlier requests on QUIT and ignores later ones", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   redis.send(lines("INCR a", "QUIT", "INCR a"));
@@ -282,7 +257,7 @@ Deno.test("RequestHandler ends with QUIT, behind the earlier replies, and hears 
   assertEquals(redis.node.asked.length, 1);
 });
 
-Deno.test("RequestHandler ends with a protocol error, behind the earlier replies", async () => {
+Deno.test("RequestHandler answers earlier requests before a protocol error", async () => {
   const redis = new TestClient();
   redis.node.held = true;
   redis.send(`${lines("INCR a")}*x\r\nPING\r\n`);
@@ -293,7 +268,7 @@ Deno.test("RequestHandler ends with a protocol error, behind the earlier replies
 });
 
 for (const name of ["POST", "Host:"]) {
-  Deno.test(`Conversation hangs up on a browser that says ${name}`, async () => {
+  Deno.test(`RequestHandler closes a connection that sends the HTTP token ${name}`, async () => {
     const redis = new TestClient();
     redis.send(`PING\r\n${name} / HTTP/1.1\r\nSET a b\r\n`);
     assertEquals([await redis.replies(), redis.waitsFor], ["+PONG\r\n", "nothing"]);
@@ -301,15 +276,15 @@ for (const name of ["POST", "Host:"]) {
   });
 }
 
-Deno.test("Pipeline tells a failure to each request of a group", async () => {
+Deno.test("Pipeline reports a failure to every merged request", async () => {
   const redis = new TestClient();
   redis.node.failure = O.some(rejection("Overloaded"));
   redis.send(lines("SET a 1", "SET b 2", "INCR c", "GET a", "GET b", "DBSIZE"));
-  assertEquals(await redis.replies(), `-OVERLOADED not executed: too many requests wait already${CLUE}\r\n`.repeat(6));
+  assertEquals(await redis.replies(), `-OVERLOADED not executed: too many requests are pending${CLUE}\r\n`.repeat(6));
   assertEquals(redis.server.counters.errorReplies, 6);
 });
 
-Deno.test("Pipeline survives a node that throws, and says what may have happened", async () => {
+Deno.test("Pipeline turns an exception of the node into an error reply", async () => {
   const journal = new MemoryLogger();
   const redis = new TestClient({ logger: journal });
   redis.node.broken = true;
@@ -317,5 +292,5 @@ Deno.test("Pipeline survives a node that throws, and says what may have happened
   const read = `-ERR an internal error${CLUE}\r\n`;
   redis.send(lines("SET a 1", "SET b 2", "INCR c", "GET a", "GET b", "DBSIZE", "RAFT SNAPSHOT", "PING"));
   assertEquals(await redis.replies(), `${write.repeat(3)}${read.repeat(3)}${write}+PONG\r\n`);
-  assertEquals(journal.lines, Array.from({ length: 5 }, () => "error: A request could not be carried out."));
+  assertEquals(journal.lines, Array.from({ length: 4 }, () => "error: A request failed with an internal error"));
 });

@@ -15,7 +15,7 @@ import { readReply } from "./real_clients.ts";
 import { settle, Setup } from "./setup.ts";
 import { bytes, request, TestClient } from "./test_client.ts";
 
-/** What a client gets that has sent `input`. */
+/** Sends `input` and returns the replies. */
 async function ask(socket: FakeSocket, input: string): Promise<string> {
   socket.writes.length = 0;
   socket.give(input.replaceAll("\n", "\r\n"));
@@ -27,7 +27,7 @@ function take(socket: FakeSocket): string {
   return socket.writes.splice(0).join("").replaceAll("\r\n", " ").trimEnd();
 }
 
-Deno.test("subscribers are told what is published, by the channel and by patterns", async () => {
+Deno.test("channel and pattern subscribers receive messages", async () => {
   const setup = new Setup();
   const [one, other, publisher] = [await setup.connect(), await setup.connect(), await setup.connect()];
   assertEquals(
@@ -46,12 +46,12 @@ Deno.test("subscribers are told what is published, by the channel and by pattern
   await setup.server.close();
 });
 
-Deno.test("whether a message was lost with a leader is no error, but it is one if it cannot be published", async () => {
+Deno.test("PUBLISH reports an unknown outcome or a rejection as an error", async () => {
   const setup = new Setup();
   const publisher = await setup.connect();
   for (const failure of [{ type: "Unknown", message: "The leader did not answer." }, { type: "Timeout" }] as const) {
     setup.node.failure = O.some(failure);
-    assertEquals(await ask(publisher, "PUBLISH news hello\nSPUBLISH news hello\n"), ":0 :0", failure.type);
+    assertMatch(await ask(publisher, "PUBLISH news hello\n"), /^-(UNKNOWN|TIMEOUT) perhaps executed/);
     assertMatch(await ask(publisher, "SET k v\n"), /^-(UNKNOWN|TIMEOUT) perhaps executed/);
   }
   setup.node.failure = O.some(rejection("NoLeader"));
@@ -59,7 +59,7 @@ Deno.test("whether a message was lost with a leader is no error, but it is one i
   await setup.server.close();
 });
 
-Deno.test("who has unsubscribed hears nothing more, and the last one ends the watch", async () => {
+Deno.test("unsubscribing stops messages, and the last subscriber stops the watch", async () => {
   const setup = new Setup();
   const [client, publisher] = [await setup.connect(), await setup.connect()];
   assertEquals(setup.node.watchers, 0);
@@ -89,7 +89,7 @@ Deno.test("who has unsubscribed hears nothing more, and the last one ends the wa
   await setup.server.close();
 });
 
-Deno.test("in RESP2, a subscriber may send only a few commands; in RESP3 any, between which it is told", async () => {
+Deno.test("a subscriber is restricted to a few commands in RESP2 but not in RESP3", async () => {
   const setup = new Setup();
   const [client, publisher] = [await setup.connect(), await setup.connect()];
   await ask(client, "SUBSCRIBE a\n");
@@ -125,12 +125,12 @@ Deno.test("a script can publish", async () => {
   publisher.give(
     request("EVAL", "redis.call('set', KEYS[1], 1) return redis.call('publish', 'a', ARGV[1])", "1", "k", "x"),
   );
-  while (publisher.written === "") await settle(); // Lua is loaded
-  assertEquals([take(publisher), take(client)], [":1", "*3 $7 message $1 a $1 x"]);
+  while (publisher.written === "") await settle(); // Waits for Lua to load.
+  assertEquals([take(publisher), take(client)], [":0", "*3 $7 message $1 a $1 x"]);
   await setup.server.close();
 });
 
-Deno.test("PUBSUB says who has subscribed to what on this node", async () => {
+Deno.test("PUBSUB reports the subscriptions on this node", async () => {
   const setup = new Setup();
   const [one, other] = [await setup.connect(), await setup.connect()];
   await ask(one, "SUBSCRIBE ab b\nPSUBSCRIBE x* y*\nSSUBSCRIBE s\n");
@@ -143,7 +143,7 @@ Deno.test("PUBSUB says who has subscribed to what on this node", async () => {
   await setup.server.close();
 });
 
-Deno.test("subscribers hear what happens to keys", async () => {
+Deno.test("subscribers receive key events", async () => {
   const setup = new Setup();
   const [client, publisher] = [await setup.connect(), await setup.connect()];
   assertEquals(await ask(client, "CONFIG GET notify-keyspace-events\n"), "*2 $22 notify-keyspace-events $3 AKE");
@@ -163,6 +163,8 @@ Deno.test("subscribers hear what happens to keys", async () => {
   assertEquals(await heard("EXPIRE k 5"), ["keyspace k expire", "keyevent expire k"]);
   assertEquals(await heard("DEL k none"), ["keyspace k del", "keyevent del k"]);
   assertEquals(await heard("DEL k"), []);
+  assertEquals(await heard("RPUSH l a"), ["keyspace l rpush", "keyevent rpush l"]);
+  assertEquals(await heard("LPOP l"), ["keyspace l lpop", "keyevent lpop l", "keyspace l del", "keyevent del l"]);
   assertEquals((await heard("SET k v PX 5")).length, 4);
   setup.node.time = 5;
   assertEquals(await heard("SET other v"), [
@@ -192,7 +194,7 @@ Deno.test("a subscriber that does not read is disconnected at the limit, and one
   await setup.server.close();
 });
 
-Deno.test("a client can subscribe to so much, and a subscriber is not idle", async () => {
+Deno.test("subscriptions are limited in size, and a subscriber never counts as idle", async () => {
   const setup = new Setup({ limits: { maxConnections: 2, idleMs: 1_000, maxSubscriptionBytes: 300 } });
   const [subscriber, idle] = [await setup.connect(), await setup.connect()];
   assertEquals(
@@ -210,14 +212,14 @@ Deno.test("a client can subscribe to so much, and a subscriber is not idle", asy
   await setup.server.close();
 });
 
-Deno.test("nothing is published as long as a member may be of version 0.1", async () => {
+Deno.test("PUBLISH is refused until every member supports it", async () => {
   const redis = new TestClient();
-  redis.node.about = { time: undefined };
-  assertMatch(await redis.ask("PUBLISH a 1"), /^-ERR a member may be of version 0.1/);
+  redis.node.about = { time: undefined, clusterVersion: 1 };
+  assertMatch(await redis.ask("PUBLISH a 1"), /^-ERR a member may run a release/);
 });
 
 testsThatNeed("net")(
-  "every node tells its clients what is published, and what falls due, once and in order",
+  "every node delivers messages and expiry events once and in order",
   async () => {
     const nodes = await startThree();
     const servers = nodes.map((node) => right(respServer({ listen: "127.0.0.1:0", node })));
@@ -237,7 +239,7 @@ testsThatNeed("net")(
       assertEquals(await Promise.all(subscribers.map(readReply)), subscribers.map(() => expected));
     for (const [i, publisher] of publishers.entries()) {
       await publisher.write(bytes(`PUBLISH all ${i}\r\n`));
-      assertEquals(await readReply(publisher), ":1\r\n"); // those of its own node are counted
+      assertEquals(await readReply(publisher), ":1\r\n"); // Only local subscribers are counted.
       await hear(message("all", `${i}`));
     }
     for (const subscriber of subscribers) {
@@ -245,7 +247,7 @@ testsThatNeed("net")(
       assertMatch(await readReply(subscriber), /:2\r\n$/);
     }
     await publishers[0].write(bytes("SET k v PX 20\r\n"));
-    await hear(message("__keyevent@0__:expired", "k")); // although nobody writes anything
+    await hear(message("__keyevent@0__:expired", "k")); // No write is needed to trigger it.
     await publishers[0].write(bytes("PUBLISH all end\r\n"));
     await hear(message("all", "end"));
     for (const client of [...subscribers, ...publishers]) client.close();
@@ -253,3 +255,13 @@ testsThatNeed("net")(
     for (const node of nodes) await node.close({ handOver: false });
   },
 );
+
+Deno.test("subscribers are disconnected when the node skips log entries", async () => {
+  const setup = new Setup();
+  const [subscriber, other] = [await setup.connect(), await setup.connect()];
+  await ask(subscriber, "SUBSCRIBE a\n");
+  setup.node.emit({ type: "Missed", index: 100 });
+  await settle();
+  assertEquals([subscriber.closed, other.closed], [true, false]);
+  await setup.server.close();
+});

@@ -5,7 +5,10 @@
  */
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { isGranted } from "../../permissions.ts";
-import { characters } from "./test_client.ts";
+import { respServer } from "../../../effects/kv/redis/server.ts";
+import { writeAll } from "../../../effects/kv/redis/socket.ts";
+import { FakeNode } from "./fake_node.ts";
+import { bytes, characters, request } from "./test_client.ts";
 
 /** What a program has written, and its exit code. */
 export interface ProgramResult {
@@ -61,7 +64,8 @@ export async function startRedis(): Promise<Redis> {
   const [hostname, port] = freeAddresses(1)[0].split(":");
   const connect = () => Deno.connect({ hostname, port: Number(port) });
   const child = new Deno.Command("redis-server", {
-    args: ["--bind", hostname, "--port", port, "--dir", folder, "--save", "", "--daemonize", "no"],
+    args: ["--bind", hostname, "--port", port, "--dir", folder, "--save", "", "--daemonize", "no", "--hz", "500"],
+    env: { LC_ALL: "C" },
     stdin: "null",
     stdout: "piped",
     stderr: "null",
@@ -70,7 +74,7 @@ export async function startRedis(): Promise<Redis> {
   let connection = await connect();
   return {
     async ask(line) {
-      await connection.write(new TextEncoder().encode(`${line}\r\n`));
+      await writeAll(connection, bytes(`${line}\r\n`));
       return await readReply(connection);
     },
     async reconnect() {
@@ -85,6 +89,31 @@ export async function startRedis(): Promise<Redis> {
       await Deno.remove(folder, { recursive: true });
     },
   };
+}
+
+/** Whether redis-server 7.0, the version that RaftKV follows, is installed and may be run. */
+export async function hasRedis(): Promise<boolean> {
+  if (!isGranted("read", "write", "run", "env", "net") || !await isInstalled("redis-server")) return false;
+  return (await run("redis-server", ["--version"])).out.includes("v=7.0.");
+}
+
+/** Runs `test` with one connection to RaftKV and one to redis-server. Both return raw replies. */
+export async function withBothServers(
+  test: (...ask: ((...words: string[]) => Promise<string>)[]) => Promise<void>,
+): Promise<void> {
+  const server = respServer({ listen: "127.0.0.1:0", node: Object.assign(new FakeNode(), { time: Date.now() }) });
+  if (server._tag === "Left") throw server.left;
+  const connection = await Deno.connect({ hostname: "127.0.0.1", port: Number(server.right.address.split(":")[1]) });
+  const redis = await startRedis();
+  try {
+    await test(
+      (...words) => writeAll(connection, bytes(request(...words))).then(() => readReply(connection)),
+      (...words) => redis.ask(request(...words).slice(0, -2)),
+    );
+  } finally {
+    connection.close();
+    await Promise.all([redis.stop(), server.right.close()]);
+  }
 }
 
 /** Reads what it says until it says that it is ready. */

@@ -40,13 +40,15 @@ Deno.test("a command that Redis has is refused with what is not there", async ()
   const redis = new TestClient();
   for (
     const [line, why] of [
-      ["FCALL x 0", "scripts are sent with EVAL here"],
-      ["HSET a b c", "values are strings here"],
-      ["BITFIELD a GET u8 0", "bits are set one by one here, with SETBIT"],
+      ["FCALL x 0", "functions: use EVAL"],
+      ["XACK a b c", "consumer groups: use XREAD"],
+      ["GEOADD a 1 2 b", "geo commands"],
+      ["PFADD a b", "HyperLogLog"],
+      ["BITFIELD a GET u8 0", "bit fields: use SETBIT"],
     ]
   ) {
     const reply = await redis.ask(line);
     assertMatch(reply, /^-ERR unknown command '\w+', with args beginning with: /);
-    assertEquals(reply.split("(")[1], `${why})\r\n`);
+    assertEquals(reply.split("(")[1], `RaftKV does not support ${why})\r\n`);
   }
 });

@@ -4,22 +4,11 @@
  * @module
  */
 import { assertEquals, assertStrictEquals } from "@std/assert";
-import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
-import {
-  bulk,
-  bulkOrNil,
-  error,
-  integer,
-  line,
-  list,
-  NIL,
-  OK,
-  type RespReply,
-  text,
-} from "../../../effects/kv/redis/reply.ts";
+import { bulk, error, integer, line, list, NIL, OK, type RespReply, text } from "../../../effects/kv/engine/reply.ts";
 import { ReplyWriter } from "../../../effects/kv/redis/reply_writer.ts";
 import { bytes, characters } from "./test_client.ts";
+import fc from "fast-check";
 
 function write(...replies: readonly RespReply[]): string {
   const writer = new ReplyWriter();
@@ -38,8 +27,8 @@ Deno.test("ReplyWriter writes every type of reply", () => {
   assertEquals(write(bulk(new Uint8Array(0))), "$0\r\n\r\n");
   assertEquals(write(text("é")), "$2\r\n\xc3\xa9\r\n");
   assertEquals(write(NIL), "$-1\r\n");
-  assertEquals(write(bulkOrNil(O.none)), "$-1\r\n");
-  assertEquals(write(bulkOrNil(O.some(bytes("x")))), "$1\r\nx\r\n");
+  assertEquals(write(bulk(undefined)), "$-1\r\n");
+  assertEquals(write(bulk(bytes("x"))), "$1\r\nx\r\n");
   assertEquals(write(list([])), "*0\r\n");
   assertEquals(write(list([integer(1), list([OK, NIL])])), "*2\r\n:1\r\n*2\r\n+OK\r\n$-1\r\n");
 });

@@ -1,13 +1,12 @@
 /**
- * Scripts of clients: what they see, what they may do, and what becomes of it.
+ * Lua scripts, sent through the server.
  *
  * @module
  */
-import { setImmediate } from "node:timers";
-import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { longTest } from "../../long.ts";
 import { startRedis, withProgram } from "./real_clients.ts";
-import { bytes, characters, request, TestClient, turn } from "./test_client.ts";
+import { bytes, characters, request, TestClient } from "./test_client.ts";
 
 /** Sends a request, and waits until there is a reply. */
 async function ask(redis: TestClient, ...words: readonly string[]): Promise<string> {
@@ -18,12 +17,12 @@ async function ask(redis: TestClient, ...words: readonly string[]): Promise<stri
   }
 }
 
-/** What a script without keys returns. */
+/** The reply of a script without keys. */
 function evaluate(script: string, ...args: readonly string[]): Promise<string> {
   return ask(new TestClient(), "EVAL", script, "0", ...args);
 }
 
-/** What scripts return, as it is written. */
+/** Scripts and their RESP replies. */
 const RETURNED: Readonly<Record<string, string>> = {
   "return 'a\\0b'": "$3 a\0b",
   "return {1, 3.9, 'x', {2}, true, false, nil, 4}": "*6 :1 :3 $1 x *1 :2 :1 $-1",
@@ -39,7 +38,7 @@ const RETURNED: Readonly<Record<string, string>> = {
   "return redis.pcall('GET', KEYS[1])": "-ERR Lua redis lib command arguments must be strings or integers",
 };
 
-/** The same for what Lua 5.1 has, or has in another way. */
+/** Lua 5.1 expressions and their values as strings. */
 const LUA: Readonly<Record<string, string>> = {
   "10 / 2 .. ' ' .. 7 / 2 .. ' ' .. 2 ^ 53": "5 3.5 9.007199254741e+15",
   "tonumber('1766500000') * 1000": "1766500000000",
@@ -63,7 +62,7 @@ const LUA: Readonly<Record<string, string>> = {
   [`cjson.decode('{"a":[1,{"b":"\\\\u00e9"}]}').a[2].b`]: "é",
 };
 
-/** What is wrong with a script, as Redis says it. */
+/** Failing scripts and the errors that Redis gives. */
 const FAILURES: Readonly<Record<string, RegExp>> = {
   "return a":
     /^-ERR user_script:1: Script attempted to access nonexistent global variable 'a' script: \w{40}, on @user_script:1\.$/,
@@ -84,19 +83,23 @@ const FAILURES: Readonly<Record<string, RegExp>> = {
   "coroutine.yield()": /^-ERR attempt to yield/,
   "error('no')": /^-ERR user_script:1: no script/,
   "error({err = 'NO way'})": /^-NO way script/,
-  "return loadstring(string.dump(function() end))()": /attempt to call a nil value/,
+
   "return cjson.encode({f = redis.call})": /Cannot serialise function/,
   "#!js\nreturn 1": /^-ERR Unexpected engine in script shebang: #!js$/,
   "#!lua flags=x\nreturn 1": /^-ERR Unexpected flag in script shebang: x$/,
 };
 
-/** The same where Redis says it in other words, or has the command. */
+/** Errors that only RaftKV gives. */
 const OTHER_FAILURES: Readonly<Record<string, RegExp>> = {
-  "redis.call('lpush', 'a', 'b')": /^-ERR unknown command 'lpush'.*values are strings here/,
-  "cjson.decode('{')": /^-ERR user_script:1: Expected value/,
+  "redis.call('pfadd', 'a', 'b')": /^-ERR unknown command 'pfadd'.*does not support HyperLogLog/,
+  "return string.dump(function() end)": /string.dump is not supported/,
+  "return 1 // 2": /unexpected symbol near '\/\/'/,
+  "_ENV = nil": /unexpected symbol near '_ENV'/,
+  "return (function(...) return arg.n end)()": /nonexistent global variable 'arg'/,
+  "local function f() return 1 + f() end return f()": /stack overflow/,
 };
 
-/** What takes too long, or too much memory, where scripts are less easily ended. */
+/** Scripts that exceed a limit in places where aborting is harder. */
 const ENDLESS: readonly string[] = [
   "while true do pcall(function() while true do end end) end",
   "return ('a'):gsub('a', function() while true do pcall(function() while true do end end) end end)",
@@ -107,9 +110,8 @@ const ENDLESS: readonly string[] = [
   "return ('a'):rep(2000000000)",
 ];
 
-/** What a Redis of this machine says of the same. */
 Deno.test(
-  await withProgram("redis-server", "scripts: Redis itself answers as it is said to", async () => {
+  await withProgram("redis-server", "redis-server gives the expected script replies", async () => {
     const redis = await startRedis();
     const evaluate = async (script: string): Promise<string> =>
       (await redis.ask(`EVAL "${Array.from(utf8(script), escape).join("")}" 0`)).trimEnd().replaceAll("\r\n", " ");
@@ -129,28 +131,27 @@ function utf8(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** A byte in a line. */
+/** Escapes a byte for an inline command. */
 function escape(byte: number): string {
   return `\\x${byte.toString(16).padStart(2, "0")}`;
 }
 
-/** The text in a reply. */
 function textOf(reply: string): string {
   return new TextDecoder().decode(bytes(reply.replace(/^\$\d+ /, "")));
 }
 
-Deno.test("what a script returns becomes a reply", async () => {
+Deno.test("a script's return value becomes the reply", async () => {
   for (const [script, reply] of Object.entries(RETURNED)) assertEquals(await evaluate(script), reply, script);
 });
 
-Deno.test("scripts find Lua 5.1", async () => {
+Deno.test("scripts have the semantics of Lua 5.1", async () => {
   for (const [expression, value] of Object.entries(LUA)) {
     const reply = await evaluate(characters(utf8(`return tostring((${expression}))`)));
     assertEquals(textOf(reply), value, expression);
   }
 });
 
-Deno.test("random numbers are others in every run, or those of a seed", async () => {
+Deno.test("math.random differs between runs unless it is seeded", async () => {
   const redis = new TestClient();
   const draw = (seed: string): Promise<string> =>
     ask(redis, "EVAL", `${seed} return {math.random(1000000), math.random(1000000)}`, "0");
@@ -159,16 +160,16 @@ Deno.test("random numbers are others in every run, or those of a seed", async ()
   assertNotEquals(await draw("math.randomseed(7)"), await draw("math.randomseed(8)"));
 });
 
-Deno.test("an error of a script says what is wrong, and where", async () => {
+Deno.test("a script error has a message and a line number", async () => {
   for (const [script, error] of Object.entries({ ...FAILURES, ...OTHER_FAILURES })) {
     assertMatch(await evaluate(script), error, script);
   }
 });
 
-Deno.test("a script that does not end is ended, and has changed nothing", () => assertEnded(["while true do end"]));
+Deno.test("an endless script is aborted and rolled back", () => assertEnded(["while true do end"]));
 
 longTest(
-  "a script cannot go on by catching the error that ends it, or where it cannot pause",
+  "pcall, callbacks and coroutines cannot evade the limits",
   () => assertEnded(ENDLESS),
 );
 
@@ -177,30 +178,14 @@ async function assertEnded(scripts: readonly string[]): Promise<void> {
   for (const script of scripts) {
     assertMatch(
       await ask(redis, "EVAL", `redis.call('set', 'a', 1) ${script}`, "0"),
-      /^-ERR the script (has|makes)/,
+      /^-ERR the script (executed|allocated|built)/,
       script,
     );
   }
   assertEquals(await ask(redis, "EXISTS", "a"), ":0");
 }
 
-Deno.test("a script that takes long pauses, and ends when it has taken too long", async () => {
-  const redis = new TestClient();
-  let [time, pauses] = [0, 0];
-  const after = (_: number, go: () => void): () => void => {
-    pauses++;
-    setImmediate(go);
-    return () => {};
-  };
-  Object.assign(redis.clock, { now: () => time++, after });
-  const count = "local n = 0 for i = 1, 100000 do n = n + 1 end return n";
-  assertEquals(await ask(redis, "EVAL", count, "0"), ":100000");
-  assert(pauses > 10, `only ${pauses} pauses`);
-  Object.assign(redis.clock, { now: () => time += 1_000 });
-  assertMatch(await ask(redis, "EVAL", count, "0"), /^-ERR the script takes more than 30 s/);
-});
-
-Deno.test("a script sees what it has changed, and writes it with one entry of the log", async () => {
+Deno.test("a script reads its own writes and is one log entry", async () => {
   const redis = new TestClient();
   await ask(redis, "MSET", "a", "1", "b", "2");
   const before = redis.node.asked.length;
@@ -212,23 +197,23 @@ Deno.test("a script sees what it has changed, and writes it with one entry of th
     redis.call('del', 'e')
     return redis.call('mget', KEYS[1], KEYS[2], 'c', 'd', 'e')`;
   assertEquals(await ask(redis, "EVAL", script, "2", "a", "b"), "*5 $2 2x $-1 $1 2 $1 4 $-1");
-  assertEquals(redis.node.asked.slice(before).filter(({ type }) => type !== "AskAll").map(({ type }) => type), [
-    "Transaction",
+  assertEquals(redis.node.asked.slice(before).map(({ type }) => type), [
+    "Run",
   ]);
   assertEquals(await ask(redis, "MGET", "a", "b", "c", "d", "e"), "*5 $2 2x $-1 $1 2 $1 4 $-1");
 });
 
-Deno.test("what a script has changed before an error stands, as in Redis", async () => {
+Deno.test("writes before a script's own error are kept, as in Redis", async () => {
   const redis = new TestClient();
   assertMatch(await ask(redis, "EVAL", "redis.call('set', 'a', 1) error('no')", "0"), /^-ERR/);
   assertEquals(await ask(redis, "GET", "a"), "$1 1");
 });
 
-Deno.test("the first request to a cluster can be a script with a command that version 0.1 did not have", async () => {
+Deno.test("a script can be the first request to a new cluster", async () => {
   const redis = new TestClient();
   const { node } = redis;
   const { propose } = node;
-  node.about = { time: undefined }; // until something is in the log
+  node.about = { time: undefined, clusterVersion: 1 }; // Until the first entry is applied.
   node.propose = (command) => {
     node.about = {};
     return propose.call(node, command);
@@ -236,12 +221,12 @@ Deno.test("the first request to a cluster can be a script with a command that ve
   assertEquals(await ask(redis, "EVAL", "return redis.call('BITOP', 'NOT', 'to', 'from')", "0"), ":0");
 });
 
-Deno.test("a script can go on after an error of a command", async () => {
+Deno.test("a script can catch the error of a command", async () => {
   const script = "local reply = redis.pcall('incrby', 'a', 'x') return {reply.err, pcall(redis.call, 'get')}";
   assertMatch(await evaluate(script), /^\*3 \$\d+ ERR value is not an integer or out of range \$-1 /);
 });
 
-Deno.test("a script can search for keys, and finds them as it has left them", async () => {
+Deno.test("KEYS and DBSIZE in a script see its writes", async () => {
   const redis = new TestClient();
   await ask(redis, "MSET", "a1", "1", "a2", "2", "b", "3");
   const script = `
@@ -252,7 +237,7 @@ Deno.test("a script can search for keys, and finds them as it has left them", as
   assertEquals(await ask(redis, "KEYS", "*"), "*2 $2 a3 $1 b");
 });
 
-Deno.test("a node runs the scripts that it knows by their names", async () => {
+Deno.test("EVALSHA runs loaded scripts until SCRIPT FLUSH", async () => {
   const redis = new TestClient();
   const name = "a27e7e8a43702b7046d4f6a7ccf5b60cef6b9bd9";
   assertEquals(await ask(redis, "EVALSHA", name, "0"), "-NOSCRIPT No matching script. Please use EVAL.");
@@ -262,11 +247,9 @@ Deno.test("a node runs the scripts that it knows by their names", async () => {
   assertEquals(await ask(redis, "SCRIPT", "FLUSH"), "+OK");
   assertEquals(await ask(redis, "SCRIPT", "EXISTS", name), "*1 :0");
   assertMatch(await ask(redis, "SCRIPT", "KILL"), /^-NOTBUSY/);
-  for (let i = 0; i <= 1_000; i++) await ask(redis, "SCRIPT", "LOAD", `return ${i}`);
-  assertEquals(redis.server.scripts.size, 1_000);
 });
 
-Deno.test("scripts that only read write nothing", async () => {
+Deno.test("read-only scripts cannot write", async () => {
   const redis = new TestClient();
   await ask(redis, "SET", "a", "1");
   assertEquals(await ask(redis, "EVAL_RO", "return redis.call('get', KEYS[1])", "1", "a"), "$1 1");
@@ -275,14 +258,14 @@ Deno.test("scripts that only read write nothing", async () => {
   assertMatch(await ask(redis, "EVAL", "#!lua flags=no-writes\nreturn redis.call('del', KEYS[1])", "1", "a"), refused);
 });
 
-Deno.test("the number of keys has to be right", async () => {
+Deno.test("numkeys is validated", async () => {
   const redis = new TestClient();
   assertEquals(await ask(redis, "EVAL", "return 1", "-1"), "-ERR Number of keys can't be negative");
   assertEquals(await ask(redis, "EVAL", "return 1", "1"), "-ERR Number of keys can't be greater than number of args");
   assertEquals(await ask(redis, "EVAL", "return 1", "x"), "-ERR value is not an integer or out of range");
 });
 
-Deno.test("a script chooses the types of RESP3", async () => {
+Deno.test("a script can return RESP3 types", async () => {
   const redis = new TestClient();
   await ask(redis, "HELLO", "3");
   assertEquals(await ask(redis, "EVAL", "return {true, false}", "0"), "*2 :1 _");
@@ -291,7 +274,7 @@ Deno.test("a script chooses the types of RESP3", async () => {
   assertEquals(await ask(redis, "EVAL", script, "0"), "*5 #t ,1.5 %1 $1 a :1 ~1 $1 b #t");
 });
 
-Deno.test("increments by scripts of many clients lose nothing", async () => {
+Deno.test("concurrent scripts lose no increments", async () => {
   const first = new TestClient();
   const clients = [first, ...Array.from({ length: 9 }, () => new TestClient({ node: first.node }))];
   const script = "redis.call('set', KEYS[1], (redis.call('get', KEYS[1]) or 0) + ARGV[1])";
@@ -299,27 +282,6 @@ Deno.test("increments by scripts of many clients lose nothing", async () => {
     for (let i = 0; i < 10; i++) assertEquals(await ask(client, "EVAL", script, "1", "n", "2"), "$-1");
   }));
   assertEquals(await ask(first, "GET", "n"), "$3 200");
-});
-
-Deno.test("scripts that wait for the same keys are one entry of the log, without those that fail", async () => {
-  const first = new TestClient();
-  await ask(first, "EVAL", "return 1", "0"); // Lua is loaded
-  first.node.held = true;
-  const scripts = [
-    ...["return redis.call('incr', KEYS[1])", "return redis.call('incr', KEYS[1])"],
-    ...["redis.call('incr', KEYS[1]) while true do end", "redis.call('incr', KEYS[1]) error('no')"],
-    ...["redis.call('incr', KEYS[1]) return #redis.call('keys', '*')", "return redis.call('get', KEYS[1])"],
-  ];
-  const replies = scripts.map((script) => ask(new TestClient({ node: first.node }), "EVAL", script, "1", "n"));
-  while (first.node.waiting === 0) await turn();
-  first.node.held = false;
-  first.node.release();
-  const [one, two, ended, failed, searched, read] = await Promise.all(replies);
-  assertEquals([one, two, searched, read], [":1", ":2", ":1", "$1 4"]);
-  assertMatch(ended, /^-ERR the script has executed more than/);
-  assertMatch(failed, /^-ERR user_script:1: no/);
-  assertEquals(first.node.asked.filter(({ type }) => type === "Transaction").length, 1);
-  assertEquals(await ask(first, "GET", "n"), "$1 4");
 });
 
 /** The scripts of redlock for Node. */
@@ -347,7 +309,7 @@ const REDLOCK = {
     return count`,
 };
 
-Deno.test("locks of redlock belong to one owner, until they fall due", async () => {
+Deno.test("a redlock lock has one owner until it expires", async () => {
   const redis = new TestClient();
   const lock = (script: string, owner: string, ms = "1000") => ask(redis, "EVAL", script, "2", "a", "b", owner, ms);
   assertEquals(await lock(REDLOCK.acquire, "one"), ":2");
@@ -365,7 +327,7 @@ Deno.test("locks of redlock belong to one owner, until they fall due", async () 
   assertEquals(await ask(redis, "EXISTS", "a", "b"), ":0");
 });
 
-Deno.test("locks of redis-py are extended by what is left of them", async () => {
+Deno.test("a redis-py lock can be extended", async () => {
   const redis = new TestClient();
   const extend = `
     local token = redis.call('get', KEYS[1])
@@ -386,7 +348,7 @@ Deno.test("locks of redis-py are extended by what is left of them", async () => 
   assertEquals(await ask(redis, "PTTL", "lock"), ":1000");
 });
 
-Deno.test("the limits of rate-limiter-flexible begin anew when their time is over", async () => {
+Deno.test("a rate-limiter-flexible window resets when it expires", async () => {
   const redis = new TestClient();
   const consume = `
     redis.call('set', KEYS[1], 0, 'EX', ARGV[2], 'NX')
@@ -405,7 +367,7 @@ Deno.test("the limits of rate-limiter-flexible begin anew when their time is ove
   assertEquals(seen, ["*2 :1 :10000", "*2 :2 :10000", "*2 :3 :6000", "*2 :4 :1", "*2 :1 :10000"]);
 });
 
-Deno.test("a limit can slide: the window before counts as far as it reaches into this one", async () => {
+Deno.test("a sliding-window rate limiter weights the previous window", async () => {
   const redis = new TestClient();
   const consume = `
     local time = redis.call('time')

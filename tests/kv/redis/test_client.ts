@@ -3,18 +3,17 @@
  *
  * @module
  */
-import { setImmediate } from "node:timers";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { setImmediate } from "node:timers";
 import type { Bytes } from "../../../core/entry.ts";
 import { allCommands } from "../../../effects/kv/redis/all_commands.ts";
+import { Backend } from "../../../effects/kv/redis/backend.ts";
+import { BlockedClients } from "../../../effects/kv/redis/blocked_clients.ts";
 import { type Client, newClient } from "../../../effects/kv/redis/client_state.ts";
 import { type InfoSections, newCounters, type ServerContext } from "../../../effects/kv/redis/context.ts";
-import { Cursors } from "../../../effects/kv/redis/cursors.ts";
 import { DEFAULT_RESP_LIMITS, type RespLimits } from "../../../effects/kv/redis/limits.ts";
 import { RequestHandler, type Waiting } from "../../../effects/kv/redis/request_handler.ts";
-import { ReturningClients } from "../../../effects/kv/redis/returning_clients.ts";
-import { KnownScripts } from "../../../effects/kv/redis/scripts/known_scripts.ts";
 import { Subscriptions } from "../../../effects/kv/redis/subscriptions.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { type LogFields, type Logger, silentLogger } from "../../../effects/runtime/logging/logger.ts";
@@ -48,12 +47,6 @@ export class SettableClock implements Clock {
   }
 }
 
-/** A client that was answered after a millisecond. */
-export function answeredClient(id: number): Client {
-  const client = newClient({ id, address: `127.0.0.1:${id}`, since: 0, authenticated: true, readOnly: false });
-  return { ...client, heardAt: 0, answeredAt: 1 };
-}
-
 /** Sends requests and receives replies. Each character of a string stands for one byte. */
 export class TestClient {
   readonly node: FakeNode;
@@ -69,6 +62,8 @@ export class TestClient {
     const limits = { ...DEFAULT_RESP_LIMITS, ...options.limits };
     const password = options.password ?? (() => O.none);
     const clients = new Map<number, Client>();
+    const access = { ...options, node: this.node, clock: this.clock };
+    const backend = new Backend(access, limits, seededRandom(1));
     this.server = {
       node: this.node,
       limits,
@@ -80,12 +75,10 @@ export class TestClient {
       readOnlyDefault: options.readOnlyDefault ?? false,
       clientAddress: options.clientAddress ?? (() => O.none),
       info: options.info ?? (() => ({})),
-      random: seededRandom(1),
-      cursors: new Cursors(seededRandom(1), limits.maxCursors),
-      scripts: new KnownScripts(),
+      backend,
+      blocked: new BlockedClients(access, backend),
       subscriptions: new Subscriptions(this.node, silentLogger),
       clients,
-      returning: new ReturningClients(),
       counters: newCounters(),
     };
     this.client = newClient({

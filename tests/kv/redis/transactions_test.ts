@@ -1,19 +1,19 @@
 /**
- * Transactions of Redis clients.
+ * MULTI, EXEC and WATCH.
  *
  * @module
  */
-import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { bytes } from "../../bytes.ts";
 import { kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
+import { bytes } from "../../bytes.ts";
 import { apply, set } from "../store/kv_support.ts";
 import { rejection } from "./fake_node.ts";
 import { request, TestClient } from "./test_client.ts";
 
 const ABORTED = "-EXECABORT Transaction discarded because of previous errors.\r\n";
 
-Deno.test("a transaction is one entry of the log, and replies with a list", async () => {
+Deno.test("a transaction is one log entry and replies with an array", async () => {
   const redis = new TestClient();
   redis.send(
     "SET n 1\r\nMULTI\r\nINCR n\r\nGET n\r\nPING\r\nMGET n none\r\nSTRLEN n\r\nSET k v\r\nAPPEND k w\r\nEXEC\r\nGET n\r\n",
@@ -24,29 +24,29 @@ Deno.test("a transaction is one entry of the log, and replies with a list", asyn
       "+QUEUED\r\n".repeat(7)
     }*7\r\n:2\r\n$1\r\n2\r\n+PONG\r\n*2\r\n$1\r\n2\r\n$-1\r\n:1\r\n+OK\r\n:2\r\n$1\r\n2\r\n`,
   );
-  assertEquals(redis.node.asked.map(({ type }) => type), ["Set", "GetLengths", "Transaction", "Get"]);
+  assertEquals(redis.node.asked.map(({ type }) => type), ["Set", "Run", "Read"]);
 });
 
-Deno.test("a transaction that only reads is a read as of one instant", async () => {
+Deno.test("a read-only transaction is one query", async () => {
   const redis = new TestClient();
   redis.send("MULTI\r\nGET a\r\nEXISTS a b\r\nEXEC\r\nMULTI\r\nPING\r\nEXEC\r\n");
   assertEquals(
     await redis.replies(),
     "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$-1\r\n:0\r\n+OK\r\n+QUEUED\r\n*1\r\n+PONG\r\n",
   );
-  assertEquals(redis.node.asked.map(({ type }) => type), ["AskAll"]);
+  assertEquals(redis.node.asked.map(({ type }) => type), ["Read", "Read"]);
 });
 
-Deno.test("a command that fails has an error in the list, and the others are executed", async () => {
+Deno.test("a failing command does not stop the rest of a transaction", async () => {
   const redis = new TestClient();
   redis.send("SET k text\r\nMULTI\r\nINCR k\r\nSET other 1\r\nEXEC\r\n");
   const failed = "-ERR value is not an integer or out of range\r\n";
   assertEquals(await redis.replies(), `+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n${failed}+OK\r\n`);
 });
 
-Deno.test("nothing is executed where a command was refused, or cannot be a part of a transaction", async () => {
+Deno.test("a rejected or disallowed command aborts the transaction", async () => {
   const redis = new TestClient();
-  for (const wrong of ["NONE", "GET", "CLIENT NONE", "HSET a b c"]) {
+  for (const wrong of ["NONE", "GET", "CLIENT NONE", "PFADD a b"]) {
     await redis.ask("MULTI");
     assertMatch(await redis.ask(wrong), /^-ERR /);
     assertEquals([await redis.ask("SET a 1"), await redis.ask("EXEC")], ["+QUEUED\r\n", ABORTED]);
@@ -56,13 +56,13 @@ Deno.test("nothing is executed where a command was refused, or cannot be a part 
     assertEquals([await redis.ask("SET a 1"), await redis.ask(alone)], ["+QUEUED\r\n", "+QUEUED\r\n"]);
     assertMatch(
       await redis.ask("EXEC"),
-      new RegExp(`^-EXECABORT .*: ${alone.match(/[A-Z ]*[A-Z]/)?.[0]} cannot be a part`),
+      new RegExp(`^-EXECABORT .*: ${alone.match(/[A-Z ]*[A-Z]/)?.[0]} is not allowed`),
     );
   }
   assertEquals([redis.node.asked, redis.node.transfers], [[], []]);
 });
 
-Deno.test("a transaction ends with DISCARD and RESET, and is none without MULTI", async () => {
+Deno.test("DISCARD and RESET end a transaction", async () => {
   const redis = new TestClient();
   for (const [end, reply] of [["DISCARD", "+OK\r\n"], ["RESET", "+RESET\r\n"]]) {
     await redis.ask("MULTI");
@@ -75,7 +75,7 @@ Deno.test("a transaction ends with DISCARD and RESET, and is none without MULTI"
   }
 });
 
-Deno.test("EXEC executes nothing if a watched key has changed, or has another lifetime", async () => {
+Deno.test("EXEC aborts if the value or TTL of a watched key changed", async () => {
   const redis = new TestClient();
   const attempt = async (between: () => Promise<unknown>): Promise<string> => {
     await redis.node.propose(set("a", "1"));
@@ -104,16 +104,17 @@ Deno.test("EXEC executes nothing if a watched key has changed, or has another li
   }
 });
 
-Deno.test("what waits for EXEC is bounded, and so is what is watched", async () => {
+Deno.test("queued requests and watched keys are limited", async () => {
   const redis = new TestClient({ limits: { maxRequestBytes: 100 } });
   await redis.ask("MULTI");
   assertEquals(await redis.ask("PING"), "+QUEUED\r\n");
-  assertMatch(await redis.ask(`SET k ${"v".repeat(95)}`), /^-ERR the transaction has more than 100 bytes/);
+  assertMatch(await redis.ask(`SET k ${"v".repeat(95)}`), /^-ERR a transaction must be at most 100 bytes/);
   assertEquals([await redis.ask("PING"), await redis.ask("EXEC")], ["+QUEUED\r\n", ABORTED]);
   await redis.node.propose(set("large", "v".repeat(2 << 20)));
-  assertMatch(await redis.ask("WATCH large"), /^-ERR the values of the watched keys have more than/);
+  assertEquals(await redis.ask("WATCH large"), "+OK\r\n");
   redis.send(`WATCH${" k".repeat(1_025)}\r\n`);
-  assertEquals(await redis.replies(), "-ERR more than 1024 keys cannot be watched\r\n");
+  assertEquals(await redis.replies(), "-ERR a connection can watch at most 1024 keys\r\n");
+  assertEquals(await transact(redis, [["SET", "a", "1"]]), "*-1", "a failed WATCH must abort the next EXEC");
 });
 
 /** The replies to a transaction with these requests. */
@@ -126,7 +127,7 @@ async function transact(redis: TestClient, requests: readonly (readonly string[]
   }
 }
 
-Deno.test("scripts and commands that look first see what the transaction has written, and all of it is one entry", async () => {
+Deno.test("scripts in a transaction see its writes, and all of it is one log entry", async () => {
   const redis = new TestClient();
   await redis.node.propose(set("n", "1"));
   const before = redis.node.asked.length;
@@ -155,11 +156,11 @@ Deno.test("scripts and commands that look first see what the transaction has wri
     replies.replace(/ script: \w{40}, on @user_script:1\./, ""),
     `*${requests.length} ${requests.map(([, reply]) => reply).join(" ")}`,
   );
-  const written = redis.node.asked.slice(before).filter((asked) => "steps" in asked);
+  const written = redis.node.asked.slice(before).filter(({ type }) => type === "Run");
   assertEquals(written.length, 1);
 });
 
-Deno.test("what is computed in a transaction is computed again if somebody has changed a key, unless that is watched", async () => {
+Deno.test("a write just before EXEC is visible to the transaction, or aborts it if the key is watched", async () => {
   const script = "return redis.call('INCR', KEYS[1])";
   const other = new TestClient();
   for (const [watch, reply, value] of [[false, "*1 :6", "6"], [true, "*-1", "5"]] as const) {
@@ -167,7 +168,7 @@ Deno.test("what is computed in a transaction is computed again if somebody has c
     await other.ask("SET n 1");
     if (watch) await redis.ask("WATCH n");
     const { propose } = other.node;
-    other.node.propose = async (command) => { // between the look and the entry
+    other.node.propose = async (command) => { // Runs just before the transaction is appended.
       other.node.propose = propose;
       await other.node.propose(set("n", "5"));
       return await other.node.propose(command);
@@ -177,7 +178,7 @@ Deno.test("what is computed in a transaction is computed again if somebody has c
   }
 });
 
-Deno.test("a transaction or a script that reads a large value again and again does not get all of it", async () => {
+Deno.test("AskAll limits the total size of its values", async () => {
   const machine = kvStateMachine(memoryStore());
   const large = { type: "AppendValue", cf: "default", key: bytes("large"), value: new Uint8Array(8 << 20) } as const;
   await apply(machine, 1, [large]);
@@ -186,15 +187,15 @@ Deno.test("a transaction or a script that reads a large value again and again do
     return machine.query({ type: "AskAll", cf: "default", queries });
   };
   assertEquals((await ask(8)).type, "Answers");
-  assertThrows(() => ask(9), Error, "more than 64 MiB");
-  await assertRejects(() => Promise.resolve(ask(99)), Error, "more than 64 MiB"); // in steps
+  await assertRejects(async () => await ask(9), Error, "more than 64 MiB");
 });
 
-Deno.test("a transaction with a script changes nothing if the node cannot read for it", async () => {
+Deno.test("during an upgrade, a failed read discards the whole transaction", async () => {
   const redis = new TestClient();
+  redis.node.about = { clusterVersion: 2 };
   const { read } = redis.node;
   redis.node.read = (query, options) => {
-    if (query.type === "AskAll" && query.queries[0].keys.length === 1) {
+    if (query.type === "AskAll" && query.queries[0].keys[0].length > 1) {
       redis.node.failure = O.some(rejection("NoLeader"));
     }
     return read.call(redis.node, query, options);

@@ -32,6 +32,7 @@ export function readValue(
 ): HttpResult {
   return read(call, { type: "Get", cf, keys: [key], withDeadline: true }, options, (answer) => {
     if (answer.type !== "Values") return unexpected(answer);
+    if (answer.wrongType) return E.left(WRONG_TYPE);
     const { deadline, values: [value] } = answer;
     if (O.isNone(value)) return E.left(KEY_NOT_FOUND);
     const response = checkPrecondition(call.request) ?? reply(value.value, deadline);
@@ -85,8 +86,11 @@ export function removeValue(call: Call, { cf, key }: ValueKey, options: RequestO
 function deleteIfAbsent(call: Call, { cf, key }: ValueKey, { timeoutMs }: RequestOptions): HttpResult {
   return read(call, { type: "Get", cf, keys: [key] }, { timeoutMs }, (answer) => {
     if (answer.type !== "Values") return unexpected(answer);
-    return O.isSome(answer.values[0]) ? E.left(CONDITION_FAILED) : E.right(jsonReply({ deleted: false }));
+    return answer.wrongType || O.isSome(answer.values[0])
+      ? E.left(CONDITION_FAILED)
+      : E.right(jsonReply({ deleted: false }));
   });
 }
 
 const KEY_NOT_FOUND = problem(404, "KeyNotFound", "Key not found.");
+const WRONG_TYPE = problem(409, "OperationFailed", "The key holds a collection, not a string. Use a Redis client.");

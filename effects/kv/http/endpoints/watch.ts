@@ -79,13 +79,18 @@ async function* changesAfter(
   for await (const event of node.watch({ after, epoch: from.epoch ?? 0, snapshot: false, signal })) {
     const { epoch, index } = event;
     if (event.type === "Missed") yield { id: formatEventId(event), data: JSON.stringify({ type: "missed" }) };
-    if (event.type !== "Applied") continue;
-    const changes = keyChanges(event);
+    if (event.type !== "Applied" && event.type !== "TimePassed") continue;
+    const expired = (event.expired?.type === "Ran" ? event.expired.changes ?? [] : []).filter((change) =>
+      change.type === "Deleted"
+    );
+    const changes = event.type === "Applied" ? [...expired, ...keyChanges(event)] : expired;
     const isResumed = index === from.index && (epoch ?? 0) === (from.epoch ?? 0);
     for (let part = isResumed ? from.part ?? 0 : 0; part < changes.length;) {
       const change = changes[part++];
       const id = formatEventId({ index, epoch, part: part < changes.length ? part : undefined });
-      yield matchesFilter(change, filter) ? { id, data: formatChange(change, event.time, filter) } : { id };
+      yield matchesFilter(change, filter)
+        ? { id, data: formatChange(change, event.time, filter, part <= expired.length) }
+        : { id };
     }
   }
 }
@@ -96,10 +101,18 @@ function matchesFilter(change: KeyChange | AllDeleted, { cf, prefix }: WatchFilt
   return key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
 }
 
-function formatChange(change: KeyChange | AllDeleted, time: number, { encoding, maxValue }: WatchFilter): string {
+function formatChange(
+  change: KeyChange | AllDeleted,
+  time: number,
+  { encoding, maxValue }: WatchFilter,
+  isExpiry: boolean,
+): string {
   if (change.type === "AllDeleted") return JSON.stringify({ type: "cleared", time });
   const key = jsonOf(change.key, encoding);
-  if (change.type === "Deleted") return JSON.stringify({ type: "deleted", time, key });
+  if (change.type === "Deleted") {
+    return JSON.stringify({ type: "deleted", time, key, ...isExpiry && { expired: true } });
+  }
+  if (change.type === "Changed") return JSON.stringify({ type: "changed", time, key, event: change.event });
   if (change.type === "Expires") return JSON.stringify({ type: "expires", time, key, ...expiresAt(change.deadline) });
   const { length, value } = change;
   const content = value === undefined || length > maxValue ? { length } : { value: jsonOf(value, encoding) };

@@ -5,22 +5,22 @@
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
+import type { Argument } from "../../engine/command_table.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../engine/errors.ts";
+import { parseSafe } from "../../engine/integer.ts";
+import { error, integer, NIL, NO_LIST, OK, oneIf, type RespReply, text, verbatim } from "../../engine/reply.ts";
+import { asLatin1, isWord } from "../../engine/words.ts";
 import { type Action, answer } from "../action.ts";
 import type { Client } from "../client_state.ts";
-import type { Argument, CommandSpec } from "../command_table.ts";
-import type { CommandContext } from "../context.ts";
-import { SYNTAX_ERROR } from "../error_replies.ts";
+import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
-import { error, integer, NIL, OK, type RespReply, text, verbatim } from "../reply.ts";
-import { asLatin1, isWord } from "../words.ts";
-import { optional, token } from "./arguments.ts";
-import { container } from "./container.ts";
+import { container, optional, token } from "./container.ts";
 
 /** A name has a character that would break a line of `CLIENT LIST`. */
 export const WRONG_NAME: RespReply = error("ERR Client names cannot contain spaces, newlines or special characters.");
 
-const NO_TRACKING = error("ERR keys are not tracked here: CLIENT TRACKING takes only ON OPTIN, and OFF");
-const NO_CACHING = error("ERR keys are not tracked here: read without CLIENT CACHING");
+const NO_TRACKING = error("ERR RaftKV does not track keys: CLIENT TRACKING accepts only ON OPTIN and OFF");
+const NO_CACHING = error("ERR RaftKV does not track keys: read without CLIENT CACHING");
 const CACHING_WITHOUT_TRACKING = error(
   "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled",
 );
@@ -65,6 +65,10 @@ export const CLIENT: CommandSpec = container(
       (_, { server, client }) => verbatim(describe(client, server.clock.now())),
     ),
     sub("list", -2, "Describes every connection", [], listClients),
+    sub("unblock", -3, "Ends the blocking command of a client on this node", [
+      { name: "client-id", type: "integer" },
+      { name: "reason", type: "oneof", optional: true, arguments: [token("TIMEOUT"), token("ERROR")] },
+    ], unblock),
     sub("no-evict", 3, "Has no effect", [ON_OR_OFF], onOrOff),
     sub("no-touch", 3, "Has no effect", [ON_OR_OFF], onOrOff),
     sub("reply", 3, "Says which replies the client wants", [
@@ -107,6 +111,18 @@ function listClients(request: RespRequest, { server }: CommandContext): RespRepl
   if (request.length > 2) return SYNTAX_ERROR;
   const now = server.clock.now();
   return verbatim([...server.clients.values()].map((client) => describe(client, now)).join(""));
+}
+
+function unblock([, , word, reason, extra]: RespRequest, { server }: CommandContext): RespReply {
+  const [id, isError] = [parseSafe(word, 0, word.length), reason !== undefined && isWord(reason, "error")];
+  if (extra !== undefined) return SYNTAX_ERROR;
+  if (reason !== undefined && !isError && !isWord(reason, "timeout")) {
+    return error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  if (Number.isNaN(id)) return NOT_AN_INTEGER;
+  const end = server.clients.get(id)?.unblock;
+  end?.(isError ? error("UNBLOCKED client unblocked via CLIENT UNBLOCK") : NO_LIST);
+  return oneIf(end !== undefined);
 }
 
 function onOrOff(request: RespRequest): RespReply {

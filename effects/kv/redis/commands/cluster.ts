@@ -13,10 +13,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Status } from "../../../runtime/node/raft_node.ts";
 import type { HostAndPort } from "../../../runtime/transport/address.ts";
+import { integer, list, map, type RespReply, text, verbatim } from "../../engine/reply.ts";
 import { type Action, answer } from "../action.ts";
-import type { CommandSpec } from "../command_table.ts";
-import type { ServerContext } from "../context.ts";
-import { integer, list, map, type RespReply, text, verbatim } from "../reply.ts";
+import type { CommandSpec, ServerContext } from "../context.ts";
 import { container } from "./container.ts";
 import { whereIs } from "./role.ts";
 

@@ -4,18 +4,12 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
+import { type Argument, type CommandTable, fitsArity, type FoundCommand, keysIn } from "../../engine/command_table.ts";
+import { bulk, error, integer, line, list, map, NIL, type RespReply, set, text } from "../../engine/reply.ts";
+import { asLatin1 } from "../../engine/words.ts";
 import { answer } from "../action.ts";
-import {
-  type Argument,
-  type CommandSpec,
-  type CommandTable,
-  fitsArity,
-  type FoundCommand,
-  keysIn,
-} from "../command_table.ts";
+import type { CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
-import { bulk, error, integer, line, list, map, NIL, type RespReply, set, text } from "../reply.ts";
-import { asLatin1 } from "../words.ts";
 import { container } from "./container.ts";
 
 const INVALID = error("ERR Invalid command specified");
@@ -24,7 +18,7 @@ const WRONG_COUNT = error("ERR Invalid number of arguments specified for command
 const NAMES: Argument = { name: "command-name", type: "string", optional: true, multiple: true };
 
 /** `COMMAND …`, which describes what `table` holds. */
-export function commandCommand(table: () => CommandTable): CommandSpec {
+export function commandCommand(table: () => CommandTable<CommandSpec>): CommandSpec {
   const everyInfo = (): RespReply => list(table().all.map((spec) => info({ spec, fullName: spec.name })));
   return container(
     {
@@ -43,7 +37,7 @@ export function commandCommand(table: () => CommandTable): CommandSpec {
         return list(named(table(), request).map((found) => O.isSome(found) ? info(found.value) : NIL));
       }),
       sub("docs", -2, "Describes commands to people", [NAMES], (request) => {
-        const all = table().all.map((spec): FoundCommand => ({ spec, fullName: spec.name }));
+        const all = table().all.map((spec): FoundCommand<CommandSpec> => ({ spec, fullName: spec.name }));
         const found = request.length === 2
           ? all
           : named(table(), request).flatMap((found) => O.isSome(found) ? [found.value] : []);
@@ -57,11 +51,11 @@ export function commandCommand(table: () => CommandTable): CommandSpec {
   );
 }
 
-function named(table: CommandTable, request: RespRequest): readonly O.Option<FoundCommand>[] {
+function named(table: CommandTable<CommandSpec>, request: RespRequest): readonly O.Option<FoundCommand<CommandSpec>>[] {
   return request.slice(2).map((name) => table.findFull(asLatin1(name)));
 }
 
-function info({ spec, fullName }: FoundCommand): RespReply {
+function info({ spec, fullName }: FoundCommand<CommandSpec>): RespReply {
   const { arity, flags, keys = [0, 0, 0], subcommands = [] } = spec;
   return list([
     ...[text(fullName), integer(arity), set(flags.map(line)), ...keys.map(integer)],
@@ -76,8 +70,8 @@ function categories({ flags, group }: CommandSpec): readonly string[] {
   const kinds = all.map((flag) => flag === "readonly" ? "read" : flag);
   const subject = group === "generic"
     ? ["keyspace"]
-    : ["string", "bitmap", "connection"].includes(group)
-    ? [group]
+    : ["string", "bitmap", "hash", "list", "set", "sorted-set", "stream", "connection"].includes(group)
+    ? [group.replace("-", "")]
     : [];
   return [...kinds, ...subject, ...(flags.includes("fast") ? [] : ["slow"])].map((name) => `@${name}`);
 }
@@ -107,7 +101,7 @@ function argument({ name, type, token, optional, multiple, arguments: parts }: A
   ]);
 }
 
-function keysOf(table: CommandTable, request: RespRequest): RespReply {
+function keysOf(table: CommandTable<CommandSpec>, request: RespRequest): RespReply {
   const found = table.find(request[0]);
   if (O.isNone(found)) return INVALID;
   const { spec } = found.value;

@@ -3,12 +3,11 @@
  *
  * @module
  */
+import { matchesGlob } from "../../engine/glob.ts";
+import { map, text } from "../../engine/reply.ts";
+import { toLower } from "../../engine/words.ts";
 import { answer } from "../action.ts";
-import type { CommandSpec } from "../command_table.ts";
-import type { ServerContext } from "../context.ts";
-import { matchesGlob } from "../glob.ts";
-import { map, text } from "../reply.ts";
-import { toLower } from "../words.ts";
+import type { CommandSpec, ServerContext } from "../context.ts";
 import { container } from "./container.ts";
 
 const ASCII = new TextEncoder();

@@ -5,20 +5,20 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
+import { pong } from "../../commands/server.ts";
+import type { Argument } from "../../engine/command_table.ts";
+import { NO_SUCH_DATABASE, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from "../../engine/errors.ts";
+import { parseSafe } from "../../engine/integer.ts";
+import { bulk, error, integer, line, list, map, OK, type RespReply, text } from "../../engine/reply.ts";
+import { REDIS_VERSION } from "../../engine/version.ts";
+import { asLatin1, isWord } from "../../engine/words.ts";
 import { answer } from "../action.ts";
 import { isSubscribed } from "../client_state.ts";
-import type { Argument, CommandSpec } from "../command_table.ts";
-import type { CommandContext } from "../context.ts";
-import { NO_SUCH_DATABASE, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from "../error_replies.ts";
-import { parseSafe } from "../integer.ts";
-import type { RespRequest } from "../request_parser.ts";
+import type { CommandContext, CommandSpec } from "../context.ts";
 import { isPassword } from "../password.ts";
-import { bulk, error, integer, line, list, map, OK, type RespReply, text } from "../reply.ts";
-import { REDIS_VERSION } from "../version.ts";
-import { asLatin1, isWord } from "../words.ts";
+import type { RespRequest } from "../request_parser.ts";
 import { isClientName, WRONG_NAME } from "./client.ts";
 
-const PONG = line("PONG");
 const WRONG_PASSWORD = error("WRONGPASS invalid username-password pair or user is disabled.");
 const NO_PASSWORD = error(
   "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
@@ -44,7 +44,7 @@ export const PING: CommandSpec = connectionCommand("ping", -1, "Answers", {
     if (client.protocol === 2 && isSubscribed(client)) {
       return answer(list([text("pong"), bulk(request[1] ?? NO_BYTES)])); // it has the form of a message
     }
-    return answer(request.length === 2 ? bulk(request[1]) : PONG);
+    return answer(pong(request.slice(1)));
   },
 });
 

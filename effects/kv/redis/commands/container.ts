@@ -3,10 +3,11 @@
  *
  * @module
  */
+import type { Argument } from "../../engine/command_table.ts";
+import { wrongArity } from "../../engine/errors.ts";
+import { line, list } from "../../engine/reply.ts";
 import { answer } from "../action.ts";
-import type { Argument, CommandSpec } from "../command_table.ts";
-import { wrongArity } from "../error_replies.ts";
-import { line, list } from "../reply.ts";
+import type { CommandSpec } from "../context.ts";
 
 /** A command whose second word says what it does. It has a `HELP` besides. */
 export function container(
@@ -48,4 +49,14 @@ function spell({ name, type, token, optional, multiple, arguments: parts = [] }:
   const plain = type === "pure-token" ? token ?? name : [token ?? "", inner || `<${name}>`].join(" ").trim();
   const repeated = multiple ? `${plain} [${plain} ...]` : plain;
   return optional ? `[${repeated}]` : repeated;
+}
+
+/** A fixed word. */
+export function token(name: string): Argument {
+  return { name: name.toLowerCase(), type: "pure-token", token: name };
+}
+
+/** The same, if given. */
+export function optional(argument: Argument): Argument {
+  return { ...argument, optional: true };
 }

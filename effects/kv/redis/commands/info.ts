@@ -6,12 +6,13 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Status } from "../../../runtime/node/raft_node.ts";
+import { timeReply } from "../../commands/server.ts";
+import { type RespReply, verbatim } from "../../engine/reply.ts";
+import { REDIS_VERSION } from "../../engine/version.ts";
+import { asLatin1 } from "../../engine/words.ts";
 import { answer } from "../action.ts";
-import type { CommandSpec } from "../command_table.ts";
-import type { InfoSections, ServerContext } from "../context.ts";
-import { type RespReply, verbatim } from "../reply.ts";
-import { REDIS_VERSION } from "../version.ts";
-import { asLatin1 } from "../words.ts";
+import type { CommandSpec, InfoSections, ServerContext } from "../context.ts";
+import { clusterTime } from "../node_access.ts";
 import { replicas, whereIs, whereLeaderIs } from "./role.ts";
 
 const ALL = ["all", "default", "everything"];
@@ -31,12 +32,24 @@ export const INFO: CommandSpec = {
     const named = request.slice(1).map((name) => asLatin1(name).toLowerCase());
     const wants = (section: string): boolean =>
       named.length === 0 || named.includes(section) || named.some((name) => ALL.includes(name));
-    if (!wants(KEYSPACE)) return answer(render(sections(server), wants));
+    if (!wants(KEYSPACE) && !wants("memory")) return answer(render(sections(server), wants));
     return {
       type: "RunAlone",
-      run: async () => render({ ...sections(server), [KEYSPACE]: await keyspace(server) }, wants),
+      run: async () =>
+        render({ ...sections(server), memory: await memory(server), [KEYSPACE]: await keyspace(server) }, wants),
     };
   },
+};
+
+export const TIME: CommandSpec = {
+  name: "time",
+  arity: 1,
+  flags: ["loading", "stale", "fast"],
+  summary: "Returns the cluster's time",
+  since: "2.6.0",
+  group: "server",
+  complexity: "O(1)",
+  interpret: (_, { server }) => answer(timeReply(clusterTime(server))),
 };
 
 function render(sections: InfoSections, wants: (section: string) => boolean): RespReply {
@@ -51,8 +64,12 @@ function sections(server: ServerContext): InfoSections {
   const status = server.node.status();
   return {
     server: serverSection(server, status),
-    clients: { connected_clients: server.clients.size, maxclients: server.limits.maxConnections },
-    memory: { number_of_cached_scripts: server.scripts.size },
+    clients: {
+      connected_clients: server.clients.size,
+      blocked_clients: server.blocked.count,
+      maxclients: server.limits.maxConnections,
+    },
+    memory: {},
     persistence: { loading: 0, aof_enabled: 1 },
     stats: statsSection(server),
     replication: replicationSection(server, status),
@@ -145,6 +162,12 @@ async function keyspace({ node }: ServerContext): Promise<Record<string, string>
   const size = await node.read({ type: "CountKeys", cf: "default" }, { consistency: "stale" });
   if (E.isLeft(size) || size.right.type !== "Size" || size.right.count === 0) return {};
   return { db0: `keys=${size.right.count},expires=0,avg_ttl=0` };
+}
+
+async function memory({ node }: ServerContext): Promise<Record<string, string | number>> {
+  const found = await node.read({ type: "Read", cf: "default", calls: [] }, { consistency: "stale" });
+  const scripts = E.isRight(found) && found.right.type === "Replies" ? found.right.scripts : 0;
+  return { number_of_cached_scripts: scripts ?? 0, maxmemory_policy: "noeviction" };
 }
 
 function oneLine(value: string): string {

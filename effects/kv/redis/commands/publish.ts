@@ -6,13 +6,12 @@
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
+import type { Argument } from "../../engine/command_table.ts";
+import { matchesGlob } from "../../engine/glob.ts";
+import { bulk, error, integer, list, NIL, NOTHING, type RespReply, text } from "../../engine/reply.ts";
 import { answer } from "../action.ts";
 import type { Client, TopicKind } from "../client_state.ts";
-import type { Argument, CommandSpec } from "../command_table.ts";
-import type { CommandContext } from "../context.ts";
-import { matchesGlob } from "../glob.ts";
-import { laterCommand } from "../later_commands.ts";
-import { bulk, error, integer, list, NIL, NOTHING, type RespReply, text } from "../reply.ts";
+import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container } from "./container.ts";
 
@@ -25,8 +24,6 @@ export const SSUBSCRIBE: CommandSpec = subscribing("ssubscribe", "shard");
 export const UNSUBSCRIBE: CommandSpec = unsubscribing("unsubscribe", "channel");
 export const PUNSUBSCRIBE: CommandSpec = unsubscribing("punsubscribe", "pattern");
 export const SUNSUBSCRIBE: CommandSpec = unsubscribing("sunsubscribe", "shard");
-export const PUBLISH: CommandSpec = publishing("publish");
-export const SPUBLISH: CommandSpec = publishing("spublish");
 
 /** `PUBSUB …`: about the clients of this node. */
 export const PUBSUB: CommandSpec = container(
@@ -99,25 +96,6 @@ function subscriptionCommand(
     complexity: "O(N)",
     arguments: [isOptional ? { ...argument, optional: true } : argument],
     interpret: ([, ...names], context) => ({ type: "RunAlone", run: () => Promise.resolve(run(names, context)) }),
-  };
-}
-
-function publishing(name: string): CommandSpec {
-  return {
-    name,
-    arity: 3,
-    flags: ["pubsub", "loading", "stale", "fast"],
-    summary: "Tells everybody who has subscribed to a channel, on every node",
-    since: name === "publish" ? "2.0.0" : "7.0.0",
-    group: "pubsub",
-    complexity: "O(N)",
-    arguments: [CHANNEL, { name: "message", type: "string" }],
-    interpret: ([, channel, message], { server }) =>
-      laterCommand(
-        server,
-        { type: "Publish", cf: "default", channel, message },
-        () => integer(server.subscriptions.receiversOf(channel)),
-      ),
   };
 }
 

@@ -8,19 +8,20 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { MemberChanges, MemberStatus, ProposeError, Status } from "../../../runtime/node/raft_node.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
+import type { Argument } from "../../engine/command_table.ts";
+import { unknownSubcommand, wrongArity } from "../../engine/errors.ts";
+import { parseSafe } from "../../engine/integer.ts";
+import { error, integer, list, map, NIL, type RespReply, text } from "../../engine/reply.ts";
+import { asText, isWord } from "../../engine/words.ts";
 import { type Action, answer } from "../action.ts";
 import { splitAddress } from "../address.ts";
-import type { Argument, CommandSpec } from "../command_table.ts";
-import type { CommandContext } from "../context.ts";
-import { proposeError, unknownSubcommand, wrongArity } from "../error_replies.ts";
-import { parseSafe } from "../integer.ts";
+import type { CommandContext, CommandSpec } from "../context.ts";
+import { proposeError } from "../error_replies.ts";
 import type { RespRequest } from "../request_parser.ts";
-import { error, integer, list, map, NIL, type RespReply, text } from "../reply.ts";
-import { asText, isWord } from "../words.ts";
 import { container } from "./container.ts";
 
-const NOT_A_NODE = error("ERR a node is named by a whole number from 1 on");
-const NOT_AN_ADDRESS = error("ERR an address has the form host:port");
+const NOT_A_NODE = error("ERR a node id must be a positive integer");
+const NOT_AN_ADDRESS = error("ERR an address must have the form host:port");
 const NODE: Argument = { name: "id", type: "integer" };
 const ADDRESS: Argument = { name: "host:port", type: "string" };
 
@@ -51,7 +52,7 @@ export const RAFT: CommandSpec = container(
         { ...NODE, token: "PROMOTE" },
         { ...NODE, token: "REMOVE" },
       ],
-    }], member),
+    }, { name: "force", type: "pure-token", token: "FORCE", optional: true }], member),
     sub("snapshot", 2, "Makes a snapshot, shortens the log, and returns the snapshot's index", [], (_, { server }) => ({
       type: "RunAlone",
       run: async () => integer(await server.node.compact()),
@@ -103,16 +104,21 @@ function member(request: RespRequest, context: CommandContext): Action {
   if (!takesAddress && !isWord(verb, "promote") && !isWord(verb, "remove")) {
     return answer(unknownSubcommand("raft", verb));
   }
-  if (request.length !== (takesAddress ? 5 : 4)) return answer(wrongArity("raft|member"));
+  const force = request.length > 4 && isWord(request[request.length - 1], "force");
+  if (request.length !== (takesAddress ? 5 : 4) + (force ? 1 : 0)) return answer(wrongArity("raft|member"));
   const id = nodeId(request[3]);
   if (Number.isNaN(id)) return answer(NOT_A_NODE);
   const address = takesAddress ? asText(request[4]) : "";
   if (takesAddress && !isAddress(address)) return answer(NOT_AN_ADDRESS);
-  return work(context, (node) => node.changeMembers(memberChanges(verb, id, address)), (configuration) =>
-    map([
-      ...[text("voters"), ids(configuration.voters)],
-      ...[text("learners"), ids(configuration.learners)],
-    ]));
+  return work(
+    context,
+    (node) => node.changeMembers({ ...memberChanges(verb, id, address), ...force ? { force } : {} }),
+    (configuration) =>
+      map([
+        ...[text("voters"), ids(configuration.voters)],
+        ...[text("learners"), ids(configuration.learners)],
+      ]),
+  );
 }
 
 function memberChanges(verb: Bytes, id: NodeId, address: Address): MemberChanges {

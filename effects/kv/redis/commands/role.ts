@@ -3,17 +3,16 @@
  *
  * @module
  */
-import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MemberStatus, Status } from "../../../runtime/node/raft_node.ts";
-import { answer } from "../action.ts";
 import type { HostAndPort } from "../../../runtime/transport/address.ts";
+import { integer, list, type RespReply, text } from "../../engine/reply.ts";
+import { answer } from "../action.ts";
 import { splitAddress } from "../address.ts";
-import type { CommandSpec } from "../command_table.ts";
-import type { ServerContext } from "../context.ts";
-import { integer, list, type RespReply, text } from "../reply.ts";
+import type { CommandSpec, ServerContext } from "../context.ts";
 
 /** `ROLE`. */
 export const ROLE: CommandSpec = {

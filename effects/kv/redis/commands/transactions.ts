@@ -1,117 +1,159 @@
 /**
- * Transactions: MULTI EXEC DISCARD WATCH UNWATCH.
+ * MULTI, EXEC, DISCARD, WATCH and UNWATCH.
  *
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import { type Action, answer } from "../action.ts";
-import { RespFailure, see } from "../change_from.ts";
-import type { CommandSpec, CommandTable } from "../command_table.ts";
-import type { CommandContext } from "../context.ts";
+import { NO_BYTES } from "../../../../core/entry.ts";
+import type { Call } from "../../engine/call.ts";
+import type { CommandTable, FoundCommand } from "../../engine/command_table.ts";
+import { fail, replyOfError } from "../../engine/errors.ts";
+import { error, list, OK, type RespReply } from "../../engine/reply.ts";
+import { isWord } from "../../engine/words.ts";
+import type { Expectation } from "../../machine/command.ts";
+import { type Action, alone, answer } from "../action.ts";
+import type { Client } from "../client_state.ts";
+import type { CommandContext, CommandSpec } from "../context.ts";
+import { BROKEN_READ } from "../error_replies.ts";
+import { observe } from "../fallback.ts";
 import { QueuedTransaction } from "../queued_transaction.ts";
-import { error, OK, type RespReply } from "../reply.ts";
 import type { RespRequest } from "../request_parser.ts";
-import { transact } from "../transact.ts";
-import { KEYS } from "./arguments.ts";
+import { receivers } from "./data.ts";
 
-const NESTED = error("ERR MULTI calls can not be nested");
-const ABORTED = error("EXECABORT Transaction discarded because of previous errors.");
-const EXEC_WITHOUT_MULTI = error("ERR EXEC without MULTI");
-const DISCARD_WITHOUT_MULTI = error("ERR DISCARD without MULTI");
-const WATCH_IN_MULTI = error("ERR WATCH inside MULTI is not allowed");
+const MAX_WATCHED = 1_024;
+/** Watched keys go into the log, and during an upgrade so do their values. */
+const MAX_WATCHED_BYTES = 1 << 20;
 
-/** What was watched goes into the log, to be compared there. */
-const MOST_WATCHED_BYTES = 1 << 20;
-const MOST_WATCHED = 1_024;
-const TOO_MANY_WATCHED = error(`ERR more than ${MOST_WATCHED} keys cannot be watched`);
-const TOO_MUCH_WATCHED = error(
-  `ERR the values of the watched keys have more than ${MOST_WATCHED_BYTES} bytes together`,
-);
+export function transactionCommands(table: () => CommandTable<CommandSpec>): readonly CommandSpec[] {
+  return [
+    transactionCommand("multi", "Starts a transaction", (_, { client }) => {
+      if (O.isSome(client.transaction)) return answer(error("ERR MULTI calls can not be nested"));
+      client.transaction = O.some(new QueuedTransaction());
+      return answer(OK);
+    }),
+    transactionCommand("exec", "Executes a transaction atomically", (_, context) => {
+      const { transaction, watched } = context.client;
+      if (O.isNone(transaction)) return answer(error("ERR EXEC without MULTI"));
+      end(context.client);
+      const { isAborted, requests } = transaction.value;
+      if (isAborted) return answer(error("EXECABORT Transaction discarded because of previous errors."));
+      const found = requests.map((request) => table().commandOf(request)).filter(O.isSome).map(({ value }) => value);
+      return exec(requests, found, watched, context);
+    }),
+    transactionCommand("discard", "Discards a transaction", (_, { client }) => {
+      if (O.isNone(client.transaction)) return answer(error("ERR DISCARD without MULTI"));
+      end(client);
+      return answer(OK);
+    }),
+    {
+      ...transactionCommand(
+        "watch",
+        "Aborts the next EXEC if one of the keys changes",
+        (request, context) =>
+          O.isSome(context.client.transaction)
+            ? answer(error("ERR WATCH inside MULTI is not allowed"))
+            : alone(() =>
+              watch(request, context).catch((cause) => {
+                // A pipelined EXEC must not run unguarded. No token is 0, so this one never matches.
+                context.client.watched = [{ key: NO_BYTES, token: 0 }];
+                return replyOfError(cause);
+              })
+            ),
+      ),
+      arity: -2,
+      keys: [1, -1, 1],
+      arguments: [{ name: "key", type: "key", multiple: true }],
+    },
+    transactionCommand("unwatch", "Forgets all watched keys", (_, { client }) => {
+      client.watched = [];
+      return answer(OK);
+    }),
+  ];
+}
 
-/** `MULTI`. */
-export const MULTI: CommandSpec = transactionCommand("multi", "Begins a transaction", (_, { client }) => {
-  if (O.isSome(client.transaction)) return answer(NESTED);
-  client.transaction = O.some(new QueuedTransaction());
-  return answer(OK);
-});
-
-/** `EXEC`, for commands of `table`. */
-export function execCommand(table: () => CommandTable): CommandSpec {
-  return transactionCommand("exec", "Executes a transaction, all of it at once", (_, context) => {
-    const { client: { transaction, watched } } = context;
-    if (O.isNone(transaction)) return answer(EXEC_WITHOUT_MULTI);
-    end(context);
-    return transaction.value.isAborted
-      ? answer(ABORTED)
-      : transact({ requests: transaction.value.requests, watched, table: table() }, context);
+/** Data commands form one call. Commands about the connection or the node run here, once that call has succeeded. */
+function exec(
+  requests: readonly RespRequest[],
+  found: readonly FoundCommand<CommandSpec>[],
+  watched: Client["watched"],
+  context: CommandContext,
+): Action {
+  const { client, server } = context;
+  const { backend } = server;
+  const refused = found.find(({ fullName }) =>
+    /^(raft\|(?!status|help)|hello|client\|reply|.*subscribe)/.test(fullName)
+  );
+  if (refused !== undefined) {
+    return answer(
+      error(
+        `EXECABORT Transaction discarded: ${
+          refused.fullName.replace("|", " ").toUpperCase()
+        } is not allowed in a transaction`,
+      ),
+    );
+  }
+  if (requests.some((request, i) => found[i].fullName === "select" && !isWord(request[1], "0"))) {
+    return answer(error("EXECABORT Transaction discarded: DB index is out of range"));
+  }
+  const commands = found.flatMap(({ spec }) => spec.data ?? []);
+  const [tokens, expected] = [watched.filter((one) => "token" in one), watched.filter((one) => !("token" in one))];
+  const call: Call = {
+    ...backend.callOf(requests.filter((_, i) => found[i].spec.data !== undefined)),
+    multi: true,
+    ...tokens.length > 0 ? { watched: tokens } : {},
+  };
+  const usesLog = expected.length > 0 || commands.some(({ isWrite, group }) => isWrite || group === "scripting");
+  if (expected.length === 0 && found.every(({ spec }) => spec.data !== undefined && spec.group !== "pubsub")) {
+    return usesLog ? backend.callAction(call) : { type: "Read", call, stale: false };
+  }
+  return alone(async () => {
+    const [result] = usesLog ? [await backend.run(call, expected)] : await backend.read([call], false);
+    if (result.type !== "List") return result;
+    const replies: RespReply[] = [];
+    let next = 0;
+    for (const [i, { spec }] of found.entries()) {
+      if (spec.data !== undefined) {
+        const reply = result.items[next++];
+        replies.push(spec.group === "pubsub" ? receivers(requests[i], server) : reply);
+        continue;
+      }
+      const action = spec.interpret(requests[i], { client, server, isInTransaction: true });
+      replies.push(
+        action.type === "RunAlone" ? await action.run() : action.type === "Respond" ? action.reply : BROKEN_READ,
+      );
+    }
+    return list(replies);
   });
 }
 
-/** `DISCARD`. */
-export const DISCARD: CommandSpec = transactionCommand(
-  "discard",
-  "Ends a transaction without executing it",
-  (_, context) => {
-    if (O.isNone(context.client.transaction)) return answer(DISCARD_WITHOUT_MULTI);
-    end(context);
-    return answer(OK);
-  },
-);
-
-/** `WATCH key [key …]`. */
-export const WATCH: CommandSpec = {
-  ...transactionCommand(
-    "watch",
-    "Has EXEC execute nothing if one of the keys has changed until then",
-    (request, context) =>
-      O.isSome(context.client.transaction)
-        ? answer(WATCH_IN_MULTI)
-        : { type: "RunAlone", run: () => watch(request, context) },
-  ),
-  arity: -2,
-  keys: [1, -1, 1],
-  arguments: [KEYS],
-};
-
-/** `UNWATCH`. */
-export const UNWATCH: CommandSpec = transactionCommand("unwatch", "Watches no key any more", (_, { client }) => {
-  client.watched = [];
-  return answer(OK);
-});
-
-/** Reads the keys: they are compared with what there is when the transaction is executed. */
-async function watch([, ...keys]: RespRequest, { client, server }: CommandContext): Promise<RespReply> {
-  if (client.watched.length + keys.length > MOST_WATCHED) return TOO_MANY_WATCHED;
-  try {
-    const watched = [...client.watched, ...await see(server, keys)];
-    const bytes = watched.reduce((sum, { value }) => sum + (O.isSome(value) ? value.value.length : 0), 0);
-    if (bytes > MOST_WATCHED_BYTES) return TOO_MUCH_WATCHED;
-    client.watched = watched;
-    return OK;
-  } catch (failure) {
-    if (failure instanceof RespFailure) return failure.reply;
-    throw failure;
+async function watch(request: RespRequest, { client, server }: CommandContext): Promise<RespReply> {
+  const { backend } = server;
+  const keys = request.slice(1).map((key) => key.slice());
+  if (client.watched.length + keys.length > MAX_WATCHED) fail(`a connection can watch at most ${MAX_WATCHED} keys`);
+  const refusal = await backend.probe();
+  if (refusal !== undefined) fail(refusal);
+  const watched = [...client.watched];
+  if (backend.hasEngine) {
+    const reply = await backend.run(backend.callOf([request]));
+    if (reply.type !== "List") fail(reply.type === "Error" ? reply : BROKEN_READ);
+    watched.push(
+      ...reply.items.map((item, i) => ({ key: keys[i], token: item.type === "Integer" ? Number(item.value) : 0 })),
+    );
+  } else watched.push(...await observe(server, keys));
+  const sizeOf = ({ key, value = O.none }: Expectation): number => key.length + (O.toUndefined(value)?.length ?? 0);
+  if (watched.reduce((sum, one) => sum + sizeOf(one), 0) > MAX_WATCHED_BYTES) {
+    fail(`the watched keys must total at most ${MAX_WATCHED_BYTES} bytes`);
   }
+  client.watched = watched;
+  return OK;
 }
 
-function end({ client }: CommandContext): void {
+function end(client: Client): void {
   client.transaction = O.none;
   client.watched = [];
 }
 
-function transactionCommand(
-  name: string,
-  summary: string,
-  interpret: (request: RespRequest, context: CommandContext) => Action,
-): CommandSpec {
-  return {
-    name,
-    arity: 1,
-    flags: ["noscript", "loading", "stale", "fast"],
-    summary,
-    since: "1.2.0",
-    group: "transactions",
-    complexity: "O(1)",
-    interpret,
-  };
+function transactionCommand(name: string, summary: string, interpret: CommandSpec["interpret"]): CommandSpec {
+  const flags = ["noscript", "loading", "stale", "fast"];
+  return { name, arity: 1, flags, summary, since: "1.2.0", group: "transactions", complexity: "O(1)", interpret };
 }

@@ -4,14 +4,13 @@
  * @module
  */
 import * as O from "fp-ts/lib/Option.js";
-import type { Status } from "../../../runtime/node/raft_node.ts";
 import { wait } from "../../../runtime/clock/wait.ts";
+import type { Status } from "../../../runtime/node/raft_node.ts";
+import { NOT_AN_INTEGER } from "../../engine/errors.ts";
+import { parseSafe } from "../../engine/integer.ts";
+import { error, integer, type RespReply } from "../../engine/reply.ts";
 import { answer } from "../action.ts";
-import type { CommandSpec } from "../command_table.ts";
-import type { ServerContext } from "../context.ts";
-import { NOT_AN_INTEGER } from "../error_replies.ts";
-import { parseSafe } from "../integer.ts";
-import { error, integer, type RespReply } from "../reply.ts";
+import type { CommandSpec, ServerContext } from "../context.ts";
 import { replicas } from "./role.ts";
 
 const NO_TIMEOUT = error("ERR timeout is not an integer or out of range");

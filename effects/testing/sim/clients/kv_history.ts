@@ -37,7 +37,7 @@ export function commandOf({ op, key: name, value, expect }: OperationRequest): K
 /** A transaction that does the same as `command`. */
 export function asTransaction(command: KvCommand): KvCommand {
   const transaction = { type: "Transaction", cf: "default", allOrNothing: false } as const;
-  if (command.type === "Transaction") return command;
+  if (command.type === "Transaction" || command.type === "Run") return command;
   if (command.type !== "CompareAndSet") return { ...transaction, expected: [], steps: [command] };
   const { key, value, expected } = command;
   const step = { type: "Set", cf: "default", key, value, condition: "always", returnOld: false } as const;
@@ -110,6 +110,8 @@ function requestOf(command: KvCommand): OperationRequest | null {
     case "Publish":
     case "Clear":
       return null;
+    case "Run":
+      return null;
     case "Transaction":
       return requestIn(command);
   }
@@ -150,6 +152,8 @@ export function outputOf(request: OperationRequest, reply: KvReply): string | nu
       return String(reply.value);
     case "Value":
       return text(reply.value);
+    case "Ran":
+      return null;
     case "Executed": {
       const [first] = reply.replies;
       if (op === "cas") return reply.executed ? "1" : "0";

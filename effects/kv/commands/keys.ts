@@ -1,0 +1,98 @@
+/**
+ * Commands for keys of any type.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
+import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";
+import { command, parent, typed } from "../engine/definition.ts";
+import { fail, NO_SUCH_DATABASE } from "../engine/errors.ts";
+import { integer, line, NIL, ONE, oneIf, type RespReply, text, ZERO } from "../engine/reply.ts";
+import { countSteps, type Steps } from "../engine/steps.ts";
+import type { KeyType } from "../machine/attributes.ts";
+import { parseInt64 } from "../machine/int64.ts";
+import { MAX_COMPACT, MAX_COMPACT_ZSET, sortedIntegers } from "./members.ts";
+import { int, keyword, parseOptions } from "./parse.ts";
+import { asResult, asStatus } from "./replies.ts";
+
+const cf = "default";
+
+export const KEY_COMMANDS: readonly DataCommand[] = [
+  typed("DEL key [key ...]", "1.0.0 O(N) write", "Deletes keys", remove),
+  typed("UNLINK key [key ...]", "4.0.0 O(1) write fast", "Deletes keys", remove),
+  command("EXISTS key [key ...]", "1.0.0 O(N) readonly fast", "Counts the keys that exist", exists),
+  command("TOUCH key [key ...]", "3.2.1 O(N) readonly fast", "Counts the keys that exist", exists),
+  command(
+    "TYPE key",
+    "1.0.0 O(1) readonly fast",
+    "Returns the type of a key",
+    ({ space }, [key]) => line(space.describe(key)?.type ?? "none"),
+  ),
+  typed("RENAME key newkey", "1.0.0 O(1) write", "Renames a key, replacing the destination", ([key, to]) => ({
+    command: { type: "Copy", cf, key, to, replace: true, remove: true },
+    reply: asStatus,
+  })),
+  typed(
+    "RENAMENX key newkey",
+    "1.0.0 O(1) write fast",
+    "Renames a key if the destination does not exist",
+    ([key, to]) => ({
+      command: { type: "Copy", cf, key, to, replace: false, remove: true },
+      reply: (reply) => reply.type !== "Failed" ? ONE : reply.reason === "Exists" ? ZERO : asResult(reply),
+    }),
+  ),
+  // Not `typed`: copying a collection must count towards the limits of a request.
+  command(
+    "COPY source destination [DB index] [REPLACE]",
+    "6.2.0 O(N) write denyoom",
+    "Copies a key",
+    function* (context, [key, to, ...words]) {
+      let replace = false;
+      parseOptions(words, { replace: () => replace = true, db: (index) => int(index) === 0 || fail(NO_SUCH_DATABASE) });
+      if (equalBytes(key, to)) fail("source and destination objects are the same");
+      return oneIf((yield* context.apply({ type: "Copy", cf, key, to, replace, remove: false })).type !== "Failed");
+    },
+  ),
+  parent("object", "Reports how Redis would store a key", [
+    command(
+      "OBJECT|ENCODING key",
+      "2.2.3 O(1) readonly",
+      "Returns the encoding that Redis would use",
+      (context, [, key]) => {
+        const type = context.space.describe(key)?.type;
+        return type === undefined ? NIL : text(encodingOf(context, key, type));
+      },
+    ),
+    command(
+      "OBJECT|REFCOUNT key",
+      "2.2.3 O(1) readonly",
+      "Returns the reference count that Redis would have",
+      ({ space }, [, key]) => {
+        const isShared = /^(0|[1-9]\d{0,3})$/.test(keyword(O.toUndefined(space.get(cf, key))));
+        return space.has(cf, key) ? integer(isShared ? 0x7fff_ffff : 1) : NIL;
+      },
+    ),
+  ]),
+];
+
+function remove(keys: Args): Translation {
+  return { command: { type: "Delete", cf, keys }, reply: asResult };
+}
+
+function* exists({ space }: Context, keys: Args): Steps<RespReply> {
+  return integer(yield* countSteps(keys, (key) => space.has(cf, key)));
+}
+
+function encodingOf(context: Context, key: Bytes, type: KeyType): string {
+  if (type === "list" || type === "stream") return type === "list" ? "quicklist" : type;
+  if (type === "string") {
+    const value = context.string(key) ?? NO_BYTES;
+    return O.isSome(parseInt64(value)) ? "int" : value.length > 44 ? "raw" : "embstr";
+  }
+  const found = context.find(key, type);
+  if (type === "set") return sortedIntegers(found) === undefined ? "hashtable" : "intset";
+  if (type === "hash") return found.size <= MAX_COMPACT ? "listpack" : "hashtable";
+  return found.size <= MAX_COMPACT_ZSET ? "listpack" : "skiplist";
+}

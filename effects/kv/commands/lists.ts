@@ -1,0 +1,255 @@
+/**
+ * Lists.
+ *
+ * @module
+ */
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
+import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
+import { command } from "../engine/definition.ts";
+import { fail, FAILURES, wrongArity } from "../engine/errors.ts";
+import { bulk, integer, list, NIL, NO_LIST, OK, type RespReply, ZERO } from "../engine/reply.ts";
+import { mapSteps, type Steps } from "../engine/steps.ts";
+import { affected, cardinality } from "./members.ts";
+import { atLeast, either, int, multiPop, parseOptions, ranksOf, timeout } from "./parse.ts";
+
+/** An end of a list, named by the first letter of its commands and events. */
+type End = "l" | "r";
+
+export const LIST_COMMANDS: readonly DataCommand[] = [
+  command("LPUSH key element [element ...]", "1.0.0 O(1) write denyoom fast", "Prepends elements", push("l", true)),
+  command("RPUSH key element [element ...]", "1.0.0 O(1) write denyoom fast", "Appends elements", push("r", true)),
+  command(
+    "LPUSHX key element [element ...]",
+    "2.2.0 O(1) write denyoom fast",
+    "Prepends elements if the list exists",
+    push("l", false),
+  ),
+  command(
+    "RPUSHX key element [element ...]",
+    "2.2.0 O(1) write denyoom fast",
+    "Appends elements if the list exists",
+    push("r", false),
+  ),
+  command("LPOP key [count]", "1.0.0 O(N) write fast", "Removes and returns the first elements", pop("l")),
+  command("RPOP key [count]", "1.0.0 O(N) write fast", "Removes and returns the last elements", pop("r")),
+  command(
+    "BLPOP key [key ...] timeout",
+    "2.0.0 O(N) write noscript blocking",
+    "Waits for a first element and pops it",
+    blockingPop("l"),
+  ),
+  command(
+    "BRPOP key [key ...] timeout",
+    "2.0.0 O(N) write noscript blocking",
+    "Waits for a last element and pops it",
+    blockingPop("r"),
+  ),
+  command(
+    "LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
+    "7.0.0 O(N+M) write movablekeys",
+    "Pops from the first non-empty list",
+    popFromAny,
+  ),
+  command(
+    "BLMPOP timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]",
+    "7.0.0 O(N+M) write blocking movablekeys",
+    "Waits for a non-empty list and pops from it",
+    (context, args) => popFromAny(context, args.slice(1), args[0]),
+  ),
+  command(
+    "RPOPLPUSH source destination",
+    "1.2.0 O(1) write denyoom",
+    "Moves the last element to the head of a list",
+    (context, args) => move(context, args, "r", "l"),
+  ),
+  command(
+    "BRPOPLPUSH source destination timeout",
+    "2.2.0 O(1) write denyoom noscript blocking",
+    "Waits for a last element and moves it",
+    (context, args) => move(context, args, "r", "l", timeout(args[2])),
+  ),
+  command(
+    "LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>",
+    "6.2.0 O(1) write denyoom",
+    "Moves an element between lists",
+    (context, args) => move(context, args, endOf(args[2]), endOf(args[3])),
+  ),
+  command(
+    "BLMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout",
+    "6.2.0 O(1) write denyoom noscript blocking",
+    "Waits for an element and moves it",
+    (context, args) => move(context, args, endOf(args[2]), endOf(args[3]), timeout(args[4])),
+  ),
+  command("LLEN key", "1.0.0 O(1) readonly fast", "Returns the length of a list", cardinality("list")),
+  command("LINDEX key index", "1.0.0 O(N) readonly", "Returns an element", (context, [key, index]) => {
+    const found = context.find(key, "list");
+    const rank = found.exists ? rankOf(found, index) : undefined;
+    return rank === undefined ? NIL : bulk(found.tree.at(rank).value);
+  }),
+  command(
+    "LSET key index element",
+    "1.0.0 O(N) write denyoom",
+    "Replaces an element",
+    (context, [key, index, element]) => {
+      const found = context.find(key, "list");
+      const rank = found.exists ? rankOf(found, index) ?? fail("index out of range") : fail(FAILURES.NoKey);
+      found.tree.remove(rank, rank + 1);
+      insertElement(found, rank, element);
+      found.changed("lset");
+      return OK;
+    },
+  ),
+  command(
+    "LRANGE key start stop",
+    "1.0.0 O(S+N) readonly",
+    "Returns a range of elements",
+    function* (context, [key, first, last]) {
+      const [start, stop, { size, tree }] = [int(first), int(last), context.find(key, "list")];
+      return list(yield* mapSteps(tree.items(...ranksOf(size, start, stop)), ({ value }) => bulk(value)));
+    },
+  ),
+  command(
+    "LTRIM key start stop",
+    "1.0.0 O(N) write",
+    "Keeps only a range of elements",
+    (context, [key, first, last]) => {
+      const [start, stop, found] = [int(first), int(last), context.find(key, "list")];
+      const [from, to] = ranksOf(found.size, start, stop);
+      found.tree.remove(to, found.size);
+      found.tree.remove(0, from);
+      found.changed("ltrim");
+      return OK;
+    },
+  ),
+  command(
+    "LINSERT key <BEFORE | AFTER> pivot element",
+    "2.2.0 O(N) write denyoom",
+    "Inserts an element next to another",
+    function* (context, [key, where, pivot, element]) {
+      const [isBefore, found] = [either(where, "before", "after"), context.find(key, "list")];
+      const [rank] = yield* search(found, pivot, false, 1);
+      if (rank === undefined) return integer(found.exists ? -1 : 0);
+      insertElement(found, isBefore ? rank : rank + 1, element);
+      return affected(found, "linsert", found.size);
+    },
+  ),
+  command(
+    "LREM key count element",
+    "1.0.0 O(N+M) write",
+    "Removes occurrences of an element",
+    function* (context, [key, word, element]) {
+      const [count, found] = [int(word), context.find(key, "list")];
+      const ranks = yield* search(found, element, count < 0, Math.abs(count) || Infinity);
+      yield* mapSteps(count < 0 ? ranks : ranks.reverse(), (rank) => found.tree.remove(rank, rank + 1));
+      return affected(found, "lrem", ranks.length);
+    },
+  ),
+  command(
+    "LPOS key element [RANK rank] [COUNT count] [MAXLEN length]",
+    "6.0.6 O(N) readonly",
+    "Returns the indexes of an element",
+    function* (context, [key, element, ...words]) {
+      let [rank, count, maxLength] = [1, -1, Infinity];
+      parseOptions(words, {
+        rank: (word) =>
+          rank = int(word) ||
+            fail(
+              "RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list",
+            ),
+        count: (word) => count = atLeast(0, word, "COUNT can't be negative") || Infinity,
+        maxlen: (word) => maxLength = atLeast(0, word, "MAXLEN can't be negative") || Infinity,
+      });
+      const skipped = Math.abs(rank) - 1;
+      const ranks = yield* search(context.find(key, "list"), element, rank < 0, skipped + Math.abs(count), maxLength);
+      const replies = ranks.slice(skipped).map(integer);
+      return count < 0 ? replies[0] ?? NIL : list(replies);
+    },
+  ),
+];
+
+export function insertElement({ tree }: Collection, rank: number, element: Bytes): void {
+  tree.insert(rank, { key: NO_BYTES, value: element.slice() });
+}
+
+function endOf(word: Bytes): End {
+  return either(word, "left", "right") ? "l" : "r";
+}
+
+function rankOf({ size }: Collection, word: Bytes): number | undefined {
+  const index = int(word);
+  return index < -size || index >= size ? undefined : (index + size) % size;
+}
+
+function push(end: End, creates: boolean): Handler {
+  return function* (context, [key, ...elements]) {
+    const target = creates ? context.findOrCreate(key, "list") : context.find(key, "list");
+    if (!creates && !target.exists) return ZERO;
+    yield* mapSteps(elements, (element) => insertElement(target, end === "l" ? 0 : target.size, element));
+    return affected(target, `${end}push`, target.size);
+  };
+}
+
+function* take(source: Collection, end: End, count: number): Steps<RespReply[]> {
+  const { size, tree } = source;
+  const [from, to] = end === "l" ? [0, Math.min(count, size)] : [Math.max(0, size - count), size];
+  const elements = yield* mapSteps(tree.items(from, to, end === "r"), ({ value }) => bulk(value));
+  tree.remove(from, to);
+  if (from < to) source.changed(`${end}pop`);
+  return elements;
+}
+
+function pop(end: End): Handler {
+  return function* (context, [key, word, extra]) {
+    if (extra !== undefined) fail(wrongArity(`${end}pop`));
+    const [count, source] = [word && atLeast(0, word), context.find(key, "list")];
+    if (count === undefined) return (yield* take(source, end, 1))[0] ?? NIL;
+    return source.exists ? list(yield* take(source, end, count)) : NO_LIST;
+  };
+}
+
+function blockingPop(end: End): Handler {
+  return function* (context, args) {
+    const timeoutMs = timeout(args[args.length - 1]);
+    const source = yield* context.firstOf(args.slice(0, -1), "list");
+    return source === undefined ? context.block(timeoutMs) : list([bulk(source.key), ...yield* take(source, end, 1)]);
+  };
+}
+
+function* popFromAny(context: Context, args: Args, seconds?: Bytes): Steps<RespReply> {
+  const [{ keys, isFirst, count }, timeoutMs] = [multiPop(args, "left", "right"), seconds && timeout(seconds)];
+  const source = yield* context.firstOf(keys, "list");
+  if (source === undefined) return timeoutMs === undefined ? NO_LIST : context.block(timeoutMs);
+  return list([bulk(source.key), list(yield* take(source, isFirst ? "l" : "r", count))]);
+}
+
+function* move(context: Context, [key, destination]: Args, from: End, to: End, timeoutMs?: number): Steps<RespReply> {
+  const source = yield* context.firstOf([key], "list");
+  if (source === undefined) return timeoutMs === undefined ? NIL : context.block(timeoutMs, NIL);
+  const target = context.findOrCreate(destination, "list");
+  const rank = from === "l" ? 0 : source.size - 1;
+  const { value } = source.tree.at(rank);
+  source.tree.remove(rank, rank + 1);
+  insertElement(target, to === "l" ? 0 : target.size, value);
+  target.changed(`${to}push`);
+  source.changed(`${from}pop`);
+  return bulk(value);
+}
+
+/** The ranks of up to `count` occurrences among the first or last `maxLength` elements. */
+function* search(
+  { size, tree }: Collection,
+  element: Bytes,
+  isReversed: boolean,
+  count: number,
+  maxLength = Infinity,
+): Steps<number[]> {
+  const ranks: number[] = [];
+  let seen = 0;
+  for (const { value } of tree.items(0, size, isReversed)) {
+    if (equalBytes(value, element)) ranks.push(isReversed ? size - 1 - seen : seen);
+    if (ranks.length >= count || ++seen >= maxLength) break;
+    if (seen % 16 === 0) yield;
+  }
+  return ranks;
+}

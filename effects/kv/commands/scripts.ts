@@ -1,0 +1,153 @@
+/**
+ * Lua scripts. They run on every replica, and their sources are replicated state.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../core/entry.ts";
+import { fitsArity } from "../engine/command_table.ts";
+import type { Context, DataCommand, Handler } from "../engine/context.ts";
+import { command, parent } from "../engine/definition.ts";
+import { fail, unknownCommand, unsupportedFeature } from "../engine/errors.ts";
+import { error, type ErrorReply, list, OK, oneIf, type RespReply, text } from "../engine/reply.ts";
+import { mapSteps, type Steps } from "../engine/steps.ts";
+import { asLatin1, fromLatin1, toLower } from "../engine/words.ts";
+import { compile, type Script, sha1 } from "../lua/mod.ts";
+import { int, keyword } from "./parse.ts";
+
+const INPUTS = "numkeys [key [key ...]] [arg [arg ...]]";
+const FLAGS = "noscript stale skip_monitor no_mandatory_keys movablekeys";
+const MAX_BYTES = { loadedScripts: 64 << 20, evaluatedScripts: 16 << 20 };
+const MAX_LOG_LINES = 100;
+
+export const NO_SCRIPT: ErrorReply = error("NOSCRIPT No matching script. Please use EVAL.");
+
+export const SCRIPT_COMMANDS: readonly DataCommand[] = [
+  command(`EVAL script ${INPUTS}`, `2.6.0 O(N) may_replicate ${FLAGS}`, "Runs a Lua script", evaluate("source", false)),
+  command(
+    `EVALSHA sha1 ${INPUTS}`,
+    `2.6.0 O(N) may_replicate ${FLAGS}`,
+    "Runs a loaded script",
+    evaluate("sha", false),
+  ),
+  command(
+    `EVAL_RO script ${INPUTS}`,
+    `7.0.0 O(N) readonly ${FLAGS}`,
+    "Runs a read-only Lua script",
+    evaluate("source", true),
+  ),
+  command(
+    `EVALSHA_RO sha1 ${INPUTS}`,
+    `7.0.0 O(N) readonly ${FLAGS}`,
+    "Runs a loaded read-only script",
+    evaluate("sha", true),
+  ),
+  parent("script", "Manages loaded scripts", [
+    command(
+      "SCRIPT|LOAD script",
+      "2.6.0 O(N) may_replicate noscript stale",
+      "Loads a script on every node",
+      function* (context, [, source]) {
+        yield* load(context, source, "loadedScripts");
+        return text(sha1(source));
+      },
+    ),
+    command(
+      "SCRIPT|EXISTS sha1 [sha1 ...]",
+      "2.6.0 O(N) noscript",
+      "Returns whether scripts are loaded",
+      function* (context, [, ...names]) {
+        return list(yield* mapSteps(names, (name) => oneIf(sourceOf(context, name.map(toLower)) !== undefined)));
+      },
+    ),
+    command(
+      "SCRIPT|FLUSH [ASYNC | SYNC]",
+      "2.6.0 O(1) may_replicate noscript",
+      "Unloads all scripts",
+      ({ environment }, [, ...words]) => {
+        if (!/^(a?sync)?$/.test(words.map(keyword).join())) fail("SCRIPT FLUSH only support SYNC|ASYNC option");
+        environment.registries[0].loadedScripts.clear();
+        environment.registries[0].evaluatedScripts.clear();
+        return OK;
+      },
+    ),
+    command(
+      "SCRIPT|KILL",
+      "2.6.0 O(1) noscript allow_busy",
+      "Has no effect: scripts end at their instruction limit",
+      () => error("NOTBUSY No scripts in execution right now."),
+    ),
+  ]),
+];
+
+/** The request that loads a script on every node. */
+export function loadRequest(source: Bytes): readonly Bytes[] {
+  return [fromLatin1("script"), fromLatin1("load"), source];
+}
+
+function sourceOf(context: Context, sha: Bytes): Bytes | undefined {
+  return context.lookUp("loadedScripts", sha) ?? context.lookUp("evaluatedScripts", sha);
+}
+
+function* load(context: Context, source: Bytes, kind: keyof typeof MAX_BYTES): Steps<Script> {
+  const { followUps, registries } = context.environment;
+  const sha = sha1(source);
+  const [script, name] = [yield* compile(sha, source), fromLatin1(sha)];
+  if ((context.lookUp(kind, name) ?? context.lookUp("loadedScripts", name)) !== undefined) return script;
+  if (kind === "loadedScripts") registries[0].evaluatedScripts.delete(name);
+  if (followUps === undefined) registries[0][kind].put(name, source, MAX_BYTES[kind]);
+  else followUps.push(loadRequest(source));
+  return script;
+}
+
+function evaluate(by: "source" | "sha", isReadOnly: boolean): Handler {
+  return function* (context, [first, numkeys, ...words]) {
+    if (by === "sha" && first.length !== 40) fail(NO_SCRIPT);
+    const count = int(numkeys);
+    if (count < 0) fail("Number of keys can't be negative");
+    if (count > words.length) fail("Number of keys can't be greater than number of args");
+    const sha = by === "sha" ? first.map(toLower) : undefined;
+    const script = yield* sha
+      ? compile(asLatin1(sha), sourceOf(context, sha) ?? fail(NO_SCRIPT))
+      : load(context, first, "evaluatedScripts");
+    if (isReadOnly && script.flags?.includes("no-writes") === false) {
+      fail("Can not execute a script with write flag using *_ro command.");
+    }
+    const { logs } = context.environment;
+    const mayWrite = !isReadOnly && !script.flags?.includes("no-writes");
+    context.isInScript = true;
+    const reply = yield* script.run(
+      {
+        call: (request) => callFromScript(context, request, mayWrite),
+        log: (level, message) => logs.length < MAX_LOG_LINES && logs.push({ level, text: message }),
+        random: () => context.random(),
+      },
+      words.slice(0, count),
+      words.slice(count),
+    );
+    context.isInScript = false;
+    return reply;
+  };
+}
+
+/** Commands that exist on the connection but depend on the node, so that replicas would see different results. */
+const NODE_LOCAL =
+  /^(auth|client|cluster|command|config|discard|exec|hello|multi|pubsub|quit|raft|readonly|readwrite|reset|role|unwatch|wait|[ps]?(un)?subscribe)$/;
+const NOT_ALLOWED = error("ERR This Redis command is not allowed from script");
+
+function* callFromScript(context: Context, request: readonly Bytes[], mayWrite: boolean): Steps<RespReply> {
+  const spec = O.toUndefined(context.commands.commandOf(request))?.spec;
+  if (spec === undefined) {
+    if (unsupportedFeature(request[0]) !== undefined) return unknownCommand(request);
+    return NODE_LOCAL.test(keyword(request[0])) ? NOT_ALLOWED : error("ERR Unknown Redis command called from script");
+  }
+  if (!fitsArity(spec, request.length)) return error("ERR Wrong number of args calling Redis command from script");
+  if (spec.flags.includes("noscript")) return NOT_ALLOWED;
+  if (spec.isWrite && !mayWrite) return error("ERR Write commands are not allowed from read-only scripts.");
+  const { journal } = context.space;
+  const bytesBefore = journal.bytes;
+  const reply = yield* context.run(spec, request);
+  // Steps are what a script is charged for and pauses at, so large values count as several.
+  for (let steps = journal.bytes - bytesBefore >> 10; steps > 0; steps--) yield;
+  return reply;
+}

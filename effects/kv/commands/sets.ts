@@ -1,0 +1,199 @@
+/**
+ * Sets.
+ *
+ * @module
+ */
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { equalBytes } from "../../runtime/bytes.ts";
+import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
+import { command } from "../engine/definition.ts";
+import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
+import { bulk, integer, list, NIL, ONE, oneIf, set, ZERO } from "../engine/reply.ts";
+import { countSteps, mapSteps, type Steps } from "../engine/steps.ts";
+import { asLatin1 } from "../engine/words.ts";
+import type { Pair } from "../store/pair.ts";
+import {
+  affected,
+  cardinality,
+  memberKey,
+  memberOf,
+  memberReplies,
+  type Members,
+  randomMembers,
+  sample,
+  scanMembers,
+  sortedIntegers,
+} from "./members.ts";
+import { atLeast, parseOptions } from "./parse.ts";
+
+export type SetOperation = "inter" | "union" | "diff";
+
+const SET: Members = {
+  type: "set",
+  compact: (found) => sortedIntegers(found),
+  replies: (item) => [bulk(memberOf(item))],
+};
+
+export const SET_COMMANDS: readonly DataCommand[] = [
+  command(
+    "SADD key member [member ...]",
+    "1.0.0 O(1) write denyoom fast",
+    "Adds members",
+    function* (context, [key, ...members]) {
+      const target = context.findOrCreate(key, "set");
+      return affected(target, "sadd", yield* countSteps(members, (member) => add(target, member)));
+    },
+  ),
+  command(
+    "SREM key member [member ...]",
+    "1.0.0 O(N) write fast",
+    "Removes members",
+    function* (context, [key, ...members]) {
+      const found = context.find(key, "set");
+      return affected(
+        found,
+        "srem",
+        yield* countSteps(members, (member) => found.tree.delete(memberKey(member)) !== undefined),
+      );
+    },
+  ),
+  command("SCARD key", "1.0.0 O(1) readonly fast", "Returns the number of members", cardinality("set")),
+  command(
+    "SISMEMBER key member",
+    "1.0.0 O(1) readonly fast",
+    "Returns whether a member exists",
+    (context, [key, member]) => oneIf(has(context.find(key, "set"), member)),
+  ),
+  command(
+    "SMISMEMBER key member [member ...]",
+    "6.2.0 O(N) readonly fast",
+    "Returns whether each member exists",
+    function* (context, [key, ...members]) {
+      const found = context.find(key, "set");
+      return list(yield* mapSteps(members, (member) => oneIf(has(found, member))));
+    },
+  ),
+  command("SMEMBERS key", "1.0.0 O(N) readonly", "Returns all members", combined("inter")),
+  command(
+    "SMOVE source destination member",
+    "1.0.0 O(1) write fast",
+    "Moves a member to another set",
+    (context, [key, destination, member]) => {
+      const source = context.find(key, "set");
+      if (!source.exists) return ZERO;
+      const target = context.findOrCreate(destination, "set");
+      if (equalBytes(key, destination)) return oneIf(has(source, member));
+      if (source.tree.delete(memberKey(member)) === undefined) return ZERO;
+      source.changed("srem");
+      if (add(target, member)) target.changed("sadd");
+      return ONE;
+    },
+  ),
+  command(
+    "SPOP key [count]",
+    "1.0.0 O(1) write fast",
+    "Removes and returns random members",
+    function* (context, [key, word, extra]) {
+      if (extra !== undefined) fail(SYNTAX_ERROR);
+      const [count, source] = [word && atLeast(0, word), context.find(key, "set")];
+      const items = yield* sample(context, source, count ?? 1);
+      yield* mapSteps(items, ({ key }) => source.tree.delete(key));
+      if (items.length > 0) source.changed("spop");
+      const members = yield* memberReplies(items);
+      return count === undefined ? members[0] ?? NIL : set(members);
+    },
+  ),
+  command("SRANDMEMBER key [count]", "1.0.0 O(1) readonly", "Returns random members", randomMembers(SET)),
+  command(
+    "SSCAN key cursor [MATCH pattern] [COUNT count]",
+    "2.8.0 O(1) readonly",
+    "Iterates over members",
+    scanMembers(SET),
+  ),
+  command("SINTER key [key ...]", "1.0.0 O(N*M) readonly", "Returns the intersection of sets", combined("inter")),
+  command("SUNION key [key ...]", "1.0.0 O(N) readonly", "Returns the union of sets", combined("union")),
+  command("SDIFF key [key ...]", "1.0.0 O(N) readonly", "Returns the difference of sets", combined("diff")),
+  command(
+    "SINTERSTORE destination key [key ...]",
+    "1.0.0 O(N*M) write denyoom",
+    "Stores the intersection of sets",
+    stored("inter"),
+  ),
+  command(
+    "SUNIONSTORE destination key [key ...]",
+    "1.0.0 O(N) write denyoom",
+    "Stores the union of sets",
+    stored("union"),
+  ),
+  command(
+    "SDIFFSTORE destination key [key ...]",
+    "1.0.0 O(N) write denyoom",
+    "Stores the difference of sets",
+    stored("diff"),
+  ),
+  command(
+    "SINTERCARD numkeys key [key ...] [LIMIT limit]",
+    "7.0.0 O(N*M) readonly movablekeys",
+    "Returns the size of an intersection",
+    function* (context, [numkeys, ...rest]) {
+      const count = atLeast(1, numkeys, "numkeys should be greater than 0");
+      if (count > rest.length) fail("Number of keys can't be greater than number of args");
+      const limit = parseLimit(rest.slice(count));
+      return integer((yield* combineMembers("inter", yield* setsAt(context, rest.slice(0, count)), limit)).length);
+    },
+  ),
+];
+
+export function parseLimit(words: Args): number {
+  let limit = 0;
+  parseOptions(words, { limit: (word) => limit = atLeast(0, word, "LIMIT can't be negative") });
+  return limit || Infinity;
+}
+
+/** One item for each member of the result. It works for sets and sorted sets. */
+export function* combineMembers(
+  operation: SetOperation,
+  sources: readonly Collection[],
+  limit = Infinity,
+): Steps<readonly Pair[]> {
+  const [first, ...others] = operation === "inter" ? sources.toSorted((a, b) => a.size - b.size) : sources;
+  const [result, seen] = [[] as Pair[], new Set<string>()];
+  for (const source of operation === "union" ? sources : [first]) {
+    for (const item of sortedIntegers(source) ?? source.tree.items()) {
+      const belongs = operation === "union"
+        ? seen.add(asLatin1(item.key)).size > result.length
+        : others.every(({ tree }) => (tree.get(item.key) !== undefined) === (operation === "inter"));
+      if (belongs && result.push(item) >= limit) return result;
+      yield;
+    }
+  }
+  return result;
+}
+
+function has({ tree }: Collection, member: Bytes): boolean {
+  return tree.get(memberKey(member)) !== undefined;
+}
+
+function add(target: Collection, member: Bytes): boolean {
+  return !has(target, member) && target.tree.put(memberKey(member), NO_BYTES);
+}
+
+function setsAt(context: Context, keys: Args): Steps<Collection[]> {
+  return mapSteps(keys, (key) => context.find(key, "set"));
+}
+
+function combined(operation: SetOperation): Handler {
+  return function* (context, keys) {
+    return set(yield* memberReplies(yield* combineMembers(operation, yield* setsAt(context, keys))));
+  };
+}
+
+function stored(operation: SetOperation): Handler {
+  return function* (context, [destination, ...keys]) {
+    const items = yield* combineMembers(operation, yield* setsAt(context, keys));
+    const target = context.create(destination, "set");
+    yield* mapSteps(items, ({ key }) => target.tree.put(key, NO_BYTES));
+    target.changed(`s${operation}store`);
+    return integer(items.length);
+  };
+}

@@ -1,0 +1,91 @@
+/**
+ * The layout of a sorted set. Its first tree maps members to scores, and its second is keyed by `score · member`.
+ *
+ * @module
+ */
+import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
+import type { Collection, Context } from "../../engine/context.ts";
+import { bulk, double, integer, list, pairList, type RespReply } from "../../engine/reply.ts";
+import { mapSteps, type Steps } from "../../engine/steps.ts";
+import { flatReplies, memberKey } from "../members.ts";
+import type { Ranks } from "../parse.ts";
+
+export interface Scored {
+  readonly member: Bytes;
+  readonly score: number;
+}
+
+const SCORE_BYTES = 8;
+const DOUBLE = new DataView(new ArrayBuffer(SCORE_BYTES));
+
+/** Encodes a score so that byte order is numeric order, followed by `member`. */
+export function orderKey(score: number, member: Bytes = NO_BYTES): Bytes {
+  const key = new Uint8Array(SCORE_BYTES + member.length);
+  DOUBLE.setFloat64(0, score === 0 ? 0 : score);
+  for (let i = 0; i < SCORE_BYTES; i++) key[i] = DOUBLE.getUint8(i) ^ (score < 0 ? 0xff : i === 0 ? 0x80 : 0);
+  key.set(member, SCORE_BYTES);
+  return key;
+}
+
+/** The smallest key above all members with this score. */
+export function orderKeyAfter(score: number): Bytes {
+  const key = orderKey(score);
+  for (let i = SCORE_BYTES - 1; key[i]++ === 0xff; i--);
+  return key;
+}
+
+export function decodeScore(key: Bytes): number {
+  for (let i = 0; i < SCORE_BYTES; i++) DOUBLE.setUint8(i, key[i] ^ (key[0] < 0x80 ? 0xff : i === 0 ? 0x80 : 0));
+  return DOUBLE.getFloat64(0);
+}
+
+export function scoreOf({ tree }: Collection, member: Bytes): number | undefined {
+  const stored = tree.get(memberKey(member));
+  return stored && decodeScore(stored);
+}
+
+/** `old` is the member's current score, if it has one. */
+export function setScore({ tree, secondary }: Collection, { member, score }: Scored, old?: number): void {
+  if (old !== undefined) secondary.delete(orderKey(old, member));
+  tree.put(memberKey(member), orderKey(score));
+  secondary.put(orderKey(score, member), NO_BYTES);
+}
+
+export function readRanks({ secondary }: Collection, [from, to]: Ranks, isReversed = false): Steps<Scored[]> {
+  return mapSteps(
+    secondary.items(from, to, isReversed),
+    ({ key }) => ({ member: key.subarray(SCORE_BYTES), score: decodeScore(key) }),
+  );
+}
+
+/** Removes and returns a range of members. */
+export function* takeRanks(zset: Collection, ranks: Ranks, event: string, isReversed = false): Steps<Scored[]> {
+  const removed = yield* readRanks(zset, ranks, isReversed);
+  yield* mapSteps(removed, ({ member }) => zset.tree.delete(memberKey(member)));
+  zset.secondary.remove(...ranks);
+  if (removed.length > 0) zset.changed(event);
+  return removed;
+}
+
+/** Replaces `key` with a sorted set of distinct members. */
+export function* storeScored(
+  context: Context,
+  key: Bytes,
+  members: readonly Scored[],
+  event: string,
+): Steps<RespReply> {
+  const target = context.create(key, "zset");
+  yield* mapSteps(members, (one) => setScore(target, one));
+  target.changed(event);
+  return integer(members.length);
+}
+
+export function withScore({ member, score }: Scored): RespReply[] {
+  return [bulk(member), double(score)];
+}
+
+export function* scoredReply(members: readonly Scored[], withScores: boolean): Steps<RespReply> {
+  return withScores
+    ? pairList(yield* flatReplies(members, withScore))
+    : list(yield* mapSteps(members, ({ member }) => bulk(member)));
+}

@@ -1,0 +1,275 @@
+/**
+ * Streams, without consumer groups. The first tree maps ids to fields, and the second holds three counters.
+ *
+ * @module
+ */
+import type { Bytes } from "../../../core/entry.ts";
+import { Reader } from "../../runtime/wire/reader.ts";
+import { Writer } from "../../runtime/wire/writer.ts";
+import { readList, writeList } from "../engine/call_codec.ts";
+import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
+import { command, parent } from "../engine/definition.ts";
+import { fail, FAILURES, SYNTAX_ERROR, wrongArity } from "../engine/errors.ts";
+import { bulk, integer, list, map, NIL, NO_LIST, OK, type RespReply, text, ZERO } from "../engine/reply.ts";
+import { countSteps, mapSteps, type Steps } from "../engine/steps.ts";
+import { fromLatin1, isWord } from "../engine/words.ts";
+import type { Pair } from "../store/pair.ts";
+import { affected, cardinality } from "./members.ts";
+import { int, int64, keyword, MAX_MS, parseOptions } from "./parse.ts";
+import { decodeId, encodeId, formatId, MAX_ID, parseBound, parseId } from "./stream_ids.ts";
+
+const [LAST_ID, ENTRIES_ADDED, MAX_DELETED_ID] = [0, 1, 2].map((key) => Uint8Array.of(key));
+
+/** `~` trims in multiples of this many entries, the size of a node in Redis. */
+const TRIM_UNIT = 100;
+const TRIM = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]";
+
+export const STREAM_COMMANDS: readonly DataCommand[] = [
+  command(
+    `XADD key [NOMKSTREAM] [${TRIM}] id field value [field value ...]`,
+    "5.0.0 O(1) write denyoom fast",
+    "Appends an entry",
+    add,
+  ),
+  command(`XTRIM key ${TRIM}`, "5.0.0 O(N) write", "Removes the oldest entries", (context, args) => {
+    const options = parseTrim(args, false);
+    return trim(context.find(args[0], "stream"), options);
+  }),
+  command("XLEN key", "5.0.0 O(1) readonly fast", "Returns the number of entries", cardinality("stream")),
+  command("XDEL key id [id ...]", "5.0.0 O(1) write fast", "Deletes entries", function* (context, [key, ...words]) {
+    const stream = context.find(key, "stream");
+    const deleted = yield* countSteps(yield* mapSteps(stream.exists ? words : [], parseId), (id) => {
+      if (stream.tree.delete(encodeId(id)) === undefined) return false;
+      if (id > counter(stream, MAX_DELETED_ID)) stream.secondary.put(MAX_DELETED_ID, encodeId(id));
+      return true;
+    });
+    return affected(stream, "xdel", deleted);
+  }),
+  command("XRANGE key start end [COUNT count]", "5.0.0 O(N) readonly", "Returns a range of entries", range(false)),
+  command(
+    "XREVRANGE key end start [COUNT count]",
+    "5.0.0 O(N) readonly",
+    "Returns a range of entries, newest first",
+    range(true),
+  ),
+  command(
+    "XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+    "5.0.0 O(N) readonly blocking movablekeys",
+    "Returns or waits for newer entries",
+    read,
+  ),
+  command(
+    "XSETID key id [ENTRIESADDED count] [MAXDELETEDID id]",
+    "5.0.0 O(1) write denyoom fast",
+    "Sets the last id",
+    setId,
+  ),
+  parent("xinfo", "Describes streams", [
+    command(
+      "XINFO|STREAM key",
+      "5.0.0 O(1) readonly",
+      "Describes a stream",
+      (context, [, key]) => describeStream(context.find(key, "stream")),
+    ),
+    command(
+      "XINFO|GROUPS key",
+      "5.0.0 O(1) readonly",
+      "Is not supported",
+      () => fail("RaftKV does not support consumer groups"),
+    ),
+    command(
+      "XINFO|CONSUMERS key group",
+      "5.0.0 O(1) readonly",
+      "Is not supported",
+      () => fail("RaftKV does not support consumer groups"),
+    ),
+  ]),
+];
+
+function counter({ secondary }: Collection, name: Bytes): bigint {
+  const stored = secondary.get(name);
+  return stored === undefined ? 0n : decodeId(stored);
+}
+
+interface TrimOptions {
+  /** A maximum length, or a minimum id. */
+  threshold?: number | bigint;
+  isApproximate: boolean;
+  limit?: number;
+  creates: boolean;
+  /** The position of the first argument after the options. */
+  end: number;
+}
+
+function parseTrim(args: Args, isAdd: boolean): TrimOptions {
+  const options: TrimOptions = { isApproximate: false, creates: true, end: 1 };
+  const count = (name: string): number => {
+    const value = int(args[++options.end]);
+    return value < 0 ? fail(`The ${name} argument must be >= 0.`) : value;
+  };
+  for (; options.end < args.length; options.end++) {
+    const [name, left] = [keyword(args[options.end]), args.length - 1 - options.end];
+    if ((name === "maxlen" || name === "minid") && left > 0) {
+      if (options.threshold !== undefined) {
+        fail("syntax error, MAXLEN and MINID options at the same time are not compatible");
+      }
+      if (left > 1 && /^[~=]$/.test(keyword(args[options.end + 1]))) {
+        options.isApproximate = isWord(args[++options.end], "~");
+      }
+      options.threshold = name === "maxlen" ? count("MAXLEN") : parseId(args[++options.end]);
+    } else if (name === "limit" && left > 0) options.limit = count("LIMIT");
+    else if (!isAdd) fail(SYNTAX_ERROR);
+    else if (name === "nomkstream") options.creates = false;
+    else break;
+  }
+  const { threshold, limit, isApproximate } = options;
+  if (limit && threshold === undefined) {
+    fail("syntax error, LIMIT cannot be used without specifying a trimming strategy");
+  }
+  if (!isAdd && threshold === undefined) fail("syntax error, XTRIM must be called with a trimming strategy");
+  if (limit !== undefined && !isApproximate) fail("syntax error, LIMIT cannot be used without the special ~ option");
+  return options;
+}
+
+function trim(
+  stream: Collection,
+  { threshold = Infinity, isApproximate, limit = 100 * TRIM_UNIT }: TrimOptions,
+): RespReply {
+  const { size, tree } = stream;
+  let count = typeof threshold === "number" ? Math.max(0, size - threshold) : tree.rank(encodeId(threshold));
+  if (isApproximate) count = Math.min(count, limit || Infinity);
+  if (isApproximate && count < size) count -= count % TRIM_UNIT;
+  tree.remove(0, count);
+  return affected(stream, "xtrim", count);
+}
+
+function add(context: Context, args: Args): RespReply {
+  const options = parseTrim(args, true);
+  const [word = fail(wrongArity("xadd")), ...fields] = args.slice(options.end);
+  const [isAutomatic, hasOnlyTime] = [isWord(word, "*"), /^\d+-\*$/.test(keyword(word))];
+  let id = isAutomatic
+    ? BigInt(Math.floor(context.space.time)) << 64n
+    : parseId(hasOnlyTime ? word.subarray(0, -2) : word);
+  if (fields.length === 0 || fields.length % 2 !== 0) fail(wrongArity("xadd"));
+  if (id === 0n && !isAutomatic && !hasOnlyTime) fail("The ID specified in XADD must be greater than 0-0");
+  const stream = context.findOrCreate(args[0], "stream");
+  if (!stream.exists && !options.creates) return NIL;
+  const last = counter(stream, LAST_ID);
+  if (last === MAX_ID) fail("The stream has exhausted the last possible ID, unable to add more items");
+  if (id <= last && (isAutomatic || hasOnlyTime && id >> 64n === last + 1n >> 64n)) id = last + 1n;
+  if (id <= last) fail("The ID specified in XADD is equal or smaller than the target stream top item");
+  const writer = new Writer(64);
+  writeList(writer, fields, (_, field) => writer.bytes(field));
+  stream.tree.put(encodeId(id), writer.copy());
+  stream.secondary.put(LAST_ID, encodeId(id));
+  stream.secondary.put(ENTRIES_ADDED, encodeId(counter(stream, ENTRIES_ADDED) + 1n));
+  stream.changed("xadd");
+  trim(stream, options);
+  return bulk(formatId(id));
+}
+
+function entryReply({ key, value }: Pair): RespReply {
+  return list([bulk(formatId(decodeId(key))), list(readList(new Reader(value), (reader) => bulk(reader.bytes())))]);
+}
+
+/** Up to `count` entries with ids in [first, last]. */
+function entries(
+  { size, tree }: Collection,
+  first: bigint,
+  last: bigint,
+  count: number,
+  isReversed = false,
+): Steps<RespReply[]> {
+  const [from, to] = [first, last + 1n].map((id) => id > MAX_ID ? size : tree.rank(encodeId(id)));
+  return mapSteps(
+    isReversed ? tree.items(Math.max(from, to - count), to, true) : tree.items(from, Math.min(to, from + count)),
+    entryReply,
+  );
+}
+
+function range(isReversed: boolean): Handler {
+  return function* (context, [key, a, b, ...words]) {
+    const [first, last] = [parseBound(isReversed ? b : a, "start"), parseBound(isReversed ? a : b, "end")];
+    let count = Infinity;
+    parseOptions(words, { count: (word) => count = Math.max(0, int(word)) });
+    const stream = context.find(key, "stream");
+    return count === 0 && stream.exists ? NO_LIST : list(yield* entries(stream, first, last, count, isReversed));
+  };
+}
+
+function* read(context: Context, args: Args): Steps<RespReply> {
+  const start = args.findIndex((word, i) => i % 2 === 0 && isWord(word, "streams")) + 1;
+  let [count, timeoutMs] = [Infinity, -1];
+  parseOptions(start > 0 ? args.slice(0, start - 1) : args, {
+    count: (word) => count = Math.max(0, int(word)) || Infinity,
+    block(word) {
+      if (context.isInScript) fail("xread command is not allowed with BLOCK option from scripts");
+      timeoutMs = Math.min(MAX_MS, int(word, "timeout is not an integer or out of range"));
+      if (timeoutMs < 0) fail("timeout is negative");
+    },
+  });
+  const length = (args.length - start) / 2;
+  if (start === 0 || length === 0) fail(SYNTAX_ERROR);
+  if (!Number.isInteger(length)) {
+    fail("Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
+  }
+  // A retry must wait for entries after the id that `$` means now.
+  const [retry, items] = [[...args], [] as RespReply[]];
+  for (let i = start; i < start + length; i++, yield) {
+    if (context.call.isRetry && context.space.describe(args[i])?.type !== "stream") continue;
+    const [stream, word] = [context.find(args[i], "stream"), args[i + length]];
+    if (isWord(word, ">")) fail("RaftKV does not support consumer groups");
+    const after = isWord(word, "$") ? counter(stream, LAST_ID) : parseId(word);
+    retry[i + length] = formatId(after);
+    const newer = yield* entries(stream, after + 1n, MAX_ID, count);
+    if (newer.length > 0) items.push(bulk(args[i]), list(newer));
+  }
+  if (items.length > 0) return { type: "Entries", items };
+  return timeoutMs < 0 ? NO_LIST : context.block(timeoutMs, NO_LIST, [fromLatin1("xread"), ...retry]);
+}
+
+function setId(context: Context, [key, word, ...words]: Args): RespReply {
+  const id = parseId(word);
+  let [added, maxDeleted] = [-1n, 0n];
+  parseOptions(words, {
+    entriesadded: (count) => (added = int64(count)) < 0n && fail("entries_added must be positive"),
+    maxdeletedid: (other) =>
+      (maxDeleted = parseId(other)) > id &&
+      fail("The ID specified in XSETID is smaller than the provided max_deleted_entry_id"),
+  });
+  const stream = context.find(key, "stream");
+  const { exists, secondary, size, tree } = stream;
+  if (!exists) fail(FAILURES.NoKey);
+  if (id < counter(stream, MAX_DELETED_ID)) {
+    fail("The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  }
+  if (size > 0 && id < decodeId(tree.at(size - 1).key)) {
+    fail("The ID specified in XSETID is smaller than the target stream top item");
+  }
+  if (added >= 0n && added < size) {
+    fail("The entries_added specified in XSETID is smaller than the target stream length");
+  }
+  secondary.put(LAST_ID, encodeId(id));
+  if (added >= 0n) secondary.put(ENTRIES_ADDED, encodeId(added));
+  if (maxDeleted > 0n) secondary.put(MAX_DELETED_ID, encodeId(maxDeleted));
+  stream.changed("xsetid");
+  return OK;
+}
+
+function describeStream(stream: Collection): RespReply {
+  const { exists, size, tree } = stream;
+  if (!exists) fail(FAILURES.NoKey);
+  const fields = {
+    "length": integer(size),
+    "radix-tree-keys": ZERO,
+    "radix-tree-nodes": ZERO,
+    "last-generated-id": bulk(formatId(counter(stream, LAST_ID))),
+    "max-deleted-entry-id": bulk(formatId(counter(stream, MAX_DELETED_ID))),
+    "entries-added": integer(BigInt.asIntN(64, counter(stream, ENTRIES_ADDED))),
+    "recorded-first-entry-id": bulk(formatId(size > 0 ? decodeId(tree.at(0).key) : 0n)),
+    "groups": ZERO,
+    "first-entry": size > 0 ? entryReply(tree.at(0)) : NIL,
+    "last-entry": size > 0 ? entryReply(tree.at(size - 1)) : NIL,
+  };
+  return map(Object.entries(fields).flatMap(([name, value]) => [text(name), value]));
+}

@@ -1,0 +1,136 @@
+/**
+ * The binary format of calls and Redis replies. Numbers are varints; lists and byte strings are length-prefixed.
+ *
+ * ```text
+ * Run    engine version (1) · calls
+ * call   flags (1): 1 multi, 2 retry, 4 watched, 8 limits · requests · [key, token of each] · [four limits]
+ * reply  type (1) · the fields of that type
+ * ```
+ *
+ * @module
+ */
+import type { Bytes } from "../../../core/entry.ts";
+import type { Reader } from "../../runtime/wire/reader.ts";
+import type { Writer } from "../../runtime/wire/writer.ts";
+import { readInt64, writeInt64 } from "../machine/int64.ts";
+import type { Call } from "./call.ts";
+import type { RespReply } from "./reply.ts";
+import { asLatin1, fromLatin1 } from "./words.ts";
+
+/** Raise this, behind a new cluster version, whenever the same request would produce a different state. */
+const ENGINE_VERSION = 1;
+
+const [MULTI, RETRY, WATCHED, LIMITS] = [1, 2, 4, 8];
+const TYPES = [
+  ...["Line", "Error", "Integer", "Bulk", "Verbatim", "List", "Set", "Push", "Map", "Pairs", "Entries"] as const,
+  ...["Versioned", "Blocked", "Nothing", "Nil", "NoList"] as const,
+];
+const MAX_DEPTH = 256;
+
+export function writeCalls(writer: Writer, calls: readonly Call[]): void {
+  writer.u8(ENGINE_VERSION);
+  writeList(writer, calls, (_, { requests, multi, isRetry, watched, limits }) => {
+    writer.u8((multi ? MULTI : 0) | (isRetry ? RETRY : 0) | (watched ? WATCHED : 0) | (limits ? LIMITS : 0));
+    writeList(writer, requests, (_, words) => writeList(writer, words, writeWord));
+    if (watched) {
+      writeList(writer, watched, (_, { key, token }) => {
+        writeWord(writer, key);
+        writer.varint(token);
+      });
+    }
+    if (!limits) return;
+    for (const limit of [limits.maxAppendedBytes, limits.maxScanCount, limits.maxKeys, limits.maxCursors]) {
+      writer.varint(Math.min(Math.floor(limit), Number.MAX_SAFE_INTEGER));
+    }
+  });
+}
+
+export function readCalls(reader: Reader): readonly Call[] {
+  const version = reader.u8();
+  if (version !== ENGINE_VERSION) throw reader.failure(`unknown engine version ${version}`);
+  return readList(reader, () => {
+    const flags = reader.u8();
+    if (flags >= 2 * LIMITS) throw reader.failure(`unknown call flags ${flags}`);
+    const call: { -readonly [Field in keyof Call]: Call[Field] } = { requests: readList(reader, readWords) };
+    if (flags & MULTI) call.multi = true;
+    if (flags & RETRY) call.isRetry = true;
+    if (flags & WATCHED) call.watched = readList(reader, () => ({ key: reader.bytes(), token: reader.varint() }));
+    if (flags & LIMITS) {
+      call.limits = {
+        maxAppendedBytes: reader.varint(),
+        maxScanCount: reader.varint(),
+        maxKeys: reader.varint(),
+        maxCursors: reader.varint(),
+      };
+    }
+    return call;
+  });
+}
+
+export function writeRespReply(writer: Writer, reply: RespReply): void {
+  if (reply.type === "Switch") return writeRespReply(writer, reply.reply);
+  writer.u8(TYPES.indexOf(reply.type));
+  if ("text" in reply) writer.bytes(fromLatin1(reply.text));
+  else if ("bytes" in reply) writer.bytes(reply.bytes);
+  else if ("items" in reply) writeList(writer, reply.items, writeRespReply);
+  else if (reply.type === "Integer") writeInt64(writer, BigInt(reply.value));
+  else if (reply.type === "Versioned") {
+    writer.bytes(fromLatin1(reply.resp3));
+    writeRespReply(writer, reply.resp2);
+  } else if (reply.type === "Blocked") {
+    writer.varint(reply.timeoutMs);
+    writeList(writer, reply.retry, writeWord);
+  }
+}
+
+export function readRespReply(reader: Reader, depth = 0): RespReply {
+  if (depth > MAX_DEPTH) throw reader.failure(`a reply is nested deeper than ${MAX_DEPTH} levels`);
+  const code = reader.u8();
+  const type = TYPES.at(code);
+  switch (type) {
+    case undefined:
+      throw reader.failure(`unknown Redis reply type ${code}`);
+    case "Line":
+    case "Error":
+      return { type, text: asLatin1(reader.bytes()) };
+    case "Integer": {
+      const value = readInt64(reader);
+      return { type, value: Number.isSafeInteger(Number(value)) ? Number(value) : value };
+    }
+    case "Bulk":
+    case "Verbatim":
+      return { type, bytes: reader.copiedBytes() };
+    case "Versioned":
+      return { type, resp3: asLatin1(reader.bytes()), resp2: readRespReply(reader, depth + 1) };
+    case "Blocked":
+      return { type, timeoutMs: reader.varint(), retry: readList(reader, () => reader.copiedBytes()) };
+    case "Nothing":
+    case "Nil":
+    case "NoList":
+      return { type };
+    default:
+      return { type, items: readList(reader, () => readRespReply(reader, depth + 1)) };
+  }
+}
+
+export function writeList<A>(writer: Writer, items: readonly A[], write: (writer: Writer, item: A) => void): void {
+  writer.varint(items.length);
+  for (const item of items) write(writer, item);
+}
+
+export function readList<A>(reader: Reader, read: (reader: Reader) => A): readonly A[] {
+  const items = new Array<A>(reader.count());
+  for (let i = 0; i < items.length; i++) items[i] = read(reader);
+  return items;
+}
+
+function writeWord(writer: Writer, word: Bytes): void {
+  if (!(word instanceof Uint8Array)) {
+    throw new TypeError(`Cannot encode a request: each word must be a Uint8Array, got ${typeof word}.`);
+  }
+  writer.bytes(word);
+}
+
+function readWords(reader: Reader): readonly Bytes[] {
+  return readList(reader, () => reader.bytes());
+}

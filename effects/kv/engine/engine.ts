@@ -1,0 +1,133 @@
+/**
+ * Executes Redis requests in the state machine. A plain request, a transaction and a script all run the same command
+ * definitions.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import type { Bytes } from "../../../core/entry.ts";
+import { DATA_COMMANDS } from "../commands/mod.ts";
+import { hasChanged } from "../commands/server.ts";
+import { MAX_REPLY_BYTES } from "../machine/answer_query.ts";
+import type { Ran, Run } from "../machine/command.ts";
+import { Journal } from "../machine/journal.ts";
+import type { KeySpace } from "../machine/key_space.ts";
+import { Pages } from "../machine/pages.ts";
+import type { Read, Replies } from "../machine/query.ts";
+import { Registries } from "../machine/registries.ts";
+import { memoryStore } from "../store/memory_store.ts";
+import { StoreFailure } from "../store/store.ts";
+import type { Call } from "./call.ts";
+import { fitsArity } from "./command_table.ts";
+import { Context, type DataCommand, type Environment } from "./context.ts";
+import { LimitExceeded, unknownCommand, wrongArity } from "./errors.ts";
+import { error, type ErrorReply, list, NO_LIST, type RespReply, sizeOfReply } from "./reply.ts";
+import { countSteps, type Steps } from "./steps.ts";
+
+export class Engine {
+  readonly #space: KeySpace;
+  /** The cursors that queries have issued. A query must not write replicated state. */
+  readonly #local = localRegistries();
+
+  constructor(space: KeySpace) {
+    this.#space = space;
+  }
+
+  *apply({ calls }: Run): Steps<Ran> {
+    const space = this.#space;
+    if (space.store.keepsCollections !== true) {
+      throw new StoreFailure("Cannot apply a Run command: every node needs a store with keepsCollections.");
+    }
+    const environment: Environment = { space, now: space.time, registries: [space.registries], changes: [], logs: [] };
+    const replies: RespReply[] = [];
+    for (const call of calls) {
+      replies.push(yield* runCall(environment, call));
+      yield;
+    }
+    const { changes, logs } = environment;
+    return logs.length === 0 ? { type: "Ran", replies, changes } : { type: "Ran", replies, changes, logs };
+  }
+
+  *read({ calls, maxBytes = Infinity, now = 0 }: Read): Steps<Replies> {
+    const [space, followUps, logs] = [this.#space, [], []];
+    const registries = [this.#local, space.registries];
+    const environment: Environment = {
+      space,
+      now: Math.max(now, space.time),
+      registries,
+      changes: [],
+      logs,
+      followUps,
+    };
+    const replies: RespReply[] = [];
+    for (const call of calls) {
+      const reply = yield* runCall(environment, call, true);
+      if (replies.push(reply) === calls.length || (maxBytes -= sizeOfReply(reply)) < 0) break;
+      if (replies.length % 8 === 1 || space.journal.bytes > 4_096) yield;
+    }
+    if (this.#local.pages.isDirty) yield* this.#local.pages.flush();
+    const scripts = calls.length > 0
+      ? undefined
+      : space.registries.loadedScripts.size + space.registries.evaluatedScripts.size;
+    return {
+      type: "Replies",
+      replies,
+      followUps,
+      logs,
+      scripts,
+      keepsCollections: space.store.keepsCollections === true,
+    };
+  }
+}
+
+/** Registries that are not replicated. */
+export function localRegistries(): Registries {
+  return new Registries(new Pages(memoryStore(), "system", new Journal()));
+}
+
+/** Runs a call. If it exceeds a limit, it is rolled back and answered with an error. */
+export function* runCall(environment: Environment, call: Call, isReadOnly = false): Steps<RespReply> {
+  const { changes, space, writes } = environment;
+  const changesBefore = changes.length;
+  const context = new Context(environment, DATA_COMMANDS, call);
+  space.journal.begin(true);
+  try {
+    if (!call.multi && call.requests.length !== 1) {
+      return error("ERR a call without multi must have exactly one request");
+    }
+    if (call.watched !== undefined && (yield* countSteps(call.watched, (one) => hasChanged(space, one))) > 0) {
+      return NO_LIST;
+    }
+    const replies: RespReply[] = [];
+    let bytes = 0;
+    for (const request of call.requests) {
+      const command = resolve(request, isReadOnly);
+      const reply = "run" in command ? yield* context.run(command, request) : command;
+      bytes += sizeOfReply(reply);
+      if (bytes > MAX_REPLY_BYTES && (call.multi || reply.type !== "Bulk")) {
+        throw new LimitExceeded(`the reply would be larger than ${MAX_REPLY_BYTES >> 20} MiB`);
+      }
+      if (!call.multi) return reply;
+      replies.push(reply);
+      yield;
+    }
+    return list(replies);
+  } catch (cause) {
+    if (!(cause instanceof LimitExceeded)) throw cause;
+    yield* space.journal.rollBack();
+    changes.length = changesBefore;
+    writes?.splice(0);
+    return error(`${call.multi ? "EXECABORT Transaction discarded:" : "ERR"} ${cause.message}; nothing was changed`);
+  } finally {
+    space.journal.commit();
+  }
+}
+
+function resolve(request: readonly Bytes[], isReadOnly: boolean): DataCommand | ErrorReply {
+  if (request.length === 0) return error("ERR a request must have a command name");
+  const found = DATA_COMMANDS.commandOf(request);
+  if (O.isNone(found)) return unknownCommand(request);
+  const { spec, fullName } = found.value;
+  if (!fitsArity(spec, request.length)) return wrongArity(fullName);
+  return isReadOnly && spec.isWrite ? error(`ERR '${fullName}' is a write: propose it as a Run command`) : spec;
+}

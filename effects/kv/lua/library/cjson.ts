@@ -1,0 +1,222 @@
+/**
+ * Redis' `cjson` library. It works on bytes, so `JSON.parse` cannot stand in for it.
+ *
+ * @module
+ */
+import { formatDouble, parseDouble } from "../../engine/doubles.ts";
+import { asLatin1 } from "../../engine/words.ts";
+import { BadArgument, type Library, LuaError, type Native, TextBuilder, toText, typeOf } from "../arguments.ts";
+import { JSON_NULL } from "../fengari.ts";
+import { meter } from "../meter.ts";
+import { Table, type Value } from "../table.ts";
+import { unsupported } from "./base.ts";
+
+/** Also the highest setting: deeper recursion could overflow the stack on some replicas only. */
+const MAX_DEPTH = 1_000;
+const VALUE_COST = 15;
+
+const DEFAULTS = {
+  encodeDepth: MAX_DEPTH,
+  decodeDepth: MAX_DEPTH,
+  precision: 14,
+  encodeInvalid: false as boolean | "null",
+  decodeInvalid: true,
+  convertSparse: false,
+  sparseRatio: 2,
+  sparseSafe: 10,
+  keepBuffer: true,
+};
+
+type Options = typeof DEFAULTS;
+
+export interface JsonState {
+  /** Settings last until the script ends. */
+  json?: Options;
+}
+
+export const CJSON: Library<JsonState> = {
+  null: JSON_NULL,
+  _NAME: "cjson",
+  _VERSION: "2.1.0",
+  new: unsupported("cjson.new"),
+  encode(args, { json = DEFAULTS }) {
+    if (args.count !== 1) throw new BadArgument(1, "expected 1 argument");
+    const result = new TextBuilder();
+    encode(args.any(1), result, json, 1);
+    return result.text;
+  },
+  decode(args, { json = DEFAULTS }) {
+    if (args.count !== 1) throw new BadArgument(1, "expected 1 argument");
+    return new Parser(args.scanned(1), json).document();
+  },
+  encode_max_depth: setting(["encodeDepth"], 1, MAX_DEPTH),
+  decode_max_depth: setting(["decodeDepth"], 1, MAX_DEPTH),
+  encode_number_precision: setting(["precision"], 1, 14),
+  encode_invalid_numbers: setting(["encodeInvalid"]),
+  decode_invalid_numbers: setting(["decodeInvalid"]),
+  encode_sparse_array: setting(["convertSparse", "sparseRatio", "sparseSafe"]),
+  encode_keep_buffer: setting(["keepBuffer"]),
+};
+
+function setting(names: readonly (keyof Options)[], min = 0, max = 0x7fff_ffff): Native<JsonState> {
+  return (args, state) =>
+    names.map((name, i) => {
+      let value = args.optional(i + 1) ?? (state.json ?? DEFAULTS)[name];
+      if (typeof DEFAULTS[name] === "number") {
+        value = args.int(i + 1, Number(value));
+        if (value < min || value > max) throw new BadArgument(1, `expected integer between ${min} and ${max}`);
+      } else if (value === "on" || value === "off") value = value === "on";
+      else if (typeof value !== "boolean" && (value !== "null" || name !== "encodeInvalid")) {
+        throw new BadArgument(i + 1, `invalid option '${args.string(i + 1)}'`);
+      }
+      state.json = { ...state.json ?? DEFAULTS, [name]: value };
+      return value;
+    });
+}
+
+function encode(value: Value, out: TextBuilder, options: Options, depth: number): void {
+  meter.execute(VALUE_COST);
+  if (value === undefined || value === JSON_NULL) return out.add("null");
+  if (typeof value === "boolean") return out.add(`${value}`);
+  if (typeof value === "string") return out.add(quote(value));
+  if (typeof value === "number") {
+    if (Number.isFinite(value)) return out.add(formatDouble(value, options.precision));
+    if (!options.encodeInvalid) throw new LuaError("Cannot serialise number: must not be NaN or Inf");
+    return out.add(options.encodeInvalid === "null" ? "null" : Number.isNaN(value) ? "nan" : formatDouble(value));
+  }
+  if (!(value instanceof Table)) throw new LuaError(`Cannot serialise ${value.kind}: type not supported`);
+  if (depth > options.encodeDepth) throw new LuaError(`Cannot serialise, excessive nesting (${depth})`);
+  const entries = value.entries();
+  const length = arrayLength(entries, options);
+  out.add(length > 0 ? "[" : "{");
+  for (let i = 0; i < (length || entries.length); i++) {
+    if (i > 0) out.add(",");
+    if (length === 0) out.add(`${quote(fieldName(entries[i][0]))}:`);
+    encode(length > 0 ? value.get(i + 1) : entries[i][1], out, options, depth + 1);
+  }
+  out.add(length > 0 ? "]" : "}");
+}
+
+/** Returns 0 for a table that is encoded as an object. */
+function arrayLength(
+  entries: readonly (readonly Value[])[],
+  { convertSparse, sparseRatio, sparseSafe }: Options,
+): number {
+  let max = 0;
+  for (const [key] of entries) {
+    if (typeof key !== "number" || !Number.isInteger(key) || key < 1) return 0;
+    if (key > max) max = key > 0x7fff_ffff ? -1 : key; // Redis overflows a C int here.
+  }
+  if (sparseRatio === 0 || max <= entries.length * sparseRatio || max <= sparseSafe) return Math.max(0, max);
+  if (!convertSparse) throw new LuaError("Cannot serialise table: excessively sparse array");
+  return 0;
+}
+
+function fieldName(key: Value): string {
+  const name = toText(key);
+  if (name === undefined) throw new LuaError(`Cannot serialise ${typeOf(key)}: table key must be a number or string`);
+  return name;
+}
+
+function quote(text: string): string {
+  return JSON.stringify(text).replaceAll("/", "\\/").replaceAll("\x7f", "\\u007f");
+}
+
+const PUNCTUATION: Readonly<Record<string, string>> = {
+  ...{ "{": "T_OBJ_BEGIN", "}": "T_OBJ_END", "[": "T_ARR_BEGIN", "]": "T_ARR_END" },
+  ...{ ",": "T_COMMA", ":": "T_COLON", "\0": "T_END" },
+};
+const SPACE = /[ \t\r\n]*/y;
+const KEYWORD = /true|false|null/y;
+const NUMBER = /(?!\.)[+-]?(0x[\da-f]+|(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?|inf(inity)?|nan)/iy;
+const PLAIN_TEXT = /[^"\\\0]*/y;
+const ESCAPE =
+  /\\(["\\/bfnrt]|u(?![dD][89a-fA-F])[\da-fA-F]{4}|u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2})/y;
+const UTF_8 = new TextEncoder();
+
+class Parser {
+  #at = 0;
+  /** The current token: its name or an error text, its position, and its value if it is a scalar. */
+  #token = "";
+  #start = 0;
+  #scalar: Value;
+
+  constructor(readonly text: string, readonly options: Options) {}
+
+  document(): Value {
+    this.#next();
+    const value = this.#value(1);
+    return this.#next() === "T_END" ? value : this.#fail("the end");
+  }
+
+  #value(depth: number): Value {
+    meter.execute(VALUE_COST);
+    const isObject = this.#token === "T_OBJ_BEGIN";
+    if (!isObject && this.#token !== "T_ARR_BEGIN") return this.#scalar ?? this.#fail("value");
+    if (depth > this.options.decodeDepth) {
+      throw new LuaError(`Found too many nested data structures (${depth}) at character ${this.#at}`);
+    }
+    const [table, end] = [new Table(), isObject ? "T_OBJ_END" : "T_ARR_END"];
+    if (this.#next() === end) return table;
+    for (let i = 1;; i++, this.#next()) {
+      table.set(isObject ? this.#key() : i, this.#value(depth + 1));
+      const token = this.#next();
+      if (token === end) return table;
+      if (token !== "T_COMMA") this.#fail(`comma or ${isObject ? "object" : "array"} end`);
+    }
+  }
+
+  #key(): Value {
+    const key = this.#token === "T_STRING" ? this.#scalar : this.#fail("object key string");
+    if (this.#next() !== "T_COLON") this.#fail("colon");
+    this.#next();
+    return key;
+  }
+
+  #next(): string {
+    this.#take(SPACE);
+    [this.#start, this.#scalar] = [this.#at, undefined];
+    const first = this.text[this.#at] ?? "\0";
+    if (first !== '"' && PUNCTUATION[first] === undefined) return this.#token = this.#literal(first);
+    this.#at++;
+    return this.#token = PUNCTUATION[first] ?? this.#string();
+  }
+
+  #literal(first: string): string {
+    const keyword = this.#take(KEYWORD);
+    if (keyword !== "") {
+      this.#scalar = keyword === "null" ? JSON_NULL : keyword === "true";
+      return keyword === "null" ? "T_NULL" : "T_BOOLEAN";
+    }
+    const number = this.#take(NUMBER);
+    if (this.options.decodeInvalid || !/^(\+|-?(0[\dx]|[in]))/i.test(number)) this.#scalar = parseDouble(number);
+    return this.#scalar !== undefined ? "T_NUMBER" : /[-+\d]/.test(first) ? "invalid number" : "invalid token";
+  }
+
+  #string(): string {
+    let text = this.#take(PLAIN_TEXT);
+    while (this.text[this.#at] !== '"') {
+      const escape = this.#take(ESCAPE);
+      if (escape === "") {
+        this.#start = this.#at;
+        if (this.text[this.#at] !== "\\") return "unexpected end of string";
+        return this.text[this.#at + 1] === "u" ? "invalid unicode escape code" : "invalid escape code";
+      }
+      meter.execute(5);
+      const character = JSON.parse(`"${escape}"`);
+      text += (character < "\x80" ? character : asLatin1(UTF_8.encode(character))) + this.#take(PLAIN_TEXT);
+    }
+    this.#at++;
+    this.#scalar = text;
+    return "T_STRING";
+  }
+
+  #take(pattern: RegExp): string {
+    pattern.lastIndex = this.#at;
+    return pattern.test(this.text) ? this.text.slice(this.#at, this.#at = pattern.lastIndex) : "";
+  }
+
+  #fail(expected: string): never {
+    throw new LuaError(`Expected ${expected} but found ${this.#token} at character ${this.#start + 1}`);
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * The `redis` library.
+ *
+ * @module
+ */
+import { createHash } from "node:crypto";
+import type { Bytes } from "../../../../core/entry.ts";
+import type { LogLevel } from "../../../runtime/logging/logger.ts";
+import { formatDouble } from "../../engine/doubles.ts";
+import { error, type Protocol, type RespReply } from "../../engine/reply.ts";
+import type { Steps } from "../../engine/steps.ts";
+import { REDIS_VERSION } from "../../engine/version.ts";
+import { asText, fromLatin1 } from "../../engine/words.ts";
+import { type Arguments, type Library, LuaError, type Task, toNumber, toText } from "../arguments.ts";
+import { meter } from "../meter.ts";
+import { toValue } from "../replies.ts";
+import { Table, type Value } from "../table.ts";
+import { unsupported } from "./base.ts";
+
+/** What a script can do outside the interpreter. */
+export interface ScriptHost {
+  call(request: readonly Bytes[]): Steps<RespReply>;
+  log(level: LogLevel, text: string): void;
+  /** A number in [0, 1) that is the same on every replica. */
+  random(): number;
+}
+
+export interface RedisState extends ScriptHost {
+  protocol: Protocol;
+  /** Whether an exception would come from a command and not from the interpreter. */
+  isInCommand?: boolean;
+}
+
+const LEVELS: readonly LogLevel[] = ["debug", "debug", "info", "warn"];
+const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split(".").map(Number);
+const REPL_ALL = 3;
+const COMMAND_COST = 25;
+const STEP_COST = 10;
+
+export const REDIS: Library<RedisState> = {
+  ...{ LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 },
+  ...{ REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL },
+  REDIS_VERSION,
+  REDIS_VERSION_NUM: MAJOR << 16 | MINOR << 8 | PATCH,
+  call: (args, state) => call(args, state, true),
+  pcall: (args, state) => call(args, state, false),
+  sha1hex(args) {
+    if (args.count !== 1) fail("wrong number of arguments");
+    const text = toText(args.any(1)) ?? "";
+    meter.scan(1_024 + text.length);
+    return sha1(fromLatin1(text));
+  },
+  error_reply: (args) => replyTable(args, (text) => ({ err: withErrorCode(text) })),
+  status_reply: (args) => replyTable(args, (ok) => ({ ok })),
+  log({ values: [level, ...words] }, state) {
+    if (words.length === 0) fail("redis.log() requires two arguments or more.");
+    const name = LEVELS[Math.trunc(toNumber(level) ?? fail("First argument must be a number (log level)."))];
+    const text = words.flatMap((word) => toText(word)?.slice(0, 1_024) ?? []).join(" ").slice(0, 1_024);
+    meter.scan(text.length);
+    state.log(name ?? fail("Invalid debug level."), asText(fromLatin1(text)));
+    return [];
+  },
+  setresp(args, state) {
+    if (args.count !== 1) fail("redis.setresp() requires one argument.");
+    const version = toNumber(args.any(1));
+    state.protocol = version === 2 || version === 3 ? version : fail("RESP version must be 2 or 3.");
+    return [];
+  },
+  replicate_commands: () => true,
+  set_repl: (args) =>
+    toNumber(args.optional(1)) === REPL_ALL
+      ? []
+      : fail("Invalid replication flags: RaftKV supports only redis.REPL_ALL"),
+  breakpoint: () => false,
+  debug: () => [],
+  acl_check_cmd: unsupported("redis.acl_check_cmd"),
+};
+
+export function sha1(bytes: Bytes): string {
+  return createHash("sha1").update(bytes).digest("hex");
+}
+
+function* call({ values }: Arguments, state: RedisState, raises: boolean): Task {
+  const reply = yield* execute(values, state);
+  const value = toValue(reply, state.protocol);
+  if (raises && reply.type === "Error") throw new LuaError(value);
+  return value;
+}
+
+function* execute(values: readonly Value[], state: RedisState): Task<RespReply> {
+  if (values.length === 0) return error("ERR Please specify at least one argument for this redis lib call");
+  const request: Bytes[] = [];
+  for (const value of values) {
+    const word = typeof value === "number" ? formatDouble(value) : value;
+    if (typeof word !== "string") return error("ERR Lua redis lib command arguments must be strings or integers");
+    meter.allocate(word.length);
+    request.push(fromLatin1(word));
+  }
+  meter.execute(COMMAND_COST);
+  state.isInCommand = true;
+  const steps = state.call(request);
+  let next = steps.next();
+  for (; !next.done; next = steps.next()) {
+    meter.execute(STEP_COST);
+    yield next.value;
+  }
+  state.isInCommand = false;
+  return next.value;
+}
+
+function replyTable({ values }: Arguments, fields: (text: string) => Record<string, Value>): Table {
+  const [text] = values;
+  return Table.from(
+    typeof text === "string" && values.length === 1 ? fields(text) : { err: "ERR wrong number or type of arguments" },
+  );
+}
+
+function withErrorCode(text: string): string {
+  meter.scan(text.length);
+  const message = text.replace(/^-/, "");
+  return message.includes(" ") ? message : `ERR ${message}`;
+}
+
+function fail(message: string): never {
+  throw new LuaError(Table.from({ err: `ERR ${message}` }));
+}

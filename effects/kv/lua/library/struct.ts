@@ -1,0 +1,139 @@
+/**
+ * Redis' `struct` library, with the sizes and byte order of x86-64.
+ *
+ * @module
+ */
+import { asLatin1, fromLatin1 } from "../../engine/words.ts";
+import {
+  BadArgument,
+  type Library,
+  LuaError,
+  MAX_RESULTS,
+  TextBuilder,
+  toNumber,
+  toUnsignedLong,
+} from "../arguments.ts";
+import { meter } from "../meter.ts";
+import type { Value } from "../table.ts";
+
+interface Field {
+  readonly type: string;
+  readonly size: number;
+  readonly alignment: number;
+  /** Converts between big-endian and the field's byte order. */
+  readonly order: (bytes: string) => string;
+}
+
+const SIZES: Readonly<Record<string, number>> = {
+  b: 1,
+  B: 1,
+  h: 2,
+  H: 2,
+  i: 4,
+  I: 4,
+  l: 8,
+  L: 8,
+  T: 8,
+  f: 4,
+  d: 8,
+  x: 1,
+  c: 1,
+  s: 0,
+};
+
+export const STRUCT: Library = {
+  pack(args) {
+    const out = new TextBuilder();
+    let position = 2;
+    for (const { type, size, alignment, order } of fieldsOf(args.string(1))) {
+      out.add("\0".repeat(-out.text.length & alignment - 1));
+      if (type === "x") out.add("\0");
+      else if (type === "c" || type === "s") {
+        const text = args.string(position++);
+        if (text.length < size) throw new BadArgument(position, "string too short");
+        out.add(type === "s" ? `${text}\0` : text.slice(0, size || undefined));
+      } else out.add(order(("fd".includes(type) ? packFloat : packInteger)(args.number(position++), size)));
+    }
+    return out.text;
+  },
+  unpack(args) {
+    const [data, values] = [args.string(2), [] as Value[]];
+    let at = args.long(3, 1) - 1;
+    if (at < 0) throw new BadArgument(3, "offset must be 1 or greater");
+    for (const { type, size, alignment, order } of fieldsOf(args.string(1))) {
+      at += -at & alignment - 1;
+      const length = type === "s"
+        ? data.indexOf("\0", at) + 1 - at
+        : type === "c" && size === 0
+        ? toNumber(values.pop())
+        : size;
+      if (length === undefined) throw new LuaError("format 'c0' needs a previous size");
+      if (type === "s" && length <= 0) throw new LuaError("unfinished string in data");
+      if (!(length >= 0 && at + length <= data.length)) throw new BadArgument(2, "data string too short");
+      if (values.length >= MAX_RESULTS) throw new LuaError("stack overflow (too many results)");
+      meter.scan(length);
+      const bytes = data.slice(at, at += Math.trunc(length));
+      if (type === "c" || type === "s") values.push(type === "s" ? bytes.slice(0, -1) : bytes);
+      else if (type === "f" || type === "d") values.push(unpackFloat(order(bytes)));
+      else if (type !== "x") values.push(unpackInteger(order(bytes), type >= "a"));
+    }
+    return [...values, at + 1];
+  },
+  size(args) {
+    let total = 0;
+    for (const { type, size, alignment } of fieldsOf(args.string(1))) {
+      if (size === 0) throw new BadArgument(1, `option '${type === "s" ? "s" : "c0"}' has no fixed size`);
+      total += (-total & alignment - 1) + size;
+    }
+    return total;
+  },
+};
+
+function* fieldsOf(format: string): Generator<Field> {
+  let [isLittleEndian, maxAlignment] = [true, 1];
+  const order = (bytes: string): string => isLittleEndian ? [...bytes].reverse().join("") : bytes;
+  for (const [option] of format.matchAll(/[ciI!]\d*|./gs)) {
+    meter.execute(20);
+    const [type, given] = [option[0], option.length > 1 ? Number(option.slice(1)) : undefined];
+    const size = given ?? SIZES[type];
+    if (size > 0x7fff_ffff) throw new LuaError("integral size overflow");
+    if (type === "<" || type === ">") isLittleEndian = type === "<";
+    else if (type === "!") {
+      maxAlignment = given ?? 8;
+      if (!/^10*$/.test(maxAlignment.toString(2))) throw new LuaError(`alignment ${given} is not a power of 2`);
+    } else if (type !== " ") {
+      if (size === undefined) throw new BadArgument(1, `invalid format option '${type}'`);
+      if (type !== "c" && size > 32) throw new LuaError(`integral size ${size} is larger than limit of 32`);
+      yield { type, size, order, alignment: type === "c" || size === 0 ? 1 : Math.min(size, maxAlignment) };
+    }
+  }
+}
+
+/** Big-endian, like the three functions below. */
+export function packInteger(number: number, size: number): string {
+  let bytes = "";
+  for (let rest = toUnsignedLong(number); bytes.length < size; rest >>= 8n) {
+    bytes = String.fromCharCode(Number(rest & 0xffn)) + bytes;
+  }
+  return bytes;
+}
+
+export function unpackInteger(bytes: string, isSigned: boolean): number {
+  let value = 0n;
+  for (let i = 0; i < bytes.length; i++) value = value << 8n | BigInt(bytes.charCodeAt(i));
+  return Number((isSigned ? BigInt.asIntN : BigInt.asUintN)(Math.min(64, 8 * bytes.length), value));
+}
+
+export function packFloat(number: number, size: number): string {
+  // The bits of a NaN differ between runtimes.
+  if (Number.isNaN(number)) return (size === 4 ? "\xff\xc0" : "\xff\xf8").padEnd(size, "\0");
+  const view = new DataView(new ArrayBuffer(size));
+  if (size === 4) view.setFloat32(0, number);
+  else view.setFloat64(0, number);
+  return asLatin1(new Uint8Array(view.buffer));
+}
+
+export function unpackFloat(bytes: string): number {
+  const view = new DataView(fromLatin1(bytes).buffer);
+  return bytes.length === 4 ? view.getFloat32(0) : view.getFloat64(0);
+}

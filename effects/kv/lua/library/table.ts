@@ -1,0 +1,113 @@
+/**
+ * Lua's `table` library.
+ *
+ * @module
+ */
+import { isTruthy, type Library, LuaError, type Task, TextBuilder, toText, typeOf } from "../arguments.ts";
+import { meter } from "../meter.ts";
+import { Table, type Value } from "../table.ts";
+
+export const TABLE: Library = {
+  getn: (args) => args.table(1).length,
+  setn() {
+    throw new LuaError("'setn' is obsolete");
+  },
+  maxn: (args) => args.table(1).entries().reduce((max, [key]) => typeof key === "number" && key > max ? key : max, 0),
+  insert(args) {
+    const table = args.writableTable(1);
+    if (args.count !== 2 && args.count !== 3) throw new LuaError("wrong number of arguments to 'insert'");
+    const end = table.length + 1;
+    const position = args.count === 2 ? end : args.int(2);
+    meter.scan(Math.max(0, end - position) + Math.max(0, -position) * 256);
+    for (let i = end; i > position; i--) table.set(i, table.get(i - 1));
+    table.set(position, args.optional(args.count));
+    return [];
+  },
+  remove(args) {
+    const table = args.writableTable(1);
+    const { length } = table;
+    const position = args.int(2, length);
+    if (position < 1 || position > length) return [];
+    const removed = table.get(position);
+    meter.scan(length - position);
+    for (let i = position; i < length; i++) table.set(i, table.get(i + 1));
+    table.set(length, undefined);
+    return removed;
+  },
+  concat(args) {
+    const [separator, table, result] = [args.string(2, ""), args.table(1), new TextBuilder()];
+    for (let i = args.int(3, 1), last = args.int(4, table.length); i <= last; i++) {
+      const text = toText(table.get(i));
+      if (text === undefined) {
+        throw new LuaError(`invalid value (${typeOf(table.get(i))}) at index ${i} in table for 'concat'`);
+      }
+      result.add(i < last ? text + separator : text);
+    }
+    return result.text;
+  },
+  *foreach(args): Task {
+    const [table, visit] = [args.table(1), args.function(2)];
+    for (let entry = table.next(undefined); entry; entry = table.next(entry[0])) {
+      const result = yield [visit, ...entry];
+      if (result !== undefined) return result;
+    }
+    return [];
+  },
+  *foreachi(args): Task {
+    const [table, visit] = [args.table(1), args.function(2)];
+    for (let i = 1, { length } = table; i <= length; i++) {
+      const result = yield [visit, i, table.get(i)];
+      if (result !== undefined) return result;
+    }
+    return [];
+  },
+  *sort(args): Task {
+    yield* sort(args.writableTable(1), args.optional(2) === undefined ? undefined : args.function(2));
+    return [];
+  },
+};
+
+/** Quicksort with the pivot choice of Lua 5.1. It is unstable, so only the same choice puts ties in the same order. */
+function* sort(table: Table, order: Value): Task<void> {
+  const at = (i: number): Value => table.get(i);
+  const swap = (i: number, j: number): void => {
+    const value = at(i);
+    table.set(i, at(j));
+    table.set(j, value);
+  };
+  const ranges = [[1, table.length]];
+  for (let range; (range = ranges.pop()) !== undefined;) {
+    const [low, high] = range;
+    if (low >= high) continue;
+    if (yield* isLess(at(high), at(low), order)) swap(low, high);
+    if (high - low === 1) continue;
+    const middle = low + high >>> 1;
+    if (yield* isLess(at(middle), at(low), order)) swap(middle, low);
+    else if (yield* isLess(at(high), at(middle), order)) swap(middle, high);
+    if (high - low === 2) continue;
+    const pivot = at(middle);
+    swap(middle, high - 1);
+    let [i, j] = [low, high - 1];
+    for (;; swap(i, j)) {
+      while (yield* isLess(at(++i), pivot, order)) if (i > high) throw INVALID_ORDER;
+      while (yield* isLess(pivot, at(--j), order)) if (j < low) throw INVALID_ORDER;
+      if (j < i) break;
+    }
+    swap(high - 1, i);
+    const halves = [[low, i - 1], [i + 1, high]];
+    ranges.push(...i - low < high - i ? halves.reverse() : halves);
+    yield;
+  }
+}
+
+const INVALID_ORDER = new LuaError("invalid order function for sorting");
+
+function* isLess(a: Value, b: Value, order: Value): Task<boolean> {
+  meter.execute(typeof a === "string" ? 1 + (a.length >> 8) : 1);
+  if (order !== undefined) return isTruthy(yield [order, a, b]);
+  if (typeof a === "number" && typeof b === "number" || typeof a === "string" && typeof b === "string") return a < b;
+  const [method, other] = [a, b].map((value) => value instanceof Table ? value.metatable?.get("__lt") : undefined);
+  if (method !== undefined && method === other) return isTruthy(yield [method, a, b]);
+  const types = typeOf(a) === typeOf(b) ? `two ${typeOf(a)} values` : `${typeOf(a)} with ${typeOf(b)}`;
+  throw new LuaError(`attempt to compare ${types}`, 0);
+}

@@ -1,0 +1,205 @@
+/**
+ * Tables with the layout of Lua 5.1: an array part and a chained scatter table. The layout decides the order of `pairs`
+ * and `cjson.encode`, and the length of a table with holes, so scripts see the same results as in Redis.
+ *
+ * @module
+ */
+import { meter } from "./meter.ts";
+
+/** A function, a coroutine or `cjson.null`. Libraries only pass it around. */
+export interface Reference {
+  readonly kind: "function" | "thread" | "userdata";
+  /** The interpreter's type tag and object. */
+  readonly type: number;
+  readonly value: unknown;
+}
+
+/** A Lua value. `undefined` is nil, and each character of a string is one byte. */
+export type Value = undefined | boolean | number | string | Table | Reference;
+
+interface Slot {
+  key: Value;
+  value: Value;
+  hash: number;
+  /** The position of the next slot in the collision chain, or -1. */
+  next: number;
+}
+
+const TABLE_BYTES = 200;
+const ITEM_BYTES = 16;
+const SLOT_BYTES = 80;
+const DOUBLE = new DataView(new ArrayBuffer(8));
+
+export class Table {
+  metatable: Table | null = null;
+  /** The interpreter's cache of absent metamethods. */
+  flags = 0;
+  isReadonly = false;
+  #array: Value[] = [];
+  #slots: Slot[] = [];
+  #positions: Map<Value, number> | undefined;
+  #lastFree = 0;
+
+  constructor(arraySize = 0, hashSize = 0) {
+    meter.allocate(TABLE_BYTES);
+    if (arraySize + hashSize > 0) this.#resize(arraySize, hashSize);
+  }
+
+  /** A table with `items` at 1, 2 and so on. */
+  static of(items: readonly Value[]): Table {
+    const table = new Table(items.length === 0 ? 0 : 1 << ceilLog2(items.length));
+    for (let i = 0; i < items.length; i++) table.#array[i] = items[i];
+    return table;
+  }
+
+  static from(fields: Readonly<Record<string, Value>>): Table {
+    const table = new Table();
+    for (const name in fields) table.set(name, fields[name]);
+    return table;
+  }
+
+  get(key: Value): Value {
+    if (this.#isInArray(key)) return this.#array[key - 1];
+    const at = this.#positionOf(key);
+    return at === undefined ? undefined : this.#slots[at].value;
+  }
+
+  /** The key must not be nil or NaN. */
+  set(key: Value, value: Value): void {
+    this.flags = 0;
+    if (this.#isInArray(key)) return void (this.#array[key - 1] = value);
+    const at = this.#positionOf(key);
+    if (at === undefined) this.#insert(key, value);
+    else this.#slots[at].value = value;
+  }
+
+  /** Grows the array part, as a table constructor does. */
+  reserve(size: number): void {
+    if (size > this.#array.length) this.#resize(size, this.#slots.length);
+  }
+
+  /** The result of `#`. */
+  get length(): number {
+    let [low, high] = [0, this.#array.length];
+    if (high === 0 || this.#array[high - 1] !== undefined) {
+      for (low = high++; this.get(high) !== undefined && high < 2 ** 31; high *= 2) low = high;
+    }
+    while (high - low > 1) {
+      const middle = Math.floor((low + high) / 2);
+      if (this.get(middle) === undefined) high = middle;
+      else low = middle;
+    }
+    return low;
+  }
+
+  /** The entry after `key`: undefined at the end, null if `key` is not in the table. */
+  next(key: Value): readonly [Value, Value] | undefined | null {
+    const { length } = this.#array;
+    let at = key === undefined ? 0 : this.#isInArray(key) ? key : length + 1 + (this.#positionOf(key) ?? NaN);
+    if (Number.isNaN(at)) return null;
+    for (; at < length + this.#slots.length; at++) {
+      const value = at < length ? this.#array[at] : this.#slots[at - length].value;
+      if (value !== undefined) return [at < length ? at + 1 : this.#slots[at - length].key, value];
+      meter.scan(1);
+    }
+    return undefined;
+  }
+
+  entries(): (readonly [Value, Value])[] {
+    const entries = [];
+    for (let entry = this.next(undefined); entry; entry = this.next(entry[0])) entries.push(entry);
+    meter.execute(entries.length);
+    return entries;
+  }
+
+  #isInArray(key: Value): key is number {
+    return typeof key === "number" && (key | 0) === key && key > 0 && key <= this.#array.length;
+  }
+
+  #positionOf(key: Value): number | undefined {
+    if (typeof key === "string" && key.length > 64) meter.scan(key.length);
+    return this.#positions?.get(key);
+  }
+
+  #insert(key: Value, value: Value): void {
+    const [slots, positions] = [this.#slots, this.#positions];
+    if (positions === undefined) return this.#rehashAndSet(key, value);
+    // Lua hashes objects by address, which would differ between replicas.
+    const hash = typeof key === "object" ? positions.size : hashOf(key);
+    let at = this.#mainPosition(key, hash);
+    const occupant = slots[at];
+    let { next } = occupant;
+    if (occupant.value === undefined) positions.delete(occupant.key);
+    else {
+      while (--this.#lastFree >= 0 && slots[this.#lastFree].key !== undefined);
+      const free = this.#lastFree;
+      if (free < 0) return this.#rehashAndSet(key, value);
+      let previous = this.#mainPosition(occupant.key, occupant.hash);
+      if (previous === at) at = occupant.next = free;
+      else {
+        for (; slots[previous].next !== at; meter.scan(1)) previous = slots[previous].next;
+        slots[previous].next = free;
+        slots[free] = occupant;
+        positions.set(occupant.key, free);
+        next = -1;
+      }
+    }
+    slots[at] = { key, value, hash, next };
+    positions.set(key, at);
+  }
+
+  #mainPosition(key: Value, hash: number): number {
+    const mask = this.#slots.length - 1;
+    return typeof key === "number" ? hash % (mask | 1) : hash & mask;
+  }
+
+  /** Chooses the largest array part that is more than half full. */
+  #rehashAndSet(key: Value, value: Value): void {
+    const countByLog = new Array<number>(27).fill(0);
+    let total = 0;
+    const count = (key: Value): void => {
+      total++;
+      if (typeof key === "number" && (key | 0) === key && key > 0 && key <= 1 << 26) countByLog[ceilLog2(key)]++;
+    };
+    this.#array.forEach((value, i) => value !== undefined && count(i + 1));
+    for (const slot of this.#slots) if (slot.value !== undefined) count(slot.key);
+    count(key);
+    let [size, inArray] = [0, 0];
+    for (let log = 0, sum = 0; 1 << log >> 1 < total; log++) {
+      sum += countByLog[log];
+      if (countByLog[log] > 0 && sum > 1 << log >> 1) [size, inArray] = [1 << log, sum];
+    }
+    this.#resize(size, total - inArray);
+    this.set(key, value);
+  }
+
+  #resize(arraySize: number, hashSize: number): void {
+    const slots = this.#slots;
+    this.#lastFree = hashSize === 0 ? 0 : 1 << ceilLog2(hashSize);
+    meter.allocate(ITEM_BYTES * arraySize + SLOT_BYTES * this.#lastFree);
+    this.#slots = new Array<Slot>(this.#lastFree).fill(UNUSED);
+    this.#positions = hashSize === 0 ? undefined : new Map();
+    while (this.#array.length < arraySize) this.#array.push(undefined);
+    this.#array.splice(arraySize).forEach((value, i) => value !== undefined && this.set(arraySize + i + 1, value));
+    for (let i = slots.length - 1; i >= 0; i--) {
+      if (slots[i].value !== undefined) this.set(slots[i].key, slots[i].value);
+    }
+  }
+}
+
+const UNUSED: Slot = { key: undefined, value: undefined, hash: 0, next: -1 };
+
+function hashOf(key: Value): number {
+  if (typeof key === "string") {
+    let hash = key.length;
+    for (let i = key.length - 1; i >= 0; i--) hash ^= (hash << 5) + (hash >>> 2) + key.charCodeAt(i);
+    return hash;
+  }
+  if (typeof key !== "number" || key === 0) return key ? 1 : 0;
+  DOUBLE.setFloat64(0, key);
+  return DOUBLE.getUint32(0) + DOUBLE.getUint32(4) >>> 0;
+}
+
+function ceilLog2(n: number): number {
+  return 32 - Math.clz32(n - 1);
+}

@@ -1,0 +1,69 @@
+/**
+ * Merges concurrent commands into one log entry.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import type { CommandMerging } from "../../runtime/node/clients/merging.ts";
+import { type Call, sizeOfCall } from "../engine/call.ts";
+import { fromLatin1 } from "../engine/words.ts";
+import type { Pair } from "../store/pair.ts";
+import type { KvCommand, KvReply } from "./command.ts";
+
+const WRITTEN: KvReply = { type: "Written", written: true, old: O.none };
+const SET = fromLatin1("set");
+
+/** Plain writes merge into a `SetMany`, which every version can apply. With a `Run` among them, they join the `Run`. */
+export const kvMerging: CommandMerging<KvCommand, KvReply> = {
+  sizeOf(command) {
+    if (command.type === "Run") return command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
+    let size = 0;
+    for (const { key, value } of pairsOf(command)) {
+      // An invalid command must fail alone, when it is encoded.
+      if (!(key instanceof Uint8Array && value instanceof Uint8Array)) return null;
+      size += key.length + value.length + 2;
+    }
+    return size || null;
+  },
+  merge(commands) {
+    if (commands.some(({ type }) => type === "Run")) {
+      return {
+        type: "Run",
+        cf: "default",
+        calls: commands.flatMap((one) => callsOf(one)),
+      };
+    }
+    const pairs: Pair[] = [];
+    for (const command of commands) for (const pair of pairsOf(command)) pairs.push(pair);
+    return { type: "SetMany", cf: "default", pairs };
+  },
+  split(reply, commands) {
+    const firstRun = commands.find(({ type }) => type === "Run");
+    let at = 0;
+    return commands.map((command) => {
+      const count = command.type === "Run" ? command.calls.length : pairsOf(command).length;
+      at += count;
+      if (command.type === "Run" && reply.type === "Ran") {
+        return {
+          type: "Ran",
+          replies: reply.replies.slice(at - count, at),
+          logs: command === firstRun ? reply.logs : undefined,
+        };
+      }
+      return command.type === "Set" ? WRITTEN : { type: "Count", count };
+    });
+  },
+};
+
+/** The pairs of an unconditional write to the `default` family; empty for any other command. */
+function pairsOf(command: KvCommand): readonly Pair[] {
+  if (command.cf !== "default") return [];
+  if (command.type === "SetMany") return command.pairs;
+  return command.type === "Set" && command.condition === "always" && !command.returnOld ? [command] : [];
+}
+
+function callsOf(command: KvCommand): readonly Call[] {
+  return command.type === "Run"
+    ? command.calls
+    : pairsOf(command).map(({ key, value }) => ({ requests: [[SET, key, value]] }));
+}

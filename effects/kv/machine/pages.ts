@@ -1,0 +1,209 @@
+/**
+ * The pages of B+trees, stored as the rows of one family. Changed pages are written once per batch.
+ *
+ * ```text
+ * row key  page id (6 bytes, big-endian)
+ * leaf     0 · count · key, value of each item
+ * branch   1 · count · lower bound, page id, number of items of each child
+ * ```
+ *
+ * Page 0 is a branch with one child: its id is the top of the garbage stack, and its count the last id allocated.
+ *
+ * @module
+ */
+import * as O from "fp-ts/lib/Option.js";
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { Reader } from "../../runtime/wire/reader.ts";
+import { Writer } from "../../runtime/wire/writer.ts";
+import { readList, writeList } from "../engine/call_codec.ts";
+import type { Steps } from "../engine/steps.ts";
+import { withUint48 } from "../engine/words.ts";
+import type { Pair, StoredFamily } from "../store/pair.ts";
+import { type PairStore, StoreFailure } from "../store/store.ts";
+import type { Journal } from "./journal.ts";
+
+export interface Child {
+  /** A lower bound of the keys below this child. It is ignored for the first child. */
+  readonly key: Bytes;
+  readonly id: number;
+  readonly count: number;
+}
+
+/** Pages are immutable, so a rollback only restores a reference. */
+export type Page =
+  | { readonly isLeaf: true; readonly items: readonly Pair[] }
+  | { readonly isLeaf: false; readonly items: readonly Child[] };
+
+/** Stands for a page that is not stored. */
+export const EMPTY_PAGE: Page = { isLeaf: true, items: [] };
+
+const HEADER = 0;
+/** Lower ids are for trees with a fixed root. */
+const LAST_RESERVED_ID = 31;
+const MAX_CACHE_BYTES = 8 << 20;
+const BYTES_PER_ITEM = 200;
+
+export class Pages {
+  readonly #store: PairStore;
+  readonly #family: StoredFamily;
+  readonly #journal: Journal;
+  #dirty = new Map<number, Page>();
+  /** Two generations approximate a least-recently-used cache. */
+  #recent = new Map<number, Page>();
+  #older = new Map<number, Page>();
+  #recentBytes = 0;
+  /** The pages whose previous version the journal holds, and the undo log that holds them. */
+  readonly #journaled = new Set<number>();
+  #journaledIn: unknown = null;
+  #writer = new Writer(4_096);
+
+  constructor(store: PairStore, family: StoredFamily, journal: Journal) {
+    this.#store = store;
+    this.#family = family;
+    this.#journal = journal;
+  }
+
+  /** Whether any id has been allocated. */
+  get isUsed(): boolean {
+    return this.get(HEADER) !== EMPTY_PAGE;
+  }
+
+  get hasGarbage(): boolean {
+    return this.#header().id !== HEADER;
+  }
+
+  get(id: number): Page {
+    return this.#dirty.get(id) ?? this.#recent.get(id) ?? this.#cache(id, this.#older.get(id) ?? this.#load(id));
+  }
+
+  /** An empty page is deleted. */
+  put(id: number, page: Page): void {
+    const { undo } = this.#journal;
+    if (undo !== this.#journaledIn) this.#journaled.clear();
+    this.#journaledIn = undo;
+    if (undo !== null && !this.#journaled.has(id)) {
+      const previous = this.#dirty.get(id);
+      this.#journaled.add(id);
+      undo.push(() => previous === undefined ? this.#dirty.delete(id) : this.#dirty.set(id, previous));
+    }
+    this.#dirty.set(id, page.items.length === 0 ? EMPTY_PAGE : page);
+  }
+
+  allocate(): number {
+    const id = this.nextNumber();
+    this.#cache(id, EMPTY_PAGE);
+    return id;
+  }
+
+  /** Advances the counter that page ids come from. */
+  nextNumber(): number {
+    const { id, count } = this.#header();
+    this.#setHeader(id, count + 1);
+    return count + 1;
+  }
+
+  /** Schedules whole subtrees for deletion, in constant time. */
+  discard(subtrees: readonly Child[]): void {
+    if (subtrees.length === 0) return;
+    const top = this.allocate();
+    // A page of the garbage stack links to the one below it with its first child.
+    this.put(top, { isLeaf: false, items: [this.#header(), ...subtrees] });
+    this.#setHeader(top, top);
+  }
+
+  /** Deletes one discarded page. There must be garbage. */
+  collect(): void {
+    const { id: top, count } = this.#header();
+    const stack = this.get(top);
+    if (stack.isLeaf) throw new StoreFailure(`The store is corrupt: page ${top} of the garbage stack is missing.`);
+    const { id } = stack.items[stack.items.length - 1];
+    this.put(top, stack.items.length > 2 ? { isLeaf: false, items: stack.items.slice(0, -1) } : EMPTY_PAGE);
+    if (stack.items.length === 2) this.#setHeader(stack.items[0].id, count);
+    this.drop(id);
+  }
+
+  /** Deletes a page and discards its children. */
+  drop(id: number): void {
+    const page = this.get(id);
+    if (page !== EMPTY_PAGE) this.put(id, EMPTY_PAGE);
+    if (!page.isLeaf) this.discard(page.items);
+  }
+
+  /** Forgets all pages in memory. Call when the family was cleared or restored. */
+  reset(): void {
+    const dirty = this.#dirty;
+    this.#journal.undo?.push(() => {
+      this.reset();
+      this.#dirty = dirty;
+    });
+    [this.#dirty, this.#recent, this.#older] = [new Map(), new Map(), new Map()];
+  }
+
+  get isDirty(): boolean {
+    return this.#dirty.size > 0;
+  }
+
+  /** Writes the changed pages to the store. */
+  *flush(): Steps<void> {
+    for (const [id, page] of this.#dirty) {
+      if (page === EMPTY_PAGE) this.#store.remove(this.#family, withUint48(id));
+      else this.#store.put(this.#family, withUint48(id), this.#encode(page));
+      this.#cache(id, page);
+      yield;
+    }
+    this.#dirty.clear();
+  }
+
+  #header(): Child {
+    const page = this.get(HEADER);
+    return page.isLeaf ? { key: NO_BYTES, id: HEADER, count: LAST_RESERVED_ID } : page.items[0];
+  }
+
+  #setHeader(garbage: number, lastId: number): void {
+    this.put(HEADER, { isLeaf: false, items: [{ key: NO_BYTES, id: garbage, count: lastId }] });
+  }
+
+  #cache(id: number, page: Page): Page {
+    if (this.#recentBytes > MAX_CACHE_BYTES) {
+      [this.#older, this.#recent, this.#recentBytes] = [this.#recent, new Map(), 0];
+    }
+    this.#recentBytes += payloadOf(page) + BYTES_PER_ITEM * (page.items.length + 1);
+    this.#recent.set(id, page);
+    return page;
+  }
+
+  #load(id: number): Page {
+    const row = this.#store.keepsCollections === true ? this.#store.get(this.#family, withUint48(id)) : O.none;
+    if (O.isNone(row)) return EMPTY_PAGE;
+    const reader = new Reader(row.value);
+    return reader.boolean()
+      ? {
+        isLeaf: false,
+        items: readList(reader, () => ({ key: reader.bytes(), id: reader.varint(), count: reader.varint() })),
+      }
+      : { isLeaf: true, items: readList(reader, () => ({ key: reader.bytes(), value: reader.bytes() })) };
+  }
+
+  /** The result is valid until the next call; stores copy what they keep. */
+  #encode({ isLeaf, items }: Page): Bytes {
+    const writer = this.#writer;
+    writer.reset();
+    writer.boolean(!isLeaf);
+    writeList<Pair | Child>(writer, items, (_, item) => {
+      writer.bytes(item.key);
+      if ("value" in item) return writer.bytes(item.value);
+      writer.varint(item.id);
+      writer.varint(item.count);
+    });
+    if (writer.length > 1 << 20) this.#writer = new Writer(4_096);
+    return writer.view();
+  }
+}
+
+/** The bytes of a page's keys and values. */
+export function payloadOf(page: Page): number {
+  let bytes = 0;
+  if (page.isLeaf) { for (const { key, value } of page.items) bytes += key.length + value.length; }
+  else for (const { key } of page.items) bytes += key.length;
+  return bytes;
+}

@@ -1,0 +1,222 @@
+/**
+ * A counted B+tree, which all collection types are built on. Branches store the number of items below each child, so
+ * access by key, access by rank and removal of a range all take logarithmic time. Underfull pages are not merged; empty
+ * ones are deleted.
+ *
+ * @module
+ */
+import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
+import { compareBytes, equalBytes } from "../../runtime/bytes.ts";
+import { commonPrefix } from "../engine/words.ts";
+import type { Pair } from "../store/pair.ts";
+import { StoreFailure } from "../store/store.ts";
+import type { Journal } from "./journal.ts";
+import { type Child, EMPTY_PAGE, type Page, type Pages, payloadOf } from "./pages.ts";
+
+const MAX_ITEMS = 32;
+const MAX_PAYLOAD_BYTES = 2_048;
+
+/** A branch on the path to a leaf, and the position of the child that was followed. */
+interface Ancestor {
+  readonly id: number;
+  readonly children: readonly Child[];
+  readonly at: number;
+}
+
+/** A position in a leaf, which may be its end. */
+interface Position {
+  readonly path: readonly Ancestor[];
+  readonly id: number;
+  readonly items: readonly Pair[];
+  readonly at: number;
+}
+
+/** Items ordered by key. A list uses empty keys and addresses its items by rank only. The root's id never changes. */
+export class Tree {
+  readonly #pages: Pages;
+  readonly #root: number;
+  readonly #journal: Journal | undefined;
+
+  /** Items that are read or written count towards the limits of `journal`. */
+  constructor(pages: Pages, root: number, journal?: Journal) {
+    this.#pages = pages;
+    this.#root = root;
+    this.#journal = journal;
+  }
+
+  get size(): number {
+    return countOf(this.#pages.get(this.#root));
+  }
+
+  get(key: Bytes): Bytes | undefined {
+    const value = valueAt(this.#seekKey(key), key);
+    this.#journal?.charge(value?.length ?? 0);
+    return value;
+  }
+
+  /** The number of items whose key is less than `key`. */
+  rank(key: Bytes): number {
+    let { path, at: rank } = this.#seekKey(key);
+    for (const { children, at } of path) for (let i = 0; i < at; i++) rank += children[i].count;
+    return rank;
+  }
+
+  /** The item at `rank`, which must exist. */
+  at(rank: number): Pair {
+    const { items, at } = this.#seekRank(rank);
+    return this.#charged(items[at]);
+  }
+
+  /** The items with ranks in [from, to). The tree must not change during the iteration. */
+  *items(from = 0, to: number = this.size, isReversed = false): Generator<Pair> {
+    while (from < to) {
+      const { items, at } = this.#seekRank(isReversed ? to - 1 : from);
+      if (at >= items.length) throw new StoreFailure(`The store is corrupt: tree ${this.#root} lacks a page.`);
+      if (isReversed) { for (let i = at; i >= 0 && from < to; to--) yield this.#charged(items[i--]); }
+      else for (let i = at; i < items.length && from < to; from++) yield this.#charged(items[i++]);
+    }
+  }
+
+  /** Returns whether the key is new. The tree keeps `key` and `value`, which should not be views of large buffers. */
+  put(key: Bytes, value: Bytes): boolean {
+    const position = this.#seekKey(key);
+    const isNew = valueAt(position, key) === undefined;
+    this.#update(position, position.items.toSpliced(position.at, isNew ? 0 : 1, this.#charged({ key, value })));
+    return isNew;
+  }
+
+  /** Returns the removed value. */
+  delete(key: Bytes): Bytes | undefined {
+    const position = this.#seekKey(key);
+    const value = valueAt(position, key);
+    if (value !== undefined) this.#update(position, position.items.toSpliced(position.at, 1));
+    return value;
+  }
+
+  /** Inserts an item at `rank`. In a tree with keys, it may only be used to append. */
+  insert(rank: number, item: Pair): void {
+    const position = this.#seekRank(rank);
+    this.#update(position, position.items.toSpliced(position.at, 0, this.#charged(item)));
+  }
+
+  /** Removes the items with ranks in [from, to). */
+  remove(from: number, to: number): void {
+    if (from >= to) return;
+    this.#removeBelow(this.#root, from, to);
+    this.#collapseRoot();
+  }
+
+  clear(): void {
+    this.#pages.drop(this.#root);
+  }
+
+  #charged(item: Pair): Pair {
+    this.#journal?.charge(item.key.length + item.value.length);
+    return item;
+  }
+
+  #seekKey(key: Bytes): Position {
+    const path: Ancestor[] = [];
+    for (let id = this.#root;;) {
+      const page = this.#pages.get(id);
+      let low = page.isLeaf ? 0 : 1;
+      for (let high = page.items.length; low < high;) {
+        const middle = low + high >> 1;
+        const order = compareBytes(page.items[middle].key, key);
+        if (order < 0 || order === 0 && !page.isLeaf) low = middle + 1;
+        else high = middle;
+      }
+      if (page.isLeaf) return { path, id, items: page.items, at: low };
+      path.push({ id, children: page.items, at: low - 1 });
+      id = page.items[low - 1].id;
+    }
+  }
+
+  #seekRank(rank: number): Position {
+    const path: Ancestor[] = [];
+    for (let id = this.#root;;) {
+      const page = this.#pages.get(id);
+      if (page.isLeaf) return { path, id, items: page.items, at: rank };
+      let at = 0;
+      while (at < page.items.length - 1 && rank >= page.items[at].count) rank -= page.items[at++].count;
+      path.push({ id, children: page.items, at });
+      id = page.items[at].id;
+    }
+  }
+
+  /** Replaces the items of a leaf, then splits pages and corrects counts up to the root. */
+  #update({ path, id }: Position, items: readonly Pair[]): void {
+    let page: Page = { isLeaf: true, items };
+    for (let level = path.length - 1; level >= 0; level--) {
+      const { children, at } = path[level];
+      const parts = this.#store(id, page, children[at].key);
+      if (parts.length === 1 && parts[0].count === children[at].count) return;
+      [id, page] = [path[level].id, { isLeaf: false, items: children.toSpliced(at, 1, ...parts) }];
+    }
+    this.#pages.put(
+      id,
+      isOverfull(page) ? { isLeaf: false, items: this.#store(this.#pages.allocate(), page, NO_BYTES) } : page,
+    );
+    this.#collapseRoot();
+  }
+
+  /** Writes a page, split as often as needed, and returns the entries for its parent. */
+  #store(id: number, page: Page, key: Bytes): readonly Child[] {
+    if (!isOverfull(page)) {
+      this.#pages.put(id, page);
+      return page.items.length === 0 ? [] : [{ key, id, count: countOf(page) }];
+    }
+    const half = page.items.length >> 1;
+    const [last, first] = [page.items[half - 1].key, page.items[half].key];
+    const separator = page.isLeaf ? first.slice(0, commonPrefix(last, first) + 1) : first;
+    return [
+      ...this.#store(id, partOf(page, 0, half), key),
+      ...this.#store(this.#pages.allocate(), partOf(page, half, Infinity), separator),
+    ];
+  }
+
+  #removeBelow(id: number, from: number, to: number): void {
+    const page = this.#pages.get(id);
+    if (page.isLeaf) return this.#pages.put(id, { isLeaf: true, items: page.items.toSpliced(from, to - from) });
+    const [kept, covered]: Child[][] = [[], []];
+    let offset = 0;
+    for (const child of page.items) {
+      const [start, end] = [Math.max(0, from - offset), Math.min(child.count, to - offset)];
+      offset += child.count;
+      if (start >= end) kept.push(child);
+      else if (end - start === child.count && child.count > 1) covered.push(child);
+      else {
+        this.#removeBelow(child.id, start, end);
+        if (child.count > 1) kept.push({ key: child.key, id: child.id, count: child.count - (end - start) });
+      }
+    }
+    this.#pages.discard(covered);
+    this.#pages.put(id, { isLeaf: false, items: kept });
+  }
+
+  #collapseRoot(): void {
+    for (let root; !(root = this.#pages.get(this.#root)).isLeaf && root.items.length === 1;) {
+      const [{ id }] = root.items;
+      this.#pages.put(this.#root, this.#pages.get(id));
+      this.#pages.put(id, EMPTY_PAGE);
+    }
+  }
+}
+
+function valueAt({ items, at }: Position, key: Bytes): Bytes | undefined {
+  return at < items.length && equalBytes(items[at].key, key) ? items[at].value : undefined;
+}
+
+function countOf(page: Page): number {
+  return page.isLeaf ? page.items.length : page.items.reduce((sum, { count }) => sum + count, 0);
+}
+
+/** A large item ends up alone in its leaf, so that changing a neighbor does not rewrite it. */
+function isOverfull(page: Page): boolean {
+  const { length } = page.items;
+  return length > MAX_ITEMS || length > (page.isLeaf ? 1 : 3) && payloadOf(page) > MAX_PAYLOAD_BYTES;
+}
+
+function partOf(page: Page, from: number, to: number): Page {
+  return { isLeaf: page.isLeaf, items: page.items.slice(from, to) } as Page;
+}

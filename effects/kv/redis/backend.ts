@@ -1,0 +1,188 @@
+/**
+ * Submits requests to the node, in a form that every member of the cluster can apply.
+ *
+ * @module
+ */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
+import type { Random } from "../../runtime/random/random.ts";
+import { UNKNOWN_CURSOR } from "../commands/scan.ts";
+import { loadRequest, NO_SCRIPT } from "../commands/scripts.ts";
+import { type Call, type CallLimits, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
+import type { Translation } from "../engine/context.ts";
+import { isTooLong } from "../engine/definition.ts";
+import { FAILURES } from "../engine/errors.ts";
+import { error, type ErrorReply, type RespReply } from "../engine/reply.ts";
+import type { AppendValue, Expectation, KvReply } from "../machine/command.ts";
+import type { Read } from "../machine/query.ts";
+import { type Action, alone, type Write } from "./action.ts";
+import { BROKEN_READ, BROKEN_WRITE } from "./error_replies.ts";
+import { Fallback } from "./fallback.ts";
+import type { RespLimits } from "./limits.ts";
+import { clusterTime, errorOf, type NodeAccess, writeLogs } from "./node_access.ts";
+
+const cf = "default";
+const STALE = { consistency: "stale" } as const;
+const LINEARIZABLE = { consistency: "linearizable" } as const;
+
+/** The typed commands that every release can apply. */
+const BASE_COMMANDS: ReadonlySet<string> = new Set([
+  "Set",
+  "SetMany",
+  "Delete",
+  "AppendValue",
+  "Increment",
+  "CompareAndSet",
+]);
+
+const NOT_UPGRADED = error("ERR a member may run a release that lacks this command: upgrade every node first");
+
+/** How long a stale read waits to replicate its cursor. It must also work without a quorum. */
+const STALE_FOLLOW_UP_MS = 250;
+const MAX_ATTEMPTS = 3;
+
+export class Backend {
+  /** Whether `Run` entries are known to be supported. It never becomes false again. */
+  hasEngine = false;
+  #hasLogTime = false;
+  readonly #access: NodeAccess;
+  readonly #limits: RespLimits;
+  readonly #callLimits: CallLimits | undefined;
+  readonly #fallback: Fallback;
+  readonly #random: Random;
+
+  constructor(access: NodeAccess, limits: RespLimits, random: Random) {
+    const names = Object.keys(DEFAULT_CALL_LIMITS) as (keyof CallLimits)[];
+    this.#access = access;
+    this.#limits = limits;
+    this.#callLimits = names.every((name) => limits[name] === DEFAULT_CALL_LIMITS[name]) ? undefined : limits;
+    this.#fallback = new Fallback(access);
+    this.#random = random;
+  }
+
+  /** A call with this server's limits. */
+  callOf(requests: Call["requests"]): Call {
+    return this.#callLimits === undefined ? { requests } : { requests, limits: this.#callLimits };
+  }
+
+  /** Finds out what the cluster supports. Returns an error if it is unreachable or too old for most commands. */
+  async probe(): Promise<ErrorReply | undefined> {
+    if (this.hasEngine) return undefined;
+    const { node } = this.#access;
+    const isUpgraded = (): boolean => (node.status().clusterVersion ?? 0) >= RECORD_VERSION;
+    if (!isUpgraded()) {
+      // This node may be behind, or the log may be new. A no-op brings it up to date.
+      const result = await node.propose({ type: "Delete", cf, keys: [] });
+      if (E.isLeft(result)) return errorOf(result.left, this.#access, false);
+    }
+    this.#hasLogTime = isUpgraded() || node.status().time !== undefined;
+    if (!isUpgraded()) return this.#hasLogTime ? undefined : NOT_UPGRADED;
+    const found = await node.read({ type: "Read", cf, calls: [] }, STALE);
+    if (E.isLeft(found)) return errorOf(found.left, this.#access, false);
+    if (this.hasEngine || found.right.type !== "Replies" || !found.right.keepsCollections) return undefined;
+    const { loadedScripts, evaluatedScripts } = this.#fallback.registries;
+    await this.#replicate([...loadedScripts.values(), ...evaluatedScripts.values()].map(loadRequest));
+    this.hasEngine = true;
+    return undefined;
+  }
+
+  /** The action for a request that translates to a typed command. */
+  typedAction({ command, reply }: Translation): Action {
+    if (command.type === "Set" && command.condition === "always" && !command.returnOld) return { type: "Put", command };
+    const write: Write = { type: "Write", command, reply };
+    if (command.type === "AppendValue") return alone(async () => await this.#checkAppend(command) ?? this.write(write));
+    return this.#hasLogTime || BASE_COMMANDS.has(command.type)
+      ? write
+      : alone(async () => await this.probe() ?? this.write(write));
+  }
+
+  /** The action for a call that goes through the log. */
+  callAction(call: Call): Action {
+    return this.hasEngine ? this.#runAction(call) : alone(() => this.run(call));
+  }
+
+  /** Executes a call. `expected` holds the keys that were watched before the cluster was upgraded. */
+  async run(call: Call, expected: readonly Expectation[] = []): Promise<RespReply> {
+    const refusal = await this.probe();
+    if (refusal !== undefined) return refusal;
+    return await (this.hasEngine && expected.length === 0
+      ? this.write(this.#runAction(call))
+      : this.#fallback.run(call, expected));
+  }
+
+  /** Executes a call and resolves an unknown outcome by retrying. Otherwise a failover could drop a popped element. */
+  async runOnce(call: Call): Promise<RespReply> {
+    const { node } = this.#access;
+    // A leader learns the outcome from its own log.
+    if (!this.hasEngine || node.status().role === "leader") return await this.run(call);
+    const { command, reply } = this.#runAction(call);
+    const idempotencyKey = `pop-${node.id}-${clusterTime(this.#access)}-${this.#random.next()}`;
+    const first = await node.propose(command, { idempotencyKey });
+    if (E.isRight(first)) return reply(first.right);
+    if (first.left.type === "Rejected" && first.left.reason === "TooManyKeys") return await this.run(call);
+    for (let attempt = 1; attempt < MAX_ATTEMPTS && first.left.type !== "Rejected"; attempt++) {
+      const result = await node.propose(command, { idempotencyKey });
+      if (E.isRight(result)) return reply(result.right);
+    }
+    return errorOf(first.left, this.#access, true);
+  }
+
+  async write({ command, reply }: Omit<Write, "type">): Promise<RespReply> {
+    const result = await this.#access.node.propose(command);
+    return E.isRight(result) ? reply(result.right) : errorOf(result.left, this.#access, true);
+  }
+
+  /** Answers at least the first call, and stops early when the replies fill the client's buffer. */
+  async read(calls: readonly Call[], stale: boolean): Promise<readonly RespReply[]> {
+    const query: Read = {
+      type: "Read",
+      cf,
+      calls,
+      maxBytes: this.#limits.maxUnwrittenBytes,
+      now: clusterTime(this.#access),
+    };
+    const result = await this.#access.node.read(query, stale ? STALE : LINEARIZABLE);
+    if (E.isLeft(result) || result.right.type !== "Replies") {
+      return calls.map(() => E.isLeft(result) ? errorOf(result.left, this.#access, false) : BROKEN_READ);
+    }
+    const { followUps, logs, replies } = result.right;
+    // Another node may have issued the cursor or loaded the script a moment ago.
+    if (stale && (replies.includes(UNKNOWN_CURSOR) || replies.includes(NO_SCRIPT))) {
+      return await this.read(calls, false);
+    }
+    if (logs.length > 0) writeLogs(this.#access, logs);
+    if (followUps.length > 0 && (this.#access.node.status().clusterVersion ?? 0) >= RECORD_VERSION) {
+      await this.probe();
+      if (this.hasEngine) await this.#replicate(followUps, stale ? STALE_FOLLOW_UP_MS : undefined);
+    }
+    return replies;
+  }
+
+  #runAction(call: Call): Write {
+    return { type: "Write", command: { type: "Run", cf, calls: [call] }, reply: this.#onlyReply };
+  }
+
+  readonly #onlyReply = (reply: KvReply): RespReply => {
+    if (reply.type !== "Ran") return BROKEN_WRITE;
+    writeLogs(this.#access, reply.logs);
+    return reply.replies[0];
+  };
+
+  /** A failure is harmless: the client later gets `NOSCRIPT` or an unknown cursor. */
+  async #replicate(requests: Call["requests"], timeoutMs?: number): Promise<void> {
+    const { node } = this.#access;
+    await Promise.all(
+      requests.map((request) => node.propose({ type: "Run", cf, calls: [this.callOf([request])] }, { timeoutMs })),
+    );
+  }
+
+  /** A typed append carries no limit. A stale length is close enough to enforce one. */
+  async #checkAppend(append: AppendValue): Promise<ErrorReply | undefined> {
+    const { node } = this.#access;
+    if ((node.status().clusterVersion ?? 0) >= RECORD_VERSION) await this.probe();
+    const found = await node.read({ type: "GetLengths", cf, keys: [append.key] }, STALE);
+    const length = E.isRight(found) && found.right.type === "Lengths" ? found.right.lengths[0] : O.none;
+    return isTooLong(append, length, this.#limits) ? FAILURES.TooLong : undefined;
+  }
+}

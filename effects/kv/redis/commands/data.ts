@@ -1,0 +1,50 @@
+/**
+ * Serves the commands that run in the state machine, which are defined in `kv/commands`.
+ *
+ * @module
+ */
+import type { DataCommand } from "../../engine/context.ts";
+import { replyOfError } from "../../engine/errors.ts";
+import { integer, type RespReply } from "../../engine/reply.ts";
+import { alone, answer } from "../action.ts";
+import type { CommandSpec, ServerContext } from "../context.ts";
+import type { RespRequest } from "../request_parser.ts";
+import { container } from "./container.ts";
+
+export function dataCommand(command: DataCommand): CommandSpec {
+  if (command.subcommands !== undefined) {
+    const { name, summary, since, group } = command;
+    return container({ name, summary, since, group }, command.subcommands.map(dataCommand));
+  }
+  const { flags, group, isWrite, name, translate } = command;
+  const isBlocking = flags.includes("blocking");
+  return {
+    ...command,
+    subcommands: undefined,
+    data: command,
+    interpret(request, { client, server }) {
+      const { backend } = server;
+      if (isBlocking) return alone(() => server.blocked.serve(client, command, request));
+      // Only a `Run` entry carries the limit of APPEND.
+      if (translate !== undefined && !(name === "append" && backend.hasEngine)) {
+        try {
+          const translation = translate(request.slice(1), server.limits);
+          return backend.typedAction(
+            group === "pubsub" ? { ...translation, reply: () => receivers(request, server) } : translation,
+          );
+        } catch (cause) {
+          return answer(replyOfError(cause));
+        }
+      }
+      const call = backend.callOf([request]);
+      return isWrite || group === "scripting" && !backend.hasEngine
+        ? backend.callAction(call)
+        : { type: "Read", call, stale: client.readOnly };
+    },
+  };
+}
+
+/** The reply to `PUBLISH`, which counts the subscribers on this node. */
+export function receivers([, channel]: RespRequest, { subscriptions }: ServerContext): RespReply {
+  return integer(subscriptions.receiversOf(channel));
+}

@@ -1,0 +1,21 @@
+/**
+ * Runs each line of `expressions.txt` as a script on RaftKV and on redis-server.
+ *
+ * @module
+ */
+import { assertEquals } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { hasRedis, withBothServers } from "../redis/real_clients.ts";
+
+describe("Lua compared with redis-server", { ignore: !await hasRedis() }, () => {
+  it("gives the same results and errors", () =>
+    withBothServers(async (ours, redis) => {
+      const scripts = await Deno.readTextFile(new URL("expressions.txt", import.meta.url));
+      const differences: string[] = [];
+      for (const script of scripts.trim().split(/\r?\n/)) {
+        const [actual, expected] = [await ours("EVAL", script, "0"), await redis("EVAL", script, "0")];
+        if (actual !== expected) differences.push(JSON.stringify({ script, actual, expected }));
+      }
+      assertEquals(differences, []);
+    }));
+});
