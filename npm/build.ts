@@ -50,7 +50,7 @@ async function build(): Promise<void> {
       .replaceAll("deno task bench:cluster", "raftfold bench-cluster")
       .replaceAll(/deno (task|run -A effects\/cli\.ts)/g, "raftfold"));
   // Bundling pins the Lua interpreter, whose behavior is part of the log format.
-  const lua = "effects/kv/redis/scripts/fengari";
+  const lua = "effects/kv/lua/fengari_modules";
   await run(Deno.execPath(), "bundle", "--quiet", "--output", `dist/${lua}.js`, `${lua}.ts`);
 }
 
