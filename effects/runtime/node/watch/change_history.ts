@@ -14,7 +14,7 @@ import type { Engine } from "../engine.ts";
 import type { ApplyBatch } from "../machine/apply_batch.ts";
 import type { StateMachine } from "../state_machine.ts";
 import { IndexRing } from "./index_ring.ts";
-import type { WatchEvent, WatchHooks } from "./watch_event.ts";
+import type { WatchEvent } from "./watch_event.ts";
 
 /** The number of decoded changes to cache, since concurrent watchers read the same entries. */
 const CACHE_SIZE = 1024;
@@ -22,9 +22,10 @@ const CACHE_SIZE = 1024;
 /** The watch event for one log entry. */
 export type Change<Command, Reply> = Extract<WatchEvent<Command, Reply>, { type: "Applied" | "TimePassed" }>;
 
-type WatchedMachine<Command, Reply> =
-  & Pick<StateMachine<Command, Reply>, "codec" | "due" | "toWatchers">
-  & WatchHooks<Reply>;
+type WatchedMachine<Command, Reply> = Pick<
+  StateMachine<Command, Reply>,
+  "codec" | "due" | "toWatchers" | "expiredToWatchers" | "watchedBytes"
+>;
 
 interface TimePoint {
   readonly index: number;
