@@ -9,6 +9,7 @@ import { type Logger, silentLogger } from "../../../effects/runtime/logging/logg
 import { jsonCodec } from "../../../effects/runtime/node/json_codec.ts";
 import type { Codec } from "../../../effects/runtime/node/state_machine.ts";
 import { left } from "../../either.ts";
+import { testsThatNeed } from "../../permissions.ts";
 import { Cluster } from "../node/cluster.ts";
 
 const codec = {
@@ -155,7 +156,7 @@ Deno.test("with a token, or `insecure`, clients from everywhere are served", asy
   });
 });
 
-Deno.test("a missing or empty token is a startup error", () => {
+testsThatNeed("env")("a missing or empty token is a startup error", () => {
   const node = {
     id: 1,
     propose: never,
@@ -170,7 +171,7 @@ Deno.test("a missing or empty token is a startup error", () => {
 });
 
 function never(): never {
-  throw new Error("Nobody asks.");
+  throw new Error("Unexpected call.");
 }
 
 Deno.test("cross-origin requests require an allowed origin", () =>

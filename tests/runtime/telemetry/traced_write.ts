@@ -21,6 +21,6 @@ node.proposing = () => {
 };
 const server = httpServer({ listen: "127.0.0.1:0", node, clock: systemClock, tracer });
 if (E.isLeft(server)) throw new Error(server.left.message);
-const head = `PUT /raw/default/a HTTP/1.1\r\nHost: x\r\n${header}\r\nContent-Length: 1\r\n\r\n1`;
+const head = `PUT /raw/default/a HTTP/1.1\r\nHost: localhost\r\n${header}\r\nContent-Length: 1\r\n\r\n1`;
 console.log(await exchange(server.right, head));
 await server.right.close();
