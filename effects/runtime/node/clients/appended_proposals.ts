@@ -5,11 +5,15 @@
  *
  * @module
  */
+import type { Either } from "fp-ts/lib/Either.js";
 import { type Entry, type EntryId, ORIGIN, type Proposal } from "../../../../core/entry.ts";
 import type { ProposalTrace } from "../../telemetry/trace.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
-import type { ProposeError } from "../raft_node.ts";
+import type { ProposeError, WhyRejected } from "../raft_node.ts";
 import type { OutcomeWaiter } from "./merging.ts";
+
+/** The position of a batch's first entry, or why the batch was not appended. */
+export type AppendResult = Either<WhyRejected, EntryId>;
 
 /** A proposal that a client waits for. */
 export interface PendingProposal<Reply> {

@@ -21,12 +21,9 @@ import { leaderOf } from "../leader/leader_of.ts";
 import type { Stamping } from "../leader/stamping.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../raft_node.ts";
+import { AppendedProposals, type AppendResult, type PendingProposal } from "./appended_proposals.ts";
 import { type Batch, ForwardedProposals } from "./forwarded_proposals.ts";
-import { AppendedProposals, type PendingProposal } from "./appended_proposals.ts";
 import type { ProposalQueue, ReplyOf } from "./proposal_queue.ts";
-
-/** The position of a batch's first entry, or why the batch was not appended. */
-export type AppendResult = Either<WhyRejected, EntryId>;
 
 export interface ProposalParts<Reply> {
   readonly engine: Engine;

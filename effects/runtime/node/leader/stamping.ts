@@ -11,7 +11,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, isConfChange, NO_BYTES, type Proposal, proposal } from "../../../../core/entry.ts";
 import type { LogTime } from "../../session/log_time.ts";
 import { isStamped, type Retention, writeStamp } from "../../session/stamp.ts";
-import type { AppendResult } from "../clients/proposals.ts";
+import type { AppendResult } from "../clients/appended_proposals.ts";
 import type { Engine } from "../engine.ts";
 import type { ClusterClock } from "./cluster_clock.ts";
 export interface StampingParts {
