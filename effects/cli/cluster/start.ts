@@ -158,7 +158,7 @@ function welcome(
   const [first, last] = [all[0], all[all.length - 1]];
   const [, port] = first.resp.split(":");
   return [
-    `${all.length} nodes are running, with their data and logs in ${data}:`,
+    `${all.length} nodes running, with their data and logs in ${data}:`,
     ...lines,
     "Try:  " +
     `curl -X PUT http://${first.http}/raw/default/greeting -d hello && curl http://${last.http}/raw/default/greeting`,

@@ -108,7 +108,7 @@ longTest(
       await leaderOf([...restarted, ...servers.slice(i + 1)]);
       await writer.use(restarted[i]);
       assertEquals(writer.failures, []);
-      assert(writer.written > before, "writing goes on meanwhile");
+      assert(writer.written > before, "writes continue during the restart");
     }
     writer.stop();
     await writing;

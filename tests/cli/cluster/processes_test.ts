@@ -173,7 +173,7 @@ test("a cluster keeps its data across Ctrl-C and a restart", async (folder, made
 
   const moved = new CapturedOutput();
   assertEquals(await main(["start", "--data", folder, "--port", `${port + 20}`], moved), 1);
-  assertStringIncludes(errorIn(moved), `Start it as it began, with --nodes 3 --port ${port}; or begin another cluster`);
+  assertStringIncludes(errorIn(moved), `Use its original options, --nodes 3 --port ${port}, or start a new cluster`);
 });
 
 test("if one node cannot start, all are stopped and its error is shown", async (folder) => {

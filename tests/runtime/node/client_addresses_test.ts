@@ -27,7 +27,7 @@ Deno.test("members learn each other's client addresses, including after a change
   assertEquals(known(cluster, 1)[2], { http: "host-3:80" });
   served.set(3, "host-3:81");
   await start(3);
-  assert(await cluster.clock.runUntil(areKnown, 2_000), "node 3 has started again and was told nothing");
+  assert(await cluster.clock.runUntil(areKnown, 2_000), "node 3 did not receive the addresses after its restart");
   await cluster.close();
 });
 

@@ -28,7 +28,11 @@ import { LOG_TIME_VERSION, RECORD_VERSION, SUPPORTED_VERSION } from "./version.t
 
 /** Dependencies of {@linkcode ClusterGuard}. */
 export interface ClusterGuardParts extends LocalStateParts {
-  readonly settings: LocalStateParts["settings"] & { readonly clock: Clock; readonly random: Random };
+  readonly settings: LocalStateParts["settings"] & {
+    readonly clock: Clock;
+    readonly electionMs: number;
+    readonly random: Random;
+  };
   readonly network: PeerNetwork;
   readonly client: Pick<LeaderClient, "ask">;
   readonly journal: Pick<Journal, "goesOn">;
@@ -62,6 +66,11 @@ export class ClusterGuard {
   readonly #unsynced = new Set<NodeId>();
   /** The start tokens of the processes that were refused for a rollback. */
   readonly #refusedTokens = new Map<NodeId, string>();
+  /**
+   * Restored members start at different terms, and the highest would depose a leader elected below it. Lower campaigns
+   * are ignored until that member has had time to campaign itself.
+   */
+  #highestEpoch = { term: 0, until: 0 };
   #hasReportedRemoval = false;
 
   constructor(parts: ClusterGuardParts) {
@@ -124,7 +133,7 @@ export class ClusterGuard {
 
   /** Decides on a handshake. Returns the reason for a refusal on the left. */
   admit(identity: PeerIdentity): Either<string, void> {
-    const { connected, network } = this.#parts;
+    const { connected, network, settings: { clock, electionMs } } = this.#parts;
     const { address, id, session = "" } = identity;
     const peer = decodePeer(identity);
     if (peer === undefined) return E.left(`Node ${id} sent a malformed profile.`);
@@ -133,6 +142,8 @@ export class ClusterGuard {
     if (refusal !== null) return E.left(refusal);
     // The profile may have changed while the handshake was in flight, so the next tick sends it again.
     this.#contacts.set(id, { peer, refusal, needsReview: false, sentProfile: "", heardAt: this.heardAt(id) });
+    const term = peer.profile?.lineage.epoch ?? 0;
+    if (term > this.#highestEpoch.term) this.#highestEpoch = { term, until: clock.now() + 2 * electionMs };
     connected(id, session, startsOf(peer));
     network.connected(id);
     if (O.isSome(address)) network.announced(id, address.value);
@@ -171,8 +182,11 @@ export class ClusterGuard {
   /** Whether a message may pass in either direction. Once a cluster exists, empty nodes must not elect each other. */
   allows(message: PeerMessage): boolean {
     if (this.#contacts.get(message.to)?.refusal) return false;
-    const isVoteRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
-    return !(isVoteRequest && message.last.index === 0 && this.local.metadata.sawCluster);
+    if (message.type !== "RequestVote" && message.type !== "RequestPreVote") return true;
+    if (message.term <= this.#highestEpoch.term && this.#parts.settings.clock.now() < this.#highestEpoch.until) {
+      return false;
+    }
+    return message.last.index > 0 || !this.local.metadata.sawCluster;
   }
 
   /** Call after a configuration change or a snapshot has been applied. */

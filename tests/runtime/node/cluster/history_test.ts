@@ -108,6 +108,22 @@ describe("a new epoch", () => {
     }
   });
 
+  it("keeps its first leader although the members were restored at different times", async () => {
+    await using fleet = await Fleet.running();
+    const backup = await backUp(fleet);
+    for (let round = 0; round < 10; round++) {
+      await fleet.wipe(1, 2, 3);
+      fleet.network.set({ leastDelayMs: 10, mostDelayMs: 10 }, { from: 3 });
+      for (const id of [1, 2, 3]) {
+        await fleet.clock.advance(20);
+        await restore(fleet, backup, [id]);
+      }
+      const { term } = (await fleet.leader()).status();
+      await fleet.clock.advance(500);
+      assertEquals((await fleet.leader()).status().term, term);
+    }
+  });
+
   it("gives a gap to a watcher that resumes at an old index", async () => {
     await using fleet = await Fleet.running();
     const backup = await backUp(fleet);
