@@ -187,7 +187,11 @@ export class Log {
     if (index === this.lastIndex) return Log.after(snapshot);
     const { base, spine, tail } = this.chunks;
     const gone = (index + 1 - base) >> CHUNK_BITS;
-    const chunks = { snapshot, base: base + (gone << CHUNK_BITS), spine: spine.slice(gone), tail };
+    const [head, ...rest] = [...spine.slice(gone), tail];
+    // Overwrite the discarded slots of the first chunk, which would otherwise keep their entries' data alive.
+    const first = head.slice().fill(this.at(index + 1), 0, (index + 1 - base) & MASK);
+    const kept = rest.length === 0 ? { spine: NO_CHUNKS, tail: first } : { spine: [first, ...rest.slice(0, -1)], tail };
+    const chunks = { snapshot, base: base + (gone << CHUNK_BITS), spine: kept.spine, tail: kept.tail };
     return new Log(chunks, this.lastIndex, this.lastTerm, NO_ENTRIES);
   }
 
