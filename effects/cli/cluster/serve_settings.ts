@@ -12,6 +12,7 @@ import type { Problem } from "../../runtime/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import type { ServeOptions } from "./serve_options.ts";
+import { containerMemory, memoryShares, MIN_MEMORY_BYTES } from "../../runtime/node/memory_budget.ts";
 
 /** Converts the options to node settings, or returns the conflict on the left. */
 export function settingsOf(options: ServeOptions, token?: string): Either<Problem, RaftKvSettings> {
@@ -31,7 +32,16 @@ export function settingsOf(options: ServeOptions, token?: string): Either<Proble
       `Cannot listen on ${address} (${flag}): anyone could read and write. Use --token-file, a loopback address, or --insecure.`,
     );
   }
-  return E.right({ ...options, ...placement.right, compactBytes: compactBytes(options), tls, token });
+  const memoryBytes = options.memoryMib === undefined ? containerMemory() : options.memoryMib * 2 ** 20;
+  if (memoryBytes < MIN_MEMORY_BYTES) return refused(`--memory-mib must be at least 256, got ${options.memoryMib}.`);
+  return E.right({
+    ...options,
+    memoryBytes,
+    ...placement.right,
+    compactBytes: compactBytes(options, memoryBytes),
+    tls,
+    token,
+  });
 }
 
 /** Checks that the node is placed either by `--id` and `--cluster` or by `--discover`, and picks its listen address. */
@@ -57,17 +67,14 @@ function placementOf(
   );
 }
 
-/** The default of `--compact-mib`. */
-const COMPACT_MIB = 256;
-
 /**
  * Each recording file starts with the whole log and at least two are kept, so the log may take an eighth of the limit.
  */
-function compactBytes({ compactMib, record, recordMib }: ServeOptions): number | undefined {
+function compactBytes({ compactMib, record, recordMib }: ServeOptions, memoryBytes: number): number | undefined {
   if (record === undefined || recordMib === undefined) {
     return compactMib === undefined ? undefined : compactMib * 2 ** 20;
   }
-  return Math.min(compactMib ?? COMPACT_MIB, recordMib / 8) * 2 ** 20;
+  return Math.min(compactMib ?? memoryShares(memoryBytes).log / 2 ** 20, recordMib / 8) * 2 ** 20;
 }
 
 /** Whether remote clients could connect without a token. */

@@ -44,6 +44,9 @@ import { openFiles } from "./open_files.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
 import { tokenFile } from "../../runtime/http/token_file.ts";
 import { discoverCluster } from "../../runtime/node/cluster/discover.ts";
+import { memoryShares } from "../../runtime/node/memory_budget.ts";
+import { DEFAULT_LIMITS } from "../http/limits.ts";
+import { limitGarbage } from "./garbage_limit.ts";
 
 /** A running RaftKV node. */
 export interface RaftKvNode {
@@ -111,6 +114,7 @@ export function nodeSettings(
   const { compactBytes, compactEntries, keepEntries } = settings;
   return {
     join: settings.join,
+    memoryBytes: settings.memoryBytes,
     peers: settings.peers,
     clients,
     stateMachine: kvStateMachine(store),
@@ -150,6 +154,9 @@ interface Closable {
 function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
   const { logger } = context;
   const clock = systemClock;
+  const shares = memoryShares(settings.memoryBytes);
+  const garbageLimit = limitGarbage(settings.memoryBytes);
+  opened.push(garbageLimit);
   const keep = <A extends Closable>(part: TaskEither<Problem, A>): TaskEither<Problem, A> =>
     pipe(part, TE.tapIO((opening) => () => opened.push(opening)));
   return pipe(
@@ -160,7 +167,11 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     TE.bindW("store", () => keep(openStore(settings))),
     TE.bindW(
       "settings",
-      () => TE.right({ ...settings, compactBytes: settings.compactBytes ?? logLimitIn(settings.data) }),
+      () =>
+        TE.right({
+          ...settings,
+          compactBytes: settings.compactBytes ?? Math.min(shares.log, logLimitIn(settings.data) ?? Infinity),
+        }),
     ),
     TE.bindW("placed", ({ settings }) => attempt(() => place(settings, context))),
     TE.bindW("tracer", ({ placed }) => TE.fromTask(() => tracerOf(placed))),
@@ -182,6 +193,10 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
         clock,
         hosts: allowedHosts(settings),
         dataDir: settings.data,
+        limits: {
+          maxBufferedSize: Math.min(shares.queued, DEFAULT_LIMITS.maxBufferedSize),
+          maxUnreadSize: Math.min(shares.unreadReplies, DEFAULT_LIMITS.maxUnreadSize),
+        },
         logger,
         metrics,
         node,
@@ -197,9 +212,10 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     TE.bindW("clients", ({ http }) => TE.right(clientLimitOf(logger, () => http.closeIdle?.()))),
     TE.tapIO(({ clients }) => () => opened.push({ close: () => clients?.close() })),
     TE.bindW("resp", ({ bound, clients, node, token: password }) => {
-      const limits = clients === undefined
-        ? {}
-        : { maxConnections: Math.min(clients.max, DEFAULT_RESP_LIMITS.maxConnections) };
+      const limits = {
+        maxConnections: Math.min(clients?.max ?? Infinity, DEFAULT_RESP_LIMITS.maxConnections),
+        maxUnreadBytes: Math.min(shares.unreadReplies, DEFAULT_RESP_LIMITS.maxUnreadBytes),
+      };
       const options = { limits, logger, node, password, hasRoom: () => clients?.hasRoom() ?? true };
       return pipe(
         keep(serverAt(settings.resp, (listen) => respServer({ ...options, listen }))),
@@ -211,6 +227,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
       resp: resp.address,
       http: http.address,
       async close(): Promise<void> {
+        garbageLimit.close();
         clients?.close();
         await Promise.all([resp.close(), http.close()]);
         await node.close();
@@ -238,8 +255,10 @@ async function tracerOf({ id }: FixedPlacement): Promise<(Tracer & NodeTracer) |
   return openTelemetryTracer({ node: id });
 }
 
-function openStore({ data, store }: RaftKvSettings): TaskEither<Problem, KvStore> {
-  return store === "memory" ? TE.fromIO(memoryStore) : () => sqliteStore({ folder: `${data}/kv`, quarantine: true });
+function openStore({ data, memoryBytes, store }: RaftKvSettings): TaskEither<Problem, KvStore> {
+  return store === "memory"
+    ? TE.fromIO(memoryStore)
+    : () => sqliteStore({ folder: `${data}/kv`, memoryBytes: memoryShares(memoryBytes).store, quarantine: true });
 }
 
 /** Limits clients on platforms that report the file descriptor limit. */

@@ -61,6 +61,8 @@ export interface RaftKvSettings {
   readonly compactEntries: number | undefined;
   /** The size of applied entries that triggers log compaction. */
   readonly compactBytes: number | undefined;
+  /** The memory budget, or `Infinity`. */
+  readonly memoryBytes: number;
   /** The number of entries retained after compaction. */
   readonly keepEntries: number | undefined;
 }

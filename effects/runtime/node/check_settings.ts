@@ -7,6 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { isNodeId } from "./members/member_change.ts";
 import type { CompleteSettings } from "./settings.ts";
+import { MIN_MEMORY_BYTES } from "./memory_budget.ts";
 
 /** The largest command that fits into a peer message, leaving room for headers. */
 const MAX_COMMAND_BYTES = 60 * 1024 * 1024;
@@ -22,9 +23,9 @@ export function checkSettings<Command, Reply, Query, Answer>(
 type Checked = CompleteSettings<never, never, never, never>;
 
 function findNodeError(
-  { cluster, id, integrityCheckMs, leaderPriority }: Pick<
+  { cluster, id, integrityCheckMs, leaderPriority, memoryBytes }: Pick<
     Checked,
-    "cluster" | "id" | "integrityCheckMs" | "leaderPriority"
+    "cluster" | "id" | "integrityCheckMs" | "leaderPriority" | "memoryBytes"
   >,
 ): string | null {
   if (!isNodeId(id)) return `\`id\` must be a positive integer, got ${formatValue(id)}.`;
@@ -33,6 +34,9 @@ function findNodeError(
   }
   if (!Number.isSafeInteger(integrityCheckMs) || integrityCheckMs < 0) {
     return `\`integrityCheckMs\` must be a non-negative integer, got ${formatValue(integrityCheckMs)}.`;
+  }
+  if (!(memoryBytes >= MIN_MEMORY_BYTES)) {
+    return `\`memoryBytes\` must be at least ${MIN_MEMORY_BYTES} (256 MiB), got ${formatValue(memoryBytes)}.`;
   }
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {

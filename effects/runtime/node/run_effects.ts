@@ -35,8 +35,11 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
   }
 
   accepts(message: PeerMessage): boolean {
-    const { lease, settings, voteGuard } = this.#parts;
+    const { applier, lease, settings, voteGuard } = this.#parts;
     if (message.type === "HeartbeatResponse") lease.acknowledged(message);
+    // Backpressure: the leader resends these entries. A repair, however, needs the log to advance.
+    const isBacklogged = applier.backlogBytes > settings.maxBacklogBytes && applier.corruption === null;
+    if (isBacklogged && message.type === "Append" && message.entries.length > 0) return false;
     return voteGuard.accepts(message, settings.clock.now());
   }
 

@@ -19,6 +19,7 @@ import type { ClientAddresses } from "./members/client_addresses.ts";
 import type { Meters } from "./meters.ts";
 import type { Recorder } from "./recorder.ts";
 import type { StateMachine } from "./state_machine.ts";
+import { containerMemory, memoryShares } from "./memory_budget.ts";
 
 /** The options of `startNode`. */
 export interface NodeSettings<Command, Reply, Query, Answer> {
@@ -80,6 +81,11 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
   readonly leaderPriority?: number;
   /** The minimum time between replica checks in milliseconds, equal on all nodes. 0 disables them. Default: 60,000. */
   readonly integrityCheckMs?: number;
+  /**
+   * The memory budget in bytes, at least 256 MiB, which sizes the log and the request queues. Default: the container's
+   * limit, or `Infinity` outside a container.
+   */
+  readonly memoryBytes?: number;
   /** When the log is compacted. Default: at 100,000 entries or 256 MiB, keeping 10,000 entries. */
   readonly compaction?: Partial<CompactionLimits>;
   /** When sessions and idempotency keys expire. Must be the same on every node. Default: `SESSION_LIMITS`. */
@@ -118,6 +124,8 @@ export interface CompleteSettings<Command, Reply, Query, Answer> extends
   readonly electionTick: number;
   /** The maximum total size of queued commands. */
   readonly maxQueuedBytes: number;
+  /** See `MemoryShares.backlog`. */
+  readonly maxBacklogBytes: number;
 }
 
 const NO_CLIENTS: ClientAddresses = {};
@@ -126,9 +134,11 @@ const NO_CLIENTS: ClientAddresses = {};
 export function completeSettings<Command, Reply, Query, Answer>(
   settings: NodeSettings<Command, Reply, Query, Answer>,
 ): CompleteSettings<Command, Reply, Query, Answer> {
-  const { electionMs = 1_000, heartbeatMs = 100 } = settings;
+  const { electionMs = 1_000, heartbeatMs = 100, memoryBytes = containerMemory() } = settings;
+  const shares = memoryShares(memoryBytes);
   return {
-    maxQueuedBytes: 256 * 1024 * 1024,
+    maxQueuedBytes: Math.max(shares.queued, 2 * (settings.mostCommandBytes ?? 0)),
+    maxBacklogBytes: shares.backlog,
 
     ...settings,
     // An explicit `undefined` also selects the default.
@@ -145,7 +155,8 @@ export function completeSettings<Command, Reply, Query, Answer>(
     mostWaiting: settings.mostWaiting ?? 100_000,
     mostCommandBytes: settings.mostCommandBytes ?? 8 * 1024 * 1024,
     cluster: addressesOf(settings.cluster),
-    compaction: compactionLimits(settings.compaction),
+    memoryBytes,
+    compaction: compactionLimits(shares.log, settings.compaction),
     recorder: settings.recorder,
     sessions: settings.sessions,
     tracer: settings.tracer,
@@ -162,10 +173,13 @@ export function completeSettings<Command, Reply, Query, Answer>(
 }
 
 /** Caps `keep` at half of `entries`; otherwise compaction would free little and run constantly. */
-function compactionLimits({ bytes, entries, keep }: Partial<CompactionLimits> = {}): CompactionLimits {
+function compactionLimits(
+  logBytes: number,
+  { bytes, entries, keep }: Partial<CompactionLimits> = {},
+): CompactionLimits {
   const most = entries ?? COMPACTION_LIMITS.entries;
   return {
-    bytes: bytes ?? COMPACTION_LIMITS.bytes,
+    bytes: bytes ?? logBytes,
     entries: most,
     keep: Math.min(keep ?? COMPACTION_LIMITS.keep, Math.floor(most / 2)),
   };
@@ -179,14 +193,16 @@ function addressesOf(members: NodeSettings<never, never, never, never>["cluster"
  * The reducer's options in a running node, with pre-vote and check-quorum on. Proposal forwarding is off because the
  * runtime forwards proposals itself, in order to learn their outcome.
  */
-export function reducerOptions({ electionTick }: { readonly electionTick: number }): Either<OptionsError, Options> {
+export function reducerOptions(
+  { electionTick, maxBacklogBytes }: { readonly electionTick: number; readonly maxBacklogBytes: number },
+): Either<OptionsError, Options> {
   return options({
     electionTick,
     heartbeatTick: 1,
     maxSizePerMsg: 1024 * 1024,
     maxInflightMsgs: 256,
-    maxInflightBytes: 64 * 1024 * 1024,
-    maxUncommittedSize: 1024 * 1024 * 1024,
+    maxInflightBytes: Math.min(64 * 1024 * 1024, Math.floor(maxBacklogBytes / 2)),
+    maxUncommittedSize: maxBacklogBytes,
     checkQuorum: true,
     preVote: true,
     readOnlyOption: "safe",

@@ -53,6 +53,8 @@ export interface ApplyObserver<Command, Reply> {
 }
 
 const MAX_BATCH_ENTRIES = 1024;
+/** A durable state machine buffers a whole batch before it can apply backpressure. */
+const MAX_BATCH_BYTES = 2 << 20;
 
 /** Owns access to the state machine. */
 export class Applier<Command, Reply, Query, Answer> {
@@ -71,6 +73,8 @@ export class Applier<Command, Reply, Query, Answer> {
   dequeued: number;
   /** Why the state cannot be trusted, or null. Applying and querying are suspended until a snapshot is restored. */
   corruption: string | null = null;
+  /** The size of the queued entries. */
+  backlogBytes = 0;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
 
   /** `index` is the state machine's applied index. */
@@ -93,7 +97,10 @@ export class Applier<Command, Reply, Query, Answer> {
   }
 
   add(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#queue.push(entry);
+    for (const entry of entries) {
+      this.#queue.push(entry);
+      this.backlogBytes += entry.data.length;
+    }
   }
 
   /** Replaces the state and all queued entries with a snapshot that the leader has installed. */
@@ -102,6 +109,7 @@ export class Applier<Command, Reply, Query, Answer> {
     this.#head = 0;
     this.#snapshot = snapshot;
     this.dequeued = snapshot.index;
+    this.backlogBytes = 0;
   }
 
   /** Whether a snapshot is queued or being restored. */
@@ -199,6 +207,7 @@ export class Applier<Command, Reply, Query, Answer> {
     if (this.#snapshot === null && !isConfChange(step)) return this.#apply(this.#nextBatch());
     this.#head++;
     this.dequeued = step.index;
+    this.backlogBytes -= step.data.length;
     if (this.#snapshot === null) return this.#reconfigure(step);
     // The repair snapshot covers this entry, but the reducer still has to see configuration changes.
     if (isConfChange(step)) this.#stepConfChange(step);
@@ -226,17 +235,19 @@ export class Applier<Command, Reply, Query, Answer> {
     const { machine, skip, system } = this.#parts;
     const batch = new ApplyBatch<Command, Reply>(machine.codec, system, skip);
     const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
-    while (this.#head < this.#queue.length && batch.size < maxEntries) {
+    while (this.#head < this.#queue.length && batch.size < maxEntries && batch.bytes < MAX_BATCH_BYTES) {
       const entry = this.#queue[this.#head];
       if (isConfChange(entry) || !batch.takes(entry)) break;
       batch.add(entry);
       this.#head++;
     }
-    if (this.#head === this.#queue.length) {
-      this.#queue = [];
+    // Under sustained load the queue never empties, and it must not keep applied entries alive.
+    if (2 * this.#head >= this.#queue.length) {
+      this.#queue = this.#queue.slice(this.#head);
       this.#head = 0;
     }
     this.dequeued = batch.index;
+    this.backlogBytes -= batch.bytes;
     return batch;
   }
 

@@ -19,7 +19,7 @@ import type { MachineSnapshots } from "./machine_snapshots.ts";
 export interface CompactionLimits {
   /** Compact when the log holds this many applied entries. Default: 100,000. */
   readonly entries: number;
-  /** Compact when the log holds this many bytes of applied entries. Default: 256 MiB. */
+  /** Compact when the log holds this many bytes of applied entries. Default: 256 MiB, or a share of `memoryBytes`. */
   readonly bytes: number;
   /** The number of entries to retain for lagging followers, at most half of `entries`. Default: 10,000. */
   readonly keep: number;
