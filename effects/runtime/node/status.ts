@@ -34,7 +34,7 @@ export function statusOf<Command, Reply, Query, Answer>(parts: NodeParts<Command
     ...withoutUndefined({
       time: system.time.now || undefined,
       timeAheadMs: parts.time.aheadMs,
-      stalled: health.stalled ?? undefined,
+      stalled: health.stalled ?? (applier.corruption === null ? undefined : "stateMachine"),
     }),
     configuration: { voters, votersOutgoing, learners, learnersNext, autoLeave },
     members: node.configuration.members.map((id) => {

@@ -84,7 +84,9 @@ describe("integrity of a running cluster", () => {
     it(`a read that hits corruption on a ${role} is answered after the repair`, async () => {
       await setUp();
       corrupt(id).value = 99;
-      assertEquals(await read(id), E.right(1));
+      const answer = cluster.node(id).read(null, { consistency: "stale" });
+      assertEquals(cluster.node(id).status().stalled, "stateMachine");
+      assertEquals(await cluster.waitFor(answer), E.right(1));
       assertMatch(warnings, /state was repaired/);
     });
 
