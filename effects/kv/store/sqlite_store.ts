@@ -21,7 +21,6 @@ import {
   StateCorruption,
   type SystemRecord,
 } from "../../runtime/node/state_machine.ts";
-import { TimeSlice } from "../../runtime/clock/time_slice.ts";
 import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
@@ -136,15 +135,8 @@ class Sqlite implements SqliteStore {
     return O.fromNullable(this.#read(() => this.#reader.table(family).lengthOf(key)));
   }
 
-  /** Hands the remaining lookups to the worker once they have used up a time slice. */
-  lengthsOf(cf: StoredFamily, keys: readonly Bytes[]): ValueLengths | Promise<ValueLengths> {
-    const lengths: Option<number>[] = [];
-    const slice = new TimeSlice(systemClock);
-    for (let i = 0; i < keys.length; i++) {
-      if (i % 16 === 1 && slice.isOver) return this.#lengthsInWorker(cf, keys, lengths);
-      lengths.push(this.lengthOf(cf, keys[i]));
-    }
-    return lengths;
+  lengthsOf(cf: StoredFamily, keys: readonly Bytes[]): ValueLengths {
+    return keys.map((key) => this.lengthOf(cf, key));
   }
 
   scan(cf: StoredFamily, start: Bytes, limit: number): Pairs {
@@ -248,23 +240,9 @@ class Sqlite implements SqliteStore {
     try {
       return read();
     } catch (error) {
-      return this.#fail(error);
+      this.#queue.fail(storeError(error));
+      throw this.#queue.failure;
     }
-  }
-
-  readonly #fail = (error: unknown): never => {
-    this.#queue.fail(storeError(error));
-    throw this.#queue.failure;
-  };
-
-  async #lengthsInWorker(cf: StoredFamily, all: readonly Bytes[], first: ValueLengths): Promise<ValueLengths> {
-    const family = STORED_FAMILIES.indexOf(cf);
-    const rest = all.slice(first.length);
-    const unflushed = rest.map((key) => this.#memtables.lengthOf(family, key));
-    const keys = rest.filter((_, i) => unflushed[i] === undefined);
-    const stored = await this.#worker.call({ type: "FindLengths", family, keys }).catch(this.#fail);
-    let next = 0;
-    return [...first, ...unflushed.map((length) => O.fromNullable(length === undefined ? stored[next++] : length))];
   }
 
   #sync(): Promise<number> {

@@ -22,7 +22,7 @@ export interface KvStore {
   get(cf: StoredFamily, key: Bytes): Option<Bytes>;
   /** Returns the length of a value in bytes without reading the value. Optional optimization. */
   lengthOf?(cf: StoredFamily, key: Bytes): Option<number>;
-  /** Like `lengthOf` for many keys. Returns a promise if the lookups would block the event loop for too long. */
+  /** Like `lengthOf` for many keys. The state machine does not require it. */
   lengthsOf?(cf: StoredFamily, keys: readonly Bytes[]): ValueLengths | Promise<ValueLengths>;
   /**
    * Returns up to `limit` pairs from `start` (inclusive), all from one consistent state. Returns fewer only at the end

@@ -27,7 +27,7 @@ Deno.test("a database is created, read and closed with the SQLite of Node 22.5",
       const reader = new ReadingConnection(path, 1 << 20);
       assertEquals(reader.table(0).get(bytes("a"))?.length, large.length);
       assertEquals(reader.table(0).get(bytes("d")), null);
-      assertEquals(["a", "d"].map((key) => writer.lengthOf(0, bytes(key))), [large.length, null]);
+      assertEquals(["a", "d"].map((key) => reader.table(0).lengthOf(bytes(key))), [large.length, null]);
       for (const expected of [2, 3, 9]) {
         const pairs = [...reader.table(0).from(new Uint8Array(0), expected)];
         assertEquals(pairs.map(({ key }) => key), [bytes("a"), bytes("b"), bytes("c")]);

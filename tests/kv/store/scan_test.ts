@@ -32,6 +32,8 @@ describe("scans over unflushed writes", () => {
           }
           const [start, limit] = [below(2) === 0 ? key : bytes(""), below(8)];
           if (below(3) === 0) assertEquals(store.scan(cf, start, limit), model.scan(cf, start, limit));
+          const other = bytes(String(below(30)));
+          assertEquals(store.get(cf, other), model.get(cf, other));
           if (below(40) === 0) assertEquals(await store.count(cf), model.count(cf));
         }
       }),

@@ -36,7 +36,7 @@ test("a closed store reopens with all its data", () =>
     await second.close();
   }));
 
-test("keys with large values are found and deleted, on the main thread or in the worker", () =>
+test("keys with large values are found and deleted", () =>
   withFolder(async (folder) => {
     const value = "v".repeat(300_000); // SQLite reads all of it to compare a key
     const keys = Array.from({ length: 60 }, (_, i) => `key ${i}`);

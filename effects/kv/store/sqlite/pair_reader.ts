@@ -21,6 +21,8 @@ export class PairReader {
   readonly #length: StatementSync;
   readonly #neighbors: StatementSync;
   readonly #page: StatementSync;
+  /** The neighbors of the last missing key. Verifying a miss is costly, and misses tend to share a key prefix. */
+  #gap: { readonly after?: Bytes; readonly before?: Bytes } | null = null;
 
   constructor(database: DatabaseSync, table: number) {
     const from = `FROM ${tableName(table)} WHERE`;
@@ -38,7 +40,13 @@ export class PairReader {
     `);
   }
 
+  /** Call when the table may have changed. */
+  invalidate(): void {
+    this.#gap = null;
+  }
+
   get(key: Bytes): Bytes | null {
+    if (this.#isInGap(key)) return null;
     // For a missing row, Node 22.5 returns a row of nulls.
     const { value = null, checksum } = this.#value.get(blob(key)) ?? {};
     return value === null ? this.#verifyAbsent(key) : verifiedValue(this.#table, key, value, checksum);
@@ -46,6 +54,7 @@ export class PairReader {
 
   /** Returns the value's length without reading the value. */
   lengthOf(key: Bytes): number | null {
+    if (this.#isInGap(key)) return null;
     const { length = null, checksum } = this.#length.get(blob(key)) ?? {};
     if (length === null) return this.#verifyAbsent(key);
     verifiedKey(this.#table, key, length, checksum);
@@ -71,8 +80,20 @@ export class PairReader {
   }
 
   #verifyAbsent(key: Bytes): null {
-    if (this.#verifiedNeighbors(key).some((other) => equalBytes(other, key))) throw corruptTable(this.#table);
+    const neighbors = this.#verifiedNeighbors(key);
+    if (neighbors.some((other) => equalBytes(other, key))) throw corruptTable(this.#table);
+    this.#gap = {
+      after: neighbors.find((other) => compareBytes(other, key) < 0),
+      before: neighbors.find((other) => compareBytes(other, key) > 0),
+    };
     return null;
+  }
+
+  #isInGap(key: Bytes): boolean {
+    if (this.#gap === null) return false;
+    const { after, before } = this.#gap;
+    return (after === undefined || compareBytes(after, key) < 0) &&
+      (before === undefined || compareBytes(key, before) < 0);
   }
 
   /** A corrupt key can make a B-tree search miss a row. The search then ends right next to the corrupt key. */

@@ -30,6 +30,7 @@ export class ReadingConnection {
 
   /** Ends the read transaction, which also allows SQLite to reset its WAL. */
   refresh(): void {
+    this.#readers.forEach((reader) => reader.invalidate());
     if (this.#inTransaction) this.#database.exec("ROLLBACK");
     this.#inTransaction = false;
   }

@@ -50,8 +50,6 @@ class DatabaseWorker {
         return this.#snapshots.size === 0;
       case "TruncateWal":
         return this.#writer.truncateWal();
-      case "FindLengths":
-        return request.keys.map((key) => this.#writer.lengthOf(request.family, key));
       case "Pin":
         return void this.#snapshots.set(request.snapshot, new PinnedSnapshot(this.#path));
       case "NextChunk":

@@ -35,7 +35,6 @@ export type WorkerRequest =
   | { readonly type: "Checkpoint"; readonly complete: boolean }
   | { readonly type: "Vacuum" }
   | { readonly type: "TruncateWal" }
-  | { readonly type: "FindLengths"; readonly family: number; readonly keys: readonly Bytes[] }
   /** Starts a snapshot of the committed state under the given id. */
   | { readonly type: "Pin"; readonly snapshot: number }
   | { readonly type: "NextChunk"; readonly snapshot: number }
@@ -54,7 +53,6 @@ interface Results {
   Checkpoint: DatabaseStatus;
   /** False if a snapshot reader prevents vacuuming for now. */
   Vacuum: boolean;
-  FindLengths: readonly (number | null)[];
   /** Null after the last chunk. */
   NextChunk: Uint8Array<ArrayBuffer> | null;
   EndLoad: Opened;

@@ -7,7 +7,6 @@
  * @module
  */
 import type { DatabaseSync } from "node:sqlite";
-import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../runtime/node/state_machine.ts";
 import { PairReader } from "./pair_reader.ts";
 import { BUSY_TIMEOUT_MS, connect, createTables, PAGE, readFacts, readRecords, Tables } from "./schema.ts";
@@ -25,7 +24,6 @@ export class WritingConnection {
   readonly hasChecksums: boolean;
   readonly #database: DatabaseSync;
   readonly #tables: Tables;
-  readonly #readers: PairReader[] = [];
   #applied: number;
   #durable = 0;
 
@@ -54,18 +52,14 @@ export class WritingConnection {
     return readRecords(this.#database);
   }
 
-  /** Returns the length of a value, or null if the key does not exist. */
-  lengthOf(family: number, key: Bytes): number | null {
-    return (this.#readers[family] ??= new PairReader(this.#database, family)).lengthOf(key);
-  }
-
   /** Returns the number of keys that a family would have after committing `blocks`. */
   countWith(blocks: Uint8Array<ArrayBuffer>, family: number, isCleared: boolean): number {
     let count = isCleared ? 0 : this.#tables.families[family].count;
+    const stored = new PairReader(this.#database, family);
     const isEmpty = count === 0;
     this.#database.exec("BEGIN");
     forEachSorted(blocks, (other, key, value) => {
-      if (other === family) count += Number(value !== null) - Number(!isEmpty && this.lengthOf(family, key) !== null);
+      if (other === family) count += Number(value !== null) - Number(!isEmpty && stored.lengthOf(key) !== null);
     });
     this.#database.exec("COMMIT");
     return count;
