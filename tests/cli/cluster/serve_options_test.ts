@@ -151,6 +151,7 @@ Deno.test("Raft options are passed to startNode", async () => {
     requestTimeoutMs: 9_000,
     leaderPriority: 2,
     leaseReads: true,
+    memoryBytes: 512 << 20,
     compaction: { entries: 1_000, bytes: 917_504, keep: 10 },
     clients: undefined,
     meters: undefined,
