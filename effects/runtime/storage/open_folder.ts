@@ -77,7 +77,8 @@ async function openOrRebuild(
   settings: StorageSettings,
   unlock: () => void,
 ): Promise<Either<StorageError, OpenStorage>> {
-  const opened = await openLocked(folder, settings, unlock, [])();
+  const notices = settings.repair?.isStateLost ? ["The state machine's data was corrupt and will be rebuilt."] : [];
+  const opened = await openLocked(folder, settings, unlock, notices)();
   if (E.isRight(opened) || opened.left.type !== "Damaged" || settings.repair === undefined) return opened;
   const { message } = opened.left;
   const rebuilt = await rebuildFolder(folder, settings.repair, settings.pause);

@@ -116,6 +116,18 @@ describe("rebuilding a corrupt data directory", () => {
     assertGreater(contentOf(disk, "snapshot-8-4.snap.corrupt").length, 0);
   });
 
+  it("rebuilds a lost state machine from the log, or from peers if the log is compacted", async () => {
+    const { disk } = await killed();
+    const local = right(await repair(disk, { isStateLost: true }));
+    assertEquals(local.log.last, LAST);
+    assertStringIncludes(local.notices[0], "will be rebuilt");
+    const storage = await open(disk, SMALL);
+    storage.compact({ index: 8, term: 4 });
+    await storage.close();
+    const { log, lost } = right(await repair(disk, { isStateLost: true }));
+    assertEquals([log.last.index, lost], [0, LAST]);
+  });
+
   it("survives a crash at every step", async () => {
     const { disk: before } = await killed(8);
     flip(before, "entry15");
