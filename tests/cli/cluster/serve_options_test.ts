@@ -136,7 +136,7 @@ Deno.test("Raft options are passed to startNode", async () => {
   const store = memoryStore();
   const { storage, transport, stateMachine, logger, ...settings } = {
     ...await place(optionsWith(ALL), { logger: silentLogger }),
-    ...nodeSettings(optionsWith(ALL), { store, logger: silentLogger }),
+    ...nodeSettings(optionsWith({ ...ALL, memoryMib: "512" }), { store, logger: silentLogger }),
   };
   assertEquals([storage, transport, stateMachine].map((part) => typeof part), ["object", "object", "object"]);
   assertStrictEquals(logger, silentLogger);
