@@ -36,6 +36,7 @@ class VerifyingCounter extends Counter {
 describe("integrity of a running cluster", () => {
   let cluster: Cluster;
   let warnings: string;
+  let integrityCheckMs: number;
   let machine: () => Counter;
   const disks: MemoryDisk[] = [];
   afterEach(() => cluster.close());
@@ -47,14 +48,15 @@ describe("integrity of a running cluster", () => {
       join,
       storage: fileStorage(FOLDER, { disk: disks[id] ??= memoryDisk(), clock: cluster.clock }),
       compaction: { keep: 0 },
-      integrityCheckMs: 2400,
+      integrityCheckMs,
       logger: { log: (level, message) => void (/warn|error/.test(level) && (warnings += `${id}: ${message}\n`)) },
     });
     cluster.counters.set(id, stateMachine);
   }
 
   /** Starts a cluster that node 1 leads, with a sum of 1. */
-  async function setUp(create: () => Counter = () => new VerifyingCounter(), size = 3): Promise<void> {
+  async function setUp(create: () => Counter = () => new VerifyingCounter(), size = 3, checkMs = 2400): Promise<void> {
+    integrityCheckMs = checkMs;
     [cluster, warnings, machine, disks.length] = [new Cluster(size), "", create, 0];
     for (const id of cluster.members.keys()) await start(id);
     await add(1);
@@ -202,7 +204,7 @@ describe("integrity of a running cluster", () => {
   });
 
   it("a leader rebuilds its corrupt snapshot for a backup and for a follower", async () => {
-    await setUp();
+    await setUp(undefined, 3, 0); // The periodic check would also rebuild it.
     await kill(3);
     await add(MARKER);
     await cluster.waitFor(cluster.node(1).compact());
