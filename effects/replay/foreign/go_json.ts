@@ -4,7 +4,7 @@
  * @module
  */
 import { objectEnd } from "../message_log/json_objects.ts";
-import { isObject } from "../message_log/struct.ts";
+import { isObject } from "../recording/json_struct.ts";
 import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName } from "./fields.ts";
 
 /** A log prefix may contain objects of its own. */

@@ -11,9 +11,9 @@ import { Enumeration } from "../../runtime/wire/enumeration.ts";
 import { REJECT_REASONS, ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../runtime/wire/reasons.ts";
 import { type JsonCodec, option, real, tagged, whole } from "../recording/json_values.ts";
-import { entries, snapshot } from "./entries.ts";
+import { LOGGED } from "./dialect.ts";
 import { Message } from "./message.ts";
-import { type Members, needed, struct } from "./struct.ts";
+import { type Members, needed, struct } from "../recording/json_struct.ts";
 import { bytes } from "./text_bytes.ts";
 
 /** One thing that a node wants done. */
@@ -23,6 +23,8 @@ export type Effect = core.Effect;
 type Variants<A extends Tagged<string>> = {
   readonly [T in A["type"]]: Members<Omit<Extract<A, Tagged<T>>, "type">>;
 };
+
+const { entries, snapshot } = LOGGED;
 
 const hardState: JsonCodec<core.HardState> = struct("a hard state", {
   term: needed(whole),

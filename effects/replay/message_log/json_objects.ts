@@ -6,7 +6,7 @@
  */
 import { reasonOf } from "../../runtime/problem.ts";
 import { MAX_LINE_CHARS } from "./log_event.ts";
-import { shortly } from "./struct.ts";
+import { shortly } from "../recording/json_struct.ts";
 
 /** An object and the line on which it starts. */
 export interface JsonObject {

@@ -13,7 +13,7 @@ import { reasonOf } from "../../runtime/problem.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 import { describeErrors } from "../recording/json_errors.ts";
 import { type JsonCodec, mapped, real, whole } from "../recording/json_values.ts";
-import { isObject, needed, optional, shortly, struct } from "./struct.ts";
+import { isObject, needed, optional, shortly, struct } from "../recording/json_struct.ts";
 
 /** The version of the format that this program writes. */
 export const LOG_VERSION: Version = { major: 1, minor: 0 };

@@ -25,7 +25,7 @@ import {
 import { Message } from "./message.ts";
 import { type FirstStart, startedNode } from "./node.ts";
 import { expandShorthand } from "./shorthand.ts";
-import { isObject, shortly } from "./struct.ts";
+import { isObject, shortly } from "../recording/json_struct.ts";
 
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 const MAX_TICKS = 10_000;

@@ -14,10 +14,10 @@ import type { Options } from "../../../core/options.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { nodeCodec } from "../recording/json_node.ts";
 import { type JsonCodec, mapped, whole } from "../recording/json_values.ts";
-import { entries, placed, snapshot } from "./entries.ts";
+import { LOGGED, placed } from "./dialect.ts";
 import { Message } from "./message.ts";
 import { expandEntry } from "./shorthand.ts";
-import { isObject, optional, struct } from "./struct.ts";
+import { isObject, optional, struct } from "../recording/json_struct.ts";
 
 /** The state of a node. */
 export type Node = core.Node;
@@ -29,7 +29,7 @@ interface LogJson extends EntryId {
 /** The position behind which the log begins, and its entries. */
 const log: JsonCodec<Log> = mapped(
   "a log",
-  struct<LogJson>("a log", { index: optional(whole, 0), term: optional(whole, 0), entries: optional(entries, []) }),
+  struct<LogJson>("a log", { index: optional(whole, 0), term: optional(whole, 0), entries: optional(LOGGED.entries, []) }),
   (value): value is Log => value instanceof Log,
   ({ entries, index, term }) => {
     const all = placed(entries, { index, term });
@@ -40,7 +40,7 @@ const log: JsonCodec<Log> = mapped(
 );
 
 /** The codec of a state, with its whole log. */
-export const Node: t.Type<Node, unknown> = nodeCodec({ log, message: Message, snapshot });
+export const Node: t.Type<Node, unknown> = nodeCodec({ log, message: Message, snapshot: LOGGED.snapshot });
 
 /** Which node it is, and in which cluster. */
 export interface FirstStart {

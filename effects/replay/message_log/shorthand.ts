@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { isObject } from "./struct.ts";
+import { isObject } from "../recording/json_struct.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 

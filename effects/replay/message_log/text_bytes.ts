@@ -10,7 +10,7 @@ import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { bytes as base64, hash, type JsonCodec, option, whole } from "../recording/json_values.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { isObject, needed, optional, shortly, struct } from "./struct.ts";
+import { isObject, needed, optional, shortly, struct } from "../recording/json_struct.ts";
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

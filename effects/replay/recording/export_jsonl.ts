@@ -6,12 +6,10 @@
 import type { RecordingRecord, Records, StepsRecord } from "./record.ts";
 import { JSON_VERSION, LINES } from "./json_record.ts";
 import { digits } from "./hash.ts";
-import { SEAL } from "./line_scanner.ts";
-import { checkOf, LineText, NO_TEXT } from "./line_text.ts";
+import { addToChecksum, checkOf, NO_TEXT } from "./line_text.ts";
 
 /** Writes the lines of one recording: the header, those of its records in order, and the end. */
 export class LineWriter {
-  readonly #text = new LineText();
   #sum = NO_TEXT;
 
   /** The first line. */
@@ -71,12 +69,11 @@ export class LineWriter {
   /** The line ends with a check of all text up to there. */
   #sealed(value: unknown): string {
     const text = this.#add(JSON.stringify(value).slice(0, -1));
-    return `${text}${SEAL}${digits(checkOf(this.#sum))}"}`;
+    return `${text},"text":"${digits(checkOf(this.#sum))}"}`;
   }
 
   #add(text: string): string {
-    this.#text.set(text);
-    this.#sum = this.#text.sum(this.#sum);
+this.#sum = addToChecksum(this.#sum, text);
     return text;
   }
 }

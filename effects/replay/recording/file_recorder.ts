@@ -17,7 +17,7 @@ import { writeFormat } from "../../runtime/wire/version.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
 import { Notes } from "./payload.ts";
-import { PROGRAM_VERSION } from "./program.ts";
+import { VERSION } from "../../runtime/version.ts";
 import type { KeyframeCause } from "./record.ts";
 import { inFrame, writeEnd, writeGap, writeSegment } from "./record_codec.ts";
 import { SegmentFiles } from "./segment_files.ts";
@@ -286,7 +286,7 @@ class FileRecorder implements Recorder {
         node: node.id,
         payloads,
         cluster: O.fromNullable(cluster),
-        program: PROGRAM_VERSION,
+        program: VERSION,
         began: O.fromNullable(began),
         found,
       }));

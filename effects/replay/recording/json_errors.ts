@@ -4,6 +4,7 @@
  * @module
  */
 import type * as t from "io-ts";
+import { shortly } from "./json_struct.ts";
 
 /** Which member of the value is wrong, and why: of several errors the one that is deepest inside. */
 export function describeErrors(errors: t.Errors): string {
@@ -12,8 +13,8 @@ export function describeErrors(errors: t.Errors): string {
   const { context, message, value } = deepest;
   const path = context.map(({ key }) => key).filter((key, i) => key !== "" && !isAlternative(context, i)).join(".");
   const { name } = context[context.length - 1].type;
-  const expected = name.startsWith("ReadonlyArray<") ? "list" : name;
-  const why = message ?? `${JSON.stringify(value) ?? "nothing"} is no ${expected}`;
+const kind = name.startsWith("ReadonlyArray<") ? "array" : name.startsWith("{") ? "object" : name;
+const why = message ?? `expected ${kind}, got ${shortly(value)}`;
   return path === "" ? why : `"${path}" is wrong: ${why}`;
 }
 

@@ -1,38 +1,109 @@
 /**
- * The JSON of messages: their members under their own names, as the table of messages lists them.
+ * The JSON codecs of messages and their parts, derived from the message table. Recordings and message logs share this
+ * one definition and differ only in their {@linkcode JsonDialect}.
  *
  * @module
  */
+import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
+import { type ConfChange, NO_CHANGE } from "../../../core/conf_change.ts";
+import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
+import { type Bytes, type Entry, type EntryId, type EntryType, NO_BYTES, ORIGIN, type Proposal } from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
+import type { Snapshot } from "../../../core/snapshot.ts";
 import { isPeerType, type Kind, membersOf, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
-import { confChange, configurationIds, entries, entryId, proposals, snapshot } from "./json_entry.ts";
-import { bytes, type JsonCodec, option, real, tagged, whole } from "./json_values.ts";
+import { type Member, needed, optional, recordedStruct, type struct } from "./json_struct.ts";
+import { bytes, type JsonCodec, option, payload, real, tagged, whole } from "./json_values.ts";
 
-const header = { from: whole, to: whole, term: whole };
+/** The choices that distinguish one JSON format from another. */
+export interface JsonDialect {
+  /** Decides whether defaults apply and whether unknown fields are errors. */
+  readonly struct: typeof struct;
+  readonly option: typeof option;
+  readonly bytes: JsonCodec<Bytes>;
+  readonly payload: JsonCodec<Bytes>;
+  /** Adds short forms to the codec of an entry. */
+  readonly entry: (full: JsonCodec<Entry>) => JsonCodec<Entry>;
+  /** Adds short forms to the codec of a proposal. */
+  readonly proposal: (full: JsonCodec<Proposal>, confChange: JsonCodec<ConfChange>) => JsonCodec<Proposal>;
+}
 
-const codecs: { readonly [K in Kind]: JsonCodec<Values[K]> } = {
-  whole,
-  real,
-  node: whole,
-  boolean: t.boolean,
-  bytes,
-  position: entryId,
-  entries,
-  proposals,
-  snapshot,
-  configuration: configurationIds,
-  confChange,
-  "whole?": option(whole),
-  "position?": option(entryId),
+export interface MessageCodecs {
+  readonly message: JsonCodec<Message>;
+  readonly position: JsonCodec<EntryId>;
+  readonly entries: JsonCodec<readonly Entry[]>;
+  readonly configuration: JsonCodec<ConfigurationIds>;
+  readonly snapshot: JsonCodec<Snapshot>;
+}
+
+/** The default size of an entry, which the dialect replaces by the computed one. */
+export const UNKNOWN_SIZE: number = -1;
+
+const ids: JsonCodec<readonly number[]> = t.readonlyArray(whole);
+const entryType: JsonCodec<EntryType> = t.keyof({ normal: null, confChange: null, confChangeV2: null, empty: null });
+const HEADER = { from: needed(whole), to: needed(whole), term: needed(whole) };
+
+/** Fields that have a default although their kind has none. */
+const DEFAULTS_BY_NAME: Readonly<Record<string, Member<number> | Member<boolean>>> = {
+  commit: optional(whole, 0),
+  ticket: optional(whole, 0),
+  transfer: optional(t.boolean, false),
 };
 
-export const message: JsonCodec<Message> = tagged(
-  "message",
-  Object.fromEntries(MESSAGE_TYPES.names.map((type) => [type, codecOf(type)])),
-);
-
-function codecOf(type: MessageType): t.Mixed {
-  const members = Object.entries(membersOf(type)).map(([name, kind]) => [name, codecs[kind]]);
-  return t.type({ type: t.literal(type), ...(isPeerType(type) ? header : {}), ...Object.fromEntries(members) });
+export function messageCodecs(dialect: JsonDialect): MessageCodecs {
+  const kinds = fieldsByKind(dialect);
+  const variant = (type: MessageType): JsonCodec<Message> => {
+const fields = Object.entries(membersOf(type)).map(([name, kind]) => [name, DEFAULTS_BY_NAME[name] ?? kinds[kind]]);
+return dialect.struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, {
+type: needed(t.literal(type)), ...(isPeerType(type) ? HEADER : {}), ...Object.fromEntries(fields) });
+};
+  return {
+    message: tagged("message", Object.fromEntries(MESSAGE_TYPES.names.map((type) => [type, variant(type)]))),
+    position: kinds.position.codec,
+    entries: kinds.entries.codec,
+    configuration: kinds.configuration.codec,
+    snapshot: kinds.snapshot.codec,
+  };
 }
+
+function fieldsByKind({ bytes, entry, option, payload, proposal, struct }: JsonDialect): { readonly [K in Kind]: Member<Values[K]> } {
+  const id = { index: needed(whole), term: needed(whole) };
+  const position = struct<EntryId>("a position", id);
+  const content = { type: optional<EntryType>(entryType, "normal"), data: optional(payload, NO_BYTES), size: optional(whole, UNKNOWN_SIZE) };
+  const configuration = needed(struct<ConfigurationIds>("a configuration", {
+    voters: needed(ids),
+    votersOutgoing: optional(ids, NO_MEMBERS.votersOutgoing),
+    learners: optional(ids, NO_MEMBERS.learners),
+    learnersNext: optional(ids, NO_MEMBERS.learnersNext),
+    autoLeave: optional(t.boolean, false),
+  }));
+  const confChange = struct<ConfChange>("a change", {
+    transition: optional(t.keyof({ auto: null, jointImplicit: null, jointExplicit: null }), NO_CHANGE.transition),
+    changes: needed(t.readonlyArray(struct<ConfChange["changes"][number]>("a change of a node", {
+      type: needed(t.keyof({ addNode: null, removeNode: null, updateNode: null, addLearnerNode: null })),
+      id: needed(whole),
+    }))),
+    context: optional(bytes, NO_BYTES),
+  });
+  const fullEntry = struct<Entry>("an entry", { index: optional(whole, 0), term: optional(whole, 0), ...content });
+  return {
+    whole: needed(whole),
+    real: optional(real, 0),
+    node: needed(whole),
+    boolean: needed(t.boolean),
+    bytes: optional(bytes, NO_BYTES),
+    position: optional(position, ORIGIN),
+    entries: optional(t.readonlyArray(entry(fullEntry)), []),
+    proposals: needed(t.readonlyArray(proposal(struct<Proposal>("a proposal", content), confChange))),
+    snapshot: needed(struct<Snapshot>("a snapshot", { ...id, configuration, data: optional(bytes, NO_BYTES) })),
+    configuration,
+    confChange: needed(confChange),
+    "whole?": optional(option(whole), O.none),
+    "position?": optional(option(position), O.none),
+  };
+}
+
+/** The codecs of recordings: bytes are base64, and there are no short forms. */
+export const RECORDED: MessageCodecs = messageCodecs({ struct: recordedStruct, option, bytes, payload, entry: (full) => full, proposal: (full) => full });
+
+export const message: JsonCodec<Message> = RECORDED.message;

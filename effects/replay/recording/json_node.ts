@@ -13,8 +13,7 @@ import { type Options, options as complete } from "../../../core/options.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { configurationIds, entryId, snapshot } from "./json_entry.ts";
-import { message } from "./json_message.ts";
+import { message, RECORDED } from "./json_message.ts";
 import { type JsonCodec, mapped, option, real, whole } from "./json_values.ts";
 
 const options: JsonCodec<Options> = mapped(
@@ -43,7 +42,7 @@ const options: JsonCodec<Options> = mapped(
 
 const members: JsonCodec<Configuration> = mapped(
   "configuration",
-  configurationIds,
+RECORDED.configuration,
   (value): value is Configuration => isObjectWith(value, "members"),
   (value) => E.right(configuration(value)),
   ({ voters, votersOutgoing, learners, learnersNext, autoLeave }) => {
@@ -53,7 +52,7 @@ const members: JsonCodec<Configuration> = mapped(
 
 const position: JsonCodec<Log> = mapped(
   "log",
-  entryId,
+RECORDED.position,
   (value): value is Log => value instanceof Log,
   (value) => E.right(Log.after(value)),
   (value) => value.snapshot,
@@ -125,7 +124,7 @@ export function nodeCodec({ log, message, snapshot }: NodeParts): JsonCodec<Node
 }
 
 /** A state without the entries of its log. */
-export const node: JsonCodec<Node> = nodeCodec({ log: position, message, snapshot });
+export const node: JsonCodec<Node> = nodeCodec({ log: position, message, snapshot: RECORDED.snapshot });
 
 function leadershipWith(request: JsonCodec<ReadRequest>): JsonCodec<Leadership> {
   return t.type({

@@ -7,8 +7,7 @@
 import * as t from "io-ts";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
-import { entries, entryId } from "./json_entry.ts";
-import { message } from "./json_message.ts";
+import { RECORDED } from "./json_message.ts";
 import { node } from "./json_node.ts";
 import { check, hash, type JsonCodec, option, whole } from "./json_values.ts";
 import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, SegmentRecord } from "./record.ts";
@@ -90,6 +89,8 @@ export interface CompleteLine {
   /** Readers of version 1.0 ignore the line. */
   readonly skippable: true;
 }
+
+const { entries, message, position: entryId } = RECORDED;
 
 const version: JsonCodec<Version> = t.type({ major: whole, minor: whole });
 

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import type { Bytes } from "../../../core/entry.ts";
 import { HIGH_SEED, mixed } from "./hash.ts";
 
 /** The sum of no text at all. */
@@ -11,45 +10,15 @@ export const NO_TEXT: number = HIGH_SEED;
 
 const ENCODER = new TextEncoder();
 
-/** One line after the other, as bytes. */
-export class LineText {
-  #bytes = new Uint8Array(0);
-  #words = new Int32Array(0);
-  #length = 0;
-
-  /** Goes to `text`. */
-  set(text: string): void {
-    if (this.#bytes.length < 3 * text.length) {
-      this.#words = new Int32Array(Math.max(1024, 2 * text.length));
-      this.#bytes = new Uint8Array(this.#words.buffer);
-    }
-    this.#length = ENCODER.encodeInto(text, this.#bytes).written;
-  }
-
-  /** The bytes of the line, and others behind them. */
-  get bytes(): Bytes {
-    return this.#bytes;
-  }
-
-  /** How many bytes the line has. */
-  get length(): number {
-    return this.#length;
-  }
-
-  /**
-   * The sum that `sum` becomes with the line, but for its last `behind` bytes: the upper lane of a `Hasher`, which is enough,
-   * and costs a third of both. Machines take the lowest byte of a word first wherever this program runs.
-   */
-  sum(sum: number, behind = 0): number {
-    const [bytes, words, length] = [this.#bytes, this.#words, this.#length - behind];
-    const whole = length >>> 2;
-    let lane = next(sum, length);
-    for (let i = 0; i < whole; i++) lane = next(lane, words[i]);
-    if (length === 4 * whole) return lane;
-    let rest = 0;
-    for (let at = 4 * whole; at < length; at++) rest = (rest << 8) | bytes[at];
-    return next(lane, rest);
-  }
+/** Adds the UTF-8 bytes of `text` to a running checksum, with the arithmetic of a `Hasher`'s upper lane. */
+export function addToChecksum(sum: number, text: string): number {
+  const bytes = ENCODER.encode(text);
+  let [lane, at] = [next(sum, bytes.length), 0];
+  for (; at + 4 <= bytes.length; at += 4) lane = next(lane, bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
+  if (at === bytes.length) return lane;
+  let rest = 0;
+  for (; at < bytes.length; at++) rest = (rest << 8) | bytes[at];
+  return next(lane, rest);
 }
 
 /** The check of everything that was summed up. */

@@ -4,17 +4,17 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { Continuity } from "./continuity.ts";
 import { describeErrors } from "./json_errors.ts";
 import { type HashesLine, JSON_VERSION, LINES, type SegmentLine, type StepLine } from "./json_record.ts";
 import type { JsonCodec } from "./json_values.ts";
-import { SEAL_LENGTH } from "./line_scanner.ts";
-import { checkOf, NO_TEXT } from "./line_text.ts";
+import { addToChecksum, checkOf, NO_TEXT } from "./line_text.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
 import { FORMATS } from "../../runtime/wire/version.ts";
 import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } from "./record.ts";
-import { LineReader, type ScannedLine } from "./scan_line.ts";
+
+/** The last field of a line, which holds the checksum of all text before it. */
+const CHECKSUM_FIELD = /,"text":"([0-9a-f]{8})"\}$/;
 
 /** The member by which the first line of a recording is known. */
 export const HEADER_MEMBER = "recording";
@@ -47,8 +47,6 @@ class Reading {
   #complete = false;
   #holdsSteps = false;
   #steps: StepLine["step"][] = [];
-  readonly #lines = new LineReader();
-
   readonly #file: string;
 
   constructor(file: string) {
@@ -58,41 +56,30 @@ class Reading {
   push(text: string, records: PlacedRecord[]): void {
     this.#line++;
     if (isBlank(text)) return;
-    const scanned = this.#lines.read(text);
-    if (scanned !== null && this.#begun && !this.#complete) return this.#take(scanned, records);
     const value = this.#parse(text);
     const kind = kindOf(value);
-    if (kind === "recording") return this.#begin(this.#decode(LINES.recording, value).recording);
+    if (kind === "recording") return this.#begin(this.#decode(LINES.recording, value).recording, text);
     if (!this.#begun) throw this.#failure("a recording begins with a line that says so");
     if (this.#complete) throw this.#failure("there is another line, although the recording has ended before");
     if (kind === null) {
-      if (this.#newer && isSkippable(value)) return this.#addText(false);
+      if (this.#newer && isSkippable(value)) return this.#addText(text, false);
       throw this.#failure("this is no kind of line that this version knows");
     }
-    this.#addText(kind !== "step");
+    this.#addText(text, kind !== "step");
     if (this.#steps.length > 0 && kind !== "step" && kind !== "hashes") throw this.#hashesMissing();
     this.#read(kind, value, records);
   }
 
-  #take(line: ScannedLine, records: PlacedRecord[]): void {
-    this.#addText(!("step" in line));
-    if ("step" in line) return this.#addStep(line.step);
-    if ("hashes" in line) return this.#endSteps(line, records);
-    if (this.#steps.length > 0) throw this.#hashesMissing();
-    this.#add({ type: "Entries", ...line.entries }, records);
-  }
-
   /** Sums up the text of the line, and compares it with the check at its end, which is missing only where it may be. */
-  #addText(isEnd: boolean): void {
-    const { seal } = this.#lines;
-    if (O.isNone(seal)) {
+  #addText(text: string, isEnd: boolean): void {
+const seal = CHECKSUM_FIELD.exec(text);
+this.#sum = addToChecksum(this.#sum, text.slice(0, seal?.index));
+if (seal === null) {
       if (isEnd && this.#sealed) throw this.#failure('the line does not end with its check, "text"');
-      this.#sum = this.#lines.sum(this.#sum);
       return;
     }
-    this.#sum = this.#lines.sum(this.#sum, SEAL_LENGTH);
     const first = this.#checked + 1;
-    if (checkOf(this.#sum) !== seal.value) {
+    if (checkOf(this.#sum) !== parseInt(seal[1], 16)) {
       const which = first === this.#line ? "this line is" : `lines ${first} to ${this.#line} are`;
       throw this.#failure(`${which} not as written, or a line is missing, doubled or in another place: "text" differs`);
     }
@@ -107,7 +94,7 @@ class Reading {
     if (!this.#holdsSteps) throw this.#failure("the recording is empty: it holds no steps");
   }
 
-  #begin({ major, minor }: { readonly major: number; readonly minor: number }): void {
+  #begin({ major, minor }: { readonly major: number; readonly minor: number }, text: string): void {
     if (this.#begun) throw this.#failure("another recording begins here: one file holds one");
     if (major > JSON_VERSION.major) {
       const known = `${JSON_VERSION.major}.x`;
@@ -117,7 +104,7 @@ class Reading {
     this.#begun = true;
     this.#newer = minor > JSON_VERSION.minor;
     this.#sealed = minor > 0;
-    this.#sum = this.#lines.sum(this.#sum);
+    this.#sum = addToChecksum(this.#sum, text);
   }
 
   #read(kind: Exclude<keyof typeof LINES, "recording">, value: unknown, records: PlacedRecord[]): void {

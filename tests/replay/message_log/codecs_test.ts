@@ -108,7 +108,7 @@ Deno.test("what is wrong is refused by its name", () => {
   }
   assertStringIncludes(objection({ type: "Propose", entries: [{ data: { base64: "?" } }] }), "it is not base64");
   assertStringIncludes(objection({ type: "Propose", entries: ["\ud800"] }), "half a character");
-  assertStringIncludes(objection({ type: "Propose", entries: "a" }), '"entries" is wrong: "a" is no list');
+  assertStringIncludes(objection({ type: "Propose", entries: "a" }), '"entries" is wrong: expected array, got "a"');
   assertStringIncludes(
     objection({ type: "Tick", randm: 0.5 }),
     '"randm" is wrong: a Tick has no such member, but random',

@@ -10,7 +10,7 @@ import { assertEquals, assertGreater } from "@std/assert";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
-import { PROGRAM_VERSION } from "../../../effects/replay/recording/program.ts";
+import { VERSION } from "../../../effects/runtime/version.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { isGranted, testsThatNeed } from "../../permissions.ts";
@@ -45,7 +45,7 @@ test("a golden recording of version 1.1 replays as ever: a node that crashed, an
 
 test("recordings say the version of the program that deno.json says", async () => {
   const { version } = JSON.parse(await Deno.readTextFile(new URL("../../../deno.json", import.meta.url)));
-  assertEquals(PROGRAM_VERSION, version);
+  assertEquals(VERSION, version);
 });
 
 async function make(): Promise<void> {

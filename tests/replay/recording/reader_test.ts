@@ -179,7 +179,7 @@ Deno.test("nothing at all is an error", async () => {
 Deno.test("a file of something else is an error", async () => {
   await assertFails(
     [file(1, new TextEncoder().encode("something else"))],
-    /at byte 0: Cannot read: this is no recording/,
+    /at byte 0: Cannot read: this is not a recording/,
   );
 });
 

@@ -4,18 +4,16 @@
  * @module
  */
 import { digits } from "../../../effects/replay/recording/hash.ts";
-import { checkOf, LineText, NO_TEXT } from "../../../effects/replay/recording/line_text.ts";
+import { addToChecksum, checkOf, NO_TEXT } from "../../../effects/replay/recording/line_text.ts";
 
 const SEAL = /,"text":"[0-9a-f]{8}"\}$/;
 
 /** The same lines, and every check in them is that of the text before it. */
 export function sealed(lines: readonly string[]): readonly string[] {
-  const text = new LineText();
   let sum = NO_TEXT;
   return lines.map((line) => {
     const open = line.replace(SEAL, "");
-    text.set(open);
-    sum = text.sum(sum);
+sum = addToChecksum(sum, open);
     return open === line ? line : `${open},"text":"${digits(checkOf(sum))}"}`;
   });
 }

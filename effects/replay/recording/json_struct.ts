@@ -5,7 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import type { JsonCodec } from "../recording/json_values.ts";
+import type { JsonCodec } from "./json_values.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** A member, and its value where it is left out; without one, it has to be there. */
@@ -58,6 +58,13 @@ export function struct<A extends object>(name: string, members: Members<A>): Jso
   );
 }
 
+/** The codec of an object that a program wrote. Every field is required, and fields of newer versions are ignored. */
+export function recordedStruct<A extends object>(name: string, members: Members<A>): JsonCodec<A> {
+  const known: readonly (readonly [string, Member<unknown>])[] = Object.entries(members);
+  const codec: t.Mixed = t.type(Object.fromEntries(known.map(([key, { codec }]) => [key, codec])), name);
+  return codec;
+}
+
 /** Whether `value` is an object, and no list. */
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
@@ -65,7 +72,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 
 /** A value in a few characters. */
 export function shortly(value: unknown): string {
-  const text = JSON.stringify(value) ?? "nothing";
+  const text = E.toUnion(E.tryCatch(() => JSON.stringify(value) ?? "nothing", () => "a deeply nested value"));
   return text.length <= LONGEST ? text : `${text.slice(0, LONGEST)}…`;
 }
 
