@@ -1,6 +1,6 @@
 /**
- * What can be said of a cluster while it runs, in a simulation or in a test of the reducer alone. A check watches and
- * objects by throwing a {@linkcode Violation}.
+ * The interface of invariant checks, shared by simulations, reducer tests and replay. A check observes a cluster and
+ * throws a {@linkcode Violation} when its invariant is broken.
  *
  * @module
  */
@@ -11,69 +11,69 @@ import type { Node } from "../../core/node.ts";
 import type { Outbox } from "../../core/outbox.ts";
 import type { Found } from "../runtime/storage/storage.ts";
 
-/** A machine of the cluster, as checks see it. */
+/** A check's view of one machine. */
 export interface HostView {
-  /** Its node's number. */
+  /** The node's id. */
   readonly id: NodeId;
-  /** How often the node was started. */
+  /** The number of times the node has started. */
   readonly incarnation: number;
-  /** The node; null while the machine is down. */
+  /** The node's state; null while the machine is down. */
   readonly node: Node | null;
-  /** The log of the node; while it is down, what is known of its disk. */
+  /** The node's log, or the log on its disk while it is down. */
   log(): Log;
 }
 
-/** A cluster, as checks see it. */
+/** A check's view of the cluster. */
 export interface ClusterView {
-  /** All machines that there ever were. */
+  /** Every machine that has been part of the cluster. */
   readonly hosts: readonly HostView[];
 }
 
 /** One call of the reducer. */
 export interface Stepped {
-  /** Whose node. */
+  /** The machine that took the step. */
   readonly host: HostView;
-  /** The node before. */
+  /** The state before the step. */
   readonly before: Node;
-  /** What it was told. */
+  /** The input. */
   readonly message: Message;
-  /** The node after. */
+  /** The state after the step. */
   readonly after: Node;
-  /** What it wants done. */
+  /** The resulting effects. */
   readonly outbox: Outbox;
 }
 
-/** What a disk holds of a node. */
+/** The state that a node would recover from its disk. */
 export type Recovered = Pick<Found, "hardState" | "log">;
 
-/** A named property. Each member is called at its moment; what a check does not care for it leaves out. */
+/** A named invariant. Implement only the hooks that it needs. */
 export interface Check {
-  /** The name of the property. */
+  /** The name used in violations. */
   readonly name: string;
-  /** A node has started from its disk. */
+  /** Called when a node starts or restarts. */
   started?(host: HostView, node: Node, outbox: Outbox, cluster: ClusterView): void;
-  /** A node has taken a message; nothing of its outbox was carried out yet. */
+  /** Called after each step, before its effects are executed. */
   stepped?(step: Stepped, cluster: ClusterView): void;
-  /** A message leaves its node. */
+  /** Called when a message is passed to the network. */
   released?(message: PeerMessage, host: HostView, cluster: ClusterView): void;
-  /** The machine of a node went down. */
+  /** Called when a machine goes down. */
   crashed?(host: HostView, cluster: ClusterView): void;
-  /** A machine has lost its disk. Whatever its node had promised is lost with it, and its number is never used again. */
+  /** Called when a machine loses its disk, and with it all votes and acknowledgements. Its id is never reused. */
   wiped?(host: HostView, cluster: ClusterView): void;
-  /** What the node of a machine would find if its power went off now. */
+  /** Called with the state that a node would recover after a power failure now. */
   audited?(found: Recovered, host: HostView, cluster: ClusterView): void;
 }
 
-/** A property does not hold. */
+/** Thrown when an invariant is broken. */
 export class Violation extends Error {
   /** The name of the error. */
   override readonly name = "Violation";
-  /** The name of the property. */
+  /** The name of the invariant. */
   readonly check: string;
-  /** What was seen, in a sentence. */
+  /** A description of what was observed. */
   readonly sentence: string;
 
-  /** The property `check` does not hold, because of `sentence`. */
+  /** Creates a violation of the invariant named `check`. */
   constructor(check: string, sentence: string) {
     super(`${check}: ${sentence}`);
     this.check = check;
@@ -81,7 +81,7 @@ export class Violation extends Error {
   }
 }
 
-/** The property `check` does not hold, because of `sentence`. */
+/** Throws a {@linkcode Violation} of the invariant named `check`. */
 export function violated(check: string, sentence: string): never {
   throw new Violation(check, sentence);
 }

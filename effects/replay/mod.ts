@@ -1,6 +1,6 @@
 /**
- * Recordings as a debugger: what happened in a cluster, why, and what would have been otherwise. Only `openTimeline` needs
- * files; everything else works on records and timelines, wherever they come from.
+ * A debugger for recorded runs: explain, compare, fork and shrink them. Only `openTimeline` needs a file system;
+ * everything else works on records and timelines from any source.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";

@@ -1,5 +1,5 @@
 /**
- * Reads recordings before they are served: what the page could not show has to be said where the page was asked for.
+ * Validates recordings before the viewer serves them, so that errors and violations appear in the terminal.
  *
  * @module
  */
@@ -18,7 +18,7 @@ import { type Progress, withProgress } from "../terminal/progress.ts";
 import { bytesOf, openAll } from "./open_nodes.ts";
 import { Unfinished } from "./unfinished.ts";
 
-/** Reads all of `found`; on the left is the first thing that is wrong with it. */
+/** Reads all recordings and returns the first error. */
 export function checkRecordings(found: readonly FoundRecording[], output: Output): TaskEither<Problem, void> {
   const unfinished = new Unfinished();
   return pipe(
@@ -46,7 +46,7 @@ async function readAll(recordings: readonly OpenRecording[], bar: Progress): Pro
   }
 }
 
-/** Reads the newest segments at `paths`, which may still grow, each by itself: what they hold so far has to be sound. */
+/** Decodes the newest segments at `paths` individually, because they may still be growing. */
 export function checkSegments(paths: readonly string[]): TaskEither<Problem, void> {
   return attempt(async () => {
     for (const { files, format } of await newestSegments(paths)) {

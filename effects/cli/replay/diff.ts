@@ -1,5 +1,5 @@
 /**
- * `diff`: the first step in which two recordings differ, or two versions of the reducer on one; of a node or of a cluster.
+ * The `diff` command: finds the first step at which two recordings, or two reducer versions, diverge.
  *
  * @module
  */
@@ -22,7 +22,7 @@ import { countingOn, openNodes } from "./open_nodes.ts";
 import type { DiffOptions } from "./options.ts";
 import { Unfinished } from "./unfinished.ts";
 
-/** What came of a comparison. */
+/** The result of a comparison. */
 interface Verdict {
   readonly same: boolean;
   readonly lines: readonly string[];
@@ -31,7 +31,7 @@ interface Verdict {
 
 type Names = readonly [string, string];
 
-/** Compares two recordings, or two reducers on one. 0: no difference; 1: one; 2: something cannot be read. */
+/** Runs `diff`. Exits with 1 if there is a difference, and with 2 if the input is unreadable. */
 export function diff(options: DiffOptions, output: Output): TaskEither<Problem, ExitCode> {
   const { files: [first, second, ...more], with: other } = options;
   if (more.length > 0 || (other === undefined) === (second === undefined)) {
@@ -85,7 +85,7 @@ function betweenReducers(
   );
 }
 
-/** The first difference in several runs, each of a cluster of its own; of a single cluster, what became of every node. */
+/** Finds the first difference among several independent runs. For a single cluster, reports every node. */
 async function inEveryRun(
   clusters: AsyncIterable<OpenCluster>,
   names: Names,
@@ -129,7 +129,7 @@ function versionsOnRun(
   );
 }
 
-/** One pair is described as such; several are a cluster. */
+/** Reports a single pair as one node, and several pairs as a cluster. */
 function verdictOn(
   names: Names,
   pairs: readonly Pair[],

@@ -1,5 +1,5 @@
 /**
- * Compares the recordings of a cluster's nodes, each with the other one of the same node, or each under two reducers.
+ * Compares a cluster node by node, against other recordings or against another reducer.
  *
  * @module
  */
@@ -23,51 +23,48 @@ import { type Progress, withProgress } from "../terminal/progress.ts";
 import { readTimeline } from "./open_nodes.ts";
 import { counting, type ReadRecording, readRuns } from "./runs.ts";
 
-/** Where two runs of a node differ; a run has the number of its first segment, or in a recording of etcd's library its name. */
+/** The first difference of a node. A run is identified by its first segment, or by name in an etcd recording. */
 export interface Found<Name extends number | string = number> {
   readonly node: NodeId;
   readonly run: Name;
-  /** How they differ. */
   readonly difference: FirstDifference;
-  /** Where the step is recorded, if that was kept. */
+  /** The step's file position, if known. */
   readonly place: Place | null;
 }
 
-/** A node and its recordings on either side; null where it has none. */
+/** A node's recording on each side of a comparison. */
 export interface Pair {
   readonly node: NodeId;
-  /** Its recordings; under two reducers, the same one twice. */
+  /** Null if a side lacks the node. Both are the same when comparing reducers. */
   readonly sides: readonly [OpenRecording | null, OpenRecording | null];
 }
 
-/** What came of comparing a node. */
+/** The result of comparing one node. */
 export interface Compared {
   readonly node: NodeId;
-  /** What its recordings are called, or the recording and the other version; null where there is none. */
+  /** The name of each side; null if it lacks the node. */
   readonly names: readonly [string | null, string | null];
-  /** The only side that has a recording of it; null if both have. */
+  /** The only side that has the node; null if both have it. */
   readonly only: "first" | "second" | null;
-  /** Where it differs first; null if it does not, or if one side has nothing to compare. */
+  /** The first difference, if any. */
   readonly found: Found | null;
-  /** The number of the differing step among those of all nodes of the first side; null if it is none of them. */
+  /** The timeline number of the differing step on the first side, if it exists there. */
   readonly number: number | null;
 }
 
-/** Another version of the module. */
+/** Another version of the reducer. */
 export interface Version {
-  /** What it is called. */
   readonly name: string;
   readonly step: Reducer;
 }
 
 /** One of two sides that are compared. */
 export interface Side {
-  /** What it is called. */
   readonly path: string;
   readonly recordings: readonly OpenRecording[];
 }
 
-/** Every node of both sides with its recordings. Without another side, each recording stands beside itself. */
+/** Pairs the recordings of both sides by node. Without a second side, pairs each recording with itself. */
 export function pairsOf(
   path: string,
   recordings: readonly OpenRecording[],
@@ -133,11 +130,11 @@ function firstSegment({ name, records }: OpenRecording): TaskEither<Problem, Seg
       }
       return null;
     }),
-    TE.flatMap(TE.fromNullable(new BadInput(`${name}: this recording does not say of which node it is.`))),
+    TE.flatMap(TE.fromNullable(new BadInput(`${name}: this recording has no segment record, so its node is unknown.`))),
   );
 }
 
-/** Compares each pair; with `other`, the core's reducer with that of another version. One bar shows all of it. */
+/** Compares each pair, or the core's reducer with `other`, under one progress bar. */
 export function compareNodes(
   pairs: readonly Pair[],
   other: Version | null,
@@ -148,7 +145,7 @@ export function compareNodes(
   return withProgress(output, pairs.reduce((sum, pair) => sum + work(pair), 0), (bar) => {
     const comparing = new Comparing(other?.step ?? null, bar);
     return pipe(
-      TE.fromTask(() => bar.ready()), // a comparison never waits
+      TE.fromTask(() => bar.ready()), // comparing never yields to the event loop, so load the bar first
       TE.flatMap(() => pipe(pairs, TE.traverseSeqArray((pair) => compared(pair, other, comparing)))),
     );
   });
@@ -167,7 +164,7 @@ function compared(
   );
 }
 
-/** Reads and compares. Each byte is work when it is read, and those of the first side once more when they are compared. */
+/** Progress counts each byte when it is read, and the first side's bytes again when they are compared. */
 class Comparing {
   readonly #other: Reducer | null;
   readonly #bar: Progress;
@@ -246,7 +243,7 @@ function stepsIn({ runs }: ReadRecording): number {
   return runs.reduce((sum, { inputs }) => sum + inputs.length, 0);
 }
 
-/** What differs, in the order in which it happened on the first side; then what is on one side only, and what is the same. */
+/** Sorts the nodes: differing ones in timeline order, then those on one side only, then identical ones. */
 export function inOrder(
   compared: readonly Compared[],
   pairs: readonly Pair[],
@@ -258,7 +255,7 @@ export function inOrder(
   if (same.length === compared.length) return TE.right(same);
   const first = pairs.flatMap(({ sides: [recording] }) => recording === null ? [] : [recording]);
   return pipe(
-    // What there is to note of the recordings is noted when they are compared.
+    // Notes about the recordings were already printed during the comparison.
     readTimeline(first, { verify: false }, { ...output, err: () => {} }),
     TE.map((timeline) => {
       const placed = compared.flatMap((one) =>
@@ -270,7 +267,7 @@ export function inOrder(
   );
 }
 
-/** The number of the step; where there is none on the first side, a little more than the last one of the node before it. */
+/** A sort key: the step's timeline number, or just after the node's last step if the first side lacks it. */
 function positionOf({ difference, node, run }: Found, timeline: Timeline): number {
   const runs = timeline.runs.filter((one) => one.node === node && one.run <= run && one.first > 0);
   if (difference.what === "start") return runs.find((one) => one.run === run)?.first ?? 0.5;

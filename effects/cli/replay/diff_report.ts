@@ -1,5 +1,5 @@
 /**
- * What `diff` says: for people and for programs.
+ * The text and JSON output of `diff`.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { differenceToJson, MISSING, show } from "../../replay/diff/difference.ts
 import { describeMessage } from "../../replay/timeline/describe.ts";
 import type { Compared, Found } from "./diff_nodes.ts";
 
-/** What the two sides are called. */
+/** The names of the two sides. */
 type Names = readonly [string, string];
 
 type AnyFound = Found<number | string>;
@@ -27,7 +27,7 @@ export function describeFound([a, b]: Names, found: AnyFound | null): readonly s
   switch (difference.what) {
     case "start":
       return [
-        `${where} begins in another state.`,
+        `${where} begins in a different state.`,
         legend,
         ...difference.differences.map(({ path, expected, actual }) => sides(path, expected, actual, MISSING)),
       ];
@@ -40,7 +40,7 @@ export function describeFound([a, b]: Names, found: AnyFound | null): readonly s
       ];
     case "outcome":
       return [
-        `${sameUpTo(where, difference.step)} Step ${difference.step} has another outcome.`,
+        `${sameUpTo(where, difference.step)} Step ${difference.step} has a different outcome.`,
         ...at,
         `  input: ${describeMessage(difference.message)}`,
         legend,
@@ -53,7 +53,7 @@ export function describeFound([a, b]: Names, found: AnyFound | null): readonly s
         `  input: ${describeMessage(difference.message)}`,
       ];
     case "length":
-      return [`${where}: ${difference.longer === "first" ? b : a} is over before step ${difference.step}.`];
+      return [`${where}: ${difference.longer === "first" ? b : a} ends before step ${difference.step}.`];
   }
 }
 
@@ -61,7 +61,6 @@ function sameUpTo(where: string, step: number): string {
   return step === 1 ? `${where} begins in the same state.` : `${where} is the same up to step ${step - 1}.`;
 }
 
-/** A difference, for programs. */
 export function foundToJson(recordings: Names, found: AnyFound | null): object {
   return found === null ? { recordings, same: true } : { recordings, same: false, ...detailsOf(found) };
 }
@@ -80,7 +79,7 @@ function detailsOf({ difference: { what, ...rest }, node, place, run }: AnyFound
   };
 }
 
-/** What became of each node, a line each in this order, and the first difference in full detail. */
+/** One line per node, followed by the first difference in detail. */
 export function describeCluster(names: Names, compared: readonly Compared[]): readonly string[] {
   if (compared.every(({ found, only }) => found === null && only === null)) {
     return [`no difference in ${compared.length} nodes`];
@@ -98,21 +97,21 @@ function verdict([a, b]: Names, { found, number, only }: Compared): string {
   const ofAll = number === null ? "" : ` (step ${number} of all nodes in ${a})`;
   switch (difference.what) {
     case "start":
-      return `begins run ${run} in another state${ofAll}`;
+      return `begins run ${run} in a different state${ofAll}`;
     case "input":
-      return `has another input in step ${difference.step} of run ${run}${ofAll}`;
+      return `has a different input in step ${difference.step} of run ${run}${ofAll}`;
     case "outcome":
-      return `has another outcome in step ${difference.step} of run ${run}${ofAll}`;
+      return `has a different outcome in step ${difference.step} of run ${run}${ofAll}`;
     case "error":
       return `cannot take step ${difference.step} of run ${run} under ${b}${ofAll}`;
     case "length": {
       const shorter = difference.longer === "first" ? b : a;
-      return `is over before step ${difference.step} of run ${run} in ${shorter}${ofAll}`;
+      return `ends before step ${difference.step} of run ${run} in ${shorter}${ofAll}`;
     }
   }
 }
 
-/** What became of all nodes, for programs: the members of the first difference, and every node in this order. */
+/** The fields of the first difference, plus the result of every node. */
 export function clusterToJson(recordings: Names, compared: readonly Compared[]): object {
   const same = compared.every(({ found, only }) => found === null && only === null);
   const [{ found }] = compared;

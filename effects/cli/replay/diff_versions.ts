@@ -1,5 +1,5 @@
 /**
- * Compares what two versions of the reducer make of runs whose steps are known in one order.
+ * Compares two reducer versions along a timeline.
  *
  * @module
  */
@@ -9,16 +9,13 @@ import type { Place } from "../../replay/recording/record.ts";
 import type { Reducer } from "../../replay/run/run.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 
-/** A step of which another version makes something else. */
+/** A step on which another reducer diverges. */
 export interface FoundStep {
   readonly node: NodeId;
-  /** How the outcomes differ. */
   readonly difference: DifferentStep;
-  /** Where the step is recorded. */
   readonly place: Place;
 }
 
-/** The first step of `timeline` of which `other` makes something else; null if there is none. */
 export function firstStepThatDiffers(timeline: Timeline, other: Reducer): FoundStep | null {
   for (let number = 1; number <= timeline.length; number++) {
     const { message, node, outbox, place, step } = timeline.step(number);

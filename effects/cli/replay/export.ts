@@ -19,10 +19,10 @@ import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ExportOptions } from "./options.ts";
 import { writeFile } from "./output_files.ts";
 
-/** So many steps are drawn without `--to-step`. */
+/** The number of steps drawn without `--to-step`. */
 const DRAWN = 200;
 
-/** Exports recordings. 0: done; 2: something cannot be read or written. */
+/** Runs `export`. Exits with 2 if reading or writing fails. */
 export function exportRecordings(options: ExportOptions, output: Output): TaskEither<Problem, ExitCode> {
   const { from, to, toStep } = options;
   if (to === "mermaid") return exportAsDiagram(options, output);

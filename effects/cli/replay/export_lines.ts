@@ -20,7 +20,7 @@ import type { ExportOptions } from "./options.ts";
 import { cannotWrite, makeRoomFor } from "./output_files.ts";
 import { Unfinished } from "./unfinished.ts";
 
-/** What was exported to where. */
+/** One exported file. */
 interface Exported {
   readonly name: string;
   readonly file: string;
@@ -46,7 +46,7 @@ export function exportAsLines(
   );
 }
 
-/** Writes recordings as one message log, in which the steps of all nodes have one order. */
+/** Writes recordings as one message log in timeline order. */
 export function exportAsLog(
   { json, out, paths, run }: ExportOptions,
   output: Output,
@@ -88,7 +88,7 @@ function print(recordings: readonly OpenRecording[], output: Output): TaskEither
     }));
 }
 
-/** Lines, some at a time. */
+/** Lines in batches. */
 type Lines = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
 
 async function printLines(lines: Lines, output: Output, progress?: LinesWritten): Promise<void> {
@@ -121,7 +121,7 @@ function exportAll(
   });
 }
 
-/** Is called with the number of lines that were written. */
+/** Called with the number of lines just written. */
 type LinesWritten = (lines: number) => Promise<void>;
 
 function progressOf(bar: Progress, count: { readonly bytes: number }): LinesWritten {
@@ -129,7 +129,7 @@ function progressOf(bar: Progress, count: { readonly bytes: number }): LinesWrit
   return (lines) => bar.update(count.bytes, written += lines);
 }
 
-/** Writes lines to a file, compressed if its name ends in `.gz`; returns how many they are. */
+/** Writes lines to a file, gzipped if its name ends in `.gz`. Returns the line count. */
 function writeLines(
   lines: Lines,
   path: string,
@@ -143,7 +143,7 @@ function writeLines(
           () => writeTo(file, lines, path.endsWith(".gz"), progress),
           (error) => error instanceof Problem ? error : cannotWrite(path)(error),
         ),
-        // Half of a recording would look like a damaged one.
+        // Remove the partial file, which would look like a corrupt recording.
         TE.orElseFirstTaskK(() => () => Deno.remove(path).catch(() => {})),
       )
     ),
@@ -178,7 +178,7 @@ async function writeTo(
   }
 }
 
-/** A file in `folder` with the last part of the recording's name, and a number where another one has it already. */
+/** A path in `folder` named after the recording, with a numeric suffix if that name is taken. */
 function fileIn(folder: string, name: string, taken: readonly string[]): string {
   const base = name.replace(/^.*[/\\]/, "").replace(/\.jsonl(\.gz)?$/, "");
   for (let number = 1;; number++) {

@@ -1,5 +1,5 @@
 /**
- * `fork`: another future from a past instant, as a recording.
+ * The `fork` command: reruns a recording with changed inputs and writes the result.
  *
  * @module
  */
@@ -29,7 +29,7 @@ import { makeFolder, writeFile } from "./output_files.ts";
 import { chosenRun, readNode, runOption, withSteps } from "./runs.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 
-/** Writes another future of some recordings. 0: done; 1: they do not replay; 2: it cannot be done. */
+/** Runs `fork`. Exits with 1 if the recordings do not replay, and with 2 for invalid input. */
 export function fork(options: ForkOptions, output: Output): TaskEither<Problem, ExitCode> {
   const run = runOption(options.run);
   return pipe(
@@ -46,7 +46,7 @@ export function fork(options: ForkOptions, output: Output): TaskEither<Problem, 
   );
 }
 
-/** Forks the run of one node; returns what to write to the output. */
+/** Forks one node's run and returns the output lines. */
 function forkNode(
   recording: OpenRecording,
   segment: number | undefined,
@@ -76,7 +76,7 @@ function writtenAs(run: Run, output: Output): TaskEither<Problem, readonly strin
   return withSteps(run.inputs.length, output, (step) => TE.fromIO(() => linesOfRuns([run], step)));
 }
 
-/** Forks the runs of a cluster; returns what to write to the output. */
+/** Forks a cluster and returns the output lines. */
 function forkCluster(
   recordings: readonly OpenRecording[],
   segment: number | undefined,
@@ -84,14 +84,14 @@ function forkCluster(
   output: Output,
 ): TaskEither<Problem, readonly string[]> {
   const { at, json, out } = options;
-  if (segment !== undefined) return refused("--run chooses a run of one recording, and these are several.");
+  if (segment !== undefined) return refused("--run requires a single recording, but several were given.");
   if (out === undefined) return refused("These are several recordings. Name a folder for the new ones with --out.");
   return pipe(
     TE.fromEither(clusterEdits(options)),
     TE.map((edits) => ({ edits })),
     TE.tap(() => checkInputs(recordings)),
     TE.bindW("timeline", () => readTimeline(recordings, {}, output)),
-    // All that is behind the step is computed, and then all of it once more while it is written.
+    // Steps after the fork are simulated, and then all steps are replayed for writing.
     TE.flatMap(({ edits, timeline }) =>
       withSteps(2 * timeline.length - at, output, (step) => writeFork({ timeline, edits, step, out, recordings }))
     ),

@@ -1,5 +1,5 @@
 /**
- * What `fork` changes, as it is written on the command line.
+ * Parses the `--drop`, `--insert` and `--edit` options of `fork`.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ForkOptions } from "./options.ts";
 
-/** What is changed after step `at`; an inserted message has the form `Insert`. */
+/** Changes after step `at`. */
 interface Edits<Insert> {
   readonly at: number;
   readonly drop: readonly number[];
@@ -21,18 +21,15 @@ interface Edits<Insert> {
   readonly edit: ReadonlyMap<number, Message>;
 }
 
-/** Changes of what one node receives. */
 export type NodeEdits = Edits<Message>;
 
-/** Changes of what the nodes of a cluster receive. */
 export type ClusterEdits = Edits<{ readonly node: NodeId; readonly message: Message }>;
 
-/** The changes of one node's run. */
 export function nodeEdits(options: ForkOptions): Either<Problem, NodeEdits> {
   return editsWith(options, (json) => readMessage("--insert", json));
 }
 
-/** The changes of a cluster's runs: an inserted message is written as `2:{…}`, behind the node that receives it. */
+/** For a cluster, an inserted message is prefixed with its receiver: `2:{…}`. */
 export function clusterEdits(options: ForkOptions): Either<Problem, ClusterEdits> {
   return editsWith(options, (text) => {
     const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? [];
@@ -61,11 +58,11 @@ function readEdit(text: string): Either<Problem, readonly [number, Message]> {
   return pipe(readMessage("--edit", json), E.map((message) => [Number(number), message]));
 }
 
-/** A message from JSON, in the form that recordings or message logs have. */
+/** Parses a message in the JSON form of a recording or a message log. */
 function readMessage(option: string, text: string): Either<Problem, Message> {
   return pipe(
-    E.tryCatch((): unknown => JSON.parse(text), (error) => `this is no JSON (${reasonOf(error)})`),
-    E.flatMap((value) => pipe(messageIn(value), E.mapLeft((why) => `this is no message (${why})`))),
+    E.tryCatch((): unknown => JSON.parse(text), (error) => `invalid JSON (${reasonOf(error)})`),
+    E.flatMap((value) => pipe(messageIn(value), E.mapLeft((why) => `invalid message (${why})`))),
     E.mapLeft((why) => new BadInput(`${option}: ${why}: ${text}`)),
   );
 }

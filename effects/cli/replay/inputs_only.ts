@@ -10,7 +10,7 @@ import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, describePlace, type Problem } from "../../runtime/problem.ts";
 
-/** Forks and message logs consist of inputs: they cannot repeat that a state was set from outside, as tests of etcd's library do. */
+/** Rejects runs whose state was set directly, as etcd's tests do, because forks and exports can only repeat inputs. */
 export function checkInputs(recordings: readonly OpenRecording[]): TaskEither<Problem, void> {
   return pipe(
     recordings,
@@ -20,9 +20,9 @@ export function checkInputs(recordings: readonly OpenRecording[]): TaskEither<Pr
         for await (const some of records()) {
           for (const { place, record } of some) {
             if (record.type !== "Gap" || record.steps > 0) continue;
-            const why = `the state was set from outside after step ${record.before}, which no message can repeat`;
+            const why = `the state was set directly after step ${record.before}, which no message can repeat`;
             throw new BadInput(
-              `${describePlace(place)}: ${why}. Export the run as JSON Lines, and take ${name} alone.`,
+              `${describePlace(place)}: ${why}. Export the run as JSON Lines, and use only ${name}.`,
             );
           }
         }

@@ -1,5 +1,5 @@
 /**
- * What `conform` and `replay` have in common: they judge files and say what came of it.
+ * Checks etcd conformance recordings and prints the results, for both `conform` and `replay`.
  *
  * @module
  */
@@ -27,23 +27,21 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 
-/** What came of judging some files. */
+/** The results for all files. */
 export interface Judgement {
   readonly files: readonly { readonly file: string; readonly report: Report }[];
   readonly total: Report;
-  /** How long it took, in seconds. */
   readonly seconds: number;
 }
 
-/** How to say it. */
 export interface JudgeOptions {
-  /** As one JSON object for programs, and not as lines for people. */
+  /** Print one JSON object instead of text. */
   readonly json?: boolean;
-  /** Another reducer than the core's. */
+  /** Default: the core's reducer. */
   readonly step?: StepFunction | undefined;
 }
 
-/** Judges `files`, writes what came of it, and adds what `extra` has to say about everything. */
+/** Checks `files` and prints the results, followed by the lines from `extra`. */
 export function judge(
   files: readonly string[],
   { json, step }: JudgeOptions,
@@ -51,7 +49,7 @@ export function judge(
   extra: (judgement: Judgement) => readonly string[] = () => [],
 ): TaskEither<Problem, ExitCode> {
   return pipe(
-    attempt(() => Promise.all(files.map(checkFile))), // a file that is missing shows before anything is said
+    attempt(() => Promise.all(files.map(checkFile))), // report a missing file before any other output
     TE.flatMap((sizes) =>
       withProgress(
         output,
@@ -111,7 +109,7 @@ function conclusion({ total }: Judgement): readonly string[] {
       lines.push(`${String(count).padStart(8)}  ${name.padEnd(14)}  only in ${kind} runs: ${reason}`);
     }
   }
-  for (const excess of excesses(total)) lines.push("", `Too much is excluded: ${excess}`);
+  for (const excess of excesses(total)) lines.push("", `Too many transitions are excluded: ${excess}`);
   const all = lines.length > 0 ? [...lines, ""] : lines;
   return [
     ...all,
@@ -140,6 +138,7 @@ function show(value: unknown, limit: number): string {
 function toJson({ files, total, seconds }: Judgement): unknown {
   const tallies = ({ transitions, ready, init }: Report) => ({ transitions, ready, init });
   return {
+    violations: [],
     files: files.map(({ file, report }) => ({ file, ...tallies(report) })),
     total: tallies(total),
     exclusions: Object.fromEntries(total.exclusions),

@@ -28,7 +28,7 @@ export function loadModule(specifier: string): TaskEither<Problem, Exports> {
   );
 }
 
-/** Imports the reducer of another version of this module: its `step`. */
+/** Imports the `step` function of another reducer version. */
 export function loadReducer(specifier: string): TaskEither<Problem, Reducer> {
   return pipe(
     loadModule(specifier),

@@ -1,5 +1,5 @@
 /**
- * Opens recordings for a command, beside a progress bar.
+ * Opens recordings and timelines with a progress bar.
  *
  * @module
  */
@@ -19,15 +19,13 @@ import { type Progress, withProgress } from "../terminal/progress.ts";
 import { withHint } from "./failures.ts";
 import { Unfinished } from "./unfinished.ts";
 
-/** Which recordings to open. */
 export interface OpenNodesOptions {
-  /** Of a recording of etcd's library, the name of the run. */
+  /** The run to read from an etcd conformance recording. */
   readonly run?: string | undefined;
-  /** Whether that has to come out as it was recorded; true if it is not given. */
+  /** Fail if the reducer diverges from that run. Default: true. */
   readonly verify?: boolean;
 }
 
-/** The recordings of nodes at `paths`. */
 export function openNodes(
   paths: readonly string[],
   output: Output,
@@ -36,7 +34,6 @@ export function openNodes(
   return pipe(findRecordings(paths, run), TE.flatMap((found) => openAll(found, output, verify)));
 }
 
-/** The recordings of nodes in what was found. */
 export function openAll(
   found: readonly FoundRecording[],
   output: Output,
@@ -51,7 +48,7 @@ export function openAll(
   );
 }
 
-/** The timeline of `recordings`. */
+/** Builds the timeline, and prints a note about runs without an end record. */
 export function readTimeline(
   recordings: readonly OpenRecording[],
   options: Pick<TimelineOptions, "step" | "verify" | "withoutPayloads">,
@@ -65,7 +62,7 @@ export function readTimeline(
       (bar) => () => buildTimeline(unfinished.in(recordings), { ...options, count: countingOn(bar) }),
     ),
     TE.bimap(
-      withHint("replay shows what differs, and replay --with <module> whether it comes out under another version."),
+      withHint("replay shows what differs, and replay --with <module> tries another reducer version."),
       (timeline) => {
         unfinished.tell(output);
         return timeline;
@@ -74,14 +71,14 @@ export function readTimeline(
   );
 }
 
-/** How many bytes are still to be read of `recordings`. */
+/** The number of bytes left to read. */
 export function bytesOf(recordings: readonly OpenRecording[]): number {
   return sum(recordings.map(({ bytes }) => bytes));
 }
 
 const sum = A.reduce(0, (total: number, size: number) => total + size);
 
-/** Counts bytes, and shows them. */
+/** A byte counter that updates `bar`. */
 export function countingOn(bar: Progress): ReadCount {
   let read = 0;
   return {

@@ -1,5 +1,5 @@
 /**
- * The options of the commands about recordings.
+ * The options of the replay commands.
  *
  * @module
  */
@@ -24,167 +24,148 @@ const index: Parser<number> = (text) => pipe(number(text), E.filterOrElse((i) =>
 const port: Parser<number> = (text) =>
   pipe(
     wholeNumber({ most: 65_535 })(text),
-    E.mapLeft(() => `"${text}" is no port. Give a number up to 65535; 0 is any that is free`),
+    E.mapLeft(() => `must be a port from 0 (any free port) to 65535, got "${text}"`),
   );
-const ofNodes = "the recording of a node, those of a cluster, or a message log";
-const etcdRun = "of a recording of etcd-io/raft, this run";
-const otherVersion = "another version of the module: a path or a specifier";
+const ofNodes = "recordings of a node or cluster, or a message log";
+const etcdRun = "the run to read from an etcd-io/raft conformance recording";
+const otherVersion = "another reducer version (a path or import specifier)";
 
-/** What `conform` takes. */
 export const conformOptions = {
-  files: argumentList("[files...]", "recordings, compressed with gzip or not"),
-  conformance: optional("<folder>", "the folder of further recordings to judge when no file is named", text),
+  files: argumentList("[files...]", "conformance recordings, optionally gzipped"),
+  conformance: optional("<folder>", "a directory with more recordings to check when no file is named", text),
   json,
 };
 
-/** What `replay` takes. */
 export const replayOptions = {
-  files: argumentList("[files...]", "message logs, or recordings"),
-  with: optional("<module>", "replay through the step of another version of the module: a path or a specifier", text),
-  unfinished: flag("accept runs without an end: the node has crashed, or it still runs"),
+  files: argumentList("[files...]", "message logs (raftfold, TinyKV or etcd) or recordings"),
+  with: optional("<module>", `replay with ${otherVersion}`, text),
+  unfinished: flag("accept runs without an end record (the node crashed or is still running)"),
   json,
 };
 
-/** What `explain` takes. */
 export const explainOptions = {
-  files: argumentList("[files...]", "the recordings of the nodes of a cluster, one of etcd-io/raft, or a message log"),
+  files: argumentList("[files...]", `${ofNodes}; optional with --logs`),
   key: optional(
     "<key>",
-    "what became of the writes of this key, the newest first; with --index, only of the one at that index",
+    "list the writes to this key, newest first; --index selects one",
     text,
   ),
   at: optional(
     "<time>",
-    "what happened then: 00:46, 00:46:18.4, or as a line of a log has it; in UTC, unless an offset follows",
+    "explain this time: 00:46, 00:46:18.4 or a log timestamp; UTC unless it has an offset",
     text,
   ),
-  from: optional("<time>", "what happened from then on; also with --key", text),
-  to: optional("<time>", "what happened up to then; also with --key", text),
+  from: optional("<time>", "the start of the time range; also filters --key", text),
+  to: optional("<time>", "the end of the time range; also filters --key", text),
   clientError: optional(
     "<text>",
-    "what became of the request for which a client got this error, or has this line in its log",
+    "find a request by the client's error message or log line, and explain its outcome",
     text,
   ),
-  index: optional("<i>", "why the entry at this index is committed, or is not, and what became of its proposal", index),
+  index: optional("<i>", "trace the entry at this index from proposal to commit", index),
   term: optional(
     "<t>",
-    "what happened in this term: who campaigned and why, who voted for whom, who led and how that ended",
+    "explain the campaigns, votes and leader of this term",
     number,
   ),
-  step: optional("<s>", "what this step did and why; <node>:<step> counts the steps of one node", text),
+  step: optional("<s>", "explain this timeline step, or <node>:<step> for a node's own numbering", text),
   ticket: optional(
     "<n>",
-    "what became of the request of a host with this ticket; if several have it, in which steps",
+    "find the requests with this ticket",
     number,
   ),
-  node: optional("<i>", "with --ticket: only the host of this node", number),
+  node: optional("<i>", "restrict --ticket to this node", number),
   logs: optionList(
     "<paths...>",
-    "read these logs of the nodes along, files or folders with them: what they say at the time of a finding stands below it; " +
-      "give it behind the recordings",
+    "node log files or directories, whose warnings are shown with each finding; put this option after the recordings",
   ),
   run: optional("<name>", etcdRun, text),
-  with: optional("<module>", `explain what the recorded inputs lead to under ${otherVersion}`, text),
+  with: optional("<module>", `replay the recorded inputs with ${otherVersion}`, text),
   data: optional(
     "<module>",
-    "a module whose default export describes the data of an entry: bytes to text, or null",
+    "a module whose default export maps an entry's bytes to a description or null",
     text,
   ),
-  json: flag("write one JSON object: nodes, steps and chapters; sentences have text, depth and the steps they name"),
+  json: flag("print one JSON object: nodes, steps, violations and chapters; sentences have text, depth and steps"),
 };
 
-/** What `diff` takes. */
 export const diffOptions = {
-  files: argumentList("<files...>", "two recordings or folders with those of a cluster, or one with --with"),
+  files: argumentList("<files...>", "two recordings or cluster directories, or one with --with"),
   with: optional("<module>", otherVersion, text),
   run: optional("<name>", etcdRun, text),
   json,
 };
 
-/** What `fork` takes. */
 export const forkOptions = {
   files: argumentList("<files...>", ofNodes),
-  at: required("<s>", "the last step that stays as it was", number),
-  drop: optional("<list>", "these later steps do not happen, with commas between them", listOf(number)),
+  at: required("<s>", "the last unchanged step", number),
+  drop: optional("<list>", "comma-separated steps to omit", listOf(number)),
   insert: repeated(
     "<json>",
-    "this message comes right after step s, in a cluster <node>:<json>; may be given several times",
+    "a message to deliver right after step s, as <node>:<json> for a cluster; repeatable",
     text,
   ),
-  edit: repeated("<step=json>", "in that later step the node receives this message; may be given several times", text),
-  run: optional("<run>", `of several runs, the one that begins with this segment; ${etcdRun}`, text),
-  out: optional("<path>", "the file to write to, standard output if it is not given; for a cluster, the folder", text),
-  json: flag("write one JSON object that says what was written; only with --out"),
+  edit: repeated("<step=json>", "replace the input of a later step; repeatable", text),
+  run: optional("<run>", `the number of a run's first segment, or ${etcdRun}`, text),
+  out: optional("<path>", "the output file (default: standard output), or directory for a cluster", text),
+  json: flag("print a JSON summary; requires --out"),
 };
 
-/** What `shrink` takes. */
 export const shrinkOptions = {
   files: argumentList("<files...>", ofNodes),
-  check: optional("<module>", "the module with the property", text),
+  check: optional("<module>", "a module whose default export is the property", text),
   with: optional(
     "<module>",
-    "a module whose step is checked; without --check, for doing the same as this version",
+    "the reducer to check; without --check, it must behave like the built-in one",
     text,
   ),
-  run: optional("<run>", `of several runs, the one that begins with this segment; ${etcdRun}`, text),
-  tries: withDefault("<n>", "try at most so many lists", positive, "20000"),
+  run: optional("<run>", `the number of a run's first segment, or ${etcdRun}`, text),
+  tries: withDefault("<n>", "the maximum number of attempts", positive, "20000"),
   out: withDefault("<name>", "write name.jsonl and name_test.ts", text, "shrunk"),
   module: withDefault(
     "<specifier>",
-    "where the test imports this module from: its name or its folder",
+    "the package name or directory from which the generated test imports raftfold",
     text,
     "@raftfold/raftfold",
   ),
   json,
 };
 
-/** What `export` takes. */
 export const exportOptions = {
   paths: argumentList("<paths...>", "folders or files of recordings"),
   to: withDefault("<form>", "jsonl, log or mermaid", oneOf(["jsonl", "log", "mermaid"]), "jsonl"),
-  from: optional("<s>", "with mermaid, the first step; 1 if it is not given", positive),
-  toStep: optional("<s>", "with mermaid, the last step; at most 200 steps are drawn if it is not given", positive),
+  from: optional("<s>", "the first step of a mermaid diagram (default: 1)", positive),
+  toStep: optional("<s>", "the last step of a mermaid diagram (default: 200 steps are drawn)", positive),
   run: optional("<name>", etcdRun, text),
   out: optional(
     "<path>",
-    "the file, or for several recordings as JSON Lines the folder, to write to; standard output if it is not given",
+    "the output file (default: standard output), or directory for several JSON Lines recordings",
     text,
   ),
-  json: flag("write one JSON object: what was written, or the diagram; lines without --out are JSON already"),
+  json: flag("print a JSON summary of the written files, or the diagram as JSON"),
 };
 
-/** What `view` takes. */
 export const viewOptions = {
-  files: argumentList("<files...>", "recordings"),
+  files: argumentList("<files...>", ofNodes),
   run: optional("<name>", etcdRun, text),
-  port: withDefault("<n>", "the port on 127.0.0.1; 0 is any that is free", port, "0"),
-  open: flag("open the page in the browser of this machine"),
-  follow: flag("the recordings grow: show their newest segments, and go on"),
-  json: flag("write one JSON object with the address of the page"),
+  port: withDefault("<n>", "the port on 127.0.0.1; 0 picks a free one", port, "0"),
+  open: flag("open the page in the default browser"),
+  follow: flag("follow growing recordings, starting at their newest segments"),
+  json: flag("print the page's URL as JSON"),
 };
 
-/** What `demo` takes. */
 export const demoOptions = {
-  text: flag("write the story as text, without the viewer"),
+  text: flag("print the run as text, without the viewer"),
   open: negatedFlag("serve the page without opening a browser"),
   port: viewOptions.port,
 };
 
-/** What `conform` is given. */
 export type ConformOptions = ValuesOf<typeof conformOptions>;
-/** What `replay` is given. */
 export type ReplayOptions = ValuesOf<typeof replayOptions>;
-/** What `explain` is given. */
 export type ExplainOptions = ValuesOf<typeof explainOptions>;
-/** What `diff` is given. */
 export type DiffOptions = ValuesOf<typeof diffOptions>;
-/** What `fork` is given. */
 export type ForkOptions = ValuesOf<typeof forkOptions>;
-/** What `shrink` is given. */
 export type ShrinkOptions = ValuesOf<typeof shrinkOptions>;
-/** What `export` is given. */
 export type ExportOptions = ValuesOf<typeof exportOptions>;
-/** What `view` is given. */
 export type ViewOptions = ValuesOf<typeof viewOptions>;
-/** What `demo` is given. */
 export type DemoOptions = ValuesOf<typeof demoOptions>;

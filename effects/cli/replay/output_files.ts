@@ -10,19 +10,19 @@ import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 
-/** Makes a folder, if it is not there. */
+/** Creates a directory and its parents. */
 export function makeFolder(path: string): TaskEither<Problem, void> {
   return TE.tryCatch(() => Deno.mkdir(path, { recursive: true }), (error) => {
     const isFile = error instanceof Deno.errors.AlreadyExists || error instanceof Deno.errors.NotADirectory;
     return new BadInput(
       isFile
-        ? `${path}: this cannot be a folder, because there is a file. Choose another name with --out.`
-        : `${path}: this folder cannot be made (${reasonOf(error)}).`,
+        ? `${path}: cannot create the directory, because a file is in the way. Choose another name with --out.`
+        : `${path}: cannot create the directory (${reasonOf(error)}).`,
     );
   });
 }
 
-/** Makes the folder for the file `path`, which must be no folder itself, and none of the files of `recordings`. */
+/** Creates the parent directory of `path`. Fails if `path` is a directory or one of the input `recordings`. */
 export function makeRoomFor(path: string, recordings: readonly OpenRecording[] = []): TaskEither<Problem, void> {
   const cut = path.lastIndexOf("/");
   return pipe(
@@ -32,7 +32,7 @@ export function makeRoomFor(path: string, recordings: readonly OpenRecording[] =
     TE.flatMap(() => TE.fromTask(() => isOneOf(path, recordings.flatMap(({ files }) => files)))),
     TE.filterOrElse(
       (isRead) => !isRead,
-      () => new BadInput(`${path}: this is the recording that is read. Choose another name with --out.`),
+      () => new BadInput(`${path}: the output would overwrite the input. Choose another name with --out.`),
     ),
     TE.map(() => undefined),
   );
@@ -49,7 +49,7 @@ async function isOneOf(path: string, files: readonly string[]): Promise<boolean>
   return false;
 }
 
-/** Writes text to a file, and makes the folder for it; `recordings` are not written over. */
+/** Writes a text file, creating its directory. Never overwrites the input `recordings`. */
 export function writeFile(
   path: string,
   text: string,
@@ -61,7 +61,6 @@ export function writeFile(
   );
 }
 
-/** Why `path` could not be written. */
 export function cannotWrite(path: string): (error: unknown) => Problem {
   return (error) => new BadInput(`${path}: cannot be written (${reasonOf(error)}).`);
 }

@@ -38,7 +38,7 @@ async function collect(folder: string, found: string[]): Promise<void> {
     }
   } catch (error) {
     if (error instanceof Deno.errors.NotADirectory) {
-      throw new BadInput(`${folder}: this is no folder. Name the folder that holds the recordings.`);
+      throw new BadInput(`${folder}: not a directory. Name the directory that holds the recordings.`);
     }
     if (!(error instanceof Deno.errors.NotFound)) throw error;
   }

@@ -1,5 +1,5 @@
 /**
- * `replay`: replays recordings, compares every step, and says what has happened in them.
+ * The `replay` command: replays and checks recordings or message logs.
  *
  * @module
  */
@@ -43,7 +43,7 @@ import { shippedRecordings } from "./recordings.ts";
 import { replayEtcd } from "./replay_etcd.ts";
 import { replayLogs } from "./replay_log.ts";
 
-/** Replays recordings and says what came of it, as the format of their files allows. */
+/** The replay function for one input format. */
 type ReplayFiles = (options: ReplayOptions, output: Output, step?: Reducer) => TaskEither<Problem, ExitCode>;
 
 const REPLAYS: { readonly [F in FoundRecording["format"]]: ReplayFiles } = {
@@ -54,8 +54,8 @@ const REPLAYS: { readonly [F in FoundRecording["format"]]: ReplayFiles } = {
 };
 
 /**
- * Replays recordings, or those of the repository if none is named. 0: all steps came out as recorded; 1: one did not, or a run
- * has no end and may have lost it; 2: something cannot be read.
+ * Runs `replay`, by default on the repository's recordings. Exits with 1 for a divergence, a safety violation or an
+ * unfinished run, and with 2 if the input is unreadable.
  */
 export function replay(options: ReplayOptions, output: Output): TaskEither<Problem, ExitCode> {
   return pipe(
@@ -75,12 +75,12 @@ function replayOf(found: readonly FoundRecording[]): Either<Problem, ReplayFiles
   if (others.length === 0) return E.right(first);
   return E.left(
     new BadInput(
-      "Cannot replay recordings of nodes, of etcd-io/raft and message logs together: name those of one kind.",
+      "Cannot replay node recordings, conformance recordings and message logs together: name files of one kind.",
     ),
   );
 }
 
-/** Replays recordings of nodes, through `step` if it is not the core's reducer. */
+/** Replays node recordings. `step` defaults to the core's reducer. */
 export function replayNodes(
   { files, json, unfinished }: ReplayOptions,
   output: Output,
@@ -106,7 +106,7 @@ export function replayNodes(
   );
 }
 
-/** What came of one recording, and what exactly is wrong with it. */
+/** The result for one recording, with details of its diverging steps. */
 interface DetailedReplayed extends Replayed {
   readonly wrong: readonly WrongStep[];
 }
@@ -140,7 +140,7 @@ async function replayAll(
   return { replayed, total };
 }
 
-/** What came of a recording; of one among several, also what happened in it. */
+/** Formats the result for a recording, with its own statistics if it is one of several. */
 function linesOf(replayed: DetailedReplayed, isOneOfSeveral: boolean): readonly string[] {
   return [
     ...describeReplayed(replayed),

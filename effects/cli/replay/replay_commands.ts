@@ -1,5 +1,5 @@
 /**
- * The commands about recordings: judge, replay, explain, compare, change, shrink, export and show them.
+ * The definitions and help texts of the replay commands.
  *
  * @module
  */
@@ -16,13 +16,12 @@ import {
   viewOptions,
 } from "./options.ts";
 
-/** `conform`. */
 export const conformCommand = command({
   name: "conform",
   summary: "compare the reducer with recorded transitions",
   description:
-    "Sets every recorded state, gives the recorded input to the reducer, and says where the outcome differs.\n" +
-    "Without files: the recordings in tests/recordings, and those in ../shared/conformance if there are any.",
+    "Runs the reducer on each state and input recorded from etcd-io/raft, and reports where the outcome differs. " +
+    "Without files, checks the recordings in tests/recordings.",
   examples: [
     "deno task conform",
     "deno task conform tests/recordings/examples.jsonl.gz",
@@ -32,18 +31,17 @@ export const conformCommand = command({
   load: async () => (await import("./conform.ts")).conform,
 });
 
-/** `replay`. */
 export const replayCommand = command({
   name: "replay",
-  summary: "replay message logs and recorded runs, and sum them up",
+  summary: "replay message logs or recordings and check them against Raft",
   description:
-    'Replays message logs (a line such as {"nodes":[1,2,3]}, then a message on each line), and tells who was elected and why, ' +
-    "what was committed, and what was refused in which line. Of recorded runs, those of nodes (serve --record) or of " +
-    "etcd-io/raft, it also compares every step with the recorded outcome, and says which one differs, and how. Without " +
-    "files: the runs in tests/recordings.",
+    "Checks a message log of raftfold, TinyKV or etcd against Raft's safety rules, and names the line that breaks one. " +
+    "The format is detected, and unrelated lines in Go logs are skipped. For recordings (serve --record), compares every " +
+    "step with the recorded outcome. Without files, replays tests/recordings. Exits with 1 for a violation or difference.",
   examples: [
     "deno task replay",
     "deno task replay log.jsonl",
+    "deno task replay tinykv-test.log",
     "deno task replay data/recording --unfinished",
     "deno task replay --json run.jsonl.gz",
     "deno run -A effects/cli.ts replay run.jsonl --with ../before/core/mod.ts",
@@ -52,14 +50,13 @@ export const replayCommand = command({
   load: async () => (await import("./replay.ts")).replay,
 });
 
-/** `explain`. */
 export const explainCommand = command({
   name: "explain",
-  summary: "say why something happened in recorded runs",
+  summary: "explain what happened in a recording or message log",
   description:
-    "Says in sentences why the leadership changed and what else is odd; or with an option, what happened at a time, or became of a key, an index, " +
-    "a term, a step or a ticket. Name the recordings of all nodes that you have: a message that was sent and never arrived shows " +
-    "only then. Steps have numbers over all nodes, in an order in which every message is received after it was sent.",
+    "Describes problems, elections and anomalies, or one time, key, index, term, step or ticket. Pass the recordings of " +
+    "all nodes if you can: a lost message is visible only with both ends. Steps are numbered across all nodes, with " +
+    "every send before its receipt.",
   examples: [
     "deno task explain data/recordings",
     "deno task explain data/recordings --key k41",
@@ -74,14 +71,12 @@ export const explainCommand = command({
   load: async () => (await import("./explain.ts")).explain,
 });
 
-/** `diff`. */
 export const diffCommand = command({
   name: "diff",
-  summary: "say where two recordings differ, or two versions on one",
+  summary: "find where two recordings or two reducer versions diverge",
   description:
-    "Finds the first step in which two recordings of a node differ, or in which another version of the module does " +
-    "something else with the inputs of one, and shows how, member by member. Of two clusters, or of one with --with, " +
-    "every node is compared, and the difference that happened first is shown. Exit code 1: they differ.",
+    "Finds the first step at which two recordings differ, or at which another reducer (--with) diverges from one, and " +
+    "lists the differing fields. For clusters, compares every node and shows the earliest difference. Exits with 1 if they differ.",
   examples: [
     "deno task diff before.jsonl after.jsonl",
     "deno task diff data/recordings data/forked",
@@ -91,14 +86,13 @@ export const diffCommand = command({
   load: async () => (await import("./diff.ts")).diff,
 });
 
-/** `fork`. */
 export const forkCommand = command({
   name: "fork",
-  summary: "make a recording of another future",
+  summary: "rerun a recording with dropped, changed or added messages",
   description:
-    "Writes a recording that is the same up to a step and goes on in another way. With the recording of one node, the " +
-    "others say what they were recorded to say. With those of several, all of them go on: what nodes send then arrives as " +
-    "the recorded messages did, and steps have their numbers over all nodes.",
+    "Writes a recording that is identical up to a step and continues with your edits. With one node's recording, its " +
+    "peers' messages stay as recorded. With several, all nodes react, new messages get the recorded delays, and steps " +
+    "are numbered across all nodes.",
   examples: [
     "deno task fork run.jsonl --at 120 --drop 121,125 > other.jsonl",
     `deno task fork run.jsonl --at 120 --insert '{"type":"Campaign"}' --out other.jsonl`,
@@ -108,15 +102,13 @@ export const forkCommand = command({
   load: async () => (await import("./fork.ts")).fork,
 });
 
-/** `shrink`. */
 export const shrinkCommand = command({
   name: "shrink",
   summary: "find the fewest inputs that violate a property",
   description:
-    "Takes inputs away and makes the others simpler as long as they still violate a property, and writes what is left as " +
-    "a recording and as a test. A property is the default export of a module: a function that is shown every step " +
-    "({ number, before, message, after, outbox }) and returns what is wrong with it, or null; a check with the member " +
-    "stepped, of one node or several; or a function without parameters that makes one of them.",
+    "Removes and simplifies inputs while they still violate a property, and writes the result as a recording and a test. " +
+    "The property is a module's default export: a function of each step ({ number, before, message, after, outbox }) that " +
+    "returns an error message or null, a Check with a stepped method, or a function without parameters that returns either.",
   examples: [
     "deno task shrink run.jsonl --check never_behind.ts --out found/behind",
     "deno task shrink run.jsonl --with ../after/core/mod.ts",
@@ -125,12 +117,11 @@ export const shrinkCommand = command({
   load: async () => (await import("./shrink.ts")).shrinkRecordings,
 });
 
-/** `export`. */
 export const exportCommand = command({
   name: "export",
-  summary: "turn recordings into text",
-  description: "Writes recordings as JSON Lines, which all commands take as well; their form is documented in " +
-    "effects/replay/recording. Or writes them as one message log, which people can edit. Or draws a range of steps of several nodes as a sequence diagram for Mermaid.",
+  summary: "convert recordings to JSON Lines, a message log or a diagram",
+  description:
+    "Writes recordings as JSON Lines (which every replay command reads), as one editable message log, or as a Mermaid sequence diagram.",
   examples: [
     "deno task export data/recording --out run.jsonl",
     "deno task export data/recordings --to log --out log.jsonl",
@@ -140,14 +131,12 @@ export const exportCommand = command({
   load: async () => (await import("./export.ts")).exportRecordings,
 });
 
-/** `view`. */
 export const viewCommand = command({
   name: "view",
-  summary: "show recorded runs in a browser",
+  summary: "show recordings or a message log in a browser",
   description:
-    "Serves a page on 127.0.0.1 that shows recorded runs step by step: who led, which messages went where, what every node " +
-    "knew and what each step changed. In the page the run can be forked: without a message, or with another one. Name the " +
-    "recordings of all nodes of a cluster, as folders or files, or one of etcd-io/raft. Ctrl-C ends it.",
+    "Serves a page on 127.0.0.1 that steps through a run: leaders, messages, node states and safety violations. The page " +
+    "can fork the run with a message dropped or added. Pass the recordings of all nodes, or a message log. Stop with Ctrl-C.",
   examples: [
     "deno task view data/recordings",
     "deno task view one.jsonl two.jsonl three.jsonl.gz --open",
@@ -158,20 +147,18 @@ export const viewCommand = command({
   load: async () => (await import("./view.ts")).view,
 });
 
-/** `demo`. */
 export const demoCommand = command({
   name: "demo",
   summary: "watch a cluster elect, replicate, lose its leader and recover",
   description:
-    "Runs a cluster of three nodes in memory, on simulated time: it elects a leader, replicates, loses its leader and " +
-    "recovers. Writes the story in sentences, and shows it in the viewer until Ctrl-C. Without a display, or with --text, " +
-    "there are only the sentences.",
+    "Simulates three nodes that elect a leader, replicate, lose the leader and recover. Prints the events and shows them " +
+    "in a browser until Ctrl-C. With --text or without a display, only prints them.",
   examples: ["deno task demo", "deno task demo --text", "deno task demo --no-open --port 8080"],
   takes: demoOptions,
   load: async () => (await import("./demo.ts")).demo,
 });
 
-/** All of them, in the order of the help. */
+/** In the order of `--help`. */
 export const replayCommands: readonly AnyCommand[] = [
   conformCommand,
   replayCommand,

@@ -1,5 +1,5 @@
 /**
- * `replay` for recordings of etcd's library: every line is judged, as `conform` does it, and what happened is summed up.
+ * `replay` for etcd conformance recordings: checks them like `conform`, and adds statistics.
  *
  * @module
  */
@@ -12,7 +12,6 @@ import { judge, type Judgement } from "./judge.ts";
 import type { ReplayOptions } from "./options.ts";
 import { figure, reasonRows, tableOf } from "./summary_table.ts";
 
-/** Judges `files` and sums them up. */
 export function replayEtcd(
   { files, json }: ReplayOptions,
   output: Output,

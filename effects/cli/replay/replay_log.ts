@@ -1,5 +1,5 @@
 /**
- * `replay` for message logs: every message goes through the reducer, and what comes of it is told.
+ * `replay` for message logs: runs the safety checker and the reducer, and prints the results.
  *
  * @module
  */
@@ -29,16 +29,16 @@ import { nodesInWords } from "../../runtime/words.ts";
 /** A log is read once to survey it and once to replay it. */
 const FULL_PASSES = 2;
 
-/** What came of one log. */
+/** The result for one log. */
 interface FoldedLog {
   readonly name: string;
   readonly story: LogStory;
   readonly report: LogReport;
-  /** The nodes that got a message, at the end. */
+  /** The final states of the nodes that received a message. */
   readonly nodes: readonly Node[];
 }
 
-/** Folds message logs. 0: every node took every message; 1: one was refused; 2: a log cannot be read. */
+/** Exits with 1 for a violation or a refused message, and with 2 if a log is unreadable. */
 export function replayLogs(
   { files, json }: ReplayOptions,
   output: Output,

@@ -1,5 +1,5 @@
 /**
- * Says what came of replaying recordings.
+ * The text and JSON output of `replay` for recordings.
  *
  * @module
  */
@@ -9,19 +9,17 @@ import { type RunSummary, summaryToJson } from "../../replay/recording/summary.t
 import { inWords, many } from "../../replay/timeline/describe.ts";
 import { figure, reasonRows, tableOf } from "./summary_table.ts";
 
-/** What came of one recording. */
+/** The result for one recording. */
 export interface Replayed {
-  /** What it is called. */
   readonly name: string;
-  /** What happened in it. */
   readonly summary: RunSummary;
   /** The first difference of each run that has one. */
   readonly differences: readonly Difference[];
-  /** Where runs are cut. */
+  /** The runs that lack an end record. */
   readonly cuts: readonly CutEnd[];
 }
 
-/** One recording in a line, and what is remarkable about it in further ones. */
+/** A summary line, followed by notes about gaps and unfinished runs. */
 export function describeReplayed({ cuts, name, summary, differences }: Replayed): readonly string[] {
   const { nodes, runs, steps } = summary;
   const verdict = differences.length === 0 ? "as recorded" : "not as recorded";
@@ -31,7 +29,7 @@ export function describeReplayed({ cuts, name, summary, differences }: Replayed)
   ];
 }
 
-/** What happened in all of them, for people. */
+/** The table of statistics. */
 export function describeSummary(summary: RunSummary, seconds: number): readonly string[] {
   const { firstTerm, lastTerm, campaigns, followings, faults } = summary;
   const rate = Math.round(summary.steps / Math.max(seconds, 0.001));
@@ -55,7 +53,6 @@ export function describeSummary(summary: RunSummary, seconds: number): readonly 
   ]);
 }
 
-/** Everything as one JSON object, for programs. */
 export function replayedToJson(replayed: readonly Replayed[], total: RunSummary, seconds: number): object {
   return {
     recordings: replayed.map(({ cuts, name, summary, differences }) => {
@@ -68,18 +65,18 @@ export function replayedToJson(replayed: readonly Replayed[], total: RunSummary,
   };
 }
 
-/** The ends of runs without an end, where it is not known whether something was lost. */
+/** The unfinished runs whose files may be truncated. */
 export function unfinishedIn(replayed: readonly Replayed[]): readonly CutEnd[] {
   return replayed.flatMap(({ cuts }) => cuts.filter(({ whole }) => !whole));
 }
 
-/** Why a run without an end does not count as replayed, and what to do. */
+/** The error message for an unfinished run. */
 export function describeUnfinished(cut: CutEnd): string {
-  return `${describeCut(cut)}. It has no end: the node has crashed, or it still runs, or the end of the file was ` +
-    "lost. If the file is as the node has left it, accept it with --unfinished; else copy it again.";
+  return `${describeCut(cut)}. It has no end record: the node crashed or is still running, or the file is truncated. ` +
+    "Accept it with --unfinished, or copy the file again.";
 }
 
-/** So many cuts are named, those at the end. */
+/** Only the latest unfinished runs are listed. */
 const NAMED = 5;
 
 function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly CutEnd[]): readonly string[] {
@@ -88,35 +85,35 @@ function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly C
   const crashed = cut - unknown.length;
   if (crashed > 0) {
     lines.push(
-      `  ${many(crashed, "run")} without an end: the node has crashed, and was started again; nothing is missing`,
+      `  ${many(crashed, "run")} without an end record: the node crashed and restarted; nothing is missing`,
     );
   }
   if (unknown.length > 0) {
-    const why = "the node has crashed, or it still runs, or the end of a file is missing";
-    lines.push(`  ${many(unknown.length, "run")} without an end: ${why}`);
+    const why = "the node crashed or is still running, or a file is truncated";
+    lines.push(`  ${many(unknown.length, "run")} without an end record: ${why}`);
   }
   if (unknown.length > NAMED) lines.push(`    ${many(unknown.length - NAMED, "earlier end")}; --json has all of them`);
   lines.push(...unknown.slice(-NAMED).map((cut) => `    ${describeCut(cut)}`));
   if (gaps > 0) lines.push(`  the recorder left out ${many(leftOut, "step")} in ${many(gaps, "place")}`);
-  if (unreachable > 0) lines.push(`  ${many(unreachable, "step")} lie before the first state that is complete`);
+  if (unreachable > 0) {
+    lines.push(`  ${many(unreachable, "step")} precede the first complete keyframe and cannot be replayed`);
+  }
   return lines;
 }
 
 function describeCut({ bytes, place, run, steps }: CutEnd): string {
-  const what = run === 0
-    ? "a run that was begun here holds nothing"
-    : `run ${run} is read up to here, its step ${steps}`;
-  const torn = bytes === 0 ? "" : `; ${many(bytes, "byte")} behind it are no whole record`;
+  const what = run === 0 ? "the run that starts here is empty" : `run ${run} stops here, after step ${steps}`;
+  const torn = bytes === 0 ? "" : `; ${many(bytes, "byte")} of a torn record follow`;
   return `${describePlace(place)}: ${what}${torn}`;
 }
 
-/** A difference: in which step, what is known of it, and where the record is. */
+/** Describes a divergence and its file position. */
 export function describeDifference({ run, node, step, message, details, place }: Difference): readonly string[] {
   const what = message === null ? "" : ` (${message})`;
   return [`  run ${run} of node ${node}, step ${step}${what}: ${details}`, `    ${describePlace(place)}`];
 }
 
-/** What happened in one recording of several, in two lines at most. */
+/** The statistics of one recording, in at most two lines. */
 export function describeEvents(summary: RunSummary): readonly string[] {
   const { firstTerm, lastTerm, elected, committed, snapshotsMade, snapshotsSent, snapshotsInstalled } = summary;
   const terms = Number.isFinite(firstTerm) ? `terms ${firstTerm} to ${lastTerm}` : "no term";

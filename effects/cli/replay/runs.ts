@@ -1,5 +1,5 @@
 /**
- * The runs of one node, for commands that work on them.
+ * Reads and selects one node's runs for `diff`, `fork` and `shrink`.
  *
  * @module
  */
@@ -22,20 +22,18 @@ import { Unfinished } from "./unfinished.ts";
 
 /** A recording and the runs in it. */
 export interface ReadRecording {
-  /** What it is called. */
   readonly name: string;
   readonly runs: readonly Run[];
 }
 
-/** How to read a recording. */
 export interface ReadRunsOptions {
-  /** Whether it has to come out as it was recorded; true if it is not given. */
+  /** Fail if the replay diverges from the recording. Default: true. */
   readonly verify?: boolean;
-  /** Is called now and then with the number of bytes and steps that were read. */
+  /** Called periodically with the bytes and steps read. */
   readonly progress?: (bytes: number, steps: number) => void | Promise<void>;
 }
 
-/** The runs of `recording`, beside a progress bar. */
+/** Reads the runs of `recording` with a progress bar. */
 export function readNode(
   recording: OpenRecording,
   output: Output,
@@ -56,7 +54,6 @@ export function readNode(
   );
 }
 
-/** The runs of `recording`. */
 export function readRuns(
   { name, records }: OpenRecording,
   { progress = () => {}, verify = true }: ReadRunsOptions = {},
@@ -80,7 +77,7 @@ export function readRuns(
     TE.map(() => ({ name, runs: collector.runs })),
     TE.filterOrElse(
       ({ runs }) => runs.length > 0,
-      () => new BadInput(`${name}: no state in this recording is complete.`),
+      () => new BadInput(`${name}: this recording has no complete keyframe to replay from.`),
     ),
   );
 }
@@ -92,13 +89,13 @@ function asRecorded({ wrong: [wrong] }: DetailedReplay): Either<Problem, void> {
   return E.left(new NotAsRecorded(lines.join("\n  "), place));
 }
 
-/** What `--run` names: the segment with which a run of a node begins, or a run of etcd's library. */
+/** Interprets `--run`: a number is a run's first segment, and anything else names an etcd run. */
 export function runOption(run: string | undefined): { readonly segment?: number; readonly run?: string } {
   if (run === undefined) return {};
   return /^\d+$/.test(run) ? { segment: Number(run) } : { run };
 }
 
-/** The run that holds step `number`; `wanted` is the number of a run's first segment, and needed if there are several. */
+/** Selects the run that contains step `number`. `wanted`, a run's first segment, is required if several do. */
 export function chosenRun(
   { name, runs }: ReadRecording,
   wanted: number | undefined,
@@ -123,7 +120,7 @@ function describeRuns(runs: readonly Run[]): string {
   return `the runs ${list.join(", ")}`;
 }
 
-/** Does work that takes about `total` steps of the core's reducer, which it is given, beside a progress bar. */
+/** Runs `work` with a reducer that advances a progress bar of about `total` steps. */
 export function withSteps<A>(
   total: number,
   output: Output,
@@ -136,7 +133,7 @@ export function withSteps<A>(
     ));
 }
 
-/** A reducer that says now and then how many steps it has taken, so that the progress of work made of steps can be shown. */
+/** Wraps a reducer to report its step count periodically. */
 export function counting(reducer: Reducer, progress: (steps: number) => void): Reducer {
   let steps = 0;
   return (node, message) => {

@@ -1,5 +1,5 @@
 /**
- * `shrink`: the smallest list of inputs that still violates a property, as a recording and as a test.
+ * The `shrink` command: finds minimal inputs that violate a property, and writes them as a recording and a test.
  *
  * @module
  */
@@ -31,14 +31,14 @@ import type { ShrinkOptions } from "./options.ts";
 import { makeRoomFor, writeFile } from "./output_files.ts";
 import { chosenRun, readNode, runOption } from "./runs.ts";
 
-/** What is to be shown, and how a test says it. */
+/** The property to violate, and how the generated test imports it. */
 interface Goal {
   readonly property: Property;
   readonly form: PropertyForm;
   readonly reducer: Reducer | undefined;
 }
 
-/** Shrinks recordings. 0: done; 1: nothing violates the property; 2: something cannot be read. */
+/** Runs `shrink`. Exits with 1 if nothing violates the property, and with 2 if the input is unreadable. */
 export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEither<Problem, ExitCode> {
   const { files, out } = options;
   const run = runOption(options.run);
@@ -46,7 +46,7 @@ export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEi
     goalOf(options),
     TE.map((goal) => ({ goal })),
     TE.bindW("recordings", () => openNodes(files, output, { ...run, verify: false })),
-    // A long search is not to be lost at its end.
+    // Validate the output path first, so that a long search is not wasted.
     TE.tap(({ recordings }) =>
       pipe(TE.fromEither(checkOut(out, recordings)), TE.flatMap(() => makeRoomFor(`${out}_test.ts`)))
     ),
@@ -61,7 +61,7 @@ export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEi
   );
 }
 
-/** What is found must not be written over what is read. */
+/** The output must not overwrite the input. */
 function checkOut(out: string, recordings: readonly OpenRecording[]): Either<Problem, void> {
   if (out === "" || out.endsWith("/")) {
     return E.left(new BadInput(`--out: "${out}" is a folder. Name files in it: ${out}found.`));
@@ -72,7 +72,7 @@ function checkOut(out: string, recordings: readonly OpenRecording[]): Either<Pro
     return path.startsWith(found) && /^(-\d+)?\.jsonl$/.test(path.slice(found.length));
   });
   if (over === undefined) return E.right(undefined);
-  return E.left(new BadInput(`${over}: this recording would be written over. Choose another name with --out.`));
+  return E.left(new BadInput(`${over}: this recording would be overwritten. Choose another name with --out.`));
 }
 
 function goalOf({ check, with: other }: ShrinkOptions): TaskEither<Problem, Goal> {
@@ -109,7 +109,7 @@ function scriptsOf(
   const [recording, ...more] = recordings;
   if (more.length > 0) {
     if (segment !== undefined) {
-      return TE.left(new BadInput("--run chooses a run of one recording, and these are several."));
+      return TE.left(new BadInput("--run requires a single recording, but several were given."));
     }
     return pipe(
       readTimeline(recordings, { verify: false }, output),
@@ -125,7 +125,7 @@ function scriptsOf(
   );
 }
 
-/** The shortest list of the first script that violates the property. */
+/** Shrinks the first script that violates the property. */
 function search(
   scripts: readonly Script[],
   { property, reducer }: Goal,
@@ -149,7 +149,7 @@ function search(
   );
 }
 
-/** Writes what was found; returns what to write to the output. */
+/** Writes the recording and the test, and returns the output lines. */
 function write(
   found: Shrunken,
   { form, reducer }: Goal,
@@ -190,7 +190,7 @@ function write(
   );
 }
 
-/** The modules in the package or the folder `module`. */
+/** The import specifiers of the core and the debugger in the package or directory `module`. */
 function modulesOf(module: string): { readonly core: string; readonly tools: string } {
   if (!isPath(module)) return { core: `${module}/core`, tools: `${module}/debugger` };
   const folder = module.replace(/\/+$/, "");
@@ -201,7 +201,7 @@ function isPath(specifier: string): boolean {
   return /^(\.|file:)/.test(specifier) || isAbsolute(specifier);
 }
 
-/** What a file beside `out` imports a module as, whose path is one from the working directory. */
+/** Rewrites a path relative to the working directory as an import specifier for a file next to `out`. */
 function from(out: string, specifier: string): string {
   if (isModuleSpecifier(specifier)) return specifier;
   const path = relative(dirname(out), specifier).replaceAll(sep, "/");

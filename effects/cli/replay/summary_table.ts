@@ -1,14 +1,14 @@
 /**
- * What happened in recorded runs, as a table.
+ * Formats the statistics table.
  *
  * @module
  */
 import { inWords } from "../../replay/timeline/describe.ts";
 
-/** A name, and what there is to say of it; without a name, it goes on with the row before. */
+/** A label and its value. An empty label continues the previous row. */
 export type Row = readonly [name: string, text: string];
 
-/** The lines of a table, behind an empty one. */
+/** Formats the rows, preceded by a blank line. */
 export function tableOf(rows: readonly Row[]): readonly string[] {
   const width = Math.max(...rows.map(([name]) => name.length));
   return ["", ...rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`)];
@@ -20,7 +20,7 @@ export function reasonRows(title: string, counts: ReadonlyMap<string, number>): 
   return sorted.map(([reason, count], i) => [i === 0 ? title : "", `${inWords(reason)}: ${figure(count)}`]);
 }
 
-/** `1,000`. */
+/** Formats a number with thousands separators. */
 export function figure(n: number): string {
   return n.toLocaleString("en");
 }

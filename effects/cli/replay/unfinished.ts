@@ -1,5 +1,5 @@
 /**
- * Runs without an end: the node crashed, or the end of a file was lost. Commands have to say so.
+ * Warns about runs without an end record, whose files may be truncated.
  *
  * @module
  */
@@ -8,14 +8,14 @@ import { describePlace, type PlacedRecord, type Records } from "../../replay/rec
 import type { Output } from "../terminal/output.ts";
 import { many } from "../../replay/timeline/describe.ts";
 
-/** So many are named, those at the end. */
+/** Only the latest positions are listed. */
 const NAMED = 3;
 
-/** Where runs end without an end, as far as something may be missing there. */
+/** Collects the positions at which unfinished runs stop. */
 export class Unfinished {
   readonly #places = new Set<string>();
 
-  /** The same recordings; what is read of them is looked at. */
+  /** Wraps `recordings` to observe their records as they are read. */
   in(recordings: readonly OpenRecording[]): readonly OpenRecording[] {
     return recordings.map((recording) => ({
       ...recording,
@@ -23,20 +23,19 @@ export class Unfinished {
     }));
   }
 
-  /** Looks at a record that is read. */
   take({ place, record }: PlacedRecord): void {
     if (record.type === "Cut" && record.whole !== true) this.#places.add(describePlace(place));
   }
 
-  /** Says where, on the stream that is no part of the result. */
+  /** Prints the warning to standard error. */
   tell(output: Output): void {
     const places = [...this.#places];
     if (places.length === 0) return;
     const named = places.slice(-NAMED);
     const more = places.length > NAMED ? ` and ${many(places.length - NAMED, "place")} before` : "";
     output.err(
-      `note: a run has no end, and is read up to ${named.join(", ")}${more}: ` +
-        "the node has crashed, or it still runs, or the end of the file is missing.",
+      `note: a run has no end record, and was read up to ${named.join(", ")}${more}: ` +
+        "the node crashed or is still running, or the file is truncated.",
     );
   }
 

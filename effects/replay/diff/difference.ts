@@ -1,8 +1,8 @@
 /**
- * How two values differ, member by member: nodes, outboxes, or anything else that is made of them.
+ * Field-by-field comparison of states and outboxes.
  *
- * Values are compared as people write them: an option is its value or nothing, bytes are base64, a log is its entries by
- * index, and what a leader knows of its peers stands under their numbers.
+ * Values are normalized for reading first: options are unwrapped, bytes become base64, log entries are keyed by index,
+ * and a leader's progress is keyed by node id.
  *
  * @module
  */
@@ -12,33 +12,33 @@ import type { Node } from "../../../core/node.ts";
 import type { Step } from "../../../core/step.ts";
 import { toBase64 } from "../../runtime/bytes.ts";
 
-/** What is not there at all. */
+/** Marks a field that exists on only one side. */
 export const MISSING: unique symbol = Symbol("missing");
 
-/** One member that differs. */
+/** One field that differs. */
 export interface Difference {
-  /** The way to it: `own.progress.2.match`, `outbox[0].message.term`. */
+  /** The field's path: `own.progress.2.match`, `outbox[0].message.term`. */
   readonly path: string;
-  /** What it should be, as {@linkcode plain} shows it. */
+  /** The expected value, normalized by {@linkcode plain}. */
   readonly expected: unknown;
-  /** What it is. */
+  /** The actual value, normalized by {@linkcode plain}. */
   readonly actual: unknown;
 }
 
-/** One member of a step's outcome that differs, and what it was before the step. */
+/** A field that differs between two outcomes of a step. */
 export interface StepDifference extends Difference {
-  /** What it was before; {@linkcode MISSING} in an outbox. */
+  /** The value before the step; {@linkcode MISSING} for outbox fields. */
   readonly before: unknown;
 }
 
-/** All members in which `actual` differs from `expected`. */
+/** Lists the fields in which `actual` differs from `expected`. `path` prefixes their paths. */
 export function differencesOf(expected: unknown, actual: unknown, path = ""): readonly Difference[] {
   const list: Difference[] = [];
   compare(path, expected, actual, list);
   return list;
 }
 
-/** How the outcome of a step differs from what was expected of it, each member with what it was `before`. */
+/** Lists the fields in which two outcomes of a step from state `before` differ. */
 export function stepDifferences(before: Node, expected: Step, actual: Step): readonly StepDifference[] {
   const states = differencesOf(expected[0], actual[0], "node");
   const outboxes = differencesOf(expected[1], actual[1], "outbox");
@@ -48,24 +48,24 @@ export function stepDifferences(before: Node, expected: Step, actual: Step): rea
   ];
 }
 
-/** What a step changes in its node. */
+/** Lists the state fields that a step changed. */
 export function changesOf(before: Node, after: Node): readonly Difference[] {
   return before === after ? [] : differencesOf(before, after);
 }
 
-/** A difference in a line: `node.vote: expected none, but it is 2 (before: none)`. */
+/** Formats a difference: `node.vote: expected none, but it is 2 (before: none)`. */
 export function describeDifference(difference: Difference | StepDifference): string {
   const { path, expected, actual } = difference;
   const before = "before" in difference && difference.before !== MISSING ? ` (before: ${show(difference.before)})` : "";
   return `${path}: expected ${show(expected)}, but it is ${show(actual)}${before}`;
 }
 
-/** A change in a line: `term: 1 → 2`. */
+/** Formats a change: `term: 1 → 2`. */
 export function describeChanged({ path, expected, actual }: Difference): string {
   return `${path}: ${show(expected)} → ${show(actual)}`;
 }
 
-/** Differences for programs; what is missing is left out. */
+/** Converts a difference to JSON, omitting missing values. */
 export function differenceToJson(difference: Difference | StepDifference): unknown {
   const { path, expected, actual } = difference;
   const json: Record<string, unknown> = { path };
@@ -75,7 +75,7 @@ export function differenceToJson(difference: Difference | StepDifference): unkno
   return json;
 }
 
-/** A value as people write it: without options, classes and shared structure. Of a log, all its entries. */
+/** Converts a value to plain JSON data, unwrapping options and expanding logs. */
 export function plain(value: unknown): unknown {
   const open = opened(value);
   if (typeof open !== "object" || open === null) {
@@ -105,7 +105,7 @@ function compare(path: string, a: unknown, b: unknown, list: Difference[]): void
   }
 }
 
-/** Entries that both share are passed over, so that a long log costs no more than a look at each of its entries. */
+/** Skips the entries that both logs share by reference, which keeps long logs cheap to compare. */
 function compareLogs(path: string, a: Log, b: Log, list: Difference[]): void {
   compare(`${path}.snapshot`, a.snapshot, b.snapshot, list);
   const last = Math.max(a.last.index, b.last.index);
@@ -119,7 +119,7 @@ function entryOf(log: Log, index: number): unknown {
   return index >= log.first && index <= log.last.index ? log.at(index) : MISSING;
 }
 
-/** The outermost layer of a value as {@linkcode plain} shows it. */
+/** Applies {@linkcode plain} to the outermost layer only. */
 function opened(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (value instanceof Uint8Array) return toBase64(value);
@@ -165,7 +165,7 @@ function shown(value: unknown): unknown {
   return value === MISSING ? MISSING : plain(value);
 }
 
-/** A value in at most a line. */
+/** Formats a value on one line, truncated to 160 characters. */
 export function show(value: unknown): string {
   if (value === MISSING) return "nothing";
   if (value === null) return "none";

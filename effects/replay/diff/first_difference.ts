@@ -1,5 +1,5 @@
 /**
- * Where two runs part: the first step whose state or outbox is another one.
+ * Finds the first step at which two runs diverge.
  *
  * @module
  */
@@ -12,11 +12,11 @@ import { StepChecks } from "../recording/step_checks.ts";
 import { type Difference, differencesOf, type StepDifference, stepDifferences } from "./difference.ts";
 import { type Reducer, type Run, type RunStep, stepsOf } from "../run/run.ts";
 
-/** The first thing that is another one. */
+/** The first difference between two runs. */
 export type FirstDifference =
-  /** The states with which the runs begin. */
+  /** The initial states differ. */
   | { readonly what: "start"; readonly differences: readonly Difference[] }
-  /** What the nodes were told in a step. */
+  /** A step's inputs differ. */
   | {
     readonly what: "input";
     readonly step: number;
@@ -24,7 +24,7 @@ export type FirstDifference =
     readonly messages: readonly [Message, Message];
     readonly differences: readonly Difference[];
   }
-  /** What came of a step. */
+  /** A step's resulting state or outbox differs. */
   | {
     readonly what: "outcome";
     readonly step: number;
@@ -33,7 +33,7 @@ export type FirstDifference =
     readonly outcomes: readonly [Step, Step];
     readonly differences: readonly StepDifference[];
   }
-  /** One reducer could not take a step: it threw. */
+  /** One reducer threw. */
   | {
     readonly what: "error";
     readonly step: number;
@@ -41,13 +41,13 @@ export type FirstDifference =
     readonly message: Message;
     readonly error: string;
   }
-  /** One run goes on where the other one is over. */
+  /** One run has more steps. */
   | { readonly what: "length"; readonly step: number; readonly longer: "first" | "second" };
 
-/** A step that is another one. */
+/** A difference within a step. */
 export type DifferentStep = Exclude<FirstDifference, { readonly what: "start" | "length" }>;
 
-/** The first difference between two runs, which are of the same node and stepped by `reducer`; null if there is none. */
+/** Replays two runs of one node with `reducer` and returns their first difference, or null. */
 export function firstDifference(a: Run, b: Run, reducer: Reducer = coreStep): FirstDifference | null {
   const starts = differencesOf(a.node, b.node, "node");
   if (starts.length > 0) return { what: "start", differences: starts };
@@ -63,7 +63,7 @@ export function firstDifference(a: Run, b: Run, reducer: Reducer = coreStep): Fi
   }
 }
 
-/** The first step of `run` of which `other` makes something else than `reducer` does; null if there is none. */
+/** Returns the first step of `run` at which `other` diverges from `reducer`, or null. */
 export function reducersDiffer(run: Run, other: Reducer, reducer: Reducer = coreStep): FirstDifference | null {
   const comparison = new Comparison(run, payloadsOf(run, run));
   for (const step of stepsOf(run, reducer)) {
@@ -74,7 +74,7 @@ export function reducersDiffer(run: Run, other: Reducer, reducer: Reducer = core
   return null;
 }
 
-/** What `other` makes of one step in another way than it happened; null if it does the same. */
+/** Repeats a step with `other` and returns the difference, or null. */
 export function stepDiffers(step: RunStep, other: Reducer): DifferentStep | null {
   const under = stepUnder(step, other);
   return "what" in under ? under : differenceOf(step, under);
@@ -91,8 +91,8 @@ function stepUnder(step: RunStep, other: Reducer): RunStep | Extract<DifferentSt
 }
 
 /**
- * Compares steps by their checks, and only the first ones that differ member by member. A check misses one difference in
- * 65,536, and notices it one step later; so the step before is looked at as well.
+ * Compares steps by checksum, and field by field only on a mismatch. A 16-bit checksum misses one difference in 65,536
+ * and catches it a step later, so the previous step is compared too.
  */
 class Comparison {
   readonly #checks: readonly [StepChecks, StepChecks];

@@ -1,7 +1,7 @@
 /**
- * Guesses what a step did when it was recorded. Of its outcome the recording holds sixteen bits of the state's hash and
- * sixteen of the outbox's: outcomes that are like that of today's reducer but for one thing are tried until the bits fit.
- * One of 65,536 wrong guesses fits as well.
+ * Reconstructs the recorded outcome of a diverging step. A recording keeps only 16 bits each of the state and outbox
+ * hashes, so small variations of the current reducer's outcome are tried until one matches. One wrong guess in 65,536
+ * also matches.
  *
  * @module
  */
@@ -13,26 +13,26 @@ import type { Step } from "../../../core/step.ts";
 import type { Payloads } from "../recording/payload.ts";
 import { StepChecks } from "../recording/step_checks.ts";
 
-/** A step whose recorded outcome is not known, and what came before it. */
+/** A diverging step, with the history needed to recompute its checksum. */
 export interface UnknownOutcome {
-  /** What the recording keeps of payloads. */
+  /** The recording's payload mode. */
   readonly payloads: Payloads;
   /** The state of the last keyframe before the step. */
   readonly keyframe: Node;
-  /** The outcomes of the steps since then. */
+  /** The outcomes of the steps since the keyframe. */
   readonly outcomes: readonly Step[];
-  /** The input of the node. */
+  /** The step's input. */
   readonly message: Message;
-  /** What today's reducer makes of it. */
+  /** The outcome with the current reducer. */
   readonly actual: Step;
-  /** The recorded check. */
+  /** The recorded checksum. */
   readonly check: number;
 }
 
-/** So many steps are hashed at most. */
+/** The maximum number of steps hashed over all guesses. */
 const BUDGET = 3_000_000;
 
-/** What was recorded, if it is like what today's reducer does but for one thing of the usual kinds. */
+/** Returns a small variation of the actual outcome that matches the recorded checksum, if one is found. */
 export function guess(step: UnknownOutcome): O.Option<Step> {
   const { actual: [node, outbox], check, keyframe, message, outcomes } = step;
   const before = outcomes.length === 0 ? keyframe : outcomes[outcomes.length - 1][0];
@@ -66,7 +66,7 @@ function checkAfter({ keyframe, outcomes, payloads }: UnknownOutcome, [node, out
   return checks.step(node, outbox);
 }
 
-/** States that are as before in some members, or have another number or node in one. */
+/** Yields variations of `after`: one field set to a nearby value, or some fields reverted to `before`. */
 function* states(before: Node, after: Node, message: Message): Generator<Node> {
   const ids = [...after.configuration.members, ..."from" in message ? [message.from] : []];
   for (const vote of [O.none, ...ids.map(O.some)]) yield { ...after, vote };
@@ -84,14 +84,16 @@ function* states(before: Node, after: Node, message: Message): Generator<Node> {
   yield before;
 }
 
-/** The members that every role has, and that a step often changes. */
+/** Frequently changing fields that all roles share. */
 const NAMES = ["term", "vote", "lead", "log", "stable", "commit", "applied", "electionElapsed", "timeout"] as const;
 
 function numbersIn(value: Message | Node): readonly number[] {
   return Object.values(value).filter((member) => typeof member === "number");
 }
 
-/** Outboxes that lack an effect or a message, or say another number, or write what belongs to `state`. */
+/**
+ * Yields variations of `outbox`: an effect or message removed, a number changed, or the hard state taken from the node.
+ */
 function* outboxes(outbox: Outbox, { commit, term, vote }: Node): Generator<Outbox> {
   const written = outbox.map((effect): Effect => {
     return effect.type === "Persist" ? { ...effect, hardState: O.some({ term, vote, commit }) } : effect;
@@ -118,7 +120,7 @@ function* effects(effect: Effect): Generator<Effect> {
   }
 }
 
-/** The message with another number or answer. */
+/** Yields variations of `message` with a number changed or the vote inverted. */
 function* messages<M extends Message>(message: M): Generator<M> {
   if ("granted" in message) yield { ...message, granted: !message.granted };
   for (const name of ["index", "commit", "term"] as const) {

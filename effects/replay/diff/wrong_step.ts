@@ -1,8 +1,8 @@
 /**
- * Replays a recording, and shows of the first step that has another outcome what is another way.
+ * Replays a recording and details the first step that diverges from it.
  *
- * A recording holds hashes of outcomes, not the outcomes. What a step did when it was recorded is known if some reducer still
- * does it, or where a keyframe holds the state.
+ * A recording holds only hashes of outcomes. The recorded outcome is known if another reducer reproduces it, or if a
+ * keyframe holds the state.
  *
  * @module
  */
@@ -30,29 +30,29 @@ import { guess, type UnknownOutcome } from "./guess.ts";
 import type { Reducer } from "../run/run.ts";
 import { describeEffect, describeMessage } from "../timeline/describe.ts";
 
-/** A step that came out different from the recording. */
+/** A step that diverges from the recording. */
 export interface WrongStep {
-  /** Where, and what the hashes say. */
+  /** The step's position and which hash differs. */
   readonly difference: ReplayDifference;
   /** The state before the step, where it is known. */
   readonly before: Node | null;
   /** The message that the node received; null if a keyframe differs. */
   readonly message: Message | null;
-  /** What the reducer made of it; null if it threw, or if a keyframe differs. */
+  /** The replayed outcome; null if the reducer threw or a keyframe differs. */
   readonly actual: Step | null;
-  /** What was recorded, if a reducer is known that still does it, or if it can be guessed. */
+  /** The recorded outcome, if it could be reproduced or guessed. */
   readonly expected: Step | null;
-  /** Whether it is a guess that fits the recorded bits. */
+  /** Whether `expected` is a guess that matches the recorded checksum. */
   readonly guessed: boolean;
-  /** What it is guessed from; null if too little is known. */
+  /** The input for guessing the outcome; null if guessing is not possible. */
   readonly unknownOutcome: UnknownOutcome | null;
   /** @deprecated Use {@linkcode WrongStep.unknownOutcome}. */
   readonly riddle: UnknownOutcome | null;
-  /** Member by member, where what was recorded is known. */
+  /** The differing fields, if the recorded outcome is known. */
   readonly differences: readonly (Difference | StepDifference)[];
 }
 
-/** A recording that is replayed, and every first difference of a run, with the states around it. */
+/** Replays a recording and keeps each run's first diverging step with its states. */
 export class DetailedReplay {
   readonly #replayer: Replayer;
   readonly #wrong: WrongStep[] = [];
@@ -64,7 +64,7 @@ export class DetailedReplay {
   #since: Node | null = null;
   #outcomes: Step[] = [];
 
-  /** Under another reducer than the core's, if it is given. */
+  /** `reducer` defaults to the core's `step`. */
   constructor(reducer?: Reducer) {
     this.#replayer = new Replayer({
       step: reducer,
@@ -83,7 +83,7 @@ export class DetailedReplay {
     });
   }
 
-  /** What happened so far. */
+  /** Statistics of the steps replayed so far. */
   get summary(): RunSummary {
     return this.#replayer.summary;
   }
@@ -93,12 +93,12 @@ export class DetailedReplay {
     return this.#wrong;
   }
 
-  /** Where runs are cut. */
+  /** The runs that lack an end record. */
   get cuts(): readonly CutEnd[] {
     return this.#replayer.cuts;
   }
 
-  /** Takes the next record. */
+  /** Replays the next record. */
   take(placed: PlacedRecord): void {
     const { record } = placed;
     const before = this.#state;
@@ -168,10 +168,10 @@ export class DetailedReplay {
   }
 }
 
-/** So many outcomes are kept to guess by. */
+/** Guessing is abandoned after this many steps without a keyframe. */
 const KEPT = 50_000;
 
-/** Completes `wrong` with a guess at what was recorded, if there is one that fits and nothing better is known. */
+/** Adds a guess of the recorded outcome to `wrong`, unless the outcome is already known. */
 export function withGuess(wrong: WrongStep): WrongStep {
   const { actual, before, expected, unknownOutcome } = wrong;
   if (before === null || actual === null || expected !== null || unknownOutcome === null) return wrong;
@@ -182,8 +182,8 @@ export function withGuess(wrong: WrongStep): WrongStep {
 }
 
 /**
- * Completes `wrong`, which another reducer than the core's has made of `records`, with what the core makes of the step, if
- * the core does everything up to there as it was recorded.
+ * Adds the core reducer's outcome to a step on which another reducer diverged, provided that the core reproduces
+ * `records` up to that step.
  */
 export async function withExpected(
   wrong: WrongStep,
@@ -204,34 +204,34 @@ export async function withExpected(
   return { ...wrong, expected, differences: stepDifferences(wrong.before, expected, wrong.actual) };
 }
 
-/** What is wrong with a step, in lines. */
+/** Describes a diverging step, one line per detail. */
 export function describeWrongStep(wrong: WrongStep): readonly string[] {
   const { actual, before, difference, differences, guessed, message } = wrong;
   const lines: string[] = [];
   if (message !== null) lines.push(`input: ${describeMessage(message)}`);
-  if (guessed) lines.push("a guess at what was recorded, which fits the bits of its hash:");
+  if (guessed) lines.push("the recorded outcome, guessed from its checksum:");
   if (differences.length > 0) return [...lines, ...differences.map(describeDifference)];
   if (before === null || actual === null || difference.what === "keyframe") return lines;
   const changes = changesOf(before, actual[0]).map(describeChanged);
   return [
     ...lines,
-    "what this version makes of it (a recording holds hashes of outcomes; diff --with the version that recorded it shows both):",
+    "the outcome with this version (a recording holds hashes of outcomes; diff --with the version that recorded it shows both):",
     ...(changes.length === 0 ? ["no change"] : changes),
-    ...actual[1].map((effect) => `wants: ${describeEffect(effect)}`),
+    ...actual[1].map((effect) => `effect: ${describeEffect(effect)}`),
   ];
 }
 
-/** What is wrong with a step, for programs. */
+/** The JSON form of a diverging step. */
 export interface WrongStepJson extends ReplayDifference {
   /** The input, in words; null if a keyframe differs. */
   readonly input: string | null;
-  /** Whether what was recorded is a guess that fits the recorded bits. */
+  /** Whether the recorded outcome was guessed from its checksum. */
   readonly guessed: boolean;
-  /** Member by member, where what was recorded is known. */
+  /** The differing fields, if the recorded outcome is known. */
   readonly differences: readonly unknown[];
 }
 
-/** What is wrong with a step, for programs. */
+/** Converts a diverging step to JSON. */
 export function wrongStepToJson({ difference, differences, guessed, message }: WrongStep): WrongStepJson {
   return {
     ...difference,

@@ -1,7 +1,5 @@
 /**
- * Forks the run of one node: it goes on differently from a step of its past.
- *
- * What the other nodes would have sent is unknown. Their messages stay as recorded, unless they are edited.
+ * Forks one node's run by changing its inputs after a given step. Peers do not react: their messages stay as recorded.
  * `fork_timeline.ts` forks a whole cluster.
  *
  * @module
@@ -10,25 +8,25 @@ import type { Message } from "../../../core/message.ts";
 import { Problem } from "../../runtime/problem.ts";
 import type { Input, Run } from "../run/run.ts";
 
-/** What is to be different. */
+/** Changes to a run's inputs. */
 export interface Edits {
-  /** Up to this step everything stays as it was. */
+  /** The last unchanged step. */
   readonly at: number;
-  /** These steps, which are later ones, do not happen. */
+  /** Later steps to omit. */
   readonly drop?: readonly number[];
   /** The node receives these messages right after step `at`. */
   readonly insert?: readonly Message[];
-  /** By the number of a later step: the message that the node receives in it instead. */
+  /** Replacement inputs for later steps, by step number. */
   readonly edit?: ReadonlyMap<number, Message>;
 }
 
-/** An edit is not possible. */
+/** Thrown when an edit refers to a step or node that cannot be edited. */
 export class EditError extends Problem {
   /** The name of the error. */
   override readonly name = "EditError";
 }
 
-/** The run that `edits` make of `run`. Throws {@linkcode EditError}. */
+/** Applies `edits` to `run`. Throws {@linkcode EditError}. */
 export function forkRun(run: Run, edits: Edits): Run {
   const { at, drop = [], insert = [], edit = new Map<number, Message>() } = edits;
   const last = run.before + run.inputs.length;
@@ -39,7 +37,7 @@ export function forkRun(run: Run, edits: Edits): Run {
   }
   for (const number of [...drop, ...edit.keys()]) {
     if (number > at && number <= last) continue;
-    throw new EditError(`Step ${number} cannot be changed: only the steps ${at + 1} to ${last} are behind step ${at}.`);
+    throw new EditError(`Step ${number} cannot be changed: only the steps ${at + 1} to ${last} come after step ${at}.`);
   }
   const dropped = new Set(drop);
   const past = run.inputs.slice(0, at - run.before);

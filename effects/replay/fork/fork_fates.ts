@@ -1,5 +1,5 @@
 /**
- * What became of the messages in a recording: a fork delivers its own messages in the same way.
+ * The recorded network's behavior, which a fork imitates when delivering its own messages.
  *
  * @module
  */
@@ -12,27 +12,27 @@ import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
 
 /** A message that was sent in the recording. */
 interface Sent {
-  /** The step that sent it. */
+  /** The sending step. */
   readonly at: number;
-  /** The steps that received it; none if it was lost. */
+  /** The receiving steps; empty if the message was lost. */
   readonly received: readonly number[];
 }
 
-/** From so many steps before the fork it is learned how long messages take. */
+/** The number of steps before the fork from which message delays are sampled. */
 const LOOK_BACK = 2_000;
 
 /** How the messages of a timeline were delivered, from the step of a fork on. */
 export class RecordedFates {
   readonly #timeline: Timeline;
   readonly #at: number;
-  /** Recorded steps that receive a message which was sent after the fork, and which the fork has sent as well. */
+  /** Recorded receipts whose message the fork has also sent. */
   readonly #arriving = new Set<number>();
-  /** What was sent after the fork and what the fork has not sent yet, by sender and content, oldest first. */
+  /** Recorded sends that the fork has not repeated yet, by sender and content, oldest first. */
   readonly #expected = new Map<string, Sent[]>();
-  /** What was sent from each node to each other one, oldest first. */
+  /** The recorded sends on each link, oldest first. */
   readonly #ways = new Map<string, Sent[]>();
 
-  /** Behind step `at`. */
+  /** `at` is the last step before the fork. */
   constructor(timeline: Timeline, at: number) {
     this.#timeline = timeline;
     this.#at = at;
@@ -47,8 +47,8 @@ export class RecordedFates {
   }
 
   /**
-   * A message is sent in the other future, while the recording is at step `now`. Returns before which recorded steps it
-   * arrives on its own account; nothing if recorded steps receive it, or if it is lost.
+   * Schedules a message that the fork sends at recorded step `now`. Returns the steps before which to deliver it. The
+   * result is empty if the message is lost, or if a recorded step delivers it.
    */
   send(from: NodeId, message: PeerMessage, now: number): readonly number[] {
     const [sent] = this.#expected.get(`${from} ${keyOf(message)}`)?.splice(0, 1) ?? [];
@@ -56,12 +56,12 @@ export class RecordedFates {
     const delays: number[] = [];
     for (const received of sent.received) {
       if (received > now) this.#arriving.add(received);
-      else delays.push(now + received - sent.at); // it was sent later than in the recording
+      else delays.push(now + received - sent.at); // the fork sent it later than the recording did
     }
     return delays;
   }
 
-  /** What a node's disk reports in steps behind `besides` of what it was asked for up to step `last`, in the same run. */
+  /** The disk completions recorded after step `besides` for writes that the node issued up to step `last`. */
   unreported(node: NodeId, last: number, besides: number): readonly Message[] {
     const messages: Message[] = [];
     const position = this.#timeline.nodes.indexOf(node);
@@ -84,7 +84,9 @@ export class RecordedFates {
     }
   }
 
-  /** The fate of the recorded message on the same way that was sent next to `now`; the next step if there is none. */
+  /**
+   * Copies the delay or loss of the nearest recorded message on the same link. Without one, delivers at the next step.
+   */
   #likeOthers(from: NodeId, to: NodeId, now: number): readonly number[] {
     let nearest: Sent | null = null;
     for (const sent of this.#ways.get(`${from} ${to}`) ?? []) {

@@ -1,6 +1,5 @@
 /**
- * A cluster that goes on from a step of its recording, with the recorded messages or with others. The rules are in
- * `fork_timeline.ts`.
+ * Simulates a cluster after a fork, following the rules in `fork_timeline.ts`.
  *
  * @module
  */
@@ -14,18 +13,18 @@ import type { Timeline, TimelineRun, TimelineStep } from "../timeline/timeline.t
 
 import type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions } from "./forked.ts";
 
-/** A fork has at most so many steps. */
+/** The default limit on steps after a fork. */
 const MOST = 100_000;
 
 /** A message in flight that was not sent in the recording. */
 interface Envelope {
   readonly message: Message;
   readonly to: NodeId;
-  /** It arrives before the recorded step with this number. */
+  /** The recorded step before which the message arrives. */
   readonly due: number;
 }
 
-/** The cluster while it goes on. */
+/** The state of a forked cluster. */
 export class Future {
   readonly #timeline: Timeline;
   readonly #at: number;
@@ -39,7 +38,7 @@ export class Future {
   #envelopes: Envelope[] = [];
   #now: number;
 
-  /** Everything is as it was after step `at`. */
+  /** Starts from the states after step `at`. */
   constructor(timeline: Timeline, at: number, { most = MOST, step = coreStep }: ForkTimelineOptions) {
     this.#timeline = timeline;
     this.#at = at;
@@ -54,7 +53,7 @@ export class Future {
     }
   }
 
-  /** Whether there are as many steps as there may be. */
+  /** Whether the step limit is reached. */
   get over(): boolean {
     return this.#steps.length >= this.#most;
   }
@@ -65,7 +64,7 @@ export class Future {
     this.#step(node, message, "changed", null);
   }
 
-  /** Lets what is due before the recorded step `number` arrive. */
+  /** Delivers the messages that are due before recorded step `number`. */
   advance(number: number): void {
     for (;;) {
       const due = this.#envelopes.filter((envelope) => envelope.due <= number).sort((a, b) => a.due - b.due)[0];
@@ -79,7 +78,7 @@ export class Future {
     this.#now = number;
   }
 
-  /** The recorded step, or another one in its place, if it still happens. */
+  /** Repeats a recorded step if its message still arrives, or replaces its input with `edited`. */
   recorded(step: TimelineStep, edited: Message | undefined): void {
     const { message, node, number } = step;
     this.#restart(number);
@@ -94,21 +93,20 @@ export class Future {
     this.#step(node, message, "recorded", number);
   }
 
-  /** The recorded step does not happen. */
+  /** Omits a recorded step. */
   vanish({ node, number }: TimelineStep): void {
     this.#restart(number);
     this.#vanished.push(number);
     this.#diverge(node, number - 1, number);
   }
 
-  /** Delivers what is still in flight, and what comes of that. */
+  /** Delivers messages until none are in flight. */
   settle(): void {
     while (this.#envelopes.length > 0 && !this.over) {
       this.advance(Math.min(...this.#envelopes.map(({ due }) => due)));
     }
   }
 
-  /** What came of it. */
   outcome(): ForkedTimeline {
     const nodes = new Map([...this.#machines].map(([id, { node }]) => [id, node]));
     return { at: this.#at, steps: this.#steps, vanished: this.#vanished, diverged: this.#diverged, nodes };
@@ -131,7 +129,7 @@ export class Future {
     for (const at of due) this.#envelopes.push({ message, to: message.to, due: at });
   }
 
-  /** The disk and the state machine of a diverged node are done at once. */
+  /** A diverged node's writes and applies complete immediately. */
   #finish(machine: ForkedNode): void {
     for (let reports = machine.work(); reports !== null; reports = machine.work()) this.#report(machine, reports);
   }
@@ -141,8 +139,8 @@ export class Future {
   }
 
   /**
-   * From here on, behind step `last`, the node is on its own: what its disk and its state machine still had to do is done,
-   * but for what the recorded step `besides` says.
+   * Detaches a node from its recording after step `last`, and completes its pending writes and applies, except the one
+   * that step `besides` reports.
    */
   #diverge(id: NodeId, last: number, besides: number = last): void {
     const machine = this.#machines.get(id);
@@ -173,7 +171,7 @@ export class Future {
     if (this.#diverged.has(run.node)) this.#finish(machine);
   }
 
-  /** Whether the machine of a node was off, just before a recorded step. */
+  /** Whether a node was down just before a recorded step. */
   #isDown(node: NodeId, number: number): boolean {
     for (const [first, run] of this.#starts) {
       if (run.node !== node || first < number) continue;
@@ -186,7 +184,7 @@ export class Future {
   }
 }
 
-/** Whether it is what a disk or a state machine reports of its work. */
+/** Whether a message reports completed work of the disk or state machine. */
 function isReport(message: Message): boolean {
   if (isOwn(message)) return true;
   switch (message.type) {
@@ -196,7 +194,7 @@ function isReport(message: Message): boolean {
     case "SnapshotUnavailable":
     case "Compact":
       return true;
-    default: // what hosts and clients ask for
+    default: // requests from the host or clients
       return false;
   }
 }

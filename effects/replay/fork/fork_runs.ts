@@ -1,5 +1,5 @@
 /**
- * The runs of the nodes of a fork: what a recording of it would hold.
+ * Converts a fork to per-node runs, so that it can be written as a recording.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import type { ForkedTimeline } from "./forked.ts";
 import { type Input, type Run, runOf } from "../run/run.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
-/** A run that is being put together. */
+/** A run under construction. */
 interface Growing {
   readonly node: Node;
   readonly before: number;
@@ -20,10 +20,10 @@ interface Growing {
   readonly inputs: Input[];
 }
 
-/** Times from here on are milliseconds since 1970; smaller ones are those of a clock that starts at 0. */
+/** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
 const EPOCH_TIMES = 1e11;
 
-/** The runs of each node: the past, and the future that `fork` found. */
+/** Returns each node's runs: the recorded steps up to the fork, followed by the forked ones. */
 export function runsOfFork(timeline: Timeline, fork: ForkedTimeline): ReadonlyMap<NodeId, readonly Run[]> {
   const runs = new Map<NodeId, Growing[]>();
   let now = timeline.length === 0 ? null : timeline.step(1).at;
@@ -59,7 +59,7 @@ export function runsOfFork(timeline: Timeline, fork: ForkedTimeline): ReadonlyMa
   return new Map([...runs].map(([id, mine]) => [id, mine.map((run, i) => finished(run, i, i + 1 < mine.length))]));
 }
 
-/** Up to where a start applies the log; 0 if it does not. */
+/** The index up to which a starting node applies its log, or 0. */
 function appliedBy({ applied, commit }: Node): number {
   return commit > applied ? commit : 0;
 }

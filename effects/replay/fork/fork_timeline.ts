@@ -1,16 +1,11 @@
 /**
- * Forks a whole cluster: the nodes go on from a step of their recording, and some of their messages are changed.
+ * Forks a whole cluster at a recorded step, with some messages changed. After the fork:
  *
- * What happens after the fork follows from the recording:
- *
- * - Requests of the hosts (ticks, proposals, reads, campaigns) come in the recorded order.
- * - A node receives what was recorded until one of its messages is another one. From then on it has diverged: its disk and its
- *   state machine finish at once whatever they are given.
- * - A message that was sent in the recording as well is delivered as there: in the recorded step, late, twice or never. One
- *   that is not sent any more does not arrive.
- * - A new message is delivered like the recorded one between the same nodes that was sent next to it: it takes as many steps,
- *   or is lost as well.
- * - A node that was started again in the recording starts with what its disk holds now.
+ * - Host requests (ticks, proposals, reads, campaigns) keep their recorded order.
+ * - A node diverges at its first changed input. From then on its writes and applies complete immediately.
+ * - A message that was also recorded has the same delay, duplication or loss. One that is no longer sent never arrives.
+ * - A new message has the delay or loss of the nearest recorded message on the same link.
+ * - A recorded restart recovers from the forked disk.
  *
  * @module
  */
@@ -22,7 +17,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 
 export * from "./forked.ts";
 
-/** The future that `edits` make of `timeline`. Throws {@linkcode EditError}. */
+/** Simulates the cluster of `timeline` with `edits` applied. Throws {@linkcode EditError}. */
 export function forkTimeline(
   timeline: Timeline,
   edits: TimelineEdits,
@@ -53,7 +48,7 @@ function checkEdits(
   for (const number of [...drop, ...edit.keys()]) {
     if (number > at && number <= length) continue;
     throw new EditError(
-      `Step ${number} cannot be changed: only the steps ${at + 1} to ${length} are behind step ${at}.`,
+      `Step ${number} cannot be changed: only the steps ${at + 1} to ${length} come after step ${at}.`,
     );
   }
   for (const { node } of insert) {

@@ -9,52 +9,51 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Reducer } from "../run/run.ts";
 
-/** What is to be different in a cluster. */
+/** Changes to a cluster's inputs. */
 export interface TimelineEdits {
-  /** Up to this step everything stays as it was. */
+  /** The last unchanged step. */
   readonly at: number;
-  /** These steps, which are later ones, do not happen. */
+  /** Later steps to omit. */
   readonly drop?: readonly number[];
   /** Nodes receive these messages right after step `at`. */
   readonly insert?: readonly { readonly node: NodeId; readonly message: Message }[];
-  /** By the number of a later step: the message that the node receives in it instead. */
+  /** Replacement inputs for later steps, by step number. */
   readonly edit?: ReadonlyMap<number, Message>;
 }
 
 /**
- * Where the message of a step comes from: from the recording; from an edit (`changed`); from a node that did not send it in
- * the recording (`new`); or from the disk or the state machine of a diverged node (`report`). In a `restart`, which has no
- * message, the node starts again.
+ * The source of a forked step's input: the recording, an edit (`changed`), a message that only the fork sent (`new`),
+ * or a diverged node's disk or state machine (`report`). A `restart` has no input.
  */
 export type ForkedOrigin = "recorded" | "changed" | "new" | "report" | "restart";
 
 /** A step after the fork. */
 export interface ForkedStep {
-  /** The node. */
+  /** The node that takes the step. */
   readonly node: NodeId;
-  /** Where its message comes from. */
+  /** The source of the input. */
   readonly origin: ForkedOrigin;
-  /** The recorded step in whose place it is; null if there is none. */
+  /** The corresponding recorded step, or null. */
   readonly recorded: number | null;
-  /** What the node receives; null if it starts again. */
+  /** The input; null for a restart. */
   readonly message: Message | null;
-  /** The state before. */
+  /** The state before the step. */
   readonly before: Node;
-  /** The state after. */
+  /** The state after the step. */
   readonly after: Node;
-  /** What it wants done. */
+  /** The resulting effects. */
   readonly outbox: Outbox;
 }
 
 /** A cluster after a fork. */
 export interface ForkedTimeline {
-  /** Up to this step of the recording everything is as it was. */
+  /** The last unchanged step of the recording. */
   readonly at: number;
-  /** What happens then. */
+  /** The steps after the fork. */
   readonly steps: readonly ForkedStep[];
   /** Recorded steps that do not happen any more. */
   readonly vanished: readonly number[];
-  /** The nodes that have received something else than was recorded, and the position in `steps` of the first difference. */
+  /** For each node whose inputs differ from the recording, the position in `steps` of its first difference. */
   readonly diverged: ReadonlyMap<NodeId, number>;
   /** The states at the end. */
   readonly nodes: ReadonlyMap<NodeId, Node>;
@@ -62,8 +61,8 @@ export interface ForkedTimeline {
 
 /** The options of a fork. */
 export interface ForkTimelineOptions {
-  /** Another reducer than the core's. */
+  /** The reducer to use. Default: the core's `step`. */
   readonly step?: Reducer;
-  /** The most steps, because a cluster may never stop sending; 100,000 if it is not given. */
+  /** The maximum number of steps, since a cluster may never stop sending. Default: 100,000. */
   readonly most?: number;
 }

@@ -1,6 +1,6 @@
 /**
- * A node that may behave differently than in its recording, with a host of its own. The host shows whether a recorded message
- * is still possible, and with what the node would start again.
+ * A node with a model of its disk and state machine. The model decides whether a recorded input is still possible after
+ * an edit, and which state a restart recovers.
  *
  * @module
  */
@@ -23,17 +23,15 @@ import type { Reducer } from "../run/run.ts";
 /** A message of an outbox, for a peer or for the node itself. */
 export interface SentMessage {
   readonly message: PeerMessage | Persisted;
-  /** The write that it waits for; null if it leaves at once. */
+  /** The write that must be durable first; null if the message is sent immediately. */
   readonly behind: Persist | null;
 }
 
-/** A step that a machine has taken. */
 export interface TakenStep {
   readonly before: Node;
   readonly after: Node;
-  /** What the node wants done. */
   readonly outbox: Outbox;
-  /** The messages in it. */
+  /** The messages in the outbox. */
   readonly sent: readonly SentMessage[];
 }
 
@@ -42,7 +40,7 @@ export class ForkedNode {
   readonly #reducer: Reducer;
   #host: Host;
 
-  /** Everything that `node` holds up to its stable index is durable. */
+  /** The entries of `node` up to its stable index count as durable. */
   constructor(node: Node, reducer: Reducer) {
     this.#reducer = reducer;
     this.#host = hostOf(node);
@@ -56,7 +54,7 @@ export class ForkedNode {
     return this.#host.id;
   }
 
-  /** Up to where the state machine was handed the log. */
+  /** The last index passed to the state machine. */
   get handed(): number {
     const { node, pending } = this.#host;
     const last = pending.at(-1);
@@ -64,7 +62,7 @@ export class ForkedNode {
     return "entry" in last ? last.entry.index : last.snapshot.index;
   }
 
-  /** The node receives `message`. */
+  /** Steps the node with `message`. */
   take(message: Message): TakenStep {
     if (message.type === "Persisted") this.#finishUpTo(message);
     const before = this.node;
@@ -78,18 +76,20 @@ export class ForkedNode {
     return { before, after, outbox, sent };
   }
 
-  /** The write, and every earlier one, is durable. */
+  /** Completes a write and all earlier ones. */
   durable(persist: Persist): void {
     while (this.#host.queue.includes(persist)) this.#flush();
   }
 
-  /** Everything that the node holds is durable. */
+  /** Makes the node's whole state durable. */
   flush(): void {
     const { log } = this.node;
     this.#host = { ...this.#host, queue: [], disk: { ...diskOf(this.node), log } };
   }
 
-  /** The disk, or else the state machine, does some of its work; returns their reports, or null if all is done. */
+  /**
+   * Completes a pending write, or else a pending apply. Returns the resulting messages, or null if nothing is pending.
+   */
   work(): readonly Message[] | null {
     if (this.#host.queue.length > 0) return this.#flush().filter((message) => !isForPeer(message, this.id));
     if (this.#host.pending.length === 0) return null;
@@ -98,26 +98,26 @@ export class ForkedNode {
     return reports;
   }
 
-  /** Makes a snapshot of what is applied, and keeps the log; returns the reports of it. */
+  /** Takes a snapshot of the applied state without compacting. Returns the messages that announce it. */
   makeSnapshot(): readonly Message[] {
     const [host, messages] = makeSnapshot(this.#host, { keep: Infinity });
     this.#host = host;
     return messages;
   }
 
-  /** The node starts again, and everything that it holds then is durable. */
+  /** Resets the node to a state, with a matching disk. */
   begin(node: Node): void {
     this.#host = hostOf(node);
   }
 
-  /** The node starts again: as it was `recorded`, if its disk holds what it held then, or with what it holds now. */
+  /** Restarts the node: in the `recorded` state if the disk matches it, and otherwise from the disk. */
   restart(recorded: Node): void {
     const { disk: { hardState, log, snapshot }, machine: { index: _, ...machine } } = this.#host;
     const was = diskOf(recorded);
     const isAsRecorded = differencesOf(
       [was.hardState?.term, was.hardState?.vote, was.log],
       [hardState?.term, hardState?.vote, log],
-    ).length === 0; // the commit index may lag behind, or be known from what was applied
+    ).length === 0; // ignores the commit index, which may lag or be derived from the applied index
     if (isAsRecorded || hardState === null) return this.begin(recorded);
     const { id, options, applied } = this.node;
     const [first, last] = [log.snapshot.index, log.last.index];
@@ -127,7 +127,7 @@ export class ForkedNode {
     this.begin(E.isRight(started) ? started.right[0].node : recorded);
   }
 
-  /** The disk reports a write: that one and every earlier one is durable. */
+  /** Completes all writes up to the one that a `Persisted` message reports. */
   #finishUpTo({ last }: Persisted): void {
     const reports = (write: Persist): boolean =>
       write.then.some((one) =>
@@ -139,7 +139,7 @@ export class ForkedNode {
   #flush(): readonly Message[] {
     const { queue: [write, ...later], disk: { log } } = this.#host;
     const { entries, snapshot } = write;
-    // What was asked for before the recording begins is not known, and may leave a gap.
+    // Writes issued before the recording began are unknown, and may leave a gap.
     const fits = entries.length === 0 || O.isSome(snapshot) ||
       (entries[0].index > log.snapshot.index && entries[0].index <= log.last.index + 1);
     const [host, then] = flush(fits ? this.#host : { ...this.#host, queue: [{ ...write, entries: [] }, ...later] });
@@ -148,12 +148,12 @@ export class ForkedNode {
   }
 }
 
-/** A text that is the same for equal messages. */
+/** A map key that is equal for equal messages. */
 export function keyOf(message: Message): string {
   return toBase64(encode(message, writeMessage));
 }
 
-/** A host whose node has handed out what is committed and durable, and has written what it takes to be durable. */
+/** Builds a host for `node`: stable entries are on disk, and those also committed are queued for the state machine. */
 function hostOf(node: Node): Host {
   const { id, applied, commit, stable, log } = node;
   const first = Math.max(applied, log.snapshot.index) + 1;
@@ -167,7 +167,7 @@ function diskOf({ term, vote, commit, log, stable, snapshot }: Node): DurableSta
   return { hardState, log: durable, snapshot: O.toNullable(snapshot) };
 }
 
-/** The state machine of `node`, and what of its work is left. */
+/** The state machine at the node's applied index, and its remaining work. */
 function restOf({ applied, configuration, log }: Node, pending: readonly Work[]): Pick<Host, "machine" | "pending"> {
   return {
     machine: { index: applied, term: log.termAt(applied), configuration: idsOf(configuration) },

@@ -1,5 +1,5 @@
 /**
- * Messages that a person types into a command or a page.
+ * Decodes a message given on the command line or in the viewer.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { describeErrors } from "../recording/json_errors.ts";
 import { message as recorded } from "../recording/json_message.ts";
 import { Message } from "./message.ts";
 
-/** The message in `json`: copied from a recording with all its members, or as in a message log. On the left is what is wrong. */
+/** Accepts a message copied from a recording or written as in a message log. A `Left` describes the error. */
 export function messageIn(json: unknown): Either<string, Message> {
   return pipe(recorded.decode(json), E.orElse(() => Message.decode(json)), E.mapLeft(describeErrors));
 }

@@ -9,39 +9,65 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import type { ConfChange } from "../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
-import { type Entry, entryAt, type EntryId, ORIGIN, type Proposal, proposal as proposalOf } from "../../../core/entry.ts";
+import {
+  type Entry,
+  entryAt,
+  type EntryId,
+  ORIGIN,
+  type Proposal,
+  proposal as proposalOf,
+} from "../../../core/entry.ts";
 import { type MessageCodecs, messageCodecs, UNKNOWN_SIZE } from "../recording/json_message.ts";
 import { isObject, needed, struct } from "../recording/json_struct.ts";
 import { type JsonCodec, option } from "../recording/json_values.ts";
 import { bytes, payload } from "./text_bytes.ts";
 
-export const LOGGED: MessageCodecs = messageCodecs({ struct, option: nullOrOption, bytes, payload, entry: shortEntry, proposal: shortProposal });
+export const LOGGED: MessageCodecs = messageCodecs({
+  struct,
+  option: nullOrOption,
+  bytes,
+  payload,
+  entry: shortEntry,
+  proposal: shortProposal,
+});
 
 /** Also accepts an fp-ts `Option` as `JSON.stringify` writes it. */
 function nullOrOption<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
   const { encode, is, name, validate } = option(codec);
-  const plain = (value: unknown): unknown => !isObject(value) || !("_tag" in value) ? value : value._tag === "None" ? null : value.value;
+  const plain = (value: unknown): unknown =>
+    !isObject(value) || !("_tag" in value) ? value : value._tag === "None" ? null : value.value;
   return new t.Type<Option<A>, unknown>(name, is, (value, context) => validate(plain(value), context), encode);
 }
 
 /** A proposal may be a string, an object with `data`, or an object with a configuration `change`. */
 function shortProposal(full: JsonCodec<Proposal>, confChange: JsonCodec<ConfChange>): JsonCodec<Proposal> {
   const withChange = struct<{ readonly change: ConfChange }>(full.name, { change: needed(confChange) });
-  return new t.Type<Proposal, unknown>(full.name, full.is,
-    (value, context) => isObject(value) && "change" in value
-      ? pipe(withChange.validate(value, context), E.map(({ change }) => proposeConfChange(change)))
-      : pipe(full.validate(unfolded(value), context), E.map(sized)),
-    (value) => withoutSize(full.encode(value), value.size === proposalOf(value.data, value.type).size));
+  return new t.Type<Proposal, unknown>(
+    full.name,
+    full.is,
+    (value, context) =>
+      isObject(value) && "change" in value
+        ? pipe(withChange.validate(value, context), E.map(({ change }) => proposeConfChange(change)))
+        : pipe(full.validate(unfolded(value), context), E.map(sized)),
+    (value) => withoutSize(full.encode(value), value.size === proposalOf(value.data, value.type).size),
+  );
 }
 
 /** An entry may be a string. An omitted index or term is 0 until {@linkcode placed} fills it in. */
 function shortEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
-  return new t.Type<Entry, unknown>(full.name, full.is,
-    (value, context) => pipe(full.validate(unfolded(value), context), E.map((entry) => entry.index > 0 && entry.term > 0 ? sizedEntry(entry) : entry)),
-    (value) => withoutSize(full.encode(value), value.size === sizedEntry({ ...value, size: UNKNOWN_SIZE }).size));
+  return new t.Type<Entry, unknown>(
+    full.name,
+    full.is,
+    (value, context) =>
+      pipe(
+        full.validate(unfolded(value), context),
+        E.map((entry) => entry.index > 0 && entry.term > 0 ? sizedEntry(entry) : entry),
+      ),
+    (value) => withoutSize(full.encode(value), value.size === sizedEntry({ ...value, size: UNKNOWN_SIZE }).size),
+  );
 }
 
-/** The entries behind `prev`: those without an index follow it, and those without a term have `term`. */
+/** Fills in omitted fields: indexes continue from `prev`, and terms default to `term`. */
 export function placed(entries: readonly Entry[], prev: EntryId = ORIGIN, term: number = prev.term): readonly Entry[] {
   return entries.map((entry, i) =>
     sizedEntry({ ...entry, index: entry.index || prev.index + 1 + i, term: entry.term || term })

@@ -1,5 +1,5 @@
 /**
- * The codec of effects: what the reducer wants done.
+ * The JSON codec of effects.
  *
  * @module
  */
@@ -16,10 +16,10 @@ import { Message } from "./message.ts";
 import { type Members, needed, struct } from "../recording/json_struct.ts";
 import { bytes } from "./text_bytes.ts";
 
-/** One thing that a node wants done. */
+/** An action that the reducer asks its host to perform. */
 export type Effect = core.Effect;
 
-/** The members of each variant of `A`. */
+/** The fields of each variant of `A`. */
 type Variants<A extends Tagged<string>> = {
   readonly [T in A["type"]]: Members<Omit<Extract<A, Tagged<T>>, "type">>;
 };
@@ -64,14 +64,16 @@ function isSent(message: Message): boolean {
   return "from" in message || message.type === "Persisted";
 }
 
-/** The messages that `is` is true of. */
+/** The message codec, restricted to messages that satisfy `is`. */
 function only<A extends Message>(is: (message: Message) => boolean): JsonCodec<A> {
   return Message.pipe(
     new t.Type<A, Message, Message>(
       "message",
       (value): value is A => Message.is(value) && is(value),
       (message, context) =>
-        is(message) ? t.success(message as A) : t.failure(message, context, `${message.type} is for a host`),
+        is(message)
+          ? t.success(message as A)
+          : t.failure(message, context, `${message.type} is a host message and cannot be sent`),
       (message) => message,
     ),
   );
@@ -82,12 +84,12 @@ function named<A extends string>({ names }: Enumeration<A>): JsonCodec<A> {
   return new t.Type<A, unknown>(
     "name",
     is,
-    (value, context) => is(value) ? t.success(value) : t.failure(value, context, `it is none of ${names.join(", ")}`),
+    (value, context) => is(value) ? t.success(value) : t.failure(value, context, `expected one of ${names.join(", ")}`),
     (value) => value,
   );
 }
 
-/** A reason, with the members that its binary form has: numbers and names. */
+/** Derives the JSON codec of a reason from its binary codec. */
 function reason<A extends Tagged<string>>({ variants }: UnionCodec<A>): JsonCodec<A> {
   const members = (codecs: object) =>
     Object.fromEntries(Object.entries(codecs).map(([name, codec]) => [name, needed(numberOrName(codec))]));
@@ -101,7 +103,7 @@ function numberOrName(codec: Codec<unknown>): t.Mixed {
   if (codec instanceof Enumeration) return named(codec);
   if (codec === WHOLE) return whole;
   if (codec === REAL) return real;
-  throw new Error("Cannot write a reason as JSON: it has a member that is neither a number nor a name.");
+  throw new Error("Cannot write a reason as JSON: its fields must be numbers or enumerations.");
 }
 
 function union<A extends Tagged<string>>(name: string, variants: Variants<A>): JsonCodec<A> {

@@ -1,5 +1,5 @@
 /**
- * Makes a message log of a timeline.
+ * Exports a timeline as a message log.
  *
  * @module
  */
@@ -7,8 +7,8 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { LogWriter } from "./log_writer.ts";
 
 /**
- * The lines of a log with all steps of `timeline`, some at a time. `late` says that nodes were down before their first steps, as
- * is known of recordings of nodes that ran.
+ * Yields the lines of a log with all steps of `timeline`, in batches. With `late`, each node starts just before its
+ * first step instead of at the header.
  */
 export function* logOfTimeline(timeline: Timeline, late: boolean): Generator<readonly string[]> {
   const writer = new LogWriter();

@@ -13,19 +13,19 @@ import type { Disk } from "./log_line.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./message.ts";
 
-/** A message that a node got, and what came of it. */
+/** One reducer call caused by a log line. */
 export interface LogStep {
   readonly before: Node;
   readonly message: Message;
   readonly after: Node;
   readonly outbox: Outbox;
-  /** When, in milliseconds; null if the log does not say it. */
+  /** The time in milliseconds, if logged. */
   readonly at: number | null;
-  /** The line with the message, or with the one that made the node tell itself this. */
+  /** The line of the message, or of its cause if the message was added for an instant disk. */
   readonly line: number;
 }
 
-/** The nodes of a log, as far as it was read. */
+/** The states of a log's nodes after the events so far. */
 export class LogFold {
   readonly #nodes = new Map<NodeId, Node>();
   readonly #disk: Disk;
@@ -36,12 +36,11 @@ export class LogFold {
     this.#step = step;
   }
 
-  /** Their states. */
   get nodes(): ReadonlyMap<NodeId, Node> {
     return this.#nodes;
   }
 
-  /** The steps that come of an event; none where a node begins. */
+  /** Applies an event and returns the resulting steps. A state event has none. */
   take({ at, happened, line, node: id }: LogEvent): readonly LogStep[] {
     if ("state" in happened) {
       this.#nodes.set(id, happened.state);
@@ -52,7 +51,7 @@ export class LogFold {
     const inbox: Message[] = [happened.message];
     let node = this.#nodes.get(id);
     for (const message of inbox) {
-      if (node === undefined) break; // a reader has begun it
+      if (node === undefined) break; // unreachable: readers emit a node's state before its messages
       const [after, outbox] = this.#step(node, message);
       steps.push({ before: node, message, after, outbox, at, line });
       if (this.#disk === "instant") inbox.push(...toItself(outbox));

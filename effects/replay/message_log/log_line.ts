@@ -1,5 +1,5 @@
 /**
- * The lines of a message log: how the nodes began, and who got which message.
+ * The codecs of a message log's header and event lines.
  *
  * @module
  */
@@ -18,42 +18,40 @@ import { isObject, needed, optional, shortly, struct } from "../recording/json_s
 /** The version of the format that this program writes. */
 export const LOG_VERSION: Version = { major: 1, minor: 0 };
 
-/** The first line that a log needs, as people are shown it. */
+/** An example header for error messages. */
 export const FIRST_LINE = '{"nodes":[1,2,3]}';
 
-/** Another line, as people are shown it. */
+/** An example message for error messages. */
 export const MESSAGE_LINE = '{"node":1,"message":{"type":"Campaign"}}';
 
-/** What is wrong with a first line that does not name the nodes. */
-export const NO_NODES = `"nodes" lists the numbers of the nodes, or their states with an "id": ${FIRST_LINE}`;
+export const NO_NODES = `"nodes" must be an array of node ids, or of states with an "id", such as ${FIRST_LINE}`;
 
 /**
- * Whether the log has what nodes tell themselves when a disk is done: their own votes and acknowledgements, and `Persisted`.
- * "logged": it has them all. "instant": it has none; each is told at once.
+ * How a node gets the messages that follow a disk write: `Persisted` and its own votes and acknowledgements. They are
+ * either all "logged", or added by the replay as if the disk were "instant".
  */
 export type Disk = "instant" | "logged";
 
-/** The first line: how the nodes began. */
+/** The header, which defines the initial cluster. */
 export interface FirstLine {
-  /** The version of the format; the newest one if it is left out. */
+  /** Default: the current version. */
   readonly version: Version;
-  /** The voters of the cluster: their numbers, or their states with their numbers. */
+  /** The voters, each as an id or as a state with an `id`. */
   readonly nodes: readonly unknown[];
-  /** Those that are not as usual. */
   readonly options: Options;
-  /** Null if the log has to be looked at. */
+  /** Null means that it is inferred from the messages. */
   readonly disk: Disk | null;
 }
 
-/** A later line: what happened to a node. */
+/** A line after the header: a message or a state. */
 export interface LaterLine {
-  /** The node; null if the message says it, or if there is only one. */
+  /** Null if the message's `to` field gives the node, or there is only one. */
   readonly node: NodeId | null;
-  /** When, in milliseconds; null if that is not known. */
+  /** The time in milliseconds, if logged. */
   readonly at: number | null;
-  /** The message that it got; null if there is a state. */
+  /** The received message; null on a state line. */
   readonly message: unknown;
-  /** The state with which it began, or went on; null if there is a message. */
+  /** The state in which the node starts or restarts; null on a message line. */
   readonly state: unknown;
 }
 
@@ -63,14 +61,14 @@ const version: JsonCodec<Version> = mapped(
   (value): value is Version => isObject(value) && "major" in value,
   (text) => {
     const [, major, minor] = /^(\d+)\.(\d+)$/.exec(text) ?? [];
-    if (major === undefined) return E.left(`"${text}" is no version such as "1.0"`);
+    if (major === undefined) return E.left(`expected a version such as "1.0", got ${shortly(text)}`);
     if (Number(major) === LOG_VERSION.major) return E.right({ major: Number(major), minor: Number(minor) });
-    return E.left(`message log ${text} is another format than ${LOG_VERSION.major}.x, which this version reads`);
+    return E.left(`message log ${text} is not supported; this version reads ${LOG_VERSION.major}.x`);
   },
   ({ major, minor }) => `${major}.${minor}`,
 );
 
-/** A number of bytes. `JSON.stringify` makes null of `Infinity`, which is no limit. */
+/** A byte limit. Null means no limit, because `JSON.stringify` writes `Infinity` that way. */
 const limit: JsonCodec<number> = mapped(
   "limit",
   t.union([t.null, real]),
@@ -108,7 +106,6 @@ const list: JsonCodec<readonly unknown[]> = new t.Type<readonly unknown[], unkno
   (value) => value,
 );
 
-/** The codec of the first line. */
 export const firstLine: JsonCodec<FirstLine> = struct<FirstLine>("the first line", {
   version: optional(version, LOG_VERSION),
   nodes: needed(list),
@@ -116,7 +113,7 @@ export const firstLine: JsonCodec<FirstLine> = struct<FirstLine>("the first line
   disk: optional<Disk | null>(t.union([t.keyof({ instant: null, logged: null }), t.null]), null),
 });
 
-/** Milliseconds, or a date that is written as such. */
+/** Milliseconds, or a date string. */
 const time: JsonCodec<number> = mapped(
   "time",
   t.union([t.number, t.string]),
@@ -130,7 +127,6 @@ const time: JsonCodec<number> = mapped(
   (value) => value,
 );
 
-/** The codec of a line that has a message, or a state, in a member of its own. */
 export const laterLine: JsonCodec<LaterLine> = struct<LaterLine>("a line", {
   node: optional<number | null>(t.union([whole, t.null]), null),
   at: optional<number | null>(t.union([time, t.null]), null),
@@ -157,7 +153,7 @@ function parseDate(text: string): number {
   return new Date(date).toJSON()?.startsWith(date) ? Date.parse(`${date}T${time}${zone}`) : NaN;
 }
 
-/** What `codec` makes of a line, or what is wrong with it. */
+/** Decodes a line. A `Left` describes the error. */
 export function decodeLine<A>(codec: JsonCodec<A>, value: unknown): Either<string, A> {
   return pipe(codec.decode(value), E.mapLeft(describeErrors));
 }

@@ -13,14 +13,14 @@ import { LOG_VERSION } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { Node } from "./node.ts";
 
-/** The writer of one log, which has all that nodes tell themselves. */
+/** Writes a log with `"disk":"logged"`, so the caller must pass every reducer input. */
 export class LogWriter {
   #first: Pick<Node, "configuration" | "options"> | null = null;
   readonly #begun = new Set<NodeId>();
 
   /**
-   * The lines that say that `node` begins, or goes on, in this state; none if the first line has said so, unless the node is
-   * known to have begun `late`r.
+   * Returns the lines that set the state of `node`. There are none if the header implies the state, unless `late` says
+   * that the node started after the others.
    */
   begin(node: Node, at: number | null = null, late = false): readonly string[] {
     const { configuration: { voters }, id, options } = node;
@@ -38,13 +38,13 @@ export class LogWriter {
     return [JSON.stringify({ version, ...first, disk: "logged" })];
   }
 
-  /** The line that says that the node `id` got `message`. */
+  /** Returns the line that delivers `message` to node `id`. */
   message(id: NodeId, message: Message, at: number | null = null): string {
     return JSON.stringify({ node: id, at: at ?? undefined, message: Message.encode(message) });
   }
 }
 
-/** Whether a state is that of the first start of a cluster of `voters`. */
+/** Whether `node` is a freshly bootstrapped member of `voters`. */
 function isBootstrapped(node: Node, voters: readonly NodeId[], options: Options): boolean {
   return node.log.length === 0 && pipe(
     bootstrap({ id: node.id, options }, voters),
@@ -52,12 +52,12 @@ function isBootstrapped(node: Node, voters: readonly NodeId[], options: Options)
   );
 }
 
-/** Whether two states are the same, wherever they come from. */
+/** Structural equality of states. */
 export function isSameState(a: Node, b: Node): boolean {
   return a === b || JSON.stringify(Node.encode(a)) === JSON.stringify(Node.encode(b));
 }
 
-/** The options that are not as usual; nothing if all of them are. */
+/** The options that differ from the defaults, or undefined if none do. */
 function unusual(options: Options): object | undefined {
   const others = Object.entries(options).filter(([name, value]) => value !== Reflect.get(DEFAULT_OPTIONS, name));
   if (others.length === 0) return undefined;

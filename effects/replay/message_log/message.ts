@@ -1,5 +1,5 @@
 /**
- * The codec of messages, as the table of messages lists their members.
+ * The public JSON codec of messages.
  *
  * @module
  */
@@ -12,21 +12,21 @@ import { isObject, shortly } from "../recording/json_struct.ts";
 import { LOGGED, placed } from "./dialect.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-/** Everything that a node can be told. */
+/** Any input of the reducer. */
 export type Message = core.Message;
 
 /**
- * The codec of a message: `JSON.stringify(Message.encode(message))` and `Message.decode(JSON.parse(text))`. What it reads may
- * be written by hand: a `Tick` without a random number, a command as its text.
+ * The codec of a message: `JSON.stringify(Message.encode(message))` and `Message.decode(JSON.parse(text))`. Decoding
+ * fills in defaults, such as a `Tick`'s random number, and accepts a string as an entry.
  */
 export const Message: t.Type<Message, unknown> = new t.Type<Message, unknown>(
   "Message",
   LOGGED.message.is,
   (value, context) => {
-    if (!isObject(value)) return t.failure(value, context, `a message is an object, and this is ${shortly(value)}`);
+    if (!isObject(value)) return t.failure(value, context, `a message must be an object, got ${shortly(value)}`);
     const { type } = value;
     if (!TYPES.has(type)) {
-      return t.failure(value, context, `${noMessage(type)}. Messages are ${listInWords(MESSAGE_TYPES.names)}`);
+      return t.failure(value, context, `${noMessage(type)}. The types are ${listInWords(MESSAGE_TYPES.names)}`);
     }
     return pipe(
       LOGGED.message.validate(value, context),
@@ -43,6 +43,5 @@ export const Message: t.Type<Message, unknown> = new t.Type<Message, unknown>(
 const TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names);
 
 function noMessage(type: unknown): string {
-  return type === undefined ? 'there is no "type"' : `no message is called ${shortly(type)}`;
+  return type === undefined ? '"type" is missing' : `unknown message type ${shortly(type)}`;
 }
-

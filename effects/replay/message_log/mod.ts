@@ -1,5 +1,6 @@
 /**
- * Message logs: what the nodes of a cluster were told, as JSON Lines that a person can write and any host can keep.
+ * Message logs: the messages that a cluster's nodes received, one per line. Record them, fold them through the reducer,
+ * and check them for safety violations, including logs of TinyKV and etcd.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -13,7 +14,7 @@
  * assertEquals(E.isRight(nodes) && nodes.right.get(1)?.role, "leader");
  * ```
  *
- * {@linkcode Message}, {@linkcode Effect} and {@linkcode Node} are io-ts codecs. `docs/formats.md` describes the lines. Nothing
+ * {@linkcode Message}, {@linkcode Effect} and {@linkcode Node} are io-ts codecs. `docs/reference/message-logs.md` describes the lines. Nothing
  * here needs files: it runs in browsers, too.
  *
  * @module

@@ -1,5 +1,5 @@
 /**
- * The codec of states, and states of which a person has written only what matters.
+ * The JSON codecs of complete and partial node states.
  *
  * @module
  */
@@ -26,10 +26,14 @@ interface LogJson extends EntryId {
   readonly entries: readonly Entry[];
 }
 
-/** The position behind which the log begins, and its entries. */
+/** A log as its snapshot position and the entries after it. */
 const log: JsonCodec<Log> = mapped(
   "a log",
-  struct<LogJson>("a log", { index: optional(whole, 0), term: optional(whole, 0), entries: optional(LOGGED.entries, []) }),
+  struct<LogJson>("a log", {
+    index: optional(whole, 0),
+    term: optional(whole, 0),
+    entries: optional(LOGGED.entries, []),
+  }),
   (value): value is Log => value instanceof Log,
   ({ entries, index, term }) => {
     const all = placed(entries, { index, term });
@@ -42,26 +46,29 @@ const log: JsonCodec<Log> = mapped(
 /** The codec of a state, with its whole log. */
 export const Node: t.Type<Node, unknown> = nodeCodec({ log, message: Message, snapshot: LOGGED.snapshot });
 
-/** Which node it is, and in which cluster. */
+/** The arguments for bootstrapping a node. */
 export interface FirstStart {
   readonly id: NodeId;
   readonly voters: readonly NodeId[];
   readonly options: Options;
 }
 
-/** The codec of a state that is as at the first start of a cluster, but for what is written: `{"term":3,"log":["a"]}`. */
+/**
+ * Returns a codec for partial states such as `{"term":3,"log":["a"]}`. Omitted fields come from a freshly bootstrapped
+ * node.
+ */
 export function startedNode({ id, options, voters }: FirstStart): Either<string, JsonCodec<Node>> {
   return pipe(
     bootstrap({ id, options }, voters),
-    E.bimap(({ type }) => `node ${id} cannot begin so (${type})`, (node) => {
+    E.bimap(({ type }) => `node ${id} cannot start with this configuration (${type})`, (node) => {
       const fresh = Node.encode(node);
       return new t.Type<Node, unknown>(
         "a state",
         Node.is,
         (value, context) => {
-          if (!isObject(value) || !isObject(fresh)) return t.failure(value, context, "a state is an object");
+          if (!isObject(value) || !isObject(fresh)) return t.failure(value, context, "a state must be an object");
           if (isObject(value.log) && "chunks" in value.log) {
-            const written = "this is what JSON.stringify makes of a state: write Node.encode(state) instead";
+            const written = "JSON.stringify cannot serialize a state: write Node.encode(state) instead";
             return t.failure(value.log, t.appendContext(context, "log", t.unknown), written);
           }
           const unknown = Object.keys(value).find((name) => !Object.hasOwn(fresh, name));
@@ -69,7 +76,7 @@ export function startedNode({ id, options, voters }: FirstStart): Either<string,
             return t.failure(
               value[unknown],
               t.appendContext(context, unknown, t.unknown),
-              "a state has no such member",
+              "a state has no such field",
             );
           }
           return Node.validate(completed(value, fresh), context);
@@ -89,7 +96,7 @@ function completed(value: Json, fresh: Json): unknown {
     : value.log;
   const within = (name: string): unknown =>
     isObject(value[name]) && isObject(fresh[name]) ? { ...fresh[name], ...value[name] } : value[name] ?? fresh[name];
-  // What a person writes of a log is on the disk, unless they say otherwise.
+  // Handwritten entries are durable unless `stable` says otherwise.
   const stable = isObject(log) && Array.isArray(log.entries) ? Number(log.index ?? 0) + log.entries.length : 0;
   return {
     ...fresh,
@@ -101,7 +108,7 @@ function completed(value: Json, fresh: Json): unknown {
   };
 }
 
-/** An entry of which the term is not written has that of the state. */
+/** An entry's term defaults to the node's term. */
 function withTerm(entry: unknown, term: unknown): unknown {
   return typeof entry === "string" ? { term, data: entry } : isObject(entry) ? { term, ...entry } : entry;
 }

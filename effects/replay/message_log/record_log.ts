@@ -1,5 +1,5 @@
 /**
- * Records the messages of a program that does no more than call `step`, in memory or in a page.
+ * Records a message log for a program that calls `step` directly.
  *
  * @module
  */
@@ -9,28 +9,28 @@ import { type Step, step as coreStep } from "../../../core/step.ts";
 import { Message } from "./message.ts";
 import { isSameState, LogWriter } from "./log_writer.ts";
 
-/** How to record. */
+/** Options for {@linkcode recordLog}. */
 export interface RecordLogOptions {
-  /** Gives every message a time, in milliseconds: `Date.now`. Without it there are no times. */
+  /** Returns the timestamp for each message in milliseconds, like `Date.now`. Default: no timestamps. */
   readonly now?: () => number;
-  /** Is given each line at once. Without it the lines are kept. */
+  /** Receives each line as it is produced. Default: lines are kept in memory. */
   readonly write?: (line: string) => void;
-  /** Another reducer than the core's. */
+  /** The reducer to wrap. Default: the core's `step`. */
   readonly step?: (node: Node, message: Message) => Step;
 }
 
 /** A log that is being recorded. */
 export interface RecordedLog {
-  /** `step`, which also writes down the message. It may serve any number of nodes. */
+  /** The reducer, wrapped to log each message. Use it for all nodes. */
   readonly step: (node: Node, message: Message) => Step;
-  /** The lines so far; none if they are written elsewhere. */
+  /** The lines so far; empty if the `write` option is set. */
   readonly lines: readonly string[];
   /** The log as the text of a file. */
   text(): string;
 }
 
 /**
- * Records a message log: call its `step` where you called that of the core.
+ * Creates a message log. Call its `step` instead of the core's.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -58,9 +58,9 @@ export function recordLog({ now, step = coreStep, write }: RecordLogOptions = {}
     step: (before, message) => {
       const at = now?.() ?? null;
       const last = nodes.get(before.id);
-      // A node that was started again, or whose state the program has changed, goes on in another one.
+      // Log the state if it is not the result of the previous step, as after a restart.
       if (last === undefined || !isSameState(last, before)) writer.begin(before, at).forEach(add);
-      const isMessage = Message.is(message); // a program without types may say anything: the reducer refuses it
+      const isMessage = Message.is(message); // untyped callers may pass anything, which the reducer refuses
       if (isMessage) add(writer.message(before.id, message, at));
       const stepped = step(before, message);
       nodes.set(before.id, isMessage ? stepped[0] : before);

@@ -1,6 +1,5 @@
 /**
- * What happened in a message log: elections and why, commits, and what was refused. It keeps no more than it tells, however
- * long the log is.
+ * Summarizes a replayed log: elections, commits, and ignored or refused messages. Memory use is bounded.
  *
  * @module
  */
@@ -20,32 +19,30 @@ import type { LogStep } from "./log_fold.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./message.ts";
 
-/** Something that happened, and the line in which it did. */
+/** A notable event and its line. */
 export interface LogNews {
   readonly line: number;
   readonly node: NodeId;
-  /** What the node did, without its name: `becomes leader in term 1, …`. */
+  /** A verb phrase: `becomes leader in term 1, …`. */
   readonly text: string;
 }
 
-/** The first and the last ones of a kind, and how many there were. */
+/** The beginning and end of a list of events, and its full length. */
 export interface Told {
   readonly first: readonly LogNews[];
   readonly last: readonly LogNews[];
   readonly count: number;
 }
 
-/** So many are told of each kind, from the beginning and from the end. */
+/** The number of events kept at each end of a list. */
 const MOST = 25;
 
-/** Follows the steps of a log. */
 export class LogStory {
-  /** The numbers. */
   readonly summary: RunSummary = emptySummary();
   readonly #events = new News();
   readonly #objections = new News();
   readonly #ignored = new News();
-  /** What nodes have committed since the last change of a role: the first and the last index, and in which lines. */
+  /** Each node's commits since the last reported event, merged into one range of indexes and lines. */
   readonly #commits = new Map<NodeId, { readonly line: number; readonly first: number; last: number; until: number }>();
 
   /** Elections and commits, in order. */
@@ -54,7 +51,7 @@ export class LogStory {
     return this.#events;
   }
 
-  /** Inputs that no correct sender produces, and contradictions for which a node stops. */
+  /** The `Refused` and `Fault` effects. */
   get objections(): Told {
     return this.#objections;
   }
@@ -64,14 +61,13 @@ export class LogStory {
     return this.#ignored;
   }
 
-  /** A node begins. */
+  /** Counts a node start. */
   begin({ happened }: LogEvent): void {
     if (!("state" in happened) || happened.isInferred) return;
     this.summary.runs++;
     countState(this.summary, happened.state);
   }
 
-  /** A node has taken a step. */
   take({ after, before, line, message, outbox }: LogStep, isExact: boolean): void {
     countStep(this.summary, before, message, after, outbox);
     for (const effect of outbox) {
@@ -100,7 +96,7 @@ export class LogStory {
         return this.#objections.add({ ...where, text });
       }
       case "Fault": {
-        const text = `has to stop at ${describeMessage(message)}: ${describeObjection(effect.reason)}`;
+        const text = `stops with a fault on ${describeMessage(message)}: ${describeObjection(effect.reason)}`;
         return this.#objections.add({ ...where, text });
       }
     }

@@ -1,5 +1,5 @@
 /**
- * Bytes as people write them: `"SET a 1"` where they are text, else `{"base64":"AP8="}`.
+ * Encodes bytes as a string if they are printable UTF-8, and otherwise as `{"base64":"AP8="}`.
  *
  * @module
  */
@@ -15,38 +15,40 @@ import { isObject, needed, optional, shortly, struct } from "../recording/json_s
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** What no text has in it: other control characters than tabs and ends of lines. */
+/** Control characters other than tab and line breaks. */
 // deno-lint-ignore no-control-regex
 const NO_TEXT = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
 const inBase64 = struct<{ readonly base64: Bytes }>("data", { base64: needed(base64) });
 
-/** A payload that a recording has left out. */
+/** A payload that was recorded only by length and hash. */
 const leftOut = struct<Pick<LeftOut, "length" | "of">>("data", {
   length: needed(whole),
   of: optional(option(hash), O.none),
 });
 
-/** Bytes: text, or an object with base64. What `JSON.stringify` makes of them by itself is read, too. */
+/** A string or a base64 object. Also accepts what `JSON.stringify` writes for a byte array. */
 export const bytes: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
   "bytes",
   (value): value is Bytes => value instanceof Uint8Array,
   (value, context) => {
     if (typeof value === "string") {
-      // An encoder would write another character in the place of half a one.
-      return value.isWellFormed() ? t.success(ENCODER.encode(value)) : t.failure(value, context, "half a character");
+      // TextEncoder would silently replace a lone surrogate.
+      return value.isWellFormed()
+        ? t.success(ENCODER.encode(value))
+        : t.failure(value, context, "the string contains a lone surrogate");
     }
     if (isObject(value) && "base64" in value) {
       return E.map(({ base64 }: { readonly base64: Bytes }) => base64)(inBase64.validate(value, context));
     }
     const numbers = numbersIn(value);
     if (numbers?.every(isByte)) return t.success(Uint8Array.from(numbers));
-    return t.failure(value, context, `${shortly(value)} are no bytes: write them as text, or as {"base64":"…"}`);
+    return t.failure(value, context, `expected a string or {"base64":"…"}, got ${shortly(value)}`);
   },
   (value) => E.toUnion(textOf(value)),
 );
 
-/** The data of an entry: bytes, or how many were left out and what their hash is. */
+/** An entry's data: bytes, or the length and hash of an unrecorded payload. */
 export const payload: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
   "data",
   bytes.is,
@@ -59,7 +61,7 @@ export const payload: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
   (value) => value instanceof LeftOut ? leftOut.encode(value) : bytes.encode(value),
 );
 
-/** The numbers in `{"0":97,"1":98}`, a `Uint8Array`, or in `{"type":"Buffer","data":[97,98]}`, one of Node. */
+/** The bytes of a stringified `Uint8Array` (`{"0":97}`) or Node.js `Buffer` (`{"type":"Buffer","data":[97]}`). */
 function numbersIn(value: unknown): readonly unknown[] | undefined {
   if (!isObject(value)) return undefined;
   if (value.type === "Buffer" && Array.isArray(value.data)) return value.data;

@@ -1,5 +1,5 @@
 /**
- * Which kind of recording a file is, by what is in it: names say little.
+ * Detects the kind of a recording file from its content, not its name.
  *
  * @module
  */
@@ -16,7 +16,7 @@ export async function kindOfFile(path: string): Promise<FileKind> {
   return info.isFile() && info.size > 0 ? await kindOfContent(await headOf(path), () => firstLineOf(path)) : "other";
 }
 
-/** Whether a file is certainly a message log, and not one of the many others with an object on each line. */
+/** Whether a file starts with a message log header, which distinguishes it from other JSON Lines. */
 export async function hasFirstLine(path: string): Promise<boolean> {
   return isFirstLine(await firstLineOf(path));
 }
@@ -30,7 +30,7 @@ async function firstLineOf(path: string): Promise<string> {
   return "";
 }
 
-/** The first bytes of a file; of a compressed one, those that were compressed. */
+/** The first bytes of a file, decompressed if it is gzipped. */
 async function headOf(path: string): Promise<Bytes> {
   const file = await open(path).catch(() => null);
   if (file === null) return new Uint8Array(0);
@@ -52,7 +52,7 @@ async function inflated(bytes: Uint8Array<ArrayBuffer>): Promise<Bytes> {
   try {
     for await (const chunk of stream) return chunk.subarray(0, HEAD_BYTES);
   } catch {
-    // The end of what was read is in the middle of the file, or the file is damaged: reading all of it will show that.
+    // Only a prefix was read, so errors are expected. Real corruption is reported when the whole file is read.
   }
   return new Uint8Array(0);
 }

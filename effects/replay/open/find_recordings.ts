@@ -1,5 +1,5 @@
 /**
- * Finds recordings among the files of this machine.
+ * Resolves paths to recordings.
  *
  * @module
  */
@@ -18,18 +18,16 @@ import { noRecordingAt } from "./no_recording.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 import { folderOf, recordingsIn } from "./search_folder.ts";
 
-/** What there is at a path. */
 export type PathKind = FileKind | "folder";
 
-/** A path, and what there is. */
 interface Named {
   readonly path: string;
   readonly kind: PathKind;
 }
 
 /**
- * The recordings at `paths`. A folder with segments is one recording, and a folder with such folders is several; segments
- * that are named one by one are one recording for each folder, in this order.
+ * Finds the recordings at `paths`. A directory of segments is one recording, and a directory of such directories is
+ * several. Segments named individually are grouped by directory, in the given order.
  */
 export function findAll(paths: readonly string[]): TaskEither<Problem, readonly FoundRecording[]> {
   return pipe(
@@ -49,8 +47,8 @@ export function findAll(paths: readonly string[]): TaskEither<Problem, readonly 
 }
 
 /**
- * The recordings of one cluster, or of one node, at `paths`. A recording of etcd's library holds whole clusters: it stands
- * alone, and `run` names one of its runs.
+ * Finds the recordings of one cluster. An etcd conformance recording holds whole clusters, so it must be the only path,
+ * and `run` selects one of its runs.
  */
 export function findRecordings(
   paths: readonly string[],
@@ -67,7 +65,7 @@ export function findRecordings(
   );
 }
 
-const NOT_OF_NODES = "--run chooses a run of a recording of etcd-io/raft; these are recordings of nodes.";
+const NOT_OF_NODES = "--run <name> applies only to etcd-io/raft conformance recordings, not to recordings of nodes.";
 
 function recordingsAt({ kind, path }: Named): TaskEither<Problem, readonly FoundRecording[]> {
   if (kind === "other") return pipe(attempt(() => noRecordingAt(path)), TE.flatMap(TE.left));
@@ -76,7 +74,7 @@ function recordingsAt({ kind, path }: Named): TaskEither<Problem, readonly Found
     : TE.right([{ name: path, format: kind, files: [path] }]);
 }
 
-/** What there is at `path`; "other" if that is no recording. */
+/** Classifies `path`. Returns "other" if it holds no recording. */
 export async function kindOf(path: string): Promise<PathKind> {
   const info = await stat(path).catch(() => null);
   if (info === null) return "other";

@@ -1,5 +1,5 @@
 /**
- * Reads the logs of nodes as people keep them: rotated, compressed, cut off, in UTF-16, in folders with other files.
+ * Finds and reads node logs, which may be rotated, compressed, truncated or in UTF-16.
  *
  * @module
  */
@@ -11,16 +11,16 @@ import { fileCause } from "../../runtime/input/file_cause.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
 
-/** So many levels below a folder logs are looked for: those of `start` are in `<data>/<node>/node.log`. */
+/** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const DEPTH = 4;
-/** Lines are cut behind so many characters. */
+/** Longer lines are truncated. */
 const LONGEST = 1 << 16;
 const CHUNK = 1 << 18;
 
-/** What files with logs are called: `node.log`, `node.log.2.gz`, `messages-20261218`, `raftfold.err`. */
+/** Typical log file names: `node.log`, `node.log.2.gz`, `messages-20261218`, `raftfold.err`. */
 const NAMES = /log|\.(?:txt|out|err|json|jsonl|ndjson)\b|^(?:messages|syslog|journal|std(?:out|err))/i;
 
-/** The files with logs at `paths`: those that are named, and in folders those that are called like one and hold text. */
+/** Returns the named files, and the text files with log-like names in the named directories. */
 export async function findLogs(paths: readonly string[]): Promise<readonly string[]> {
   const found: string[] = [];
   for (const path of paths) {
@@ -34,7 +34,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
   return [...new Set(found)];
 }
 
-/** The lines of the file at `path`, in batches. What is damaged is left out. */
+/** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
   const text = new TextLines({ fatal: false, longest: LONGEST });
   const file = createReadStream(path, { highWaterMark: CHUNK });
@@ -44,7 +44,7 @@ export async function* readLogLines(path: string): AsyncGenerator<readonly strin
   try {
     for await (const chunk of compressed ? file.pipe(gunzip) : file) yield text.push(chunk);
   } catch (error) {
-    // A compressed file that was still written, or cut off, ends like this: its beginning is good.
+    // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
     if (!compressed) throw new BadInput(`--logs: ${path}: ${fileCause(error)}.`);
   }
   yield text.end();
@@ -61,7 +61,7 @@ async function logsIn(folder: string, depth: number): Promise<readonly string[]>
   return found;
 }
 
-/** Whether a file is compressed, or holds no zeros at its beginning, as those of the log of Raft do. */
+/** Excludes binary files such as Raft log segments, which have zero bytes near the start. */
 async function isText(path: string): Promise<boolean> {
   const head = await headOf(path);
   return isGzip(head) || (head.length > 0 && (encodingOf(head) !== "utf-8" || !head.includes(0)));

@@ -1,5 +1,5 @@
 /**
- * Says why there is no recording at a path, where there are some, and how to have one.
+ * Builds the error for a path without recordings, suggesting nearby ones.
  *
  * @module
  */
@@ -9,7 +9,6 @@ import { checkFile } from "../../runtime/input/reader.ts";
 import { SUPPORTED_FORMATS } from "../message_log/log_event.ts";
 import { clustersBelow, DEPTH, folderOf, recordingsIn } from "./search_folder.ts";
 
-/** What to tell of `path`, where no recording was found. */
 export async function noRecordingAt(path: string): Promise<BadInput> {
   const info = await stat(path).catch(() => null);
   if (info?.isDirectory()) return new BadInput(await whyNone(path));
@@ -34,14 +33,14 @@ async function whyNone(folder: string): Promise<string> {
   const clusters = await clustersBelow(folder);
   if (clusters.length > 1) {
     const places = some(clusters.map(({ folder }) => folder));
-    return `${folder}: there is no recording in this folder itself, and below it those of several clusters. Name one: ${places}.`;
+    return `${folder}: this directory contains recordings of several clusters. Name one: ${places}.`;
   }
   return `${folder}: there is no recording in this folder. It was searched ${DEPTH} levels down for files such as ` +
-    "00000001.recording. Nodes write them with serve --record <folder>, and those of start do so by themselves " +
-    "(in <data>/<node>/recording, unless --no-view is given). Those of etcd-io/raft are named file by file.";
+    "00000001.recording. Nodes write them with serve --record <folder>, and start records automatically " +
+    "(in <data>/<node>/recording, unless --no-view is given). Name TinyKV and etcd files directly.";
 }
 
-/** What to name instead of a path that is not there: the nearest folders above it with recordings, if it is not far off. */
+/** Finds directories with recordings near a path that does not exist. */
 async function nearestTo(path: string): Promise<readonly string[]> {
   let folder = path.replace(/[\\/]+$/, "");
   for (let up = 0; up < MOST_UP; up++) {
@@ -53,10 +52,9 @@ async function nearestTo(path: string): Promise<readonly string[]> {
   return [];
 }
 
-/** So many levels above a path that is not there, another one is looked for. */
+/** The number of parent directories searched for suggestions. */
 const MOST_UP = 2;
 
-/** So many places are named. */
 const MOST_SHOWN = 5;
 
 function some(places: readonly string[]): string {

@@ -1,5 +1,5 @@
 /**
- * Opens recordings among the files of this machine.
+ * Opens recordings from the file system.
  *
  * @module
  */
@@ -24,19 +24,18 @@ import type { ReadCount } from "../../runtime/input/read_count.ts";
 
 /** The recording of one node, and its files. */
 export interface OpenRecording extends NodeRecording {
-  /** The paths of its files, in order. */
+  /** The file paths, in order. */
   readonly files: readonly string[];
-  /** How many bytes are still to be read. */
+  /** The number of bytes left to read, for progress bars. */
   readonly bytes: number;
 }
 
-/** Which recordings to open, and how. */
 export interface OpenOptions extends ReadOptions {
-  /** Of a recording of etcd's library, the name of the run; needed if there are several. */
+  /** The run to read from an etcd conformance recording. Required if the file has several. */
   readonly run?: string | undefined;
 }
 
-/** The recordings of nodes at `paths`, as {@linkcode findRecordings} finds them. */
+/** Finds and opens the recordings at `paths`. */
 export function openRecordings(
   paths: readonly string[],
   { run, ...options }: OpenOptions = {},
@@ -44,7 +43,7 @@ export function openRecordings(
   return pipe(findRecordings(paths, run), TE.flatMap((found) => openFound(found, options)));
 }
 
-/** The recordings of nodes in what was found. */
+/** Opens each found recording, which yields one or more node recordings. */
 export function openFound(
   found: readonly FoundRecording[],
   options: ReadOptions = {},
@@ -55,7 +54,7 @@ export function openFound(
       attempt(async () => {
         const bytes = await sizeOf(one);
         const recordings = await readRecordings(one, FILES, options);
-        // What is sequenced was read to put the steps of all nodes in order.
+        // Sequenced recordings were already read completely.
         return recordings.map((read) => ({ ...read, files: one.files, bytes: read.sequenced ? 0 : bytes }));
       })
     ),
@@ -65,13 +64,13 @@ export function openFound(
 
 /** The recordings of one cluster. */
 export interface OpenCluster {
-  /** The name of the run, if the files hold several: each is that of a cluster of its own. */
+  /** The run's name in an etcd conformance recording, where each run is a separate cluster. */
   readonly run: string | null;
-  /** One for each node. */
+  /** One per node. */
   readonly recordings: readonly OpenRecording[];
 }
 
-/** All runs in what was found, one after the other, whether the reducer agrees with them or not. Throws a {@linkcode Problem}. */
+/** Yields each cluster in turn, without verifying it against the reducer. Throws a {@linkcode Problem}. */
 export async function* openEveryRun(found: readonly FoundRecording[], count?: ReadCount): AsyncGenerator<OpenCluster> {
   const [{ files, format, name, run }] = found;
   if (format !== "etcd") yield { run: null, recordings: orThrow(await openFound(found)()) };
@@ -83,7 +82,7 @@ export async function* openEveryRun(found: readonly FoundRecording[], count?: Re
   }
 }
 
-/** How many bytes the files have. Throws {@linkcode BadInput} if a text is missing or empty; segments may be. */
+/** The total file size. Throws {@linkcode BadInput} for a missing or empty text file; empty segments are allowed. */
 export async function sizeOf({ files, format }: FoundRecording): Promise<number> {
   const sizes = files.map(async (file) => format === "segments" ? (await stat(file)).size : await checkFile(file));
   return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);

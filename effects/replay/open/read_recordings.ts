@@ -1,6 +1,5 @@
 /**
- * Reads recordings of every format as records of nodes, so that no other module has to know where they come from. It needs
- * no more than the contents of files, so that it runs in a browser too.
+ * Reads every supported format as per-node records. Uses no file system, so it also runs in browsers.
  *
  * @module
  */
@@ -15,19 +14,19 @@ import { readRecording, type RecordingFile } from "../recording/reader.ts";
 import type { Records } from "../recording/record.ts";
 import type { ReadCount } from "../../runtime/input/read_count.ts";
 
-/** Files that belong together. */
+/** The files of one recording. */
 export interface FoundRecording {
-  /** What it is called: the folder, or the file. */
+  /** The directory or file name. */
   readonly name: string;
-  /** What the files hold: segments of one node, its JSON Lines, runs that were recorded of etcd's library, or a message log. */
+  /** One node's binary segments or JSON Lines, an etcd conformance recording, or a message log. */
   readonly format: "segments" | "lines" | "etcd" | "log";
-  /** Where the files are, in order. */
+  /** The file paths, in order. */
   readonly files: readonly string[];
-  /** Of runs of etcd's library, the one to read; needed if there are several. */
+  /** The run to read from an etcd conformance recording. Required if the file has several. */
   readonly run?: string;
 }
 
-/** Reads files, wherever they are, and adds the bytes that it has read to `count`. */
+/** Reads files from any source, and adds the number of bytes read to `count`. */
 export interface FileReader {
   /** Whether reading a file again is cheaper than buffering it. */
   readonly canReread?: boolean;
@@ -35,37 +34,37 @@ export interface FileReader {
   chunks(file: string, count?: ReadCount): AsyncIterable<Bytes>;
   /** The lines of a text, which may be compressed. */
   lines(file: string, count?: ReadCount, options?: TextLinesOptions): AsyncIterable<readonly string[]>;
-  /** What a file is called in errors and places. */
+  /** The file's name for error messages. */
   nameOf(file: string): string;
-  /** Whether enough was read, so that the files that follow are left out; never if it is not given. */
+  /** Returns true to skip the remaining segments, as for a preview. */
   isDone?(): boolean;
 }
 
 /** The recording of one node. */
 export interface NodeRecording {
-  /** What it is called in errors. */
+  /** The name for error messages. */
   readonly name: string;
-  /** Whether its file holds the steps of all nodes in the order in which they happened: that of their lines. */
+  /** Whether one file holds the steps of all nodes, with lines in the order of events. */
   readonly sequenced?: boolean;
-  /** Whether times are recorded; true if it is not given. */
+  /** Whether the steps have timestamps. Default: true. */
   readonly timed?: boolean;
-  /** Whether another node of its file may have the same number, as in tests of etcd's library. */
+  /** Whether another node in the file may have the same id, as in etcd's tests. */
   readonly sharesId?: boolean;
   /** The result of the safety check, if the recording comes from a message log. */
   readonly report?: LogReport;
-  /** Its records; bytes that were read are added to `count`. Reading them may throw a `RecordingError`. */
+  /** Returns the records and adds the bytes read to `count`. Iterating may throw a `RecordingError`. */
   records(count?: ReadCount): Records;
 }
 
-/** How to read recordings of etcd's library, which are read to the end before the first record is there. */
+/** Options for the formats that are read completely before the first record is available. */
 export interface ReadOptions {
-  /** Whether it is an error if the reducer comes to something else than was recorded; true if it is not given. */
+  /** Fail if the reducer diverges from the recording. Default: true. */
   readonly verify?: boolean | undefined;
-  /** Bytes that were read are added to it. */
+  /** A counter of bytes read. */
   readonly count?: ReadCount | undefined;
 }
 
-/** The recordings of nodes in what was found: one, or those of a whole cluster. */
+/** Returns one recording per node in the files. */
 export async function readRecordings(
   { files, format, name, run }: FoundRecording,
   reader: FileReader,

@@ -1,5 +1,5 @@
 /**
- * Finds the recordings in a folder, wherever the nodes of a cluster have put them.
+ * Searches a directory for a cluster's recordings.
  *
  * @module
  */
@@ -10,18 +10,18 @@ import { sequenceOf } from "../recording/segment_name.ts";
 import { hasFirstLine, kindOfFile } from "./file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 
-/** Where the nodes of `start` record: each in its own data folder. */
+/** The subdirectory of a data directory that `start` records into. */
 const OF_NODE = "recording";
-/** What tells the data folder of a node: its log is in there. */
+/** The subdirectory with the Raft log, which identifies a data directory. */
 const LOG = "raft";
-/** So many levels below a folder recordings are looked for. */
+/** The maximum directory depth searched. */
 export const DEPTH = 4;
-/** So many folders are looked into at the most. */
+/** The maximum number of directories visited. */
 const MOST_FOLDERS = 5_000;
 
 /**
- * The recordings of one node or of one cluster in a folder: its segments; or else those in the folders in it that hold some, or
- * belong to nodes that record, and the exported files; or else the only ones deeper down.
+ * Finds the recordings of one node or cluster. Tries the directory's own segments, then its exported files and direct
+ * subdirectories, and finally a single cluster deeper down.
  */
 export async function recordingsIn(path: string): Promise<readonly FoundRecording[]> {
   const folder = path.replace(/\/+$/, "") || "/";
@@ -32,7 +32,7 @@ export async function recordingsIn(path: string): Promise<readonly FoundRecordin
     if (!/\.jsonl(\.gz)?$/.test(name)) continue;
     const path = `${folder}/${name}`;
     const kind = await kindOfFile(path);
-    // Other programs write JSON Lines as well: of a folder, only what is certainly a message log is one.
+    // Require a header, so that other programs' JSON Lines are not picked up.
     const isOne = kind === "lines" || (kind === "log" && await hasFirstLine(path));
     if (isOne) found.push({ name: path, format: kind, files: [path] });
   }
@@ -48,7 +48,7 @@ export async function recordingsIn(path: string): Promise<readonly FoundRecordin
   return clusters.length === 1 ? clusters[0].recordings : [];
 }
 
-/** The recordings in the data folder of a node, where `serve --record` has given them another name. */
+/** Finds recordings in a data directory under a custom `serve --record` name. */
 async function recordingsBeside(data: string, folders: readonly string[]): Promise<readonly FoundRecording[]> {
   const found: FoundRecording[] = [];
   for (const name of folders) {
@@ -58,15 +58,15 @@ async function recordingsBeside(data: string, folders: readonly string[]): Promi
   return found;
 }
 
-/** The recordings of a cluster, and the folder to name for them. */
+/** A cluster's recordings and the directory that selects them. */
 export interface FoundCluster {
   readonly folder: string;
   readonly recordings: readonly FoundRecording[];
 }
 
 /**
- * The recordings nearest below `folder`. Those that lie together are of one cluster; where each lies by itself, all are, as
- * where every node records into its own data folder.
+ * Finds the shallowest recordings below `folder` and groups them by parent directory. If each has its own parent, as
+ * with per-node data directories, they form one cluster.
  */
 export async function clustersBelow(folder: string): Promise<readonly FoundCluster[]> {
   let level: readonly string[] = [folder];
@@ -76,7 +76,7 @@ export async function clustersBelow(folder: string): Promise<readonly FoundClust
     const next: string[] = [];
     for (const path of level) {
       if (++visited > MOST_FOLDERS) return [];
-      // Whoever searches may not read everything: what is found still helps.
+      // Skip unreadable directories: partial results are still useful.
       const { files, folders } = await listed(path).catch(() => ({ files: [], folders: [] }));
       if (files.some(isSegment)) recordings.push(segmentsIn(path, files));
       else next.push(...folders.filter((name) => !/^(\.|node_modules$)/.test(name)).map((name) => `${path}/${name}`));
@@ -93,7 +93,7 @@ function clustersOf(folder: string, recordings: readonly FoundRecording[]): read
   return together.map(([folder, recordings]) => ({ folder, recordings }));
 }
 
-/** The folder that a file or a folder is in. */
+/** The parent directory. */
 export function folderOf(path: string): string {
   const cut = Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\"));
   return cut < 0 ? "." : path.slice(0, cut) || "/";

@@ -1,5 +1,5 @@
 /**
- * Checks that the records of a recording follow each other: that nothing is missing, doubled or in another order.
+ * Checks that no record of a recording is missing, duplicated or out of order.
  *
  * @module
  */
@@ -17,10 +17,10 @@ import {
   type StepsRecord,
 } from "./record.ts";
 
-/** What may come next. */
+/** The type of record that may come next. */
 type Expected = "Segment" | "Keyframe" | "Steps";
 
-/** The log of a keyframe whose entries are still to come. */
+/** The part of a keyframe's log that has not been read yet. */
 interface Missing {
   prev: EntryId;
   readonly last: EntryId;
@@ -35,12 +35,12 @@ export class Continuity {
   #afterGap = false;
   #ended = true;
 
-  /** Whether the last run has ended in order, or none has begun. */
+  /** Whether the last run has ended, or none has started. */
   get complete(): boolean {
     return this.#ended;
   }
 
-  /** How many steps the run has so far. */
+  /** The number of steps in the current run so far. */
   get before(): number {
     return this.#steps;
   }
@@ -50,17 +50,17 @@ export class Continuity {
     return this.#segment?.sequence ?? 0;
   }
 
-  /** Whether `segment` goes on with the run of the last one. */
+  /** Whether `segment` continues the current run. */
   goesOn(segment: SegmentRecord): boolean {
     return this.#segment !== null && !this.#ended && this.#segment.run === segment.run;
   }
 
-  /** A segment was found in which nothing was written any more. */
+  /** Skips an empty segment. */
   passOver(sequence: number): void {
     if (this.#segment !== null) this.#segment = { ...this.#segment, sequence };
   }
 
-  /** Takes the next record. Throws {@linkcode RecordingError} if it does not follow. */
+  /** Checks the next record. Throws {@linkcode RecordingError} if it is out of sequence. */
   check({ record, place }: PlacedRecord): void {
     switch (record.type) {
       case "Segment":
@@ -82,7 +82,7 @@ export class Continuity {
     }
   }
 
-  /** The run ends here without an end record, or never began. */
+  /** Creates the record that marks a run without an end record. */
   cut(bytes: number, whole: boolean): CutRecord {
     return { type: "Cut", before: this.#ended ? 0 : this.#steps, bytes, whole };
   }
@@ -97,7 +97,7 @@ export class Continuity {
       if (segment.node !== last.node) {
         throw new RecordingError(
           place,
-          `this is a recording of node ${segment.node}, and those before of ${last.node}`,
+          `this is a recording of node ${segment.node}, but the previous segments are of node ${last.node}`,
         );
       }
       if (O.isSome(segment.cluster) && O.isSome(last.cluster) && segment.cluster.value !== last.cluster.value) {
@@ -106,9 +106,11 @@ export class Continuity {
     }
     if (this.goesOn(segment)) {
       if (segment.before !== this.#steps) throw this.#stepsMissing(segment.before, place);
-      if (segment.payloads !== last?.payloads) throw new RecordingError(place, "payloads are kept in another way");
+      if (segment.payloads !== last?.payloads) {
+        throw new RecordingError(place, "the payload mode changes within the run");
+      }
     } else {
-      // Only of the first run the beginning may be gone: old segments are removed when there are too many.
+      // Only the first run may lack its beginning, because the oldest segments are pruned.
       if (last !== null && (segment.run !== segment.sequence || segment.before !== 0)) {
         throw new RecordingError(place, `the beginning of the run is missing: it began with segment ${segment.run}`);
       }
@@ -143,7 +145,7 @@ export class Continuity {
     if (prev.index !== missing.prev.index || prev.term !== missing.prev.term || entries.length === 0) {
       throw new RecordingError(
         place,
-        `the log of the keyframe goes on behind ${missing.prev.index}, not ${prev.index}`,
+        `the log of the keyframe continues after ${missing.prev.index}, not ${prev.index}`,
       );
     }
     entries.forEach(({ index }, i) => {
@@ -161,7 +163,7 @@ export class Continuity {
     this.#steps += messages.length;
   }
 
-  // It may come where a keyframe is due: a recorder that could not write goes on in another segment.
+  // A gap may precede a segment's keyframe, because the recorder starts a new segment after a write error.
   #gap({ before, steps }: GapRecord, place: Place): void {
     if (this.#expected === "Segment") throw this.#outOfPlace("Gap", place);
     if (before !== this.#steps) throw this.#stepsMissing(before, place);
@@ -186,7 +188,7 @@ export class Continuity {
   }
 
   #stepsMissing(before: number, place: Place): RecordingError {
-    return new RecordingError(place, `step ${this.#steps + 1} was expected here, and not step ${before + 1}`);
+    return new RecordingError(place, `step ${this.#steps + 1} was expected here, but found step ${before + 1}`);
   }
 
   #logIncomplete(place: Place): RecordingError {

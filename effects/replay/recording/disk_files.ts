@@ -1,5 +1,5 @@
 /**
- * The segments in a folder of a {@linkcode Disk}: how simulations read what they have recorded.
+ * Reads segments from a {@linkcode Disk}, such as a simulated one.
  *
  * @module
  */

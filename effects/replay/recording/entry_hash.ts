@@ -1,6 +1,6 @@
 /**
- * Hashes of entries and proposals: where they stand, what they are for, how long they are, and the hash of their payload.
- * So a recording without payloads comes to the same hashes, if it kept theirs.
+ * Hashes entries and proposals by position, type, length and payload hash. A recording that keeps only payload hashes
+ * therefore yields the same results.
  *
  * @module
  */
@@ -10,11 +10,11 @@ import { typeCode } from "../../runtime/wire/entry.ts";
 import { Hasher } from "./hash.ts";
 import { hasPayload, LeftOut, type Payloads } from "./payload.ts";
 
-/** The hash of one entry at a time. */
+/** A reusable hasher for single entries, which avoids allocation. */
 export class EntryHasher {
   /** The upper half of the last hash. */
   high = 0;
-  /** The lower half. */
+  /** The lower half of the last hash. */
   low = 0;
   readonly #ignoresPayloads: boolean;
   readonly #hasher = new Hasher();
@@ -25,7 +25,6 @@ export class EntryHasher {
     this.#ignoresPayloads = payloads === "none";
   }
 
-  /** Hashes `entry`. */
   entry(entry: Entry): void {
     this.#hasher.reset();
     this.#hasher.number(entry.index);
@@ -33,7 +32,6 @@ export class EntryHasher {
     this.#finish(entry);
   }
 
-  /** Hashes `proposal`. */
   proposal(proposal: Proposal): void {
     this.#hasher.reset();
     this.#finish(proposal);

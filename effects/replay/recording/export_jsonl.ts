@@ -1,5 +1,5 @@
 /**
- * Writes recordings as JSON Lines: text that any program can read. `FORMAT.md` describes it.
+ * Writes recordings as JSON Lines, as described in `FORMAT.md`.
  *
  * @module
  */
@@ -8,7 +8,7 @@ import { JSON_VERSION, LINES } from "./json_record.ts";
 import { digits } from "./hash.ts";
 import { addToChecksum, checkOf, NO_TEXT } from "./line_text.ts";
 
-/** Writes the lines of one recording: the header, those of its records in order, and the end. */
+/** Formats one recording. Call `header`, then `record` for each record, then `end`. */
 export class LineWriter {
   #sum = NO_TEXT;
 
@@ -66,19 +66,19 @@ export class LineWriter {
     return this.#add(JSON.stringify(value));
   }
 
-  /** The line ends with a check of all text up to there. */
+  /** Appends a checksum of all text so far to the line. */
   #sealed(value: unknown): string {
     const text = this.#add(JSON.stringify(value).slice(0, -1));
     return `${text},"text":"${digits(checkOf(this.#sum))}"}`;
   }
 
   #add(text: string): string {
-this.#sum = addToChecksum(this.#sum, text);
+    this.#sum = addToChecksum(this.#sum, text);
     return text;
   }
 }
 
-/** The lines of a whole recording, some at a time. */
+/** Yields the lines of a whole recording, in batches. */
 export async function* exportLines(
   records: Records,
 ): AsyncGenerator<readonly string[]> {

@@ -1,9 +1,9 @@
 /**
- * Records a node into files.
+ * Records a node's steps to files.
  *
- * Each step is encoded into a buffer at once; a while later, outside of the step, the buffer is written. A disk that
- * is slow is written to less often, and when the buffer is full, steps are left out: the recording says so, and goes on with
- * a keyframe. So the node never waits for its recorder, and no iteration of the event loop takes long.
+ * Each step is encoded into a buffer, which is flushed later, outside the step. A slow disk is written less often. If
+ * the buffer fills up, steps are dropped, and the recording resumes with a gap record and a keyframe. The node
+ * therefore never waits for its recorder.
  *
  * @module
  */
@@ -26,34 +26,34 @@ import { StepsWriter } from "./steps_writer.ts";
 import { WriteSchedule } from "./write_schedule.ts";
 import { type FileRecorderOptions, type RecorderSettings, recorderSettings } from "./recorder_options.ts";
 
-/** From so many bytes on a frame ends, and what was recorded is written soon. */
+/** At this size, a frame is closed and a flush is scheduled. */
 const BLOCK = 1 << 16;
 
-/** What is summed up of a long log in one iteration of the event loop. */
+/** How much of a long log is hashed per event loop iteration. */
 const SUM_ENTRIES = 8192;
 
 const SUM_BYTES = 1 << 20;
 
-/** This part of all bytes stays free for a keyframe that is larger than the last one, until it is known how large. */
+/** One sixteenth of the size limit is reserved, in case the next keyframe is larger than the last. */
 const SPARE = 16;
 
-/** A write that took longer, in milliseconds, was slow: the next one waits so many times as long. */
+/** After a write that takes longer than this, the recorder pauses for a multiple of its duration. */
 const SLOW_MS = 2;
 
 const REST = 9;
 
-/** So many milliseconds after a failure the recorder tries again. */
+/** The delay before retrying after a write error. */
 const RETRY_MS = 5_000;
 
-/** So many characters are kept of why a node stopped: more than any reason has. */
+/** A stop reason is truncated to this length. */
 const LONGEST_WHY = 2_000;
 
-/** There is no gap. */
+/** The value of `#gap` while no steps are being dropped. */
 const NONE = -1;
 
 /**
- * A recorder that writes files; the folder is locked until it is closed. Throws `DiskError` if the folder cannot be used;
- * later failures are logged and leave a gap in the recording.
+ * Creates a recorder that writes segment files, and locks its directory until it is closed. Throws `DiskError` if the
+ * directory is unusable. Later failures are logged and leave a gap in the recording.
  */
 export function fileRecorder(options: FileRecorderOptions): Recorder {
   return new FileRecorder(recorderSettings(options));
@@ -69,13 +69,13 @@ class FileRecorder implements Recorder {
   readonly #schedule: WriteSchedule;
   #node: Node | null = null;
   #began = 0;
-  /** The time of day at which the run began. */
+  /** The wall-clock start time of the run. */
   #date: string | undefined;
   #run = 0;
-  /** Steps of the run: all, and those that are written. */
+  /** The number of steps taken in this run. */
   #steps = 0;
   #writtenSteps = 0;
-  /** The number of steps before those that are left out. */
+  /** The number of steps before the current gap. */
   #gap = NONE;
   #failed = false;
   #closed = false;
@@ -136,7 +136,7 @@ class FileRecorder implements Recorder {
   async close(why?: string): Promise<void> {
     if (this.#closed) return;
     do {
-      this.#schedule.rested(); // nobody waits for the node any more
+      this.#schedule.rested(); // the node has stopped, so writes can no longer delay it
       this.#pump();
       await new Promise<void>((resolve) => this.#settings.clock.soon(resolve));
     } while (this.#unfinished());
@@ -152,13 +152,13 @@ class FileRecorder implements Recorder {
     this.#files.close();
   }
 
-  /** There is more than the end to write, and the disk takes it. */
+  /** Whether anything besides the end record remains to be written. */
   #unfinished(): boolean {
     const waits = this.#frame.isOpen || this.#gap !== NONE || this.#keyframe.isUnfinished;
     return this.#node !== null && !this.#failed && waits;
   }
 
-  /** Writes what waits, and one slice of whatever takes longer. */
+  /** Flushes the buffer and does one slice of keyframe or hashing work. */
   #pump(): void {
     const node = this.#node;
     if (node === null || this.#closed) return;
@@ -182,7 +182,7 @@ class FileRecorder implements Recorder {
     if (took > SLOW_MS) this.#schedule.rest(REST * took);
   }
 
-  /** Bytes of payload that a message adds to the buffer; whatever else it carries is short. */
+  /** The payload bytes that a message adds to the buffer. Its other fields are negligible. */
   #payloadOf(message: Message): number {
     if (this.#settings.payloads !== "full") return 0;
     switch (message.type) {
@@ -200,14 +200,14 @@ class FileRecorder implements Recorder {
     this.#pumpAfter(this.#settings.flushMs);
   }
 
-  /** The last step cannot be written. How far the chains of hashes came is not known, so that all of its frame goes. */
+  /** Drops the open frame after an encoding error, which leaves the hash chains in an unknown state. */
   #leaveOutFrame(why: string): void {
     const first = this.#steps - 1 - this.#frame.count;
     this.#frame.drop();
     this.#beginGap(first, why);
   }
 
-  /** The last step is left out, and so is what follows until the buffer is empty. */
+  /** Drops the latest step and all further steps until the buffer is flushed. */
   #leaveOut(before: Node, why: string): void {
     this.#frame.end(before);
     this.#beginGap(this.#steps - 1, why);
@@ -216,11 +216,11 @@ class FileRecorder implements Recorder {
   #beginGap(before: number, why: string): void {
     this.#gap = before;
     this.#keyframe.giveUp();
-    this.#settings.logger.log("warn", "The recorder leaves out steps", { step: this.#steps, why });
+    this.#settings.logger.log("warn", "The recorder is dropping steps", { step: this.#steps, why });
     this.#pumpSoon();
   }
 
-  /** The buffer is empty: the recording goes on from here. */
+  /** Ends a gap once the buffer is empty. */
   #resume(node: Node): void {
     const before = this.#gap;
     this.#gap = NONE;
@@ -234,7 +234,7 @@ class FileRecorder implements Recorder {
     return Math.max(this.#settings.segmentBytes, 2 * this.#keyframe.bytes);
   }
 
-  /** Removes an old segment if the growing one could not become as large as it may; whether it did. */
+  /** Deletes an old segment if the current one lacks room to reach its full size. Returns whether it did. */
   #makeRoom(): boolean {
     const { mostBytes, segmentBytes } = this.#settings;
     if (mostBytes === Infinity) return false;
@@ -249,7 +249,7 @@ class FileRecorder implements Recorder {
     this.#beginSegment(node, "segment", 0);
   }
 
-  /** After a failure: another file, which begins with the gap. */
+  /** Recovers from a write error with a new segment that starts with a gap record. */
   #beginAgain(node: Node): void {
     this.#files.open();
     this.#out.reset();
@@ -257,14 +257,14 @@ class FileRecorder implements Recorder {
     this.#failed = false;
     this.#resume(node);
     this.#write();
-    this.#settings.logger.log("info", "The recorder goes on");
+    this.#settings.logger.log("info", "The recorder resumed");
   }
 
   #beginSegment(node: Node, cause: KeyframeCause, applies: number): void {
     this.#segment(node, this.#steps);
     if (cause === "start") {
       this.#checks.begin(node);
-      while (this.#makeRoom()); // nobody waits for this node yet
+      while (this.#makeRoom()); // blocking is harmless before the node serves requests
     }
     this.#checks.advance(SUM_ENTRIES, SUM_BYTES);
     this.#beginKeyframe(node, cause, applies);
@@ -293,7 +293,7 @@ class FileRecorder implements Recorder {
   }
 
   #beginKeyframe(node: Node, cause: KeyframeCause, applies: number): void {
-    if (this.#isTooLong(node)) throw new Error("The log is too long for the size that the recording may have");
+    if (this.#isTooLong(node)) throw new Error("The Raft log exceeds the recording's size limit");
     this.#keyframe.begin({ cause, before: this.#steps, node, applies });
     this.#checks.restart();
     if (this.#checks.complete || !this.#keyframe.isUnfinished) this.#advanceKeyframe();
@@ -301,7 +301,7 @@ class FileRecorder implements Recorder {
 
   #advanceKeyframe(): void {
     this.#keyframe.advance();
-    if (!this.#keyframe.isUnfinished) this.#makeRoom(); // it has taken some
+    if (!this.#keyframe.isUnfinished) this.#makeRoom(); // the keyframe used up space
   }
 
   /** Whether the log has more bytes than a keyframe may have. */
@@ -319,7 +319,7 @@ class FileRecorder implements Recorder {
     this.#writtenSteps = this.#gap === NONE ? this.#steps : this.#gap;
   }
 
-  /** Does what may fail; after a failure nothing is recorded until the recorder has begun another file. */
+  /** Runs `work`. After an error, nothing is recorded until a new segment is opened. */
   #attempt(work: () => void): void {
     try {
       work();
@@ -350,7 +350,7 @@ class FileRecorder implements Recorder {
   }
 }
 
-/** Up to where the outbox of a start applies the log. */
+/** The last index that a startup outbox applies, or 0. */
 function appliedBy(outbox: Outbox): number {
   for (const effect of outbox) if (effect.type === "Apply") return effect.entries[effect.entries.length - 1].index;
   return 0;

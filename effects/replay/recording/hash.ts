@@ -1,9 +1,8 @@
 /**
- * A fast 64-bit hash of numbers and bytes, for noticing differences. It does not resist deliberate
- * collisions.
+ * A fast, non-cryptographic 64-bit hash of numbers and bytes.
  *
- * Two lanes of 32 bits take one word at a time. For a given word, each lane maps its states one to one, and for a given
- * state, the words: two sequences that differ in a single word never have the same hash.
+ * Two 32-bit lanes consume one word at a time. Each round is a bijection in both the state and the word, so sequences
+ * that differ in a single word never collide.
  *
  * @module
  */
@@ -11,7 +10,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 
-/** A hash of 64 bits, in two halves of 32 bits without a sign. */
+/** A 64-bit hash as two unsigned 32-bit halves. */
 export interface Hash {
   /** The upper half. */
   readonly high: number;
@@ -19,18 +18,18 @@ export interface Hash {
   readonly low: number;
 }
 
-/** With what the upper lane begins. */
+/** The initial state of the upper lane. */
 export const HIGH_SEED = 0x243f6a88;
 const LOW_SEED = 0x13198a2e;
 
-/** Below so many bytes, a view of words costs more than it saves. */
+/** For shorter inputs, creating a DataView costs more than it saves. */
 const WORTH_A_VIEW = 160;
 
-/** Stands before every number that is no whole one below 2^32. */
+/** Precedes every number that is not an unsigned 32-bit integer. */
 const LONG = 0x9e3779b9 | 0;
 
 /**
- * Hashes what it is given, one value behind the other.
+ * Hashes a sequence of values incrementally.
  *
  * ```ts
  * import { assertEquals, assertNotEquals } from "@std/assert";
@@ -51,13 +50,13 @@ export class Hasher {
   /** The lower lane. */
   #b = LOW_SEED;
 
-  /** Forgets everything. */
+  /** Returns to the initial state. */
   reset(): void {
     this.#a = HIGH_SEED;
     this.#b = LOW_SEED;
   }
 
-  /** 32 bits. */
+  /** Adds a 32-bit word. */
   word(word: number): void {
     const a = this.#a ^ Math.imul(word, 0xcc9e2d51);
     const b = this.#b ^ Math.imul(word, 0x85ebca77);
@@ -65,18 +64,18 @@ export class Hasher {
     this.#b = (Math.imul((b << 17) | (b >>> 15), 9) + 0x38495ab5) | 0;
   }
 
-  /** Any number. */
+  /** Adds any number. */
   number(value: number): void {
     if (value >>> 0 === value) this.word(value);
     else this.#longNumber(value);
   }
 
-  /** False or true. */
+  /** Adds a boolean. */
   boolean(value: boolean): void {
     this.word(value ? 1 : 0);
   }
 
-  /** A number that may be missing. */
+  /** Adds an optional number. */
   optional(value: Option<number>): void {
     if (O.isNone(value)) {
       this.word(0);
@@ -86,7 +85,7 @@ export class Hasher {
     }
   }
 
-  /** Bytes, and how many they are. */
+  /** Adds a byte array and its length. */
   bytes(bytes: Bytes): void {
     const { length } = bytes;
     this.word(length);
@@ -104,17 +103,17 @@ export class Hasher {
     return { high: mixed(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d)) >>> 0, low: mixed(this.#b) >>> 0 };
   }
 
-  /** The upper half of the hash, with a sign. */
+  /** The upper half of the hash as a signed integer. */
   high(): number {
     return mixed(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d));
   }
 
-  /** The lower half of the hash, with a sign. */
+  /** The lower half of the hash as a signed integer. */
   low(): number {
     return mixed(this.#b);
   }
 
-  /** Sixteen bits of the hash: enough to notice a difference where many are looked at. */
+  /** Sixteen bits of the hash, for per-step checksums. */
   check(): number {
     return mixed(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d)) & 0xffff;
   }
@@ -153,7 +152,7 @@ export class Hasher {
   }
 }
 
-/** Whether both are the same. */
+/** Whether two hashes are equal. */
 export function sameHash(a: Hash, b: Hash): boolean {
   return a.high === b.high && a.low === b.low;
 }
@@ -168,13 +167,13 @@ export function digits(word: number): string {
   return word.toString(16).padStart(8, "0");
 }
 
-/** The hash that sixteen hexadecimal digits stand for. */
+/** Parses sixteen hexadecimal digits. */
 export function parseHash(text: string): Option<Hash> {
   if (!/^[0-9a-f]{16}$/.test(text)) return O.none;
   return O.some({ high: parseInt(text.slice(0, 8), 16), low: parseInt(text.slice(8), 16) });
 }
 
-/** Spreads every bit of a lane over all others; one to one. */
+/** MurmurHash3's finalizer: a bijection that spreads each bit over the whole word. */
 export function mixed(lane: number): number {
   let h = Math.imul(lane ^ (lane >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);

@@ -1,5 +1,5 @@
 /**
- * Parts of messages that all hashes feed in the same way.
+ * Hashing of message fields, shared by outbox hashes and message keys.
  *
  * @module
  */

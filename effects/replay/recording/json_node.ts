@@ -1,5 +1,5 @@
 /**
- * The JSON of a state: its members under their own names. Of the log there is only the position behind which it begins.
+ * The JSON codec of a node's state.
  *
  * @module
  */
@@ -42,7 +42,7 @@ const options: JsonCodec<Options> = mapped(
 
 const members: JsonCodec<Configuration> = mapped(
   "configuration",
-RECORDED.configuration,
+  RECORDED.configuration,
   (value): value is Configuration => isObjectWith(value, "members"),
   (value) => E.right(configuration(value)),
   ({ voters, votersOutgoing, learners, learnersNext, autoLeave }) => {
@@ -52,7 +52,7 @@ RECORDED.configuration,
 
 const position: JsonCodec<Log> = mapped(
   "log",
-RECORDED.position,
+  RECORDED.position,
   (value): value is Log => value instanceof Log,
   (value) => E.right(Log.after(value)),
   (value) => value.snapshot,
@@ -76,14 +76,13 @@ const progress: JsonCodec<Progress> = t.union([
 
 const votes: JsonCodec<readonly Vote[]> = t.readonlyArray(t.type({ from: whole, granted: t.boolean }));
 
-/** The parts of a state that hold bytes, which are not written alike everywhere. */
+/** The codecs that differ between recordings and message logs. */
 export interface NodeParts {
   readonly log: JsonCodec<Log>;
   readonly message: JsonCodec<Message>;
   readonly snapshot: JsonCodec<Snapshot>;
 }
 
-/** The codec of a state with these parts. */
 export function nodeCodec({ log, message, snapshot }: NodeParts): JsonCodec<Node> {
   const request = requestIn(message);
   const common = {
@@ -149,7 +148,7 @@ function requestIn(message: JsonCodec<Message>): JsonCodec<ReadRequest> {
     (value) =>
       value.type === "ReadIndex" || value.type === "ForwardedReadIndex"
         ? E.right(value)
-        : E.left(`${value.type} is no read`),
+        : E.left(`expected a read request, got ${value.type}`),
     (value) => value,
   );
 }

@@ -1,6 +1,6 @@
 /**
- * The lines of the JSON form: each is an object with one member, which says what it is. Steps have a line each, and what
- * was hashed after a number of them has another.
+ * The JSON Lines form of recordings. Each line is an object whose first field names its kind. Every step has a line,
+ * and each batch of steps is followed by a line of hashes.
  *
  * @module
  */
@@ -14,7 +14,7 @@ import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, Se
 import type { Hash } from "./hash.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 
-/** The version of the JSON form that this program writes. 1.1 has added the checks of the text, and the last line. */
+/** The version that is written. 1.1 added text checksums and the final line. */
 export const JSON_VERSION: Version = { major: 1, minor: 2 };
 
 /** The first line. */
@@ -23,9 +23,9 @@ export interface HeaderLine {
   readonly recording: Version;
 }
 
-/** A part begins, as in {@linkcode SegmentRecord}. */
+/** See {@linkcode SegmentRecord}. */
 export interface SegmentLine {
-  /** What is known of it; the version is that of the binary form it was exported from. */
+  /** `version` is that of the binary segment that was exported. */
   readonly segment: Omit<SegmentRecord, "type">;
 }
 
@@ -39,52 +39,47 @@ export interface EntriesLine {
   readonly entries: Omit<EntriesRecord, "type">;
 }
 
-/** A step. */
 export interface StepLine {
   readonly step: {
-    /** Its number, from 1. */
+    /** The step's number in its run, from 1. */
     readonly number: number;
     /** Milliseconds since the run began. */
     readonly ms: number;
     readonly message: Message;
-    /** The check after it. */
+    /** The checksum of the step's outcome. */
     readonly check: number;
   };
 }
 
-/** The hashes after the steps before. */
+/** The hashes after a batch of steps. */
 export interface HashesLine {
   readonly hashes: {
-    /** Of the outboxes. */
+    /** The hash chain over outboxes. */
     readonly outboxes: Hash;
-    /** Of what was noted of the states. */
+    /** The hash chain over state digests. */
     readonly states: Hash;
-    /** Of the whole state. */
+    /** The hash of the complete state. */
     readonly state: Option<Hash>;
   };
 }
 
 /** Steps that were left out, as in {@linkcode GapRecord}. */
 export interface GapLine {
-  /** How many. */
   readonly gap: Omit<GapRecord, "type">;
 }
 
 /** The end of a run, as in {@linkcode EndRecord}. */
 export interface EndLine {
-  /** After how many steps. */
   readonly end: Omit<EndRecord, "type">;
 }
 
-/** A run without an end, as in {@linkcode CutRecord}. */
+/** A run without an end record; see {@linkcode CutRecord}. */
 export interface CutLine {
-  /** After how many steps. */
   readonly cut: Omit<CutRecord, "type">;
 }
 
 /** The last line: the file is complete. */
 export interface CompleteLine {
-  /** Says what it is. */
   readonly complete: true;
   /** Readers of version 1.0 ignore the line. */
   readonly skippable: true;
@@ -117,7 +112,7 @@ const keyframe: JsonCodec<KeyframeLine["keyframe"]> = t.type({
   applies: whole,
 });
 
-/** The codec of every kind of line, by its member. */
+/** The codec of each kind of line. */
 export const LINES: {
   readonly recording: JsonCodec<HeaderLine>;
   readonly segment: JsonCodec<SegmentLine>;

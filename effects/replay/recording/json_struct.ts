@@ -1,5 +1,5 @@
 /**
- * Codecs of objects that people write by hand: what is clear may be left out, and what nobody knows is refused by its name.
+ * Object codecs with default values and errors that name the offending field.
  *
  * @module
  */
@@ -8,26 +8,26 @@ import * as t from "io-ts";
 import type { JsonCodec } from "./json_values.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-/** A member, and its value where it is left out; without one, it has to be there. */
+/** A field's codec and default. Without a default, the field is required. */
 export interface Member<A> {
   readonly codec: JsonCodec<A>;
   readonly absent?: A;
 }
 
-/** The members of `A`. */
 export type Members<A> = { readonly [K in keyof A]-?: Member<A[K]> };
 
-/** A member that has to be there. */
 export function needed<A>(codec: JsonCodec<A>): Member<A> {
   return { codec };
 }
 
-/** A member that is `absent` where it is left out. */
+/** A field that defaults to `absent`. */
 export function optional<A>(codec: JsonCodec<A>, absent: A): Member<A> {
   return { codec, absent };
 }
 
-/** The codec of an object with these members. It writes all of them. */
+/**
+ * The codec of a handwritten object. Decoding applies defaults and rejects unknown fields; encoding writes every field.
+ */
 export function struct<A extends object>(name: string, members: Members<A>): JsonCodec<A> {
   const known: readonly (readonly [string, Member<unknown>])[] = Object.entries(members);
   const names = known.map(([key]) => key).filter((key) => key !== "type");
@@ -35,13 +35,13 @@ export function struct<A extends object>(name: string, members: Members<A>): Jso
     name,
     (value): value is A => isObject(value) && known.every(([key, { codec }]) => codec.is(value[key])),
     (value, context) => {
-      if (!isObject(value)) return t.failure(value, context, `${name} is an object, and this is ${shortly(value)}`);
+      if (!isObject(value)) return t.failure(value, context, `${name} must be an object, got ${shortly(value)}`);
       const fails = (key: string, why: string): t.Validation<A> =>
         t.failure(value[key], t.appendContext(context, key, t.unknown, value[key]), why);
       const decoded: Record<string, unknown> = {};
       for (const [key, { absent, codec }] of known) {
         if (value[key] === undefined) {
-          if (absent === undefined) return fails(key, `it is missing: ${name} has to say it`);
+          if (absent === undefined) return fails(key, `it is missing, but ${name} requires it`);
           decoded[key] = absent;
           continue;
         }
@@ -50,9 +50,9 @@ export function struct<A extends object>(name: string, members: Members<A>): Jso
         decoded[key] = member.right;
       }
       const unknown = Object.keys(value).find((key) => !Object.hasOwn(members, key));
-      if (unknown === undefined) return t.success(decoded as A); // there is a member for each one of `A`
+      if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
       const others = names.length === 0 ? "nothing else" : listInWords(names);
-      return fails(unknown, `${name} has no such member, but ${others}`);
+      return fails(unknown, `${name} has no such field; it accepts ${others}`);
     },
     (value) => Object.fromEntries(known.map(([key, { codec }]) => [key, codec.encode(Reflect.get(value, key))])),
   );
@@ -65,12 +65,12 @@ export function recordedStruct<A extends object>(name: string, members: Members<
   return codec;
 }
 
-/** Whether `value` is an object, and no list. */
+/** Whether `value` is an object other than an array. */
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** A value in a few characters. */
+/** Formats a value as truncated JSON, for error messages. */
 export function shortly(value: unknown): string {
   const text = E.toUnion(E.tryCatch(() => JSON.stringify(value) ?? "nothing", () => "a deeply nested value"));
   return text.length <= LONGEST ? text : `${text.slice(0, LONGEST)}…`;

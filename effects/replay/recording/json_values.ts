@@ -1,5 +1,5 @@
 /**
- * The kinds of values that the JSON form of recordings is made of.
+ * JSON codecs of primitive values, and combinators.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import { LeftOut } from "./payload.ts";
 /** A codec between a value and its JSON. */
 export type JsonCodec<A> = t.Type<A, unknown>;
 
-/** `raw` with a further codec behind it, whose `decode` says on the left what is wrong with a raw value. */
+/** Extends `raw` with a conversion. `decode` returns an error message as a `Left`. */
 export function mapped<R, A>(
   name: string,
   raw: JsonCodec<R>,
@@ -34,23 +34,23 @@ export function mapped<R, A>(
   return raw.pipe(codec, name);
 }
 
-/** A whole number from 0 on. */
+/** A non-negative safe integer. */
 export const whole: JsonCodec<number> = mapped(
-  "whole number",
+  "non-negative integer",
   t.number,
   (value): value is number => typeof value === "number" && isWhole(value),
-  (value) => isWhole(value) ? E.right(value) : E.left(`${value} is not a whole number from 0 on`),
+  (value) => isWhole(value) ? E.right(value) : E.left(`expected a non-negative integer, got ${value}`),
   (value) => value,
 );
 
-/** Any number: those that JSON does not have are written as text. */
+/** Any number. Values that JSON lacks, such as `Infinity`, are strings. */
 export const real: JsonCodec<number> = mapped(
   "number",
   t.union([t.number, t.string]),
   (value): value is number => typeof value === "number",
   (value) => {
     if (typeof value === "number") return E.right(value);
-    return STRANGE.has(value) ? E.right(Number(value)) : E.left(`"${value}" is no number`);
+    return STRANGE.has(value) ? E.right(Number(value)) : E.left(`expected a number, got "${value}"`);
   },
   (value) => Object.is(value, -0) ? "-0" : Number.isFinite(value) ? value : String(value),
 );
@@ -71,7 +71,7 @@ export const hash: JsonCodec<Hash> = mapped(
   "hash",
   t.string,
   (value): value is Hash => typeof value === "object" && value !== null && "high" in value && "low" in value,
-  (value) => E.fromOption(() => `"${value}" is no hash`)(parseHash(value)),
+  (value) => E.fromOption(() => `expected 16 hexadecimal digits, got "${value}"`)(parseHash(value)),
   hexadecimal,
 );
 
@@ -80,11 +80,14 @@ export const check: JsonCodec<number> = mapped(
   "check",
   t.string,
   (value): value is number => typeof value === "number" && value >>> 0 === value,
-  (value) => /^[0-9a-f]{8}$/.test(value) ? E.right(parseInt(value, 16)) : E.left(`"${value}" is no check`),
+  (value) =>
+    /^[0-9a-f]{8}$/.test(value)
+      ? E.right(parseInt(value, 16))
+      : E.left(`expected 8 hexadecimal digits, got "${value}"`),
   digits,
 );
 
-/** What may be missing, as null. */
+/** Encodes `None` as null. */
 export function option<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
   return mapped(
     `${codec.name} or null`,
@@ -97,7 +100,7 @@ export function option<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
 
 const leftOut = t.type({ length: whole, hash: option(hash) });
 
-/** The data of an entry: bytes, or how many were left out and what their hash is. */
+/** An entry's data: base64, or the length and hash of an unrecorded payload. */
 export const payload: JsonCodec<Bytes> = mapped(
   "data",
   t.union([bytes, leftOut]),
@@ -106,7 +109,7 @@ export const payload: JsonCodec<Bytes> = mapped(
   (value) => value instanceof LeftOut ? { length: value.length, hash: value.of } : value,
 );
 
-/** One of many kinds of objects, each with the codec that has its `type` for a name: `t.union` tries one after the other. */
+/** A union that dispatches on the `type` field, instead of trying each alternative as `t.union` does. */
 export function tagged<A extends { readonly type: string }>(
   name: string,
   codecs: Readonly<Record<string, JsonCodec<A>>>,
@@ -120,7 +123,7 @@ export function tagged<A extends { readonly type: string }>(
     (value): value is A => of(value)?.is(value) ?? false,
     (value, context) => {
       const codec = of(value);
-      return codec === null ? t.failure(value, context, `it is no ${name}`) : codec.validate(value, context);
+      return codec === null ? t.failure(value, context, `unknown ${name} type`) : codec.validate(value, context);
     },
     (value) => of(value)?.encode(value),
   );

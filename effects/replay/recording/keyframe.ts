@@ -1,5 +1,5 @@
 /**
- * Puts the state of a keyframe together, while the entries of its log arrive between the steps.
+ * Assembles a keyframe's state from its record and the log entries that are interleaved with later steps.
  *
  * @module
  */
@@ -9,22 +9,22 @@ import type { EntriesRecord, KeyframeRecord } from "./record.ts";
 
 /** A keyframe whose log may not be complete yet. */
 export class Keyframe {
-  /** The record. */
+  /** The keyframe record, without log entries. */
   readonly record: KeyframeRecord;
   #log: Log;
 
-  /** The beginning of a keyframe. */
+  /** Starts assembling the state of `record`. */
   constructor(record: KeyframeRecord) {
     this.record = record;
     this.#log = record.node.log;
   }
 
-  /** Whether the state is there. */
+  /** Whether all log entries have been added. */
   get complete(): boolean {
     return this.#log.last.index === this.record.last.index;
   }
 
-  /** Takes the next entries. */
+  /** Appends the next log entries. */
   add({ entries }: EntriesRecord): void {
     this.#log = this.#log.append(entries);
   }

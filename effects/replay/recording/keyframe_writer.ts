@@ -10,24 +10,24 @@ import type { Notes } from "./payload.ts";
 import type { KeyframeRecord } from "./record.ts";
 import { inFrame, writeKeyframe } from "./record_codec.ts";
 
-/** Keyframes between those of segments take at most this share of the bytes. */
+/** A periodic keyframe is due only after this multiple of the last one's size has been written. */
 const KEYFRAME_SHARE = 4;
 
-/** What an entry takes besides its payload, at most. */
+/** The maximum encoded size of an entry without its payload. */
 const ENTRY_BYTES = 16;
 
-/** The last keyframe of a recording, as far as it is written. */
+/** Tracks the progress of the current keyframe. */
 export class KeyframeWriter {
   readonly #out: Writer;
   readonly #notes: Notes;
   readonly #every: number;
   #slices: LogSlices | null = null;
-  /** Steps before the keyframe, its size, and what was written since. */
+  /** The number of steps before the keyframe. */
   #before = 0;
   #bytes = 0;
   #bytesSince = 0;
 
-  /** Writes to `out` what `notes` keep of entries. Another keyframe is due after `every` steps at the earliest. */
+  /** `every` is the minimum number of steps between periodic keyframes. */
   constructor(out: Writer, notes: Notes, every: number) {
     this.#out = out;
     this.#notes = notes;
@@ -67,23 +67,23 @@ export class KeyframeWriter {
     if (this.#slices.done) this.#slices = null;
   }
 
-  /** Leaves out what is still to be written. */
+  /** Abandons the unwritten part of the log. */
   giveUp(): void {
     this.#slices = null;
   }
 
-  /** So many bytes of the recording have gone to the disk. */
+  /** Counts bytes that were flushed to disk. */
   written(bytes: number): void {
     this.#bytesSince += bytes;
   }
 
-  /** Whether another one is due after `steps` steps. */
+  /** Whether a periodic keyframe is due after `steps` steps. */
   isDue(steps: number): boolean {
     return steps - this.#before >= this.#every && this.#bytesSince >= KEYFRAME_SHARE * this.#bytes;
   }
 }
 
-/** Whether a keyframe with `log` takes more than `most` bytes. */
+/** Whether a keyframe of `log` would exceed the given number of bytes. */
 export function isLongerThan(most: number, log: Log): boolean {
   let bytes = 0;
   for (let index = log.first; index <= log.last.index && bytes <= most; index++) {

@@ -1,11 +1,11 @@
 /**
- * The text of lines as bytes, and a running checksum that shows whether a line was changed, lost or moved.
+ * A running checksum that detects changed, missing and reordered lines.
  *
  * @module
  */
 import { HIGH_SEED, mixed } from "./hash.ts";
 
-/** The sum of no text at all. */
+/** The initial checksum. */
 export const NO_TEXT: number = HIGH_SEED;
 
 const ENCODER = new TextEncoder();
@@ -14,14 +14,16 @@ const ENCODER = new TextEncoder();
 export function addToChecksum(sum: number, text: string): number {
   const bytes = ENCODER.encode(text);
   let [lane, at] = [next(sum, bytes.length), 0];
-  for (; at + 4 <= bytes.length; at += 4) lane = next(lane, bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
+  for (; at + 4 <= bytes.length; at += 4) {
+    lane = next(lane, bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
+  }
   if (at === bytes.length) return lane;
   let rest = 0;
   for (; at < bytes.length; at++) rest = (rest << 8) | bytes[at];
   return next(lane, rest);
 }
 
-/** The check of everything that was summed up. */
+/** Finalizes a running checksum. */
 export function checkOf(sum: number): number {
   return mixed(sum) >>> 0;
 }

@@ -1,8 +1,8 @@
 /**
- * The hash of a log, kept up to date by what each step has changed.
+ * An incrementally maintained hash of a log.
  *
- * It is the sum of the hashes of the entries that are held, so that one can be added or taken off, and that it does not
- * matter in which order they were added. A log of a million entries is summed up in pieces, from its end to its beginning.
+ * It is the sum of the entries' hashes, so entries can be added and removed in any order. A long initial log is hashed
+ * in slices, from its end to its beginning.
  *
  * @module
  */
@@ -18,15 +18,15 @@ const SMALLEST = 1024;
 export class LogHash {
   #log: Log = Log.after();
   readonly #hasher: EntryHasher;
-  /** The entries `from` to `to` are summed up: all of the log, or its end. */
+  /** The range of hashed entries, which is a suffix of the log. */
   #from = 1;
   #to = 0;
   #high = 0;
   #low = 0;
-  /** What steps have added and replaced since {@linkcode restart}, as a sum; what was compacted away stays in it. */
+  /** The sum of entries appended and replaced since {@linkcode restart}. Compaction does not change it. */
   #changedHigh = 0;
   #changedLow = 0;
-  /** Two words for each entry, at a place that its index determines. */
+  /** A ring buffer with the two hash words of each entry, addressed by log index. */
   #words = new Int32Array(2 * SMALLEST);
   #mask = SMALLEST - 1;
 
@@ -35,12 +35,12 @@ export class LogHash {
     this.#hasher = new EntryHasher(payloads);
   }
 
-  /** Whether all entries of the log are summed up. */
+  /** Whether all entries are hashed. */
   get complete(): boolean {
     return this.#from === this.#log.first && this.#to === this.#log.last.index;
   }
 
-  /** Takes another log, none of whose entries is summed up yet. */
+  /** Switches to `log`, with no entries hashed yet. */
   reset(log: Log): void {
     this.#log = log;
     this.#from = log.last.index + 1;
@@ -50,13 +50,13 @@ export class LogHash {
     this.restart();
   }
 
-  /** From now on the changes count. */
+  /** Resets the sum of changes. */
   restart(): void {
     this.#changedHigh = 0;
     this.#changedLow = 0;
   }
 
-  /** Sums up entries before those that are, until all are or `count` entries or `bytes` of payload were; whether all are. */
+  /** Hashes earlier entries, up to `count` of them or `bytes` of payload. Returns whether all are hashed. */
   advance(count = Infinity, bytes = Infinity): boolean {
     let [left, room] = [count, bytes];
     while (this.#from > this.#log.first && left > 0 && room > 0) {
@@ -70,23 +70,23 @@ export class LogHash {
     return this.complete;
   }
 
-  /** A step has made `log` of the log before. */
+  /** Updates the hash to `log`, the result of one step. */
   follow(log: Log): void {
     const before = this.#log;
     if (log === before) return;
     this.#log = log;
     const { written } = log;
-    // What the step wrote takes the place of everything at and behind it.
+    // Written entries replace the log from their first index on.
     const kept = written.length > 0 ? written[0].index - 1 : log.last.index;
     this.#replaceBehind(before, Math.min(kept, this.#to));
     if (log.snapshot.index !== before.snapshot.index) this.#takeOffUpTo(Math.min(log.snapshot.index, this.#to));
-    // A reducer makes one change in a step. Of anything else nothing is known but the log itself.
+    // A step makes one contiguous change. Any other change requires rehashing the log.
     if (written.length > 0 && written[0].index !== this.#to + 1) return this.reset(log);
     for (let i = 0; i < written.length; i++) this.#append(written[i]);
     if (this.#to !== log.last.index) this.reset(log);
   }
 
-  /** Adds the sum of everything to `hasher`; the log must be {@linkcode complete}. */
+  /** Adds the hash of the whole log to `hasher`. Requires {@linkcode complete}. */
   sum(hasher: Hasher): void {
     hasher.number(this.#log.snapshot.index);
     hasher.number(this.#log.snapshot.term);
@@ -96,13 +96,13 @@ export class LogHash {
     hasher.word(this.#low);
   }
 
-  /** Adds the sum of what has changed to `hasher`. */
+  /** Adds the sum of changes to `hasher`. */
   changes(hasher: Hasher): void {
     hasher.word(this.#changedHigh);
     hasher.word(this.#changedLow);
   }
 
-  /** Adds the hash of `entry` to `hasher`. Where it is an entry of the log, that is known. */
+  /** Adds the hash of `entry` to `hasher`, using the cached value if the entry is in the log. */
   entry(hasher: Hasher, entry: Entry): void {
     const { index } = entry;
     if (index >= this.#from && index <= this.#to && this.#log.at(index) === entry) {
@@ -134,7 +134,7 @@ export class LogHash {
     this.#low = (this.#low + low) | 0;
   }
 
-  // What is replaced before it was summed up is still in the log before.
+  // Replaced entries that were not hashed yet are read from the previous log.
   #replaceBehind(before: Log, index: number): void {
     for (; this.#to > index; this.#to--) {
       if (this.#to >= this.#from) {

@@ -1,5 +1,5 @@
 /**
- * Writes the entries of a keyframe's log a slice at a time, so that a long one takes many short iterations of the event loop.
+ * Writes a keyframe's log in slices, so that a long log does not block the event loop.
  *
  * @module
  */
@@ -18,14 +18,13 @@ export class LogSlices {
   readonly #log: Log;
   readonly #notes: Notes;
 
-  /** All entries of `log`, which does not change although the node goes on. */
+  /** `log` is immutable, so the node can keep running while it is written. */
   constructor(log: Log, notes: Notes) {
     this.#log = log;
     this.#notes = notes;
     this.#prev = log.snapshot;
   }
 
-  /** Whether all are written. */
   get done(): boolean {
     return this.#prev.index === this.#log.last.index;
   }

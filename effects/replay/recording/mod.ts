@@ -1,10 +1,9 @@
 /**
- * Recordings: every message that a node's reducer was given, in order, so that the run can be replayed, to the bit.
+ * Recordings hold every input of a node's reducer, so that its run can be replayed exactly.
  *
- * A {@linkcode fileRecorder} takes them while the node runs. {@linkcode readRecording} reads them back as a stream of
- * records, and a {@linkcode Replayer} runs them again and says where the outcome is another one. All of this module runs
- * wherever bytes can be had; `effects/replay/open/` finds recordings among the files of this machine. The formats are
- * described in `FORMAT.md`.
+ * {@linkcode fileRecorder} writes them, {@linkcode readRecording} reads them as a stream of records, and a {@linkcode
+ * Replayer} reruns them and reports any divergence. This module needs no file system. `FORMAT.md` describes the
+ * formats.
  *
  * @module
  */

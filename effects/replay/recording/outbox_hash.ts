@@ -1,5 +1,5 @@
 /**
- * Hashes outboxes, effect by effect. Frequent ones are hashed member by member, rare ones by their encoding.
+ * Hashes outboxes. Frequent effects are hashed field by field, and rare ones through their wire encoding.
  *
  * @module
  */
@@ -17,7 +17,7 @@ import { Hasher } from "./hash.ts";
 import type { LogHash } from "./log_hash.ts";
 import { Notes, type Payloads } from "./payload.ts";
 
-/** Says which effect or message follows; after `ENCODED`, it is the encoding of one that is not listed. */
+/** Tags for hashed effects and messages. `ENCODED` precedes the wire encoding of any other type. */
 const ENCODED = 0;
 const SEND = 11;
 const PERSIST = 1;
@@ -37,22 +37,21 @@ export class OutboxHash {
   readonly #writer = new Writer(256);
   readonly #proposals: EntryHasher;
   readonly #notes: Notes;
-  /** The last run of entries and its hash: it is written and sent to every peer as the same list. */
+  /** Caches the hash of the last entry array, because the same array is persisted and sent to every peer. */
   #entries: readonly Entry[] | null = null;
   readonly #ofEntries = new Hasher();
 
-  /** `log` knows the hashes of the entries of the node. */
+  /** `log` provides cached entry hashes. */
   constructor(log: LogHash, payloads: Payloads) {
     this.#log = log;
     this.#proposals = new EntryHasher(payloads);
     this.#notes = new Notes(payloads);
   }
 
-  /** Feeds `outbox` to `hasher`. */
   outbox(hasher: Hasher, outbox: Outbox): void {
     hasher.word(outbox.length);
     for (let i = 0; i < outbox.length; i++) this.#effect(hasher, outbox[i]);
-    this.#entries = null; // keeps no entries in memory that the node has dropped
+    this.#entries = null; // do not retain entries that the node has compacted
   }
 
   #effect(hasher: Hasher, effect: Effect): void {

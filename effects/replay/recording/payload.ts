@@ -1,9 +1,9 @@
 /**
- * What a recording keeps of the payloads of entries: everything, their length and hash, or their length only.
+ * A recording keeps payloads in full, as length and hash, or as length only.
  *
- * Only commands are payloads. A configuration change is read by the reducer, so that it is always kept whole. In the place
- * of a payload that is left out stands a short note when it is written, and a {@linkcode LeftOut} of the same length when
- * it is read: sizes and limits come out as they were.
+ * Only commands count as payloads; configuration changes are always kept, because the reducer reads them. An omitted
+ * payload is written as a short note and read as a {@linkcode LeftOut} of the same length, so size limits behave the
+ * same in a replay.
  *
  * ```text
  * note   length · hash (8), or nothing
@@ -24,27 +24,27 @@ import { Writer } from "../../runtime/wire/writer.ts";
 import * as E from "fp-ts/lib/Either.js";
 import { type Hash, Hasher } from "./hash.ts";
 
-/** What is kept of payloads. */
+/** How much of each command is recorded: all of it, its length and hash, or only its length. */
 export type Payloads = "full" | "hash" | "none";
 
-/** Zeros in the place of a payload that was not recorded. All of them share their memory. */
+/** A zero-filled placeholder for an unrecorded payload. All instances share one buffer. */
 export class LeftOut extends Uint8Array {
-  /** The hash of what was left out, where that is known. */
+  /** The hash of the original payload, if recorded. */
   readonly of: Option<Hash>;
 
-  /** A part of it is zeros like any others. */
+  /** Slices are plain arrays, because the hash does not apply to them. */
   static get [Symbol.species](): Uint8ArrayConstructor {
     return Uint8Array;
   }
 
-  /** Stands for `length` bytes. */
+  /** Creates a placeholder of `length` bytes. */
   constructor(length: number, of: Option<Hash>) {
     super(zeros(length), 0, length);
     this.of = of;
   }
 }
 
-/** The most bytes that a note can stand for; a damaged one must not ask for more memory than that. */
+/** Limits the memory that a corrupt length can allocate. */
 const LONGEST = 1 << 30;
 
 let shared = new ArrayBuffer(1024);
@@ -54,7 +54,7 @@ function zeros(length: number): ArrayBuffer {
   return shared;
 }
 
-/** Whether what it holds is a payload, which may be left out. */
+/** Whether an entry holds a command, which a recording may omit. */
 export function hasPayload({ type, data }: Proposal): boolean {
   return type === "normal" && data.length > 0;
 }
@@ -74,19 +74,19 @@ const WITH_ENTRIES: ReadonlySet<MessageType> = new Set(
   ),
 );
 
-/** The message with what `change` makes of its entries or proposals. */
+/** Applies `change` to a message's entries or proposals. */
 function withEntries(message: Message, change: <A extends Proposal>(entries: readonly A[]) => readonly A[]): Message {
   if (!WITH_ENTRIES.has(message.type)) return message;
   const changes: { readonly [K in Kind]?: (value: Values[K]) => Values[K] } = { entries: change, proposals: change };
   return withMembers(message, (kind, _, value) => changes[kind]?.(value) ?? value);
 }
 
-/** The message with zeros in the place of its payloads, which are known by their hashes from now on. */
+/** Replaces a message's payloads with placeholders that keep their hashes. */
 export function withHashes(message: Message): Message {
   return "entries" in message && message.entries.length > 0 ? withEntries(message, entriesWithHashes) : message;
 }
 
-/** The same for entries or proposals. */
+/** Like {@linkcode withHashes}, for entries or proposals. */
 export function entriesWithHashes<A extends Proposal>(entries: readonly A[]): readonly A[] {
   return entries.map((entry) => {
     return hasPayload(entry) && !(entry.data instanceof LeftOut)
@@ -97,13 +97,12 @@ export function entriesWithHashes<A extends Proposal>(entries: readonly A[]): re
 
 const hasher = new Hasher();
 
-/** Puts notes in the place of payloads. */
+/** Replaces payloads with their length and hash, as the payload mode requires. */
 export class Notes {
   readonly #payloads: Payloads;
   readonly #writer = new Writer(1 << 12);
   readonly #hasher = new Hasher();
 
-  /** For a recording that keeps `payloads`. */
   constructor(payloads: Payloads) {
     this.#payloads = payloads;
   }
@@ -136,13 +135,13 @@ export class Notes {
   }
 }
 
-/** The message that was recorded, with zeros for what was left out. `reader` makes the error. */
+/** Expands the payload notes of a recorded message to placeholders. `reader` provides the position for errors. */
 export function withLeftOut(message: Message, payloads: Payloads, reader: Reader): Message {
   if (payloads === "full") return message;
   return withEntries(message, (entries) => entries.map((entry) => leftOut(entry, payloads, reader)));
 }
 
-/** The entries that were recorded, with zeros for what was left out. */
+/** Like {@linkcode withLeftOut}, for entries. */
 export function entriesLeftOut(entries: readonly Entry[], payloads: Payloads, reader: Reader): readonly Entry[] {
   return payloads === "full" ? entries : entries.map((entry) => leftOut(entry, payloads, reader));
 }
@@ -150,12 +149,12 @@ export function entriesLeftOut(entries: readonly Entry[], payloads: Payloads, re
 function leftOut<A extends Proposal>(entry: A, payloads: Payloads, reader: Reader): A {
   if (!hasPayload(entry)) return entry;
   const data = decode(entry.data, (note) => readNote(note, payloads));
-  if (E.isLeft(data)) throw reader.failure(`a payload that was left out is not described (${data.left.message})`);
+  if (E.isLeft(data)) throw reader.failure(`invalid placeholder for an omitted payload (${data.left.message})`);
   return { ...entry, data: data.right };
 }
 
 function readNote(reader: Reader, payloads: Payloads): LeftOut {
   const length = reader.varint();
-  if (length === 0 || length > LONGEST) throw new WireError(`${length} bytes are no payload`);
+  if (length === 0 || length > LONGEST) throw new WireError(`invalid payload length ${length}`);
   return new LeftOut(length, payloads === "hash" ? O.some({ high: reader.u32(), low: reader.u32() }) : O.none);
 }

@@ -1,5 +1,5 @@
 /**
- * Reads recordings from JSON Lines. What is not as it was written is an error that names file and line.
+ * Reads recordings from JSON Lines. Any corruption is reported with file and line.
  *
  * @module
  */
@@ -16,10 +16,10 @@ import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } f
 /** The last field of a line, which holds the checksum of all text before it. */
 const CHECKSUM_FIELD = /,"text":"([0-9a-f]{8})"\}$/;
 
-/** The member by which the first line of a recording is known. */
+/** The field that identifies a recording's first line. */
 export const HEADER_MEMBER = "recording";
 
-/** The records in `lines`, which come some at a time. Throws {@linkcode RecordingError}. */
+/** Parses batches of lines into records. Throws {@linkcode RecordingError}. */
 export async function* readJsonLines(
   file: string,
   lines: AsyncIterable<readonly string[]> | Iterable<readonly string[]>,
@@ -39,7 +39,7 @@ class Reading {
   #line = 0;
   #begun = false;
   #newer = false;
-  /** Whether lines have to end with a check of the text. */
+  /** Whether the format version requires text checksums. */
   #sealed = false;
   #sum = NO_TEXT;
   /** The last line up to which the text was checked. */
@@ -59,29 +59,29 @@ class Reading {
     const value = this.#parse(text);
     const kind = kindOf(value);
     if (kind === "recording") return this.#begin(this.#decode(LINES.recording, value).recording, text);
-    if (!this.#begun) throw this.#failure("a recording begins with a line that says so");
-    if (this.#complete) throw this.#failure("there is another line, although the recording has ended before");
+    if (!this.#begun) throw this.#failure("the recording header is missing");
+    if (this.#complete) throw this.#failure("unexpected line after the end of the recording");
     if (kind === null) {
       if (this.#newer && isSkippable(value)) return this.#addText(text, false);
-      throw this.#failure("this is no kind of line that this version knows");
+      throw this.#failure("unknown kind of line");
     }
     this.#addText(text, kind !== "step");
     if (this.#steps.length > 0 && kind !== "step" && kind !== "hashes") throw this.#hashesMissing();
     this.#read(kind, value, records);
   }
 
-  /** Sums up the text of the line, and compares it with the check at its end, which is missing only where it may be. */
+  /** Adds a line to the checksum and verifies the line's own checksum, which is required if `isEnd` is set. */
   #addText(text: string, isEnd: boolean): void {
-const seal = CHECKSUM_FIELD.exec(text);
-this.#sum = addToChecksum(this.#sum, text.slice(0, seal?.index));
-if (seal === null) {
-      if (isEnd && this.#sealed) throw this.#failure('the line does not end with its check, "text"');
+    const seal = CHECKSUM_FIELD.exec(text);
+    this.#sum = addToChecksum(this.#sum, text.slice(0, seal?.index));
+    if (seal === null) {
+      if (isEnd && this.#sealed) throw this.#failure('the line lacks its "text" checksum');
       return;
     }
     const first = this.#checked + 1;
     if (checkOf(this.#sum) !== parseInt(seal[1], 16)) {
       const which = first === this.#line ? "this line is" : `lines ${first} to ${this.#line} are`;
-      throw this.#failure(`${which} not as written, or a line is missing, doubled or in another place: "text" differs`);
+      throw this.#failure(`${which} corrupt, or a line is missing, duplicated or moved: the "text" checksum differs`);
     }
     this.#checked = this.#line;
   }
@@ -90,17 +90,17 @@ if (seal === null) {
     this.#line++;
     if (!this.#begun) throw this.#failure("the file is empty");
     const isCut = this.#steps.length > 0 || !this.#continuity.complete || (this.#sealed && !this.#complete);
-    if (isCut) throw this.#failure("the recording is cut off here");
+    if (isCut) throw this.#failure("the recording is truncated here");
     if (!this.#holdsSteps) throw this.#failure("the recording is empty: it holds no steps");
   }
 
   #begin({ major, minor }: { readonly major: number; readonly minor: number }, text: string): void {
-    if (this.#begun) throw this.#failure("another recording begins here: one file holds one");
+    if (this.#begun) throw this.#failure("another recording begins here. Put each in its own file");
     if (major > JSON_VERSION.major) {
       const known = `${JSON_VERSION.major}.x`;
       throw this.#failure(`recording format ${major}.${minor} is newer than ${known}, which this version reads`);
     }
-    if (major < JSON_VERSION.major) throw this.#failure(`recording format ${major}.${minor} is not known any more`);
+    if (major < JSON_VERSION.major) throw this.#failure(`recording format ${major}.${minor} is no longer supported`);
     this.#begun = true;
     this.#newer = minor > JSON_VERSION.minor;
     this.#sealed = minor > 0;
@@ -132,23 +132,23 @@ if (seal === null) {
     }
   }
 
-  /** The version is that of the segment which was exported: what another major one means is not known. */
+  /** Rejects a segment that was exported from an unsupported major version of the binary format. */
   #beginSegment(segment: SegmentLine["segment"], records: PlacedRecord[]): void {
     const { major, minor } = segment.version;
     const { newest, oldest } = FORMATS.recording;
     if (major > newest.major) {
       throw this.#failure(`segment format ${major}.${minor} is newer than ${newest.major}.x, which this version reads`);
     }
-    if (major < oldest.major) throw this.#failure(`segment format ${major}.${minor} is not known any more`);
+    if (major < oldest.major) throw this.#failure(`segment format ${major}.${minor} is no longer supported`);
     this.#add({ type: "Segment", ...segment }, records);
   }
 
   #addStep(step: StepLine["step"]): void {
     const last = this.#steps[this.#steps.length - 1];
     if (last !== undefined && step.number !== last.number + 1) {
-      throw this.#failure(`step ${last.number + 1} was expected here, and not step ${step.number}`);
+      throw this.#failure(`step ${last.number + 1} was expected here, but found step ${step.number}`);
     }
-    if (step.number < 1) throw this.#failure("the number of a step counts from 1");
+    if (step.number < 1) throw this.#failure("step numbers must start at 1");
     this.#steps.push(step);
   }
 
@@ -174,7 +174,7 @@ if (seal === null) {
     try {
       return JSON.parse(text);
     } catch (error) {
-      throw this.#failure(`the line is no JSON (${error instanceof Error ? error.message : error})`);
+      throw this.#failure(`invalid JSON (${error instanceof Error ? error.message : error})`);
     }
   }
 
@@ -189,7 +189,7 @@ if (seal === null) {
   }
 
   #hashesMissing(): RecordingError {
-    return this.#failure("the hashes after the steps before are missing");
+    return this.#failure("the hashes of the preceding steps are missing");
   }
 
   #failure(reason: string): RecordingError {
@@ -207,7 +207,7 @@ function isKind(name: string): name is keyof typeof LINES {
   return Object.hasOwn(LINES, name);
 }
 
-/** Whether a line of a later version says that it can be passed over. */
+/** Whether a line from a newer version declares that older readers may skip it. */
 function isSkippable(value: unknown): boolean {
   return typeof value === "object" && value !== null && "skippable" in value && value.skippable === true;
 }

@@ -1,10 +1,9 @@
 /**
- * Reads the recording of one node from its segments, as a stream of records. It needs no more than bytes: where they come
- * from is the business of who calls it.
+ * Reads one node's segments as a stream of records, from any source of bytes.
  *
- * A run without an end is not wrong: the node has crashed, or it still runs. Its last segment may end within a record,
- * or in zeros, and a `Cut` record says so; whether nothing was lost of it is known if the node was started again. Anything
- * else that is not as it was written is an error: a {@linkcode RecordingError} names file and position.
+ * A run may lack its end record because the node crashed or is still running. Its last segment may then end in a torn
+ * record or zeros, which yields a `Cut` record. Any other damage throws a {@linkcode RecordingError} with file and
+ * offset.
  *
  * @module
  */
@@ -16,25 +15,25 @@ import { type Place, type PlacedRecord, RecordingError, type SegmentRecord } fro
 import { SegmentDecoder } from "./segment_decoder.ts";
 import { sequenceOf } from "./segment_name.ts";
 
-/** A segment: its bytes, and what it is called in errors. */
+/** A segment file. */
 export interface RecordingFile {
-  /** The name; its last part is checked if it has the form of a segment's. */
+  /** The name for error messages. If it is a standard segment name, its number must match the content. */
   readonly name: string;
-  /** Its bytes; a chunk is not used again by who made it. */
+  /** The file's bytes. Chunks must not be reused, because records keep views of them. */
   chunks(): AsyncIterable<Bytes> | Iterable<Bytes>;
 }
 
 /** How a file ends. */
 interface FileEnd {
-  /** Behind its last whole record. */
+  /** The position after the last complete record. */
   readonly place: Place;
-  /** How many bytes follow, which is right only if the run does not go on in the next file. */
+  /** The number of trailing bytes, which are allowed only in a run's last segment. */
   readonly bytes: number;
-  /** Which segment it is, by what it says or else by its name. */
+  /** The segment number, from its header or else its file name. */
   readonly sequence: Option<number>;
 }
 
-/** So many bytes are decoded at a time: few enough that what they become is not kept for long. */
+/** Decoding in small portions keeps the decoded records short-lived. */
 const PORTION = 1 << 16;
 
 /** The records of `files`, which are the segments of one node in order. Throws {@linkcode RecordingError}. */
@@ -62,7 +61,7 @@ class Reading {
   #decoder = new SegmentDecoder("");
   #file = "";
   #begun = false;
-  /** Of the last file that says which segment it is, of the empty ones since, and of the last file at all. */
+  /** The end of the last file that had a segment record. */
   #end: FileEnd | null = null;
   #empty: FileEnd[] = [];
   #last: FileEnd | null = null;
@@ -100,7 +99,7 @@ class Reading {
   }
 
   finish(): readonly PlacedRecord[] {
-    if (this.#last === null) throw new RecordingError(NOWHERE, "there are no segments of a recording");
+    if (this.#last === null) throw new RecordingError(NOWHERE, "no recording segments found");
     if (!this.#holdsSteps) throw new RecordingError(this.#last.place, "the recording is empty: it holds no steps");
     const records: PlacedRecord[] = [];
     this.#endRun(false, records);
@@ -112,7 +111,7 @@ class Reading {
     if (O.isSome(number) && number.value !== segment.sequence) {
       throw new RecordingError(
         place,
-        `the file has another name than it was given: it holds segment ${segment.sequence}`,
+        `the file was renamed: it holds segment ${segment.sequence}`,
       );
     }
     this.#begun = true;
@@ -122,30 +121,30 @@ class Reading {
     this.#empty = [];
   }
 
-  /** Whether the start of a run says that the file before is as long as it was left. */
+  /** Verifies the previous file's size against the size recorded at restart. Returns false if none was recorded. */
   #isAsFound({ found, sequence }: SegmentRecord): boolean {
     const last = this.#last;
     const follows = last !== null && O.isSome(last.sequence) && last.sequence.value + 1 === sequence;
     if (found === undefined || !follows) return false;
     const size = last.place.at + last.bytes;
     if (size === found) return true;
-    const when = `when the node was started again, as ${this.#file} says`;
+    const when = `when the node restarted, according to ${this.#file}`;
     throw new RecordingError({ ...last.place, at: size }, `the file ends here, but it had ${found} bytes ${when}`);
   }
 
   #goOn(): void {
     const torn = this.#end !== null && this.#end.bytes > 0 ? this.#end : this.#empty[0];
     if (torn === undefined) return;
-    throw new RecordingError(torn.place, `the file is cut off here, although the run goes on in ${this.#file}`);
+    throw new RecordingError(torn.place, `the file is truncated here, although the run continues in ${this.#file}`);
   }
 
-  /** There is no more of a run, and of the starts behind it that failed; `whole` if nothing of it was lost. */
+  /** Ends the current run and any failed starts after it. `whole` means that no data was lost. */
   #endRun(whole: boolean, records: PlacedRecord[]): void {
     const [empty, end] = [this.#empty, this.#end];
     if (!this.#continuity.complete && end !== null) {
       records.push(this.#cut(end, whole && empty.length === 0));
     } else if (end !== null && end.bytes > 0) {
-      throw new RecordingError(end.place, `${end.bytes} bytes are no record, although the run has ended before`);
+      throw new RecordingError(end.place, `${end.bytes} unexpected bytes follow the end of the run`);
     }
     if (!whole) { for (const nothing of empty) records.push(this.#cut(nothing, false)); }
   }

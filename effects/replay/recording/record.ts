@@ -1,9 +1,8 @@
 /**
- * What a recording consists of, whatever its encoding: a run of a node is a state and the messages that it received.
+ * The records of a recording, independent of encoding. A run is an initial state plus the messages that followed.
  *
- * A run begins with a `Segment` and the `Keyframe` of the start. More keyframes follow, at the beginning of every later
- * segment, after every gap and now and then between, so that a replay can begin there. The entries of a keyframe's log come
- * in pieces between the steps that follow; with the last of them the keyframe is complete.
+ * A run starts with a `Segment` and a `Keyframe`. Further keyframes, at each segment, after each gap and periodically,
+ * let a replay start there. A keyframe's log follows in `Entries` records, interleaved with later steps.
  *
  * @module
  */
@@ -18,152 +17,146 @@ import type { Hashes } from "./step_checks.ts";
 
 export { describePlace, type Place };
 
-/** A part of a recording begins: a file of the binary form. */
+/** The header of a segment file. */
 export interface SegmentRecord {
-  /** The record. */
+  /** The record type. */
   readonly type: "Segment";
   /** The version of the format. */
   readonly version: Version;
-  /** Its number: the next segment of the same recording has the next one. */
+  /** The segment's number, consecutive within a recording. */
   readonly sequence: number;
   /** The number of the segment with which the run began. */
   readonly run: number;
-  /** How many steps of the run are before it. */
+  /** The number of earlier steps in the run. */
   readonly before: number;
-  /** The node. */
+  /** The recorded node's id. */
   readonly node: NodeId;
-  /** What is kept of payloads. */
+  /** How much of each command is recorded. */
   readonly payloads: Payloads;
-  /** The cluster, if the recorder knew it. */
+  /** The cluster's name, if known. */
   readonly cluster: Option<string>;
-  /** The version of the program that recorded. */
+  /** The raftfold version that wrote the segment. */
   readonly program: string;
-  /** When the segment was begun, by the clock of the recorder. */
+  /** The wall-clock time at which the segment was created, if known. */
   readonly began: Option<string>;
-  /**
-   * How many bytes the segment before had when the node was started again; only with the first segment of a run, if there
-   * was one before it. Versions before 1.1 do not say it.
-   */
+  /** The size in bytes of the previous segment at restart. Set only in a run's first segment, since format 1.1. */
   readonly found?: number | undefined;
 }
 
 /** Why a keyframe was written. */
 export type KeyframeCause = "start" | "segment" | "interval" | "gap";
 
-/** A whole state, but for the entries of its log. */
+/** A complete node state, except for the log entries. */
 export interface KeyframeRecord {
-  /** The record. */
+  /** The record type. */
   readonly type: "Keyframe";
-  /** Why it was written; with "start", a run begins. */
+  /** Why the keyframe was written. "start" begins a run. */
   readonly cause: KeyframeCause;
-  /** How many steps of the run are before it. */
+  /** The number of earlier steps in the run. */
   readonly before: number;
-  /** The state; its log holds no entries, only the position behind which it begins. */
+  /** The state. Its log has only the snapshot position. */
   readonly node: Node;
-  /** Where the log ends. */
+  /** The position of the log's last entry. */
   readonly last: EntryId;
-  /** Up to which index the outbox of the start applies the log; 0 if it does not, or if no run begins. */
+  /** The last index that the node applied at startup, or 0. */
   readonly applies: number;
 }
 
 /** The next entries of the log of the last keyframe. */
 export interface EntriesRecord {
-  /** The record. */
+  /** The record type. */
   readonly type: "Entries";
-  /** They follow this position: that of the log, or of the last entry of the record before. */
+  /** The position before the first entry. */
   readonly prev: EntryId;
-  /** The entries. */
+  /** Consecutive log entries. */
   readonly entries: readonly Entry[];
 }
 
-/** Steps that follow each other. */
+/** A batch of consecutive steps. */
 export interface StepsRecord {
-  /** The record. */
+  /** The record type. */
   readonly type: "Steps";
-  /** How many steps of the run are before them. */
+  /** The number of earlier steps in the run. */
   readonly before: number;
-  /** Milliseconds of the recorder's clock since the run began, when the first of them was recorded. */
+  /** The time of the first step, in milliseconds since the run started. */
   readonly ms: number;
-  /** The same for each of them; only since version 1.2. */
+  /** The time of each step, since format 1.2. */
   readonly times?: readonly number[];
   /** The messages that the node received, in order. */
   readonly messages: readonly Message[];
-  /** The check after each of them. */
+  /** The checksum of each step's outcome. */
   readonly checks: readonly number[];
-  /** The hashes after the last of them. */
+  /** The hashes after the last step. */
   readonly hashes: Hashes;
 }
 
 /** Steps that were left out, because the recorder could not keep up or could not write. */
 export interface GapRecord {
-  /** The record. */
+  /** The record type. */
   readonly type: "Gap";
-  /** How many steps of the run are before them. */
+  /** The number of earlier steps in the run. */
   readonly before: number;
-  /** How many they are. */
+  /** The number of dropped steps. */
   readonly steps: number;
 }
 
-/** The node was closed in order, and the recording of the run is complete. */
+/** Marks a run whose recorder was closed normally. */
 export interface EndRecord {
-  /** The record. */
+  /** The record type. */
   readonly type: "End";
   /** How many steps the run had. */
   readonly before: number;
-  /** Why the node stopped by itself; only since version 1.2. */
+  /** The error that stopped the node, if any. Since format 1.2. */
   readonly why?: string | undefined;
 }
 
-/**
- * The run ends here without an end record: the node has crashed, or it still runs, or the end of a file was lost. Readers
- * add this record; it is not written.
- */
+/** Added by readers when a run has no end record: the node crashed or is still running, or the file is truncated. */
 export interface CutRecord {
-  /** The record. */
+  /** The record type. */
   readonly type: "Cut";
   /** How many steps of the run were read. */
   readonly before: number;
-  /** How many bytes behind the last whole record are the beginning of another one. */
+  /** The size of the torn record at the end of the file. */
   readonly bytes: number;
-  /** Whether it is known that nothing was lost: the next start of the node has found the file as long as it is. */
+  /** Whether the file is known to be complete, because the node recorded the same size at its next start. */
   readonly whole?: boolean | undefined;
 }
 
-/** A record that is written. */
+/** A record that a recorder writes. */
 export type WrittenRecord = SegmentRecord | KeyframeRecord | EntriesRecord | StepsRecord | GapRecord | EndRecord;
 
-/** A record. */
+/** Any record that a reader yields. */
 export type RecordingRecord = WrittenRecord | CutRecord;
 
-/** A record and where it is. */
+/** A record with its file position. */
 export interface PlacedRecord {
   /** The record. */
   readonly record: RecordingRecord;
-  /** Where it is. */
+  /** The file and offset or line. */
   readonly place: Place;
 }
 
-/** The records of one recording, some at a time. */
+/** The records of one recording, in batches. */
 export type Records = AsyncIterable<readonly PlacedRecord[]> | Iterable<readonly PlacedRecord[]>;
 
-/** A recording that cannot be read, or not from here on. */
+/** Thrown for an unreadable or corrupt recording. */
 export class RecordingError extends Problem {
   /** The name of the error. */
   override name = "RecordingError";
-  /** Where. */
+  /** The position of the error. */
   declare readonly place: Place;
-  /** What is wrong, without the place. */
+  /** The message without the position. */
   readonly reason: string;
 
-  /** Something is wrong at `place`; `reason` is a sentence that begins with a small letter. */
+  /** `reason` starts in lower case, because it follows the position. */
   constructor(place: Place, reason: string) {
     super(`${describePlace(place)}: ${reason}`, place);
     this.reason = reason;
   }
 }
 
-/** The reducer makes something else of what was recorded than came of it then. */
+/** Thrown when a replay diverges from the recording. */
 export class Disagreement extends RecordingError {
-  /** What tells it from a recording that cannot be read. */
+  /** Distinguishes divergence from an unreadable recording. */
   readonly differs = true;
 }

@@ -3,7 +3,7 @@
  *
  * ```text
  * segment  format header (8) · frames
- * frame    kind (1) · what the record holds
+ * frame    kind (1) · record fields
  * ```
  *
  * Kinds from 128 on are for records that a reader which does not know them can skip.
@@ -37,29 +37,24 @@ import type {
 import { withoutEntries } from "./state_hash.ts";
 import type { Hashes } from "./step_checks.ts";
 
-/** The kind of a `Segment`. */
+/** Record kinds. */
 export const SEGMENT = 1;
-/** The kind of a `Keyframe`. */
 export const KEYFRAME = 2;
-/** The kind of `Entries`. */
 export const ENTRIES = 3;
-/** The kind of `Steps`. */
 export const STEPS = 4;
-/** The kind of a `Gap`. */
 export const GAP = 5;
-/** The kind of an `End`. */
 export const END = 6;
 
-/** Kinds from here on can be passed over by who does not know them. */
+/** Readers skip unknown kinds from this value on. */
 export const FIRST_SKIPPABLE = 128;
 
-const PAYLOADS = new Enumeration<Payloads>("way to keep payloads", { full: 0, hash: 1, none: 2 });
+const PAYLOADS = new Enumeration<Payloads>("payload mode", { full: 0, hash: 1, none: 2 });
 const CAUSES = new Enumeration<KeyframeCause>("cause of a keyframe", { start: 0, segment: 1, interval: 2, gap: 3 });
 
-/** The message and the check: no step takes less. */
+/** The minimum encoded size of a step: a message tag and a checksum. */
 const LEAST_STEP = 5;
 
-/** Writes a `Segment` of a file whose header says `version`. */
+/** `version` must match the file header. */
 export function writeSegment(
   writer: Writer,
   segment: Omit<SegmentRecord, "type" | "version">,
@@ -79,7 +74,7 @@ export function writeSegment(
   writeOptionalNumber(writer, O.fromNullable(segment.found));
 }
 
-/** Writes a `Keyframe`; whatever entries the log of its node holds are not written. */
+/** Writes a `Keyframe` without its log entries. */
 export function writeKeyframe(
   writer: Writer,
   { cause, before, node, last, applies }: Omit<KeyframeRecord, "type">,
@@ -92,14 +87,14 @@ export function writeKeyframe(
   writer.varint(applies);
 }
 
-/** Writes `Entries` behind the position `prev`; notes are in the place of payloads that are left out. */
+/** Writes `Entries` that follow `prev`. Omitted payloads must already be replaced by notes. */
 export function writeEntriesRecord(writer: Writer, prev: EntryId, entries: readonly Entry[]): void {
   writer.u8(ENTRIES);
   writeEntryId(writer, prev);
   writeEntries(writer, entries, prev);
 }
 
-/** Begins `Steps`, and returns where their number stands; each message with its check follows. */
+/** Starts a `Steps` record and returns the offset of its step count. The caller appends messages and checksums. */
 export function beginSteps(writer: Writer, before: number, ms: number): number {
   writer.u8(STEPS);
   writer.varint(before);
@@ -108,10 +103,7 @@ export function beginSteps(writer: Writer, before: number, ms: number): number {
   return writer.length - 4;
 }
 
-/**
- * Ends `Steps`: writes their number over its place at `at`, the hashes after them, and how many milliseconds after the one before
- * each of them came.
- */
+/** Finishes a `Steps` record: patches the count at offset `at`, then writes the hashes and the time between steps. */
 export function endSteps(
   writer: Writer,
   at: number,
@@ -132,21 +124,19 @@ export function inFrame(writer: Writer, write: () => void): void {
   endFrame(writer, at);
 }
 
-/** Writes a `Gap`. */
 export function writeGap(writer: Writer, { before, steps }: Omit<GapRecord, "type">): void {
   writer.u8(GAP);
   writer.varint(before);
   writer.varint(steps);
 }
 
-/** Writes an `End`. */
 export function writeEnd(writer: Writer, { before, why }: Omit<EndRecord, "type">): void {
   writer.u8(END);
   writer.varint(before);
   writeOption(writer, O.fromNullable(why), writeString);
 }
 
-/** Reads a record of a segment in `version` that keeps `payloads`; null where it may be passed over. */
+/** Reads one record. Returns null for an unknown, skippable kind. */
 export function readRecord(reader: Reader, version: Version, payloads: Payloads): WrittenRecord | null {
   const kind = reader.u8();
   if (kind >= FIRST_SKIPPABLE) {
@@ -154,7 +144,7 @@ export function readRecord(reader: Reader, version: Version, payloads: Payloads)
     return null;
   }
   const record = readKind(reader, kind, version, payloads);
-  // A later minor version may have added members at the end.
+  // A newer minor version may append fields.
   if (version.minor > FORMATS.recording.newest.minor) reader.remaining();
   return record;
 }
@@ -178,7 +168,7 @@ function readKind(reader: Reader, kind: number, version: Version, payloads: Payl
         ...(version.minor < 2 ? {} : readWhy(reader)),
       };
   }
-  throw reader.failure(`${kind} is no kind of record that this version knows`);
+  throw reader.failure(`unknown record kind ${kind}`);
 }
 
 function readSegment(reader: Reader, version: Version): SegmentRecord {
@@ -197,11 +187,11 @@ function readSegment(reader: Reader, version: Version): SegmentRecord {
   };
 }
 
-/** No checksum covers the header of the file, so that its version is worth as much as that of the segment. */
+/** The file header has no checksum, so the segment record repeats the minor version. */
 function readFound(reader: Reader, { major, minor }: Version): Pick<SegmentRecord, "found"> {
   const said = reader.varint();
   if (said !== minor) {
-    throw reader.failure(`the file says that it is of version ${major}.${minor}, and the segment of ${major}.${said}`);
+    throw reader.failure(`the file header has version ${major}.${minor}, but the segment record has ${major}.${said}`);
   }
   const found = readOptionalNumber(reader);
   return O.isNone(found) ? {} : { found: found.value };
@@ -232,7 +222,7 @@ function readSteps(reader: Reader, version: Version, payloads: Payloads): StepsR
   const before = reader.varint();
   const ms = reader.varint();
   const count = reader.u32();
-  if (count * LEAST_STEP > reader.rest) throw reader.failure(`${count} steps cannot be in what is left`);
+  if (count * LEAST_STEP > reader.rest) throw reader.failure(`${count} steps do not fit in the remaining bytes`);
   const messages = new Array<Message>(count);
   const checks = new Array<number>(count);
   for (let i = 0; i < count; i++) {

@@ -1,5 +1,5 @@
 /**
- * How a recorder writes its files.
+ * The options of the file recorder.
  *
  * @module
  */
@@ -8,45 +8,45 @@ import type { Disk } from "../../runtime/disk/disk.ts";
 import { type Logger, silentLogger } from "../../runtime/logging/logger.ts";
 import type { Payloads } from "./payload.ts";
 
-/** How to record. */
+/** Options for `fileRecorder`. */
 export interface FileRecorderOptions {
-  /** Where the files are. */
+  /** The disk to write to. */
   readonly disk: Disk;
-  /** The folder on it; all of the disk if it is not given. Each node needs one of its own. */
+  /** The directory on `disk`; each node needs its own. Default: the disk's root. */
   readonly folder?: string;
-  /** Time, of the node that is recorded. */
+  /** The recorded node's clock. */
   readonly clock: Clock;
-  /** Hears of failures and gaps. */
+  /** Receives write errors and gaps. Default: no logging. */
   readonly logger?: Logger;
-  /** What is kept of payloads; everything if it is not given. */
+  /** How much of each command to record. Default: "full". */
   readonly payloads?: Payloads;
-  /** After so many bytes of steps another file is begun; 64 MiB if it is not given. */
+  /** The size in bytes at which a new segment file starts. Default: 64 MiB, and at most a quarter of `mostBytes`. */
   readonly segmentBytes?: number;
-  /** With more bytes than this in all files, the oldest go; 1 GiB if it is not given. */
+  /** The total size in bytes above which the oldest segments are deleted. Default: 1 GiB. */
   readonly mostBytes?: number;
   /**
-   * A log with more bytes is not written, since every file begins with it: steps are left out until it is shorter. Without a limit
-   * if it is not given. A quarter of `mostBytes` keeps the files within that.
+   * Recording pauses while the Raft log is larger than this many bytes, because every segment starts with a copy of it.
+   * A quarter of `mostBytes` keeps the files within that limit. Default: no limit.
    */
   readonly mostLogBytes?: number;
-  /** After so many steps at the latest all hashes are written; 256 if it is not given. */
+  /** The maximum number of steps between full hashes. Default: 256. */
   readonly hashEvery?: number;
-  /** After so many steps there is another keyframe, unless keyframes would take too much room; 20,000 if it is not given. */
+  /** The number of steps between keyframes; large states get fewer. Default: 20,000. */
   readonly keyframeEvery?: number;
-  /** So many bytes may wait to be written before steps are left out; 16 MiB if it is not given. */
+  /** The maximum number of unflushed bytes, above which steps are dropped. Default: 16 MiB. */
   readonly bufferBytes?: number;
-  /** Milliseconds until what was recorded is written; 100 if it is not given. */
+  /** The flush interval in milliseconds. Default: 100. */
   readonly flushMs?: number;
-  /** The cluster. */
+  /** The cluster's name, which keeps recordings of different clusters from being merged. Default: none. */
   readonly cluster?: string;
-  /** The time of day, as text, for people. */
+  /** Returns the wall-clock time as an ISO 8601 string. Default: no dates are recorded. */
   readonly wall?: () => string;
 }
 
 /** The options with their defaults. */
 export type RecorderSettings = Required<Omit<FileRecorderOptions, "cluster" | "wall">> & FileRecorderOptions;
 
-/** Completes `options`. At least four segments fit into the most bytes, so that one can go while another one grows. */
+/** Applies defaults. At least four segments fit into the size limit, so one can be deleted while another grows. */
 export function recorderSettings(options: FileRecorderOptions): RecorderSettings {
   const { mostBytes = 1 << 30, segmentBytes = 1 << 26 } = options;
   return {

@@ -9,17 +9,17 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Place } from "./record.ts";
 
-/** The state with which a replay begins, or goes on after a gap. */
+/** The state from which a replay starts, or resumes after a gap. */
 export interface ReplayedStart {
-  /** The number of the run's first segment: it tells the runs of a recording from each other. */
+  /** The run's id, which is the number of its first segment. */
   readonly run: number;
-  /** How many steps of the run are before it; 0 where the node was started. */
+  /** The number of earlier steps in the run; 0 at node startup. */
   readonly before: number;
-  /** The state. */
+  /** The node's state. */
   readonly node: Node;
-  /** The outbox of the start; nothing where the run goes on. */
+  /** The effects returned at startup; empty when resuming. */
   readonly outbox: Outbox;
-  /** Where the keyframe is. */
+  /** The file position of the keyframe. */
   readonly place: Place;
 }
 
@@ -29,56 +29,56 @@ export interface ReplayedStep {
   readonly run: number;
   /** The number of the step in its run, from 1. */
   readonly number: number;
-  /** Milliseconds since the run began, when the steps around it were recorded. */
+  /** The step's time in milliseconds since the run started. */
   readonly ms: number;
-  /** The state before. */
+  /** The state before the step. */
   readonly before: Node;
   /** The message that the node received. */
   readonly message: Message;
-  /** The state after. */
+  /** The state after the step. */
   readonly after: Node;
-  /** What the step wants done. */
+  /** The resulting effects. */
   readonly outbox: Outbox;
-  /** Where the record is that holds the step. */
+  /** The file position of the step's record. */
   readonly place: Place;
 }
 
-/** Is called with what a replay yields. */
+/** Callbacks that observe a replay. */
 export interface Watch {
-  /** A state begins a run, or goes on after a gap. */
+  /** Called when a run starts, or resumes after a gap. */
   readonly started?: (start: ReplayedStart) => void;
-  /** A step was replayed, whether it came out as recorded or not. */
+  /** Called for each replayed step, including one that diverges. */
   readonly stepped?: (step: ReplayedStep) => void;
 }
 
-/** What came out different from the recording. */
+/** A divergence between replay and recording. */
 export interface Difference {
   /** The number of the run's first segment. */
   readonly run: number;
-  /** The node. */
+  /** The node's id. */
   readonly node: NodeId;
-  /** The number of the first step that differs; of the last one before, if a keyframe does. */
+  /** The first diverging step, or the last step before a mismatched keyframe. */
   readonly step: number;
-  /** The message of the step; none if a keyframe differs. */
+  /** The type of the step's input; null if a keyframe differs. */
   readonly message: MessageType | null;
   /** What differs. */
   readonly what: "outbox" | "state" | "outbox and state" | "keyframe" | "error";
-  /** What is known of it, in a sentence. */
+  /** A description of the divergence. */
   readonly details: string;
-  /** Where the record is. */
+  /** The file position of the record. */
   readonly place: Place;
 }
 
-/** The end of a run without an end: what may have followed is not in the recording. */
+/** The point at which a run without an end record stops. */
 export interface CutEnd {
-  /** The number of the run's first segment; 0 if the file does not even say which run it is. */
+  /** The number of the run's first segment; 0 if the file has no segment record. */
   readonly run: number;
   /** How many steps of the run were read. */
   readonly steps: number;
-  /** How many bytes behind the last whole record are the beginning of another one. */
+  /** The size of the torn record at the end of the file. */
   readonly bytes: number;
-  /** Whether it is known that nothing was lost, because the node was started again. */
+  /** Whether a later restart confirms that the file is complete. */
   readonly whole: boolean;
-  /** Behind the last whole record; for JSON Lines, the line that says so. */
+  /** The position after the last complete record, or of the `cut` line in JSON Lines. */
   readonly place: Place;
 }

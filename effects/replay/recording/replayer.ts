@@ -1,6 +1,5 @@
 /**
- * Replays a recording: runs the recorded messages through the reducer again, and compares every outcome with what
- * was recorded of it. It needs no more than the records, so that it runs in a browser too.
+ * Runs recorded messages through the reducer and compares each outcome with the recorded hashes. Also runs in browsers.
  *
  * @module
  */
@@ -17,51 +16,51 @@ import { StepChecks } from "./step_checks.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "./summary.ts";
 import type { CutEnd, Difference, Watch } from "./replayed.ts";
 
-/** How to replay. */
+/** Options for a replay. */
 export interface ReplayOptions {
-  /** The reducer; that of the core if it is not given. */
+  /** The reducer to use. Default: the core's `step`. */
   readonly step?: ((node: Node, message: Message) => Step) | undefined;
-  /** Whether every step is compared with what was recorded of it; true if it is not given. */
+  /** Compare each step with the recorded hashes. Default: true. */
   readonly verify?: boolean;
-  /** Sees every step. */
+  /** Callbacks for each start and step. */
   readonly watch?: Watch;
 }
 
-/** Steps that wait for the log of their keyframe. */
+/** Steps that are buffered until their keyframe's log is complete. */
 type Waiting = readonly [steps: StepsRecord, place: Place];
 
 /** Replays the recording of one node, record by record. */
 export class Replayer {
-  /** What was seen so far. */
+  /** Statistics of the steps replayed so far. */
   readonly summary: RunSummary = emptySummary();
-  /** The first difference of every run in which there is one. What follows it in the run is not replayed. */
+  /** The first divergence of each run. The rest of such a run is skipped. */
   readonly differences: Difference[] = [];
-  /** Where runs are cut. */
+  /** The runs that lack an end record. */
   readonly cuts: CutEnd[] = [];
   readonly #step: (node: Node, message: Message) => Step;
   readonly #watch: Watch;
   readonly #verify: boolean;
   #segment: SegmentRecord | null = null;
-  /** Whether the run of the segment goes on. */
+  /** Whether the current run is still open. */
   #running = false;
   #checks = new StepChecks("full");
   /** The state, once it is known. */
   #node: Node | null = null;
   #keyframe: Keyframe | null = null;
   #keyframePlace: Place | null = null;
-  /** Compares the state that was replayed with the keyframe, when that is complete. */
+  /** Compares the replayed state with the keyframe once its log is complete. */
   #compare: (() => void) | null = null;
   #waiting: Waiting[] = [];
   #differs = false;
 
-  /** Nothing is replayed yet. */
+  /** Creates a replayer for one node's recording. */
   constructor(options: ReplayOptions = {}) {
     this.#step = options.step ?? step;
     this.#watch = options.watch ?? {};
     this.#verify = options.verify ?? true;
   }
 
-  /** Takes the next record. */
+  /** Replays the next record. */
   take({ record, place }: PlacedRecord): void {
     switch (record.type) {
       case "Segment":
@@ -80,7 +79,7 @@ export class Replayer {
         else this.#replay(record, place);
         return;
       case "Gap":
-        if (record.steps > 0) this.summary.gaps++; // else the state was set from outside
+        if (record.steps > 0) this.summary.gaps++; // a zero-step gap only replaces the state
         this.summary.leftOut += record.steps;
         return this.#forget();
       case "Cut":
@@ -110,7 +109,7 @@ export class Replayer {
     return { run: this.#running ? this.#segment?.run ?? 0 : 0, steps: before, bytes, whole, place };
   }
 
-  /** The state is not known any more. */
+  /** Discards the state until the next keyframe. */
   #forget(): void {
     for (const [steps] of this.#waiting) this.summary.unreachable += steps.messages.length;
     this.#node = null;
@@ -119,7 +118,7 @@ export class Replayer {
     this.#waiting = [];
   }
 
-  /** The state that was replayed up to here is compared with the recorded one as soon as that is complete. */
+  /** Schedules the comparison of the replayed state with a keyframe. */
   #compareKeyframe(node: Node, keyframe: Keyframe, place: Place): void {
     if (!this.#verify) {
       this.#compare = () => {};
@@ -131,7 +130,7 @@ export class Replayer {
     this.#compare = (): void => {
       if (O.isNone(state) || sameHash(state.value, stateHash(keyframe.node(), payloads))) return;
       const { before } = keyframe.record;
-      this.#differ(before, null, "keyframe", `the state after step ${before} is not that of the keyframe`, place);
+      this.#differ(before, null, "keyframe", `the state after step ${before} does not match the keyframe`, place);
     };
   }
 
@@ -173,7 +172,7 @@ export class Replayer {
     if (this.#verify && !this.#differs) this.#compareHashes(steps, place);
   }
 
-  /** Replays a step and returns its check. */
+  /** Replays a step and returns its checksum. */
   #replayStep(message: Message, number: number, ms: number, place: Place): number {
     const before = this.#node;
     if (before === null) return NO_CHECK;
@@ -200,10 +199,10 @@ export class Replayer {
     if (this.#differs) return;
     const [outbox, state] = [(got & 0xffff) !== (recorded & 0xffff), (got >>> 16) !== (recorded >>> 16)];
     const what = outbox && state ? "outbox and state" : outbox ? "outbox" : "state";
-    this.#differ(number, type, what, `the ${what} came out different from the recording`, place);
+    this.#differ(number, type, what, `the ${what} differs from the recording`, place);
   }
 
-  /** What no check has noticed; it is not known in which of the steps it happened. */
+  /** Catches a divergence that the per-step checksums missed. The exact step is then unknown. */
   #compareHashes({ before, messages, hashes }: StepsRecord, place: Place): void {
     if (this.#node === null || messages.length === 0) return;
     const got = this.#checks.hashes(this.#node);
@@ -214,7 +213,7 @@ export class Replayer {
     if (!outbox && !state) return;
     const last = before + messages.length;
     const what = outbox && state ? "outbox and state" : outbox ? "outbox" : "state";
-    const details = `the ${what} came out different from the recording in one of the steps ${before + 1} to ${last}`;
+    const details = `the ${what} differs from the recording in one of the steps ${before + 1} to ${last}`;
     this.#differ(before + 1, messages[0].type, what, details, place);
   }
 
@@ -231,10 +230,10 @@ export class Replayer {
   }
 }
 
-/** No check has this value. */
+/** Never equals a checksum. */
 const NO_CHECK = -1;
 
-/** The outbox of a start that applies the log of `node` up to `applies`; 0 is nothing. */
+/** The startup outbox that applies the log up to index `applies`. */
 function startOutbox({ applied, log }: Node, applies: number): Outbox {
   return applies > applied ? [{ type: "Apply", entries: log.slice(applied + 1, applies) }] : NO_EFFECTS;
 }

@@ -1,5 +1,5 @@
 /**
- * Decodes one segment of a recording, chunk by chunk. It needs no more than the bytes, so that it runs in a browser too.
+ * A streaming decoder for one segment. Also runs in browsers.
  *
  * @module
  */
@@ -11,26 +11,26 @@ import { FORMAT_HEADER, readFormat, type Version } from "../../runtime/wire/vers
 import { type Place, type PlacedRecord, RecordingError, type SegmentRecord, type WrittenRecord } from "./record.ts";
 import { readRecord } from "./record_codec.ts";
 
-/** The longest record; a recorder leaves out what is longer. */
+/** The maximum record size. The recorder drops anything larger. */
 const LONGEST_RECORD = 1 << 30;
 
-/** Reads one segment. Its methods throw {@linkcode RecordingError} where the bytes are wrong. */
+/** Decodes one segment. Methods throw {@linkcode RecordingError} on corrupt input. */
 export class SegmentDecoder {
   #version: Version | null = null;
   #segment: SegmentRecord | null = null;
-  /** What is not decoded yet, and where it begins. */
+  /** The bytes that are not decoded yet. */
   #rest: Bytes = NO_BYTES;
   #at = 0;
-  /** From here on there is nothing but zeros. */
+  /** Whether the zero-filled tail of the file has been reached. */
   #zeros = false;
   readonly #file: string;
 
-  /** Reads what is in `file`. */
+  /** `file` is used in error messages. */
   constructor(file: string) {
     this.#file = file;
   }
 
-  /** Takes the next bytes, and returns the records that they complete. Views of the bytes go into the records. */
+  /** Adds bytes and returns the records that they complete. The records keep views of `chunk`. */
   push(chunk: Bytes): readonly PlacedRecord[] {
     this.#rest = joined(this.#rest, chunk);
     const records: PlacedRecord[] = [];
@@ -44,7 +44,7 @@ export class SegmentDecoder {
         this.#at += frame.next - at;
         at = frame.next;
       } else if (frame.type === "BadHeader" && isZero(this.#rest, at)) {
-        this.#zeros = true; // the file has grown, but what was written did not arrive any more
+        this.#zeros = true; // a crash extended the file before its data reached the disk
       } else {
         throw this.#failure(frame.message);
       }
@@ -54,12 +54,12 @@ export class SegmentDecoder {
     return records;
   }
 
-  /** There are no more bytes; returns how many at the end are no whole record. */
+  /** Call after the last chunk. Returns the number of trailing bytes that form no complete record. */
   end(): number {
     return this.#rest.length;
   }
 
-  /** Behind the last whole record. */
+  /** The position after the last complete record. */
   get place(): Place {
     return { file: this.#file, at: this.#at, unit: "byte" };
   }
@@ -85,7 +85,7 @@ export class SegmentDecoder {
       if (segment !== null) throw this.#failure("a segment begins within another one");
       this.#segment = record;
     } else if (segment === null) {
-      throw this.#failure("the segment does not say which one it is");
+      throw this.#failure("the segment record is missing");
     }
     records.push({ record, place: this.place });
   }

@@ -1,7 +1,7 @@
 /**
- * The files of a recording: one grows, the oldest go when there are too many bytes.
+ * Manages a recording's segment files: appends to the newest and deletes the oldest.
  *
- * Nothing is ever synced: a recording explains what a node did, and may lack the last moments before the machine went down.
+ * Files are never fsynced. A recording is a debugging aid, and may lose its last moments in a power failure.
  *
  * @module
  */
@@ -32,19 +32,18 @@ export class SegmentFiles {
   readonly #folder: string;
   readonly #logger: Logger;
 
-  /** Files in `folder`; `logger` reports old ones that cannot be removed. */
   constructor(disk: Disk, folder: string, logger: Logger) {
     this.#disk = disk;
     this.#folder = folder;
     this.#logger = logger;
   }
 
-  /** How many bytes the growing file has. */
+  /** The size of the current segment. */
   get length(): number {
     return this.#written;
   }
 
-  /** Locks the folder and looks for what is there already. Throws {@linkcode DiskError}. */
+  /** Locks the directory and lists the existing segments. Throws {@linkcode DiskError}. */
   open(): void {
     if (this.#unlock !== null) return;
     this.#disk.makeFolder(this.#folder);
@@ -64,7 +63,7 @@ export class SegmentFiles {
     }
   }
 
-  /** How many bytes the last segment has on the disk; nothing if there is none. Throws {@linkcode DiskError}. */
+  /** The size on disk of the last closed segment, if any. Throws {@linkcode DiskError}. */
   found(): Option<number> {
     const last = this.#closed.at(-1);
     return last === undefined ? O.none : O.some(this.#sizeOf(last.name));
@@ -76,35 +75,35 @@ export class SegmentFiles {
     const sequence = this.#next;
     this.#name = segmentName(sequence);
     this.#file = this.#disk.open(this.#path(this.#name), { create: true });
-    this.#file.truncate(0); // a beginning that failed may have left something
+    this.#file.truncate(0); // a failed attempt may have left data
     this.#written = 0;
     this.#next++;
     return sequence;
   }
 
-  /** Writes `bytes` at the end of the growing file. Throws {@linkcode DiskError}. */
+  /** Appends to the current segment. Throws {@linkcode DiskError}. */
   append(bytes: Bytes): void {
     if (this.#file === null) return;
     this.#file.write(bytes, this.#written);
     this.#written += bytes.length;
   }
 
-  /** The last write has failed: what it may have left is cut off, and no more is written to this file. */
+  /** After a failed write, truncates the partial data and closes the segment. */
   giveUp(): void {
     const file = this.#file;
     if (file === null) return;
     try {
       file.truncate(this.#written);
     } catch {
-      // Readers will say where it is cut.
+      // Readers will report the torn record.
     }
     if (this.#written === 0) this.#next--; // nothing was ever written, so the name can be used again
     this.end();
   }
 
   /**
-   * Removes the oldest file if all have more than `most` bytes: one at a time, since that takes a while for a large one. The
-   * one before the growing file always stays. Returns whether it has removed one.
+   * Deletes the oldest segment if the total size exceeds the limit, and returns whether it did. Deletes one per call,
+   * because large files take time. The last closed segment is always kept.
    */
   prune(most: number): boolean {
     const bytes = this.#closed.reduce((sum, { bytes }) => sum + bytes, this.#written);
@@ -114,12 +113,12 @@ export class SegmentFiles {
       this.#closed.shift();
       return true;
     } catch (error) {
-      this.#logger.log("warn", "An old part of the recording cannot be removed", { error: String(error) });
+      this.#logger.log("warn", "Cannot delete an old recording segment", { error: String(error) });
       return false;
     }
   }
 
-  /** Closes the growing file. */
+  /** Closes the current segment. */
   end(): void {
     const file = this.#file;
     if (file === null) return;
@@ -129,7 +128,7 @@ export class SegmentFiles {
     try {
       file.close();
     } catch (error) {
-      this.#logger.log("warn", "A file of the recording cannot be closed", { error: String(error) });
+      this.#logger.log("warn", "Cannot close a recording segment", { error: String(error) });
     }
   }
 

@@ -1,7 +1,6 @@
 /**
- * A short look at a state after every step, so that the first one that comes out different is found: everything that a step
- * usually changes, in constant time. Of lists it sees how long they are, and their ends; the whole state is hashed only now
- * and then.
+ * A cheap digest of the state after every step, which locates the first diverging step. It covers the fields that steps
+ * usually change, and only the length and ends of lists. The complete state is hashed periodically.
  *
  * @module
  */
@@ -20,7 +19,7 @@ import { Writer } from "../../runtime/wire/writer.ts";
 import { Hasher } from "./hash.ts";
 import type { LogHash } from "./log_hash.ts";
 
-/** The hash of a part that steps rarely change, for as long as it is the same object. */
+/** Caches the hash of a rarely changing value by object identity. */
 class Kept<A> {
   #value: A | null = null;
   readonly #kept = new Hasher();
@@ -42,7 +41,7 @@ class Kept<A> {
   }
 }
 
-/** Adds one state after the other to a hasher. */
+/** Adds successive states to a hash chain. */
 export class StateDigest {
   readonly #writer = new Writer(256);
   readonly #options = new Kept((hasher, value: Options) => this.#encoded(hasher, value, writeOptions));
@@ -56,19 +55,19 @@ export class StateDigest {
   #last: Node | null = null;
   readonly #log: LogHash;
 
-  /** `log` follows the log of the node. */
+  /** `log` must track the node's log. */
   constructor(log: LogHash) {
     this.#log = log;
   }
 
-  /** Forgets the last state: what is noted from here on depends on nothing that was before. */
+  /** Clears the cached state, so that later digests do not depend on earlier ones. */
   restart(): void {
     this.#last = null;
   }
 
   /** Adds `node` to `chain`. */
   state(chain: Hasher, node: Node): void {
-    if (node !== this.#last) { // many a step leaves the state as it was
+    if (node !== this.#last) { // many steps leave the state unchanged
       this.#last = node;
       this.#hasher.reset();
       this.#members(this.#hasher, node);
@@ -203,7 +202,7 @@ function progressOf(hasher: Hasher, progress: Progress): void {
   }
 }
 
-// How the queue is kept inside does not show, but for its oldest element.
+// Hashes the totals and the oldest element, which do not depend on the queue's internal layout.
 function inflightsOf(hasher: Hasher, { count, bytes, front }: Inflights): void {
   hasher.number(count);
   hasher.number(bytes);

@@ -1,5 +1,5 @@
 /**
- * The hash of a whole state: everything but the log by way of its encoding, and the log entry by entry.
+ * Hashes a complete state: the log entry by entry, and the rest through its wire encoding.
  *
  * @module
  */
@@ -11,19 +11,19 @@ import { type Hash, Hasher } from "./hash.ts";
 import { LogHash } from "./log_hash.ts";
 import type { Payloads } from "./payload.ts";
 
-/** Hashes states whose logs are summed up already. */
+/** Hashes states using an incrementally maintained log hash. */
 export class StateHash {
   readonly #writer = new Writer();
   readonly #hasher = new Hasher();
 
   readonly #log: LogHash;
 
-  /** `log` follows the log of the node. */
+  /** `log` must track the node's log. */
   constructor(log: LogHash) {
     this.#log = log;
   }
 
-  /** The hash of `node`, whose log must be summed up. */
+  /** Requires the log hash to be complete. */
   of(node: Node): Hash {
     const [hasher, writer] = [this.#hasher, this.#writer];
     writer.reset();
@@ -43,7 +43,7 @@ export function stateHash(node: Node, payloads: Payloads = "full"): Hash {
   return new StateHash(log).of(node);
 }
 
-/** The node with a log that holds nothing but the position behind which it begins. */
+/** Returns the node with an empty log at the same snapshot position. */
 export function withoutEntries(node: Node): Node {
   return { ...node, log: Log.after(node.log.snapshot) };
 }

@@ -1,7 +1,6 @@
 /**
- * What a recording notes of every step so that a replay notices the first one that comes out different: two chains of hashes,
- * one over the outboxes and one over the states. After each step sixteen bits of both are recorded, and all of them now and
- * then.
+ * The checksums that let a replay find the first diverging step. There are two hash chains, over outboxes and over
+ * state digests. Each step records 16 bits of both, and each batch records them in full.
  *
  * @module
  */
@@ -16,17 +15,17 @@ import type { Payloads } from "./payload.ts";
 import { StateDigest } from "./state_digest.ts";
 import { StateHash } from "./state_hash.ts";
 
-/** The hashes after a number of steps. */
+/** The hashes after a batch of steps. */
 export interface Hashes {
-  /** Of all outboxes since the last keyframe. */
+  /** The chain over all outboxes since the last keyframe. */
   readonly outboxes: Hash;
-  /** Of what was noted of the states since the last keyframe. */
+  /** The chain over all state digests since the last keyframe. */
   readonly states: Hash;
-  /** Of the whole state; none while the log of a node that has just been started is still being summed up. */
+  /** The hash of the complete state; none while the log is still being hashed after startup. */
   readonly state: Option<Hash>;
 }
 
-/** Computes checks and hashes, alike for who records and who replays. */
+/** Computes checksums and hashes, identically for recording and replay. */
 export class StepChecks {
   readonly #log: LogHash;
   readonly #outboxes = new Hasher();
@@ -35,7 +34,7 @@ export class StepChecks {
   readonly #digest: StateDigest;
   readonly #stateHash: StateHash;
 
-  /** `payloads` is what is recorded of payloads: with "none" they count by their length only. */
+  /** With `payloads` "none", only the length of each payload is hashed. */
   constructor(payloads: Payloads) {
     this.#log = new LogHash(payloads);
     this.#outboxHash = new OutboxHash(this.#log, payloads);
@@ -43,23 +42,23 @@ export class StepChecks {
     this.#stateHash = new StateHash(this.#log);
   }
 
-  /** Whether the log is summed up. Until then there is no hash of the whole state. */
+  /** Whether the whole log is hashed, which the hash of the complete state requires. */
   get complete(): boolean {
     return this.#log.complete;
   }
 
-  /** Sums up `count` entries of the log, or `bytes` of payload, or all that are left; whether all are. */
+  /** Hashes up to `count` more entries or `bytes` of payload (default: all). Returns whether the log is complete. */
   advance(count?: number, bytes?: number): boolean {
     return this.#log.advance(count, bytes);
   }
 
-  /** Begins anew with a state of which nothing is known yet; {@linkcode advance} sums its log up. */
+  /** Starts from a new state. Call {@linkcode advance} to hash its log. */
   begin(node: Node): void {
     this.#log.reset(node.log);
     this.restart();
   }
 
-  /** Begins both chains anew; the state goes on. */
+  /** Resets both chains, keeping the log hash. */
   restart(): void {
     this.#outboxes.reset();
     this.#states.reset();
@@ -67,7 +66,7 @@ export class StepChecks {
     this.#digest.restart();
   }
 
-  /** Takes a step's outcome, and returns its check: 16 bits of the states' chain above 16 bits of the outboxes' chain. */
+  /** Adds a step's outcome and returns its checksum: 16 bits of the state chain, then 16 bits of the outbox chain. */
   step(after: Node, outbox: Outbox): number {
     this.#log.follow(after.log);
     this.#outboxHash.outbox(this.#outboxes, outbox);
@@ -75,7 +74,7 @@ export class StepChecks {
     return ((this.#states.check() << 16) | this.#outboxes.check()) >>> 0;
   }
 
-  /** All hashes after the last step, which ended at `node`. */
+  /** Returns the full hashes. `node` is the state after the last step. */
   hashes(node: Node): Hashes {
     return {
       outboxes: this.#outboxes.hash(),

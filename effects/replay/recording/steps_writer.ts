@@ -1,5 +1,5 @@
 /**
- * Writes steps into a frame, which stays open until there are enough of them.
+ * Batches steps into frames.
  *
  * @module
  */
@@ -16,26 +16,24 @@ import type { StepChecks } from "./step_checks.ts";
 /** No frame is open. */
 const NONE = -1;
 
-/** The frame that grows at the end of a buffer, if one is open. */
+/** Appends steps to an open frame at the end of the buffer. */
 export class StepsWriter {
   readonly #out: Writer;
   readonly #checks: StepChecks;
   readonly #notes: Notes;
   #frame = NONE;
-  #countAt = 0; // where the number of its steps stands
-  /** How many milliseconds after the one before each step came. */
+  #countAt = 0; // the offset of the step count
+  /** The milliseconds between each step and the previous one. */
   #waits: number[] = [];
-  /** When the last one came. */
+  /** The time of the last step. */
   #ms = 0;
 
-  /** Writes to `out` what `notes` keep of messages, and `checks` of their outcomes. */
   constructor(out: Writer, checks: StepChecks, notes: Notes) {
     this.#out = out;
     this.#checks = checks;
     this.#notes = notes;
   }
 
-  /** Whether a frame is open. */
   get isOpen(): boolean {
     return this.#frame !== NONE;
   }
@@ -45,12 +43,12 @@ export class StepsWriter {
     return this.#waits.length;
   }
 
-  /** The bytes of the frame. */
+  /** The size of the frame. */
   get bytes(): number {
     return this.#out.length - this.#frame;
   }
 
-  /** Opens a frame behind `before` steps of the run, `ms` milliseconds after its beginning. */
+  /** Opens a frame after `before` steps, `ms` milliseconds into the run. */
   open(before: number, ms: number): void {
     this.#frame = beginFrame(this.#out);
     this.#countAt = beginSteps(this.#out, before, ms);
@@ -58,7 +56,10 @@ export class StepsWriter {
     this.#ms = ms;
   }
 
-  /** Adds a step that came `ms` milliseconds after the beginning of the run. Throws if the message holds what is no number, which the reducer has refused: the frame is lost then. */
+  /**
+   * Adds a step taken `ms` milliseconds into the run. Throws if the message cannot be encoded; the frame must then be
+   * dropped.
+   */
   add(message: Message, after: Node, outbox: Outbox, ms: number): void {
     writeMessage(this.#out, this.#notes.message(message));
     this.#out.u32(this.#checks.step(after, outbox));
@@ -66,7 +67,7 @@ export class StepsWriter {
     this.#ms = Math.max(ms, this.#ms);
   }
 
-  /** Ends the frame, if one is open; its last step ended at `node`. */
+  /** Closes the open frame, if any. `node` is the state after its last step. */
   end(node: Node): void {
     if (!this.isOpen) return;
     const at = this.#frame;
@@ -76,7 +77,7 @@ export class StepsWriter {
     endFrame(this.#out, at);
   }
 
-  /** Takes the frame back, with all steps in it. */
+  /** Discards the open frame and its steps. */
   drop(): void {
     if (this.isOpen) this.#out.reset(this.#frame);
     this.#frame = NONE;

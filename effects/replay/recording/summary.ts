@@ -1,5 +1,5 @@
 /**
- * What happened in recorded runs, in numbers.
+ * Statistics of recorded runs.
  *
  * @module
  */
@@ -8,53 +8,53 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox, RoleChanged } from "../../../core/outbox.ts";
 
-/** Numbers of one or more runs. */
+/** Statistics of one or more runs. */
 export interface RunSummary {
-  /** The nodes. */
+  /** The ids of the nodes. */
   readonly nodes: Set<NodeId>;
-  /** How often a node was started. */
+  /** The number of node starts. */
   runs: number;
-  /** Runs that without an end: the node has crashed, or it still runs. */
+  /** The number of runs without an end record. */
   cut: number;
   /** Steps that were replayed. */
   steps: number;
-  /** Places where steps were left out, and how many steps. */
+  /** The number of gaps in the recordings. */
   gaps: number;
-  /** Steps that were left out. */
+  /** Steps that the recorder dropped. */
   leftOut: number;
-  /** Steps that are there but lie before the first complete keyframe. */
+  /** Recorded steps that cannot be replayed, because they precede the first complete keyframe. */
   unreachable: number;
-  /** The lowest and the highest term. */
+  /** The lowest term. */
   firstTerm: number;
   /** The highest term. */
   lastTerm: number;
   /** Elections that were won. */
   elected: number;
-  /** Why nodes campaigned. */
+  /** The number of campaigns, by reason. */
   readonly campaigns: Map<string, number>;
-  /** Why nodes became followers. */
+  /** The number of transitions to follower, by reason. */
   readonly followings: Map<string, number>;
-  /** Entries that became known to be committed, counted on every node. */
+  /** Committed entries, summed over all nodes. */
   committed: number;
-  /** Entries that were handed out to be applied. */
+  /** Entries passed to the state machine. */
   applied: number;
   /** Changes of the configuration that were applied. */
   configurations: number;
-  /** Snapshots that a node had made for its peers. */
+  /** Snapshots created for peers. */
   snapshotsMade: number;
   /** Snapshots that were sent. */
   snapshotsSent: number;
-  /** Snapshots that took the place of a log. */
+  /** Snapshots installed from a leader. */
   snapshotsInstalled: number;
   /** Requests that were rejected. */
   rejected: number;
-  /** Inputs that no correct sender produces. */
+  /** Inputs that the reducer refused as invalid. */
   refused: number;
-  /** Contradictions for which a node stopped, by their reason. */
+  /** The number of fatal inconsistencies, by reason. */
   readonly faults: Map<string, number>;
 }
 
-/** Nothing has happened. */
+/** Returns a summary with all counts at zero. */
 export function emptySummary(): RunSummary {
   return {
     nodes: new Set(),
@@ -81,14 +81,13 @@ export function emptySummary(): RunSummary {
   };
 }
 
-/** Counts the state with which a run begins or goes on. */
+/** Counts the state with which a run starts or resumes. */
 export function countState(summary: RunSummary, { id, term }: Node): void {
   summary.nodes.add(id);
   summary.firstTerm = Math.min(summary.firstTerm, term);
   summary.lastTerm = Math.max(summary.lastTerm, term);
 }
 
-/** Counts a step. */
 export function countStep(summary: RunSummary, before: Node, message: Message, after: Node, outbox: Outbox): void {
   summary.steps++;
   if (after.term > summary.lastTerm) summary.lastTerm = after.term;
@@ -119,7 +118,7 @@ export function countStep(summary: RunSummary, before: Node, message: Message, a
       case "Fault":
         count(summary.faults, effect.reason.type);
         break;
-      case "Persist": // the others are answers to requests and work for the host
+      case "Persist": // the remaining effects are not counted
       case "SnapshotWanted":
       case "ReadReady":
       case "ForwardedReadReady":
@@ -138,7 +137,7 @@ export function addSummary(total: RunSummary, part: RunSummary): void {
   for (const name of TALLIES) for (const [reason, n] of part[name]) count(total[name], reason, n);
 }
 
-/** The numbers as JSON. */
+/** Converts a summary to JSON. */
 export function summaryToJson(summary: RunSummary): unknown {
   const { nodes, campaigns, faults, firstTerm, followings, ...counts } = summary;
   return {

@@ -1,5 +1,5 @@
 /**
- * When a recorder writes: outside of the steps of the node, and less often to a disk that is slow.
+ * Schedules the recorder's flushes outside the node's steps, backing off on a slow disk.
  *
  * @module
  */
@@ -13,28 +13,28 @@ export class WriteSchedule {
   #timer: Cancel | null = null;
   #soon = false;
 
-  /** `write` is called in another iteration of the event loop than the one that asks for it. */
+  /** `write` is always called in a later event loop iteration. */
   constructor(clock: Clock, write: () => void) {
     this.#clock = clock;
     this.#write = write;
   }
 
-  /** Whether the disk still rests at the time `now`. */
+  /** Whether flushing is paused at time `now`. */
   rests(now: number): boolean {
     return now < this.#notBefore;
   }
 
-  /** The disk rests for so many milliseconds. */
+  /** Pauses flushing for `ms` milliseconds. */
   rest(ms: number): void {
     this.#notBefore = Math.max(this.#notBefore, this.#clock.now() + ms);
   }
 
-  /** The disk rests no longer. */
+  /** Ends the pause. */
   rested(): void {
     this.#notBefore = 0;
   }
 
-  /** Writes in the next iteration of the event loop, or when the disk has rested. */
+  /** Flushes in the next event loop iteration, or when the pause ends. */
   soon(): void {
     if (this.#soon) return;
     const wait = this.#notBefore - this.#clock.now();
@@ -46,7 +46,7 @@ export class WriteSchedule {
     });
   }
 
-  /** Writes in so many milliseconds, unless it will write at another time already. */
+  /** Flushes after `ms` milliseconds, unless a timer is already set. */
   after(ms: number): void {
     this.#timer ??= this.#clock.after(ms, () => {
       this.#timer = null;
@@ -54,7 +54,7 @@ export class WriteSchedule {
     });
   }
 
-  /** Forgets what {@linkcode WriteSchedule.after} has planned. */
+  /** Cancels the timer set by {@linkcode WriteSchedule.after}. */
   cancel(): void {
     this.#timer?.();
     this.#timer = null;

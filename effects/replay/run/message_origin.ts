@@ -10,7 +10,7 @@ export function isFromPeer(message: Message): message is PeerMessage {
   return "from" in message && message.from !== message.to;
 }
 
-/** Whether a node has sent a message to itself: an acknowledgement of its own, or the report that a write is durable. */
+/** Whether a node sent a message to itself: its own vote or acknowledgement, or `Persisted`. */
 export function isOwn(message: Message): message is PeerMessage | Persisted {
   return message.type === "Persisted" || ("from" in message && message.from === message.to);
 }

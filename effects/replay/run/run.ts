@@ -1,6 +1,5 @@
 /**
- * Runs of a node as they are worked on: the state with which one begins, and every message that it received. All that
- * a run holds besides follows from that.
+ * An editable run of one node: its initial state and its inputs. Everything else can be recomputed.
  *
  * @module
  */
@@ -12,7 +11,7 @@ import { Keyframe } from "../recording/keyframe.ts";
 import type { PlacedRecord, Records, SegmentRecord } from "../recording/record.ts";
 import type { ReplayedStep } from "../recording/replayed.ts";
 
-/** A reducer: that of the core, or another version of it. */
+/** The core's `step`, or another version of it. */
 export type Reducer = (node: Node, message: Message) => Step;
 
 /** A message that a node received, and when. */
@@ -25,24 +24,24 @@ export interface Input {
 
 /** A run of a node, or the part of one that follows a gap. */
 export interface Run {
-  /** The segment in which it begins. */
+  /** The run's first segment. */
   readonly segment: SegmentRecord;
-  /** The state with which it begins. */
+  /** The initial state. */
   readonly node: Node;
-  /** Up to which index the outbox of the start applies the log; 0 if it does not. */
+  /** The last index that the node applied at startup, or 0. */
   readonly applies: number;
-  /** How many steps of the run were left out before it. */
+  /** The number of earlier steps, if this part follows a gap. */
   readonly before: number;
   /** The messages that the node received, in order. */
   readonly inputs: readonly Input[];
-  /** Whether the node was closed in order. */
+  /** Whether the run has an end record. */
   readonly ended: boolean;
 }
 
-/** A step of a run that is at hand, wherever it was recorded. */
+/** A step of a run, without its file position. */
 export type RunStep = Omit<ReplayedStep, "run" | "place">;
 
-/** The steps of `run` under `reducer`. */
+/** Yields the steps of `run`, replayed with `reducer`. */
 export function* stepsOf(run: Run, reducer: Reducer = coreStep): Generator<RunStep> {
   let before = run.node;
   let number = run.before;
@@ -53,7 +52,7 @@ export function* stepsOf(run: Run, reducer: Reducer = coreStep): Generator<RunSt
   }
 }
 
-/** The state of `run` after its step `number`; that with which it begins after as many as were left out. */
+/** Returns the state after step `number`. `run.before` gives the initial state. */
 export function stateAfter(run: Run, number: number, reducer: Reducer = coreStep): Node {
   let { node } = run;
   for (let i = 0; i < number - run.before && i < run.inputs.length; i++) node = reducer(node, run.inputs[i].message)[0];
@@ -67,10 +66,10 @@ export class RunCollector {
   #keyframe: Keyframe | null = null;
   #inputs: Input[] = [];
   #wanted = true;
-  /** Whether the log of the keyframe with which the run begins is there: later entries are those of other keyframes. */
+  /** Whether the run's first keyframe is complete. Later `Entries` records belong to other keyframes. */
   #complete = false;
 
-  /** Takes the next record. */
+  /** Adds the next record. */
   take({ record }: PlacedRecord): void {
     switch (record.type) {
       case "Segment":
@@ -119,7 +118,7 @@ export class RunCollector {
   }
 }
 
-/** The runs in `records`, which are those of one recording. */
+/** Collects the runs of one recording. */
 export async function readRuns(
   records: Records,
 ): Promise<readonly Run[]> {
@@ -128,7 +127,7 @@ export async function readRuns(
   return collector.runs;
 }
 
-/** A run of `node`, which was just started or is in the middle of its life, that receives `messages`. */
+/** Creates a run that starts in the state `node` and receives `messages`. */
 export function runOf(node: Node, messages: readonly Message[], segment: Partial<SegmentRecord> = {}): Run {
   return {
     segment: {

@@ -1,5 +1,5 @@
 /**
- * Writes runs as recordings.
+ * Converts runs to recordings, computing their hashes with a reducer.
  *
  * @module
  */
@@ -10,10 +10,10 @@ import type { KeyframeCause, PlacedRecord, RecordingRecord } from "../recording/
 import { StepChecks } from "../recording/step_checks.ts";
 import type { Reducer, Run } from "./run.ts";
 
-/** After so many steps the hashes are written. */
+/** The maximum number of steps between full hashes. */
 const HASH_EVERY = 256;
 
-/** The records of a recording that holds `runs`, which are those of one node in order, stepped by `reducer`. */
+/** Yields the records of a recording of `runs`, which must be consecutive runs of one node. */
 export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): Generator<RecordingRecord> {
   let sequence = (runs[0]?.segment.sequence ?? 1) - 1;
   for (let i = 0; i < runs.length; i++) {
@@ -33,7 +33,7 @@ export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): G
   }
 }
 
-/** The records of several runs of one node, one after the other, with the number of the record as their place. */
+/** Like {@linkcode recordsOf}, with positions in a file called `name`. */
 export function placedRecordsOf(
   runs: readonly Run[],
   name: string,
@@ -42,7 +42,7 @@ export function placedRecordsOf(
   return [...recordsOf(runs, reducer)].map((record, i) => ({ record, place: { file: name, at: i + 1, unit: "line" } }));
 }
 
-/** The lines of a recording that holds `runs`, which are those of one node in order. */
+/** Returns a JSON Lines recording of `runs`, which must be consecutive runs of one node. */
 export function linesOfRuns(runs: readonly Run[], reducer: Reducer = coreStep): readonly string[] {
   const writer = new LineWriter();
   const lines = [writer.header()];

@@ -1,21 +1,21 @@
 /**
- * Makes a list of anything as short as possible that still has a property: delta debugging (Zeller, "Yesterday, my program
- * worked. Today, it does not. Why?"; ddmin).
+ * Shortens a list while a predicate still holds, by delta debugging (ddmin; Zeller, "Yesterday, my program worked.
+ * Today, it does not. Why?").
  *
  * @module
  */
 
-/** How much may be tried. */
+/** Options for minimizing. */
 export interface MinimizeOptions {
-  /** At most so many lists are tried; all that are needed if it is not given. */
+  /** The maximum number of candidates to try. Default: no limit. */
   readonly tries?: number;
-  /** Is called after each try, with the number of tries and the length of the shortest list so far. */
+  /** Called after each attempt with the number of attempts and the shortest length so far. */
   readonly tried?: (tries: number, length: number) => void;
 }
 
-/** How many lists may still be tried. */
+/** A budget of attempts that several searches can share. */
 export class Tries {
-  /** How many were tried. */
+  /** The number of attempts so far. */
   count = 0;
   readonly #most: number;
   readonly #tried: MinimizeOptions["tried"];
@@ -26,12 +26,12 @@ export class Tries {
     this.#tried = tried;
   }
 
-  /** Whether there are no more. */
+  /** Whether the budget is exhausted. */
   get over(): boolean {
     return this.count >= this.#most;
   }
 
-  /** Takes one, while the shortest list has `length` elements. */
+  /** Counts an attempt. `length` is that of the shortest list so far. */
   take(length: number): void {
     this.count++;
     this.#tried?.(this.count, length);
@@ -39,8 +39,8 @@ export class Tries {
 }
 
 /**
- * A part of `list`, in its order, that still `holds`, and from which no element can be taken away alone (if there were
- * tries enough). `list` itself has to hold.
+ * Returns a subsequence of `list` for which `holds` is true, and from which no single element can be removed (unless
+ * the attempts run out). `holds` must be true for `list`.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -58,7 +58,7 @@ export function minimize<A>(
   return minimizeWith(list, (part) => holds(part) ? part : null, options);
 }
 
-/** The same, where `attempt` answers with as much of a part as is enough, or null if the part does not hold. */
+/** Like {@linkcode minimize}, but `attempt` returns the part of a candidate that suffices, or null to reject it. */
 export function minimizeWith<A>(
   list: readonly A[],
   attempt: (part: readonly A[]) => readonly A[] | null,
@@ -80,9 +80,8 @@ export function minimizeWith<A>(
 }
 
 /**
- * Yields parts of `list` to try: first without many elements at once, then without fewer, in the end without each one alone.
- * The caller answers with as much of the part as is needed, from which the next parts are taken, or with null if the part
- * does not hold. As a generator it can be driven by synchronous and asynchronous callers.
+ * Yields candidates, removing ever smaller chunks of `list`. Pass back the part of each that suffices, or null to
+ * reject it. A generator can serve both synchronous and asynchronous callers.
  */
 export function* partsOf<A>(list: readonly A[]): Generator<readonly A[], void, readonly A[] | null> {
   let best = list;

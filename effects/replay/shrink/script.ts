@@ -1,7 +1,7 @@
 /**
- * A script: the messages that some nodes were given, in one order. When lines are left out or changed, later lines that are
- * not possible any more are skipped: a message from a node of the script that has not sent it, and a report of a disk or a
- * state machine about work that it was not given. Nodes that are not in the script may send anything.
+ * A script is a sequence of inputs for some nodes. Playing an edited script skips the lines that became impossible:
+ * messages that a scripted node never sent, and completions of work that was never requested. Nodes outside the script
+ * may send anything.
  *
  * @module
  */
@@ -15,38 +15,38 @@ import { isFromPeer, isOwn } from "../run/message_origin.ts";
 import { type Input, type Reducer, type Run, runOf } from "../run/run.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
-/** A line of a script: "told" where the node receives `message`, "started" where it starts again. */
+/** A line of a script: "told" delivers `message`, and "started" restarts the node. */
 export type ScriptLine =
   | { readonly type: "told"; readonly node: NodeId; readonly message: Message }
   | { readonly type: "started"; readonly node: NodeId; readonly state: Node };
 
-/** A script. */
+/** Initial states and a sequence of inputs. */
 export interface Script {
-  /** The nodes, and the states with which they begin. */
+  /** The initial state of each node. */
   readonly nodes: readonly Node[];
-  /** What happens. */
+  /** The inputs and restarts, in order. */
   readonly lines: readonly ScriptLine[];
 }
 
-/** A line that was possible, and what came of it. */
+/** A delivered line and its outcome. */
 export interface ScriptStep {
-  /** The line. */
+  /** The script line. */
   readonly line: Extract<ScriptLine, { readonly type: "told" }>;
-  /** Its number among the steps of the node since its last start, from 1. */
+  /** The step's number since the node's last start, from 1. */
   readonly number: number;
-  /** The node before. */
+  /** The state before the step. */
   readonly before: Node;
-  /** The node after. */
+  /** The state after the step. */
   readonly after: Node;
-  /** What the node wants done. */
+  /** The resulting effects. */
   readonly outbox: Outbox;
 }
 
-/** A node has started again. */
+/** A restart during a script. */
 export interface ScriptStart {
-  /** The line. */
+  /** The script line. */
   readonly line: Extract<ScriptLine, { readonly type: "started" }>;
-  /** The node. */
+  /** The state after the restart. */
   readonly node: Node;
 }
 
@@ -73,7 +73,7 @@ export function scriptOfTimeline(timeline: Timeline, last: number = timeline.len
   return { nodes, lines };
 }
 
-/** Plays `script`: the lines that are possible, one after the other. */
+/** Plays `script`, skipping impossible lines. */
 export function* play(script: Script, reducer: Reducer = coreStep): Generator<ScriptStep | ScriptStart> {
   const stage = new Stage(script.nodes, reducer);
   for (const line of script.lines) {
@@ -86,7 +86,7 @@ export function* play(script: Script, reducer: Reducer = coreStep): Generator<Sc
 class Stage {
   readonly #machines = new Map<NodeId, ForkedNode>();
   readonly #numbers = new Map<NodeId, number>();
-  /** What was sent by nodes of the script, with the write that it waits for. */
+  /** The messages that scripted nodes have sent, each with the write that it waits for. */
   readonly #sent = new Map<string, { readonly by: NodeId; readonly behind: Persist | null }>();
 
   constructor(nodes: readonly Node[], reducer: Reducer) {
@@ -117,7 +117,7 @@ class Stage {
         return message.index <= machine.handed && message.index <= machine.node.commit;
       case "Compact":
         return message.index <= machine.node.applied;
-      default: // hosts may ask for anything else at any time
+      default: // a host may submit any other input at any time
         return true;
     }
   }
@@ -134,7 +134,7 @@ function sentBy(id: NodeId, message: Message): string {
   return `${id} ${keyOf(message)}`;
 }
 
-/** The runs of each node in `script`, as they come out under `reducer`. */
+/** Plays `script` with `reducer` and returns each node's runs. */
 export function runsOfScript(script: Script, reducer: Reducer = coreStep): ReadonlyMap<NodeId, readonly Run[]> {
   const runs = new Map<NodeId, { node: Node; inputs: Input[] }[]>();
   for (const node of script.nodes) runs.set(node.id, [{ node, inputs: [] }]);

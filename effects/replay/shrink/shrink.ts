@@ -1,5 +1,5 @@
 /**
- * The smallest script that still violates a property: first as few lines as possible, then as simple ones as possible.
+ * Finds a minimal script that violates a property, by first removing lines and then simplifying them.
  *
  * @module
  */
@@ -19,49 +19,49 @@ import { simplerLines, simplerScripts, weightOf } from "./simpler.ts";
 export interface CheckedStep {
   /** The number of the step among those of its node, from 1. */
   readonly number: number;
-  /** The state before. */
+  /** The state before the step. */
   readonly before: Node;
-  /** The message that the node was given. */
+  /** The input. */
   readonly message: Message;
-  /** The state after. */
+  /** The state after the step. */
   readonly after: Node;
-  /** What the step wants done. */
+  /** The resulting effects. */
   readonly outbox: Outbox;
 }
 
-/** A property of single steps: what is wrong with one, in a sentence; null if nothing is. */
+/** A property of single steps. Returns a description of the violation, or null. */
 export type StepCheck = (step: CheckedStep) => string | null;
 
-/** A property: of single steps, or of a cluster. A new one is made for each attempt, so that it may remember what it saw. */
+/** Creates a check of steps or of a cluster. It is called for each attempt, so the check may keep state. */
 export type Property = () => StepCheck | Check;
 
 /** Where a script violates a property. */
 export interface Objection {
-  /** What is wrong, in a sentence. */
+  /** A description of the violation. */
   readonly sentence: string;
   /** The node that took the step. */
   readonly node: NodeId;
   /** The number of the step among those of its node since its last start, from 1. */
   readonly number: number;
-  /** The lines that were possible, up to this one. */
+  /** The lines that were played, up to the violating one. */
   readonly lines: readonly ScriptLine[];
 }
 
-/** What a search has come to. */
+/** The result of shrinking. */
 export interface Shrunken {
   /** The smallest script that was found; all of its lines are possible, and the last one violates the property. */
   readonly script: Script;
-  /** What is wrong in its last line. */
+  /** The violation in the script's last line. */
   readonly objection: Objection;
   /** How many scripts were tried. */
   readonly tries: number;
 }
 
-/** How to search. */
+/** Options for {@linkcode shrink}. */
 export interface ShrinkOptions extends MinimizeOptions {
-  /** Another reducer than the core's. */
+  /** The reducer to use. Default: the core's `step`. */
   readonly step?: Reducer | undefined;
-  /** Whether lines are to be simpler as well, and not only fewer; true if it is not given. */
+  /** Also simplify the values in the remaining lines. Default: true. */
   readonly simplify?: boolean;
 }
 
@@ -108,12 +108,12 @@ export function shrink(script: Script, property: Property, options: ShrinkOption
     best = { nodes, lines };
     if (simplify) best = simplified(best, attempt, tries);
   }
-  // The last attempt may have failed: play the result once more, so that the objection is the one to it.
+  // The last attempt may have been rejected, so replay the best script to get its violation.
   objection = objectionTo(best, property, step) ?? objection;
   return { script: best, objection, tries: tries.count };
 }
 
-/** Of a long script of one node, its end, with the states from which the node goes on there. */
+/** Yields suffixes of a long single-node script, each starting from the state at that point. */
 function* lateScripts(script: Script, reducer: Reducer): Generator<Script> {
   const { lines, nodes } = script;
   if (lines.length <= LONG || nodes.length !== 1) return;
@@ -125,10 +125,10 @@ function* lateScripts(script: Script, reducer: Reducer): Generator<Script> {
   }
 }
 
-/** For scripts with at least so many lines, starting in the middle is tried first. */
+/** For longer scripts, suffixes are tried first. */
 const LONG = 1_024;
 
-/** The property that `other` does the same as the reducer that steps. */
+/** The property that `other` has the same outcome as the reducer under test. */
 export function doesTheSame(other: Reducer): Property {
   return () => ({ before, message, after, outbox }) => {
     let outcome: Step;
@@ -144,7 +144,7 @@ export function doesTheSame(other: Reducer): Property {
   };
 }
 
-/** First the script as a whole is made simpler, then line by line, until nothing helps any more. */
+/** Simplifies the whole script and then each line, until nothing improves. */
 function simplified(script: Script, attempt: (candidate: Script) => Script | null, tries: Tries): Script {
   let best = script;
   const improve = (candidates: Iterable<Script>): boolean => {
@@ -171,12 +171,12 @@ function* withSimplerLine(script: Script, i: number): Generator<Script> {
   for (const line of simplerLines(script.lines[i])) yield { ...script, lines: script.lines.with(i, line) };
 }
 
-/** The size of a script for a reader: the number of lines counts first, then the size of their values. */
+/** Ranks scripts by number of lines, then by the size of their values. */
 function sizeOf({ nodes, lines }: Script): number {
   return 1e6 * lines.length + weightOf(lines) + weightOf(nodes);
 }
 
-/** Shows the steps of a script to a property. */
+/** Runs a property over the steps of a script. */
 class Watcher {
   readonly #property: StepCheck | Check;
   readonly #hosts: readonly Host[];

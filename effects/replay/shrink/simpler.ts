@@ -36,7 +36,7 @@ export function* simplerLines(line: ScriptLine): Generator<ScriptLine> {
   }
 }
 
-/** The size of a value for a reader. */
+/** A measure of complexity, by which simpler values rank lower. */
 export function weightOf(value: unknown): number {
   if (typeof value === "number") return Number.isFinite(value) ? 1 + Math.log2(1 + Math.abs(value)) : 1;
   if (typeof value !== "object" || value === null) return 1;
@@ -108,11 +108,11 @@ function everyBytes(message: Message): Message {
   }
 }
 
-/** Values with one member that is simpler. Who sends and receives stays as it is. */
+/** Yields copies of `value` with one field simplified. Sender and receiver are kept. */
 function* simplerValues(value: unknown, name = ""): Generator<unknown> {
   if (typeof value === "number") {
     if (FIXED.has(name)) return;
-    const least = name === "term" ? 1 : 0; // a message of term 0 has none
+    const least = name === "term" ? 1 : 0; // term 0 would mean that the message has no term
     for (const smaller of new Set([least, 1, Math.floor(value / 2), Math.floor(value) - 1])) {
       if (smaller >= least && smaller < value) yield smaller;
     }
@@ -135,7 +135,7 @@ function* simplerValues(value: unknown, name = ""): Generator<unknown> {
     for (let i = 0; i < value.length; i++) for (const inner of simplerValues(value[i])) yield value.with(i, inner);
     return;
   }
-  const isEntry = "data" in value && "index" in value; // its position has to follow that of the one before
+  const isEntry = "data" in value && "index" in value; // entries must stay consecutive
   for (const [key, member] of Object.entries(value)) {
     if (isEntry && key !== "data") continue;
     for (const inner of simplerValues(member, key)) yield { ...value, [key]: inner };
@@ -144,7 +144,7 @@ function* simplerValues(value: unknown, name = ""): Generator<unknown> {
 
 const FIXED: ReadonlySet<string> = new Set(["from", "to", "id", "node", "size", "transferee", "peer"]);
 
-/** A value that has the shape of `original`. */
+/** Returns `value` if it has the fields of `original`. */
 function asMessage<M extends Message>(original: M, value: unknown): M | null {
   return isLike(original, value) ? value : null;
 }

@@ -1,5 +1,5 @@
 /**
- * Writes a script as a test for Deno: a file that holds what the nodes receive, and asserts a property.
+ * Generates a Deno test that plays a script and asserts a property.
  *
  * @module
  */
@@ -8,8 +8,8 @@ import type { Script, ScriptLine } from "./script.ts";
 import { describeMessage } from "../timeline/describe.ts";
 
 /**
- * What a module exports as the property: a function that is shown every step, a check, or a function that makes one of them;
- * "same" demands the same behavior as the reducer of this module.
+ * The form of the property's export: a function of each step, a factory, or a `Check`. "same" requires another reducer
+ * to behave identically.
  */
 export type PropertyForm = "step" | "factory" | "check" | "same";
 
@@ -17,19 +17,19 @@ export type PropertyForm = "step" | "factory" | "check" | "same";
 export interface TestFile {
   /** The name of the test. */
   readonly name: string;
-  /** Where `Log` comes from. */
+  /** The import specifier for `Log`. */
   readonly core: string;
-  /** Where `objectionTo` comes from. */
+  /** The import specifier for `objectionTo`. */
   readonly debugger: string;
-  /** Where `step` comes from: the reducer that is tested. */
+  /** The import specifier for the `step` under test. */
   readonly reducer: string;
-  /** Where the property comes from: a module with a default export, or with "same" another version's `step`. */
+  /** The import specifier for the property or, with "same", for the other `step`. */
   readonly property: string;
-  /** What that module exports. */
+  /** The form of the property's export. */
   readonly form: PropertyForm;
 }
 
-/** The text of a test in which `script` must not violate the property. */
+/** Returns the source of a test that fails if `script` violates the property. */
 export function testOf(script: Script, file: TestFile): string {
   const nodes = script.nodes.map((node) => `    ${literal(node)},`);
   const lines = script.lines.map((line) => `    ${literal(line)}, // ${describeLine(line)}`);
@@ -66,7 +66,7 @@ const PROPERTIES: Readonly<Record<PropertyForm, string>> = {
   same: "doesTheSame(other)",
 };
 
-/** What happens in a line, in a few words. */
+/** A short description of a script line. */
 export function describeLine(line: ScriptLine): string {
   return line.type === "told" ? describeMessage(line.message) : "starts again";
 }
@@ -81,7 +81,7 @@ function imports({ core, debugger: tools, form, property, reducer }: TestFile, u
   ];
 }
 
-/** What literals of options need. */
+/** Defines `none` and `some` if the generated literals use them. */
 function optionLiterals(data: string): readonly string[] {
   const lines: string[] = [];
   if (/\bnone\b/.test(data)) lines.push('const none = { _tag: "None" } as const;', "");
@@ -92,7 +92,7 @@ function optionLiterals(data: string): readonly string[] {
   return lines;
 }
 
-/** A value as it is written in a program. */
+/** Formats a value as TypeScript source. */
 export function literal(value: unknown): string {
   if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
   if (typeof value !== "object" || value === null) return JSON.stringify(value) ?? "undefined";

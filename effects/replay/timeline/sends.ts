@@ -11,7 +11,7 @@ import { NO_KEY, type Track } from "./track.ts";
 /** Marks a receipt with no recorded send. */
 export const NO_MESSAGE: number = -1;
 
-/** Delivery outcomes by message number. Messages are numbered from 0, track by track. */
+/** Delivery outcomes by message number. The types are numbered from 0, track by track. */
 export interface Fates {
   /** The receiving step of each message, or 0. */
   readonly received: Int32Array<ArrayBuffer>;

@@ -61,7 +61,7 @@ test("the place of damage stands in the object", async () => {
   });
 });
 
-test("a recording that has another outcome is an object, with the place of the step", async () => {
+test("a recording that has a different outcome is an object, with the place of the step", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/2.jsonl`;
     const at = await breakCheck(path);

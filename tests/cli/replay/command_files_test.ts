@@ -35,7 +35,7 @@ test("no command writes over the recordings that it reads", async () => {
 test("a file in the place of a folder and a folder in the place of a file are said, before a long search begins", async () => {
   await inFolder(async (folder) => {
     const [cut, path, file] = [`${folder}/cut`, `${folder}/cut/3.jsonl`, `${folder}/check.js`];
-    const isFile = "this cannot be a folder, because there is a file. Choose another name with --out.";
+    const isFile = "cannot create the directory, because a file is in the way. Choose another name with --out.";
     const isFolder = "this is a folder. Name a file with --out.";
     for (
       const [args, message] of [

@@ -28,7 +28,7 @@ test("replay under another version names the first wrong step, member by member"
     const { code, out } = await run(...args);
     assertEquals(code, 1);
     assert(
-      /run 1 of node 3, step \d+ \(RequestVote\): the state came out different from the recording/.test(out),
+      /run 1 of node 3, step \d+ \(RequestVote\): the state differs from the recording/.test(out),
       out,
     );
     assertStringIncludes(out, "input: RequestVote from 2, term 2, log to 3/1");
@@ -45,12 +45,12 @@ test("a recording of another version is told apart: what this version makes of t
     const { code, out } = await run("replay", path);
     assertEquals(code, 1);
     assertStringIncludes(out, "input: Tick");
-    assertStringIncludes(out, "what this version makes of it");
+    assertStringIncludes(out, "the outcome with this version");
     assertStringIncludes(out, "electionElapsed: 0 → 1");
     for (const args of [["fork", path, "--at", "3"], ["diff", path, `${folder}/crashed/2.jsonl`], ["explain", path]]) {
       const refused = await run(...args);
       assertEquals(refused.code, 1);
-      assertStringIncludes(refused.err, "came out different from the recording");
+      assertStringIncludes(refused.err, "differs from the recording");
       if (args[0] === "explain") assertStringIncludes(refused.err, "replay --with <module>");
     }
   });
@@ -82,7 +82,7 @@ test("diff finds nothing between a recording and itself, and the step in which t
     const { code, out } = await run("diff", cut, crashed);
     assertEquals(code, 1);
     assertStringIncludes(out, "run 1 of node 2: ");
-    assertStringIncludes(out, "is over before step ");
+    assertStringIncludes(out, "ends before step ");
     const json = JSON.parse((await run("diff", cut, crashed, "--json")).out);
     assertEquals([json.same, json.node, json.run, json.what], [false, 2, 1, "length"]);
     assertEquals(JSON.parse((await run("diff", cut, cut, "--json")).out).same, true);
@@ -318,9 +318,9 @@ test("wrong use is an error with a sentence", async () => {
         [["fork", path, "--at", "x"], '"x" is not an integer'],
         [["fork", path, "--at", "9999"], "Step 9999 is not in the run"],
         [["fork", path, "--at", "5", "--drop", "3"], "Step 3 cannot be changed"],
-        [["fork", path, "--at", "5", "--insert", "{"], "this is no JSON"],
-        [["fork", path, "--at", "5", "--insert", '{"type":"Tock"}'], "this is no message"],
-        [["fork", path, "--at", "5", "--insert", '{"type":"Applied","index":-1}'], '"index" is wrong'],
+        [["fork", path, "--at", "5", "--insert", "{"], "invalid JSON"],
+        [["fork", path, "--at", "5", "--insert", '{"type":"Tock"}'], "invalid message"],
+        [["fork", path, "--at", "5", "--insert", '{"type":"Applied","index":-1}'], '"index" is invalid'],
         [["fork", path, "--at", "5", "--edit", "6:x"], "as in 12={…}"],
         [["fork", `${folder}/cut`, "--at", "5"], "Name a folder for the new ones with --out"],
         [["fork", `${folder}/cut`, "--at", "5", "--out", folder, "--insert", "{}"], "as in 2:{…}"],

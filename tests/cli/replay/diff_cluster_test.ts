@@ -38,9 +38,9 @@ test("the first difference is the one that happened first, whatever the numbers 
     const { code, err, out } = await run("diff", cut, forked);
     assertEquals([code, err], [1, ""]);
     const [first, second, third, empty, title, detail] = out.split("\n");
-    assertEquals(first, `node 3 has another input in step 16 of run 1 (step 63 of all nodes in ${cut})`);
-    assertStringIncludes(second, "node 1 has another input in step 33 of run 1 (step 64 of all nodes");
-    assertStringIncludes(third, "node 2 has another input in step 16 of run 1 (step 65 of all nodes");
+    assertEquals(first, `node 3 has a different input in step 16 of run 1 (step 63 of all nodes in ${cut})`);
+    assertStringIncludes(second, "node 1 has a different input in step 33 of run 1 (step 64 of all nodes");
+    assertStringIncludes(third, "node 2 has a different input in step 16 of run 1 (step 65 of all nodes");
     assertEquals([empty, title], ["", "The first difference:"]);
     assertStringIncludes(
       detail,
@@ -81,7 +81,7 @@ test("a recording that goes on where the other one is over is placed by the step
     assertEquals([right.node, right.what, right.step, right.longer], [1, "length", 28, "second"]);
     assertEquals(right.nodes[0].number, null);
     const { out } = await run("diff", crashed, cut);
-    assertEquals(out.split("\n")[0], `node 1 is over before step 28 of run 1 in ${crashed}`);
+    assertEquals(out.split("\n")[0], `node 1 ends before step 28 of run 1 in ${crashed}`);
   });
 });
 
@@ -91,7 +91,7 @@ test("two versions are compared on every node of a cluster", async () => {
     const { code, out } = await run("diff", cut, "--with", other);
     assertEquals(code, 1);
     assertEquals(out.split("\n").slice(0, 5), [
-      `node 3 has another outcome in step 19 of run 1 (step 71 of all nodes in ${cut})`,
+      `node 3 has a different outcome in step 19 of run 1 (step 71 of all nodes in ${cut})`,
       "node 1 is the same",
       "node 2 is the same",
       "",
@@ -110,7 +110,7 @@ test("two versions are compared on every node of a cluster", async () => {
   });
 });
 
-test("a run that begins in another state comes before all that its node does", async () => {
+test("a run that begins in a different state comes before all that its node does", async () => {
   await inFolder(async (folder) => {
     const other = `${folder}/other`;
     await Deno.mkdir(other);
@@ -121,7 +121,7 @@ test("a run that begins in another state comes before all that its node does", a
     }
     const { code, out } = await run("diff", `${folder}/cut`, other);
     assertEquals(code, 1);
-    assert(/^node 2 begins run 1 in another state \(step \d+ of all nodes in /.test(out), out);
+    assert(/^node 2 begins run 1 in a different state \(step \d+ of all nodes in /.test(out), out);
     assertStringIncludes(out, "  node.electionElapsed: 0 | 1");
   });
 });

@@ -57,7 +57,7 @@ test("diff of two versions names the first line of which they make something els
     const { code, err, out } = await run("diff", examples, "--with", other);
     assertEquals([code, err], [1, ""]);
     assertEquals(out.split("\n").slice(0, 2), [
-      `run ${RUN} of node 3 is the same up to step 85. Step 86 has another outcome.`,
+      `run ${RUN} of node 3 is the same up to step 85. Step 86 has a different outcome.`,
       `  ${examples}:${ASKED}`,
     ]);
     assertStringIncludes(out, "  node.vote: 2 | 1 (before the step: 1)");

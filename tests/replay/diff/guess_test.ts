@@ -24,7 +24,7 @@ Deno.test("what a version that is gone did is guessed from the hashes, for most 
     assertEquals([observable(wrong.expected[0]), canonical(wrong.expected[1])], [observable(node), canonical(outbox)]);
     assert(wrong.guessed, fault.name);
     assertGreater(wrong.differences.length, 0);
-    assertArrayIncludes(describeWrongStep(wrong), ["a guess at what was recorded, which fits the bits of its hash:"]);
+    assertArrayIncludes(describeWrongStep(wrong), ["the recorded outcome, guessed from its checksum:"]);
     guessed.push(fault.name);
   }
   assert(guessed.length >= 7, guessed.join("\n"));

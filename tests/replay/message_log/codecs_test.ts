@@ -49,7 +49,7 @@ Deno.test("effects of every kind come back, with every reason", () => {
   const unknown = { type: "Fault", reason: { type: "CompactBeyondSnapshot", index: 1, term: 2 } };
   assertStringIncludes(
     describeErrors(left(Effect.decode(unknown))),
-    '"reason.term" is wrong: CompactBeyondSnapshot has no such member',
+    '"reason.term" is invalid: CompactBeyondSnapshot has no such field',
   );
 });
 
@@ -107,16 +107,16 @@ Deno.test("what is wrong is refused by its name", () => {
     assertStringIncludes(objection({ type: "Propose", entries: [{ data }] }), "are no bytes: write them as text");
   }
   assertStringIncludes(objection({ type: "Propose", entries: [{ data: { base64: "?" } }] }), "it is not base64");
-  assertStringIncludes(objection({ type: "Propose", entries: ["\ud800"] }), "half a character");
-  assertStringIncludes(objection({ type: "Propose", entries: "a" }), '"entries" is wrong: expected array, got "a"');
+  assertStringIncludes(objection({ type: "Propose", entries: ["\ud800"] }), "the string contains a lone surrogate");
+  assertStringIncludes(objection({ type: "Propose", entries: "a" }), '"entries" is invalid: expected array, got "a"');
   assertStringIncludes(
     objection({ type: "Tick", randm: 0.5 }),
-    '"randm" is wrong: a Tick has no such member, but random',
+    '"randm" is invalid: a Tick has no such field; it accepts random',
   );
   const vote = { type: "RequestVoteResponse", from: 1, to: 2, term: 1 };
-  assertStringIncludes(objection(vote), '"granted" is wrong: it is missing');
-  assertStringIncludes(objection({ ...vote, granted: "yes" }), '"granted" is wrong');
-  assertStringIncludes(objection({ type: "Vote" }), `no message is called "Vote"`);
+  assertStringIncludes(objection(vote), '"granted" is invalid: it is missing');
+  assertStringIncludes(objection({ ...vote, granted: "yes" }), '"granted" is invalid');
+  assertStringIncludes(objection({ type: "Vote" }), `unknown message type "Vote"`);
 });
 
 Deno.test("a configuration change can be proposed by hand", () => {

@@ -30,7 +30,7 @@ Deno.test("nodes that begin alike need no more than the first line", () => {
   ]);
 });
 
-Deno.test("a node that goes on in another state is told with that state", () => {
+Deno.test("a node that goes on in a different state is told with that state", () => {
   const lines: string[] = [];
   const log = recordLog({ write: (line) => lines.push(line) });
   log.step(fresh(1), CAMPAIGN);

@@ -74,7 +74,7 @@ test("replay goes through recordings and sums them up", async () => {
     const steps = 2 * LIFE.steps.length;
     assertStringIncludes(out, `${folder}/one: node 1, 2 runs, ${steps.toLocaleString("en")} steps, as recorded`);
     assertStringIncludes(out, `${folder}/two: node 2, 1 run, 3 steps, as recorded`);
-    assertStringIncludes(out, "1 run without an end: the node has crashed, or it still runs");
+    assertStringIncludes(out, "1 run without an end record: the node has crashed, or it still runs");
     assert(/\nruns +3, of 2 nodes\nsteps +1,[\d,]+ in /.test(out), out);
     assert(/\nelections +2 won\n/.test(out), out);
     assert(/\nterms +0 to 1\n/.test(out), out);
@@ -86,7 +86,7 @@ test("a run without an end is an error that names file and byte, unless it is sa
   await inFolder(async (folder) => {
     const path = `${folder}/two/00000001.recording`;
     const { size } = await Deno.stat(path);
-    const place = `${path} at byte ${size}: run 1 is read up to here, its step 3`;
+    const place = `${path} at byte ${size}: run 1 stops here, after step 3`;
     const cut = await run(replayRecordings, [`${folder}/two`], {});
     assertEquals(cut.code, 1);
     assertStringIncludes(
@@ -100,7 +100,7 @@ test("a run without an end is an error that names file and byte, unless it is sa
     await Deno.truncate(path, size - 1);
     const torn = await run(replayRecordings, [folder], { json: true });
     assertEquals(torn.code, 1);
-    const [, at, bytes] = /at byte (\d+): .*; (\d+) bytes behind it are no whole record\./.exec(torn.err) ?? [];
+    const [, at, bytes] = /at byte (\d+): .*; (\d+) bytes of a torn record follow\./.exec(torn.err) ?? [];
     assertEquals(Number(at) + Number(bytes), size - 1, torn.err);
     const { recordings, unfinished } = JSON.parse(torn.out);
     assertEquals(unfinished, 1);
@@ -124,7 +124,7 @@ test("a node that has crashed and was started again says that nothing is missing
     assertEquals([code, err], [0, ""]);
     assertStringIncludes(
       out,
-      "1 run without an end: the node has crashed, and was started again; nothing is missing\n",
+      "1 run without an end record: the node crashed and restarted; nothing is missing\n",
     );
     const text = `${folder}/crashed.jsonl`;
     assertEquals((await run(exportRecording, [path], { out: text })).code, 0);
@@ -151,7 +151,7 @@ test("a segment that holds nothing is an error as well", async () => {
     await Deno.writeTextFile(next, "RFrc");
     const { code, err } = await run(replayRecordings, [`${folder}/one`], {});
     assertEquals(code, 1);
-    assertStringIncludes(err, `error: ${next} at byte 0: a run that was begun here holds nothing; 4 bytes behind it`);
+    assertStringIncludes(err, `error: ${next} at byte 0: the run that starts here is empty; 4 bytes behind it`);
     assertEquals((await run(replayRecordings, [`${folder}/one`], { unfinished: true })).code, 0);
   });
 });
@@ -193,7 +193,7 @@ test("a difference is named, and the exit code is 1", async () => {
     assertStringIncludes(out, "not as recorded");
     assertStringIncludes(
       out,
-      `run 1 of node 1, step 77 (${LIFE.steps[76].message.type}): the state came out different from the recording`,
+      `run 1 of node 1, step 77 (${LIFE.steps[76].message.type}): the state differs from the recording`,
     );
     assert(/\n {4}.*\/one\/0000000\d\.recording at byte \d+\n/.test(out), out);
     count = 0;
@@ -322,7 +322,7 @@ test("one recording is exported to the output, several to a folder", async () =>
     const text = await run(replayRecordings, [`${folder}/text`], {});
     assertEquals(text.code, 1);
     assert(
-      /error: .*two\.jsonl:\d+: run 1 is read up to here, its step 3\. It has no end/.test(text.err),
+      /error: .*two\.jsonl:\d+: run 1 stops here, after step 3\. It has no end/.test(text.err),
       text.err,
     );
   });

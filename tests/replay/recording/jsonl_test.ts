@@ -78,8 +78,8 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
       /^run.jsonl:1: recording format 2\.0 is newer than 1\.x, which this version reads$/,
     ],
     [1, { recording: { major: 0, minor: 3 } }, /^run.jsonl:1: recording format 0\.3 is not known any more$/],
-    [1, { recording: { major: "1", minor: 0 } }, /^run.jsonl:1: "recording\.major" is wrong: "1" is no /],
-    [1, step, /^run.jsonl:1: a recording begins with a line that says so$/],
+    [1, { recording: { major: "1", minor: 0 } }, /^run.jsonl:1: "recording\.major" is invalid: "1" is no /],
+    [1, step, /^run.jsonl:1: the recording header is missing$/],
     [2, { recording: { major: 1, minor: 0 } }, /^run.jsonl:2: another recording begins here/],
     [
       2,
@@ -94,12 +94,12 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
     [
       2,
       { segment: { ...segment.segment, payloads: "some" }, text },
-      /^run.jsonl:2: "segment\.payloads" is wrong/,
+      /^run.jsonl:2: "segment\.payloads" is invalid/,
     ],
     [
       3,
       { keyframe: { ...keyframe.keyframe, node: { ...keyframe.keyframe.node, term: 0.5 } }, text },
-      /^run.jsonl:3: "keyframe\.node.*term" is wrong: 0\.5 is not a whole number/,
+      /^run.jsonl:3: "keyframe\.node.*term" is invalid: 0\.5 is not a whole number/,
     ],
     [
       3,
@@ -109,44 +109,44 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
     [
       3,
       { keyframe: { ...keyframe.keyframe, before: 7 }, text },
-      /^run.jsonl:3: step 1 was expected here, and not step 8$/,
+      /^run.jsonl:3: step 1 was expected here, but found step 8$/,
     ],
     [
       4,
       { step: { ...step.step, message: { type: "Nonsense" } } },
-      /^run.jsonl:4: "step\.message" is wrong: it is no message$/,
+      /^run.jsonl:4: "step\.message" is invalid: it is no message$/,
     ],
-    [4, { step: { ...step.step, message: { type: "Tick" } } }, /^run.jsonl:4: "step\.message\.random" is wrong/],
-    [4, { step: { ...step.step, check: "xyz" } }, /^run.jsonl:4: "step\.check" is wrong: "xyz" is no check$/],
-    [4, { step: { ...step.step, number: 0 } }, /^run.jsonl:4: the number of a step counts from 1$/],
-    [5, { step: { ...step.step, number: 5 } }, /^run.jsonl:5: step 2 was expected here, and not step 5$/],
-    [5, { end: { before: 1 }, text }, /^run.jsonl:5: the hashes after the steps before are missing$/],
+    [4, { step: { ...step.step, message: { type: "Tick" } } }, /^run.jsonl:4: "step\.message\.random" is invalid/],
+    [4, { step: { ...step.step, check: "xyz" } }, /^run.jsonl:4: "step\.check" is invalid: "xyz" is no check$/],
+    [4, { step: { ...step.step, number: 0 } }, /^run.jsonl:4: step numbers must start at 1$/],
+    [5, { step: { ...step.step, number: 5 } }, /^run.jsonl:5: step 2 was expected here, but found step 5$/],
+    [5, { end: { before: 1 }, text }, /^run.jsonl:5: the hashes of the preceding steps are missing$/],
     [
       4,
       { hashes: { outboxes: "0".repeat(16), states: "0".repeat(16), state: null }, text },
       /^run.jsonl:4: there are no steps before these hashes$/,
     ],
-    [4, { strange: 1 }, /^run.jsonl:4: this is no kind of line that this version knows$/],
-    [4, { strange: 1, skippable: true }, /^run.jsonl:4: this is no kind of line that this version knows$/],
+    [4, { strange: 1 }, /^run.jsonl:4: unknown kind of line$/],
+    [4, { strange: 1, skippable: true }, /^run.jsonl:4: unknown kind of line$/],
     [4, 17, /^run.jsonl:4: this is no kind of line/],
   ];
   for (const [line, value, message] of cases) {
     await assertFails(sealed(LINES.with(line - 1, JSON.stringify(value))), message);
   }
-  await assertFails(LINES.with(3, "{"), /^run.jsonl:4: the line is no JSON/);
+  await assertFails(LINES.with(3, "{"), /^run.jsonl:4: invalid JSON/);
   const entries = JSON.parse(LINES.find((line) => line.startsWith('{"entries"')) ?? "");
   entries.entries.entries[0].data = "!";
   const at = LINES.findIndex((line) => line.startsWith('{"entries"'));
   await assertFails(
     sealed(LINES.with(at, JSON.stringify(entries))),
-    new RegExp(`^run.jsonl:${at + 1}: "entries.entries.0.data" is wrong`),
+    new RegExp(`^run.jsonl:${at + 1}: "entries.entries.0.data" is invalid`),
   );
 });
 
 Deno.test("lines that are missing, doubled or cut off are errors", async () => {
   for (let at = 0; at < LINES.length; at++) {
     await assertFails(LINES.toSpliced(at, 1), /^run.jsonl:\d+: /);
-    await assertFails(LINES.slice(0, at), /^run.jsonl:\d+: the (recording is cut off here|file is empty)/);
+    await assertFails(LINES.slice(0, at), /^run.jsonl:\d+: the (recording is truncated here|file is empty)/);
     await assertFails(LINES.toSpliced(at, 0, LINES[at]), /^run.jsonl:\d+: /);
   }
   await assertFails([], /^run.jsonl:1: the file is empty$/);
@@ -178,9 +178,9 @@ Deno.test("a line whose check is not that of the text before it is an error that
     /^run.jsonl:3: this line is not as /,
   );
   const unsealed = LINES[2].replace(/,"text":.*/, "}");
-  await assertFails(LINES.with(2, unsealed), /^run.jsonl:3: the line does not end with its check, "text"$/);
-  await assertFails([...LINES, LINES[4]], /there is another line, although the recording has ended before$/);
-  await assertFails(LINES.slice(0, -1), /^run.jsonl:\d+: the recording is cut off here$/);
+  await assertFails(LINES.with(2, unsealed), /^run.jsonl:3: the line lacks its "text" checksum$/);
+  await assertFails([...LINES, LINES[4]], /unexpected line after the end of the recording$/);
+  await assertFails(LINES.slice(0, -1), /^run.jsonl:\d+: the recording is truncated here$/);
   await read([...LINES, ""]);
 });
 

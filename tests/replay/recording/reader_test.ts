@@ -97,7 +97,7 @@ Deno.test("the beginning of a record at the end of a segment is an error where t
   const second = frames(V1, [segment({ sequence: 2, before: 2 }), keyframe({ before: 2, cause: "segment" }), end(2)]);
   const message = `^00000001.recording at byte ${
     first.length - 3
-  }: the file is cut off here, although the run goes on in `;
+  }: the file is truncated here, although the run continues in `;
   await assertFails([file(1, first), file(2, second)], new RegExp(message));
   assertEquals(types(await read([file(1, first.slice(0, -3)), file(2, second)])).at(-1), "End");
 });
@@ -146,7 +146,7 @@ Deno.test("a segment under another name is an error", async () => {
   const [a, b, c] = SEGMENTS;
   await assertFails(
     [a.file, file(2, c.bytes), file(3, b.bytes)],
-    /^00000002\.recording at byte 8: the file has another name than it was given: it holds segment 3/,
+    /^00000002\.recording at byte 8: the file was renamed: it holds segment 3/,
   );
   // A name that says nothing is no contradiction.
   const named = [a, b, c].map(({ bytes }, i): RecordingFile => ({ name: `part${i}`, chunks: () => [bytes] }));
@@ -170,7 +170,7 @@ Deno.test("segments of two nodes, or two clusters, are an error", async () => {
 });
 
 Deno.test("nothing at all is an error", async () => {
-  await assertFails([], /there are no segments of a recording/);
+  await assertFails([], /no recording segments found/);
   await assertFails([file(1, new Uint8Array(0))], /^00000001\.recording at byte 0: the recording is empty/);
   await assertFails([file(1, WHOLE.slice(0, 5))], /^00000001\.recording at byte 0: the recording is empty/);
   await assertFails([file(1, made({ steps: 0 }))], /the recording is empty: it holds no steps/);
@@ -212,23 +212,23 @@ Deno.test("records that do not follow each other are errors", async () => {
     [[segment({}), segment({})], /a segment begins within another one/],
     [[segment({}), steps(0, 1)], /Steps is out of place: Keyframe was expected/],
     [[segment({}), end(0)], /End is out of place/],
-    [[segment({}), keyframe({}), steps(1, 1)], /step 1 was expected here, and not step 2/],
-    [[segment({}), keyframe({}), steps(0, 2), steps(1, 1)], /step 3 was expected here, and not step 2/],
-    [[segment({}), keyframe({}), steps(0, 2), end(3)], /step 3 was expected here, and not step 4/],
+    [[segment({}), keyframe({}), steps(1, 1)], /step 1 was expected here, but found step 2/],
+    [[segment({}), keyframe({}), steps(0, 2), steps(1, 1)], /step 3 was expected here, but found step 2/],
+    [[segment({}), keyframe({}), steps(0, 2), end(3)], /step 3 was expected here, but found step 4/],
     [[segment({}), keyframe({}), steps(0, 1), end(1), steps(1, 1)], /Steps is out of place: Segment was expected/],
     [[segment({}), keyframe({}), steps(0, 1), end(1), keyframe({})], /Keyframe is out of place/],
     [[segment({}), keyframe({}), steps(0, 1), end(1), gap(1, 1)], /Gap is out of place/],
-    [[segment({}), keyframe({ before: 3 })], /step 1 was expected here, and not step 4/],
+    [[segment({}), keyframe({ before: 3 })], /step 1 was expected here, but found step 4/],
     [[segment({}), keyframe({}), steps(0, 1), keyframe({ before: 1, cause: "start" })], /Keyframe is out of place/],
     [[segment({}), keyframe({ node: { ...NODE, id: 9 } })], /this is a state of node 9/],
     [[segment({}), keyframe({ applies: 5 })], /the log cannot be applied up to 5/],
     [[segment({}), keyframe({}), steps(0, 1), gap(1, 2), steps(3, 1)], /Steps is out of place: Keyframe was expected/],
-    [[segment({}), keyframe({}), gap(1, 2)], /step 1 was expected here, and not step 2/],
+    [[segment({}), keyframe({}), gap(1, 2)], /step 1 was expected here, but found step 2/],
     [[segment({}), keyframe({}), entries(0, 1)], /Entries is out of place/],
-    [[segment({}), keyframe({ last: 3 }), entries(1, 1)], /goes on behind 0, not 1/],
-    [[segment({}), keyframe({ last: 3 }), entries(0, 0)], /goes on behind 0/],
+    [[segment({}), keyframe({ last: 3 }), entries(1, 1)], /continues after 0, not 1/],
+    [[segment({}), keyframe({ last: 3 }), entries(0, 0)], /continues after 0/],
     [[segment({}), keyframe({ last: 3 }), entries(0, 4)], /does not end at 3/],
-    [[segment({}), keyframe({ last: 3 }), entries(0, 1), entries(0, 1)], /goes on behind 1, not 0/],
+    [[segment({}), keyframe({ last: 3 }), entries(0, 1), entries(0, 1)], /continues after 1, not 0/],
     [
       [segment({}), keyframe({ last: 3 }), keyframe({ cause: "interval" })],
       /the log of the last keyframe is not complete/,
@@ -254,9 +254,9 @@ Deno.test("a later segment has to go on where the one before has stopped", async
     );
   await assertFails(
     [first(), second({ before: 3 })],
-    /^00000002\.recording at byte 8: step 3 was expected here, and not step 4/,
+    /^00000002\.recording at byte 8: step 3 was expected here, but found step 4/,
   );
-  await assertFails([first(), second({ before: 2, payloads: "none" })], /payloads are kept in another way/);
+  await assertFails([first(), second({ before: 2, payloads: "none" })], /the payload mode changes within the run/);
   await assertFails(
     [first(end(2)), second({ before: 2 })],
     /the beginning of the run is missing: it began with segment 1/,
@@ -327,11 +327,11 @@ Deno.test("a start that failed is a cut, unless the next start has found it like
 Deno.test("what is behind the end of a run is an error", async () => {
   await assertFails(
     [file(1, Uint8Array.of(...made({}), 1, 2))],
-    /2 bytes are no record, although the run has ended before/,
+    /2 unexpected bytes follow the end of the run/,
   );
   await assertFails(
     [file(1, Uint8Array.of(...made({}), 1, 2)), file(2, made({ sequence: 2, run: 2 }))],
-    /2 bytes are no record, although the run has ended before/,
+    /2 unexpected bytes follow the end of the run/,
   );
 });
 
@@ -341,7 +341,7 @@ Deno.test("a payload that is not described is an error", async () => {
     keyframe({ last: 1 }),
     (writer) => writeEntriesRecord(writer, { index: 0, term: 0 }, [entryAt(proposal(Uint8Array.of(1, 2)), 1, 1)]),
   ]);
-  await assertFails([file(1, bytes)], /a payload that was left out is not described/);
+  await assertFails([file(1, bytes)], /invalid placeholder for an omitted payload/);
 });
 
 /** What a made-up segment holds. */

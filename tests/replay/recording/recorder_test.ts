@@ -226,7 +226,7 @@ Deno.test("while the log is too long for the files, steps are left out; then the
   assert(recording.used() <= most, `${recording.used()} bytes`);
   assertEquals(recording.said.map((line) => line.split(" {")[0]), [
     "error: The recorder cannot write",
-    "info: The recorder goes on",
+    "info: The recorder resumed",
   ]);
 });
 
@@ -317,7 +317,7 @@ Deno.test("what does not fit into the buffer is left out, and a gap says so", as
   assertEquals([replayer.differences, replayer.summary.gaps, replayer.summary.leftOut], [[], 1, gap.steps]);
   const all = seen([MIDDLE]);
   assertEquals(got, [...all.slice(0, gap.before), ...all.slice(300)]);
-  assertEquals(recording.said.filter((line) => line.startsWith("warn: The recorder leaves out steps")).length, 1);
+  assertEquals(recording.said.filter((line) => line.startsWith("warn: The recorder is dropping steps")).length, 1);
 });
 
 Deno.test("a message that cannot be written is left out with its frame, and the node does not notice", async () => {
@@ -351,7 +351,7 @@ Deno.test("after a failed write it goes on with another file, and says what it h
   assertGreater(replayer.summary.steps, LONG.steps.length - 1_100);
   assertEquals(replayer.summary.steps + replayer.summary.leftOut, LONG.steps.length);
   assert(recording.said.some((line) => line.startsWith("error: The recorder cannot write")), recording.said.join("\n"));
-  assertMatch(recording.said.join("\n"), /^info: The recorder goes on/m);
+  assertMatch(recording.said.join("\n"), /^info: The recorder resumed/m);
 });
 
 Deno.test("a full disk keeps it from recording until there is room", async () => {

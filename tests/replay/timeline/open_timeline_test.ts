@@ -166,12 +166,12 @@ test("a step that diverges from the recording is an error unless verification is
     const lines = text.split("\n");
     const at = lines.findIndex((line) => line.startsWith('{"step"'));
     await Deno.writeTextFile(path, sealed(lines.with(at, lines[at].replace(/"check":"./, '"check":"!'))).join("\n"));
-    assertMatch((await refused([path])).message, /:\d+: "step.check" is wrong/);
+    assertMatch((await refused([path])).message, /:\d+: "step.check" is invalid/);
     const other = JSON.parse(lines[at]);
     other.step.check = other.step.check === "00000000" ? "00000001" : "00000000";
     await Deno.writeTextFile(path, sealed(lines.with(at, JSON.stringify(other))).join("\n"));
     const { message, place } = await refused([path]);
-    assert(/^.*2\.jsonl:\d+: run 1 of node 2, step 1: .* came out different from the recording/.test(message), message);
+    assert(/^.*2\.jsonl:\d+: run 1 of node 2, step 1: .* differs from the recording/.test(message), message);
     assertEquals(place?.file, path);
     const unchecked = await open([path], { verify: false });
     await Deno.writeTextFile(path, text);
