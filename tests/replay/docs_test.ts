@@ -1,4 +1,4 @@
-/** What `docs/guides/replay.md` shows of commands is what they write: all blocks that are marked as `console`. */
+/** The `console` blocks of the replay guide match the commands' real output. */
 import { assert, assertEquals } from "@std/assert";
 import { testsThatNeed } from "../permissions.ts";
 import { ROOT, run } from "../cli/replay/command_line.ts";

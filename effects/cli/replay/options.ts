@@ -24,7 +24,7 @@ const index: Parser<number> = (text) => pipe(number(text), E.filterOrElse((i) =>
 const port: Parser<number> = (text) =>
   pipe(
     wholeNumber({ most: 65_535 })(text),
-    E.mapLeft(() => `must be a port from 0 (any free port) to 65535, got "${text}"`),
+    E.mapLeft(() => `"${text}" is not a port. Use 1 to 65535, or 0 for any free port`),
   );
 const ofNodes = "recordings of a node or cluster, or a message log";
 const etcdRun = "the run to read from an etcd-io/raft conformance recording";

@@ -149,10 +149,10 @@ export const viewCommand = command({
 
 export const demoCommand = command({
   name: "demo",
-  summary: "watch a cluster elect, replicate, lose its leader and recover",
+  summary: "watch a failover, then play with a cluster in the browser",
   description:
-    "Simulates three nodes that elect a leader, replicate, lose the leader and recover. Prints the events and shows them " +
-    "in a browser until Ctrl-C. With --text or without a display, only prints them.",
+    "Simulates three nodes that elect a leader, replicate, lose the leader and recover. Prints the events and opens the " +
+    "interactive playground, with this run in its Replay tab. With --text or without a display, only prints the events.",
   examples: ["deno task demo", "deno task demo --text", "deno task demo --no-open --port 8080"],
   takes: demoOptions,
   load: async () => (await import("./demo.ts")).demo,

@@ -1,4 +1,4 @@
-/** Long work of the debugger's commands is shown by a bar, with rate and time left, on a terminal only. */
+/** Progress bars of the replay commands, which appear only on a terminal. */
 import { assert, assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message } from "../../../core/mod.ts";
 import { runOf } from "../../../effects/replay/run/run.ts";
@@ -10,10 +10,10 @@ import { inFolder, type Ran, runWith } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** So many steps each of the recordings has. */
+/** The number of steps per recording. */
 const STEPS = 2_000;
 
-/** Runs `body` in a folder with recordings of nodes 1 and 2 of a cluster, which hear nothing but their clocks. */
+/** Runs `body` in a directory with recordings of two nodes that receive only ticks. */
 async function inLongFolder(body: (folder: string, bytes: number) => Promise<void>): Promise<void> {
   await inFolder(async (folder) => {
     await Deno.mkdir(`${folder}/long`);
@@ -26,13 +26,13 @@ async function inLongFolder(body: (folder: string, bytes: number) => Promise<voi
   });
 }
 
-/** Runs the program on a terminal on which a look at the clock takes a second. */
+/** Runs the CLI on a fake terminal whose clock advances one second per reading. */
 async function watched(...args: readonly string[]): Promise<{ readonly ran: Ran; readonly bars: DrawnBars }> {
   const bars = new DrawnBars(1_000);
   return { ran: await runWith({ terminal: true, drawing: bars }, ...args), bars };
 }
 
-/** How far a bar says that the work is. */
+/** The progress values that a bar displayed. */
 function doneIn(drawn: readonly Drawn[]): readonly number[] {
   return drawn.flatMap((one) => "done" in one ? [one.done] : []);
 }
@@ -67,7 +67,7 @@ test("diff shows the comparison of two versions as well", async () => {
   });
 });
 
-test("fork shows how far the other future is, behind the reading", async () => {
+test("fork shows progress for reading and then for simulating", async () => {
   await inLongFolder(async (folder) => {
     const one = await watched("fork", `${folder}/long/1.jsonl`, "--at", "20", "--out", `${folder}/one.jsonl`);
     const last = one.bars.drawn.findLast((drawn) => drawn.what === "start");
@@ -83,7 +83,7 @@ test("fork shows how far the other future is, behind the reading", async () => {
   });
 });
 
-test("shrink shows its tries", async () => {
+test("shrink shows its attempts", async () => {
   await inLongFolder(async (folder) => {
     const args = ["shrink", `${folder}/cut/3.jsonl`, "--check", `${folder}/check.js`, "--out", `${folder}/less`];
     const { bars, ran } = await watched(...args, "--tries", "500");
@@ -95,7 +95,7 @@ test("shrink shows its tries", async () => {
   });
 });
 
-test("export shows how far it is, but not between the lines that it prints on a terminal", async () => {
+test("export shows progress unless it prints to the terminal", async () => {
   await inLongFolder(async (folder, bytes) => {
     const path = `${folder}/long`;
     const { bars, ran } = await watched("export", path, "--out", `${folder}/copies`);
@@ -111,7 +111,7 @@ test("export shows how far it is, but not between the lines that it prints on a 
   });
 });
 
-test("a bar that was begun is taken away when the work fails", async () => {
+test("a progress bar is removed when the work fails", async () => {
   await inLongFolder(async (folder) => {
     const [sound, cut] = [`${folder}/long/1.jsonl`, `${folder}/long/2.jsonl`];
     const text = await Deno.readTextFile(sound);

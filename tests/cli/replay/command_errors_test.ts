@@ -1,11 +1,11 @@
-/** A command that fails says so to programs too: one object on standard output, where `--json` is given. */
+/** With `--json`, a failing command prints one error object to standard output. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { breakCheck, inFolder, ROOT, run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** Every command on a recording. */
+/** The arguments to run every command on a recording. */
 function commandsOn(path: string, folder: string): readonly (readonly string[])[] {
   return [
     ["replay", path],
@@ -19,7 +19,7 @@ function commandsOn(path: string, folder: string): readonly (readonly string[])[
   ];
 }
 
-test("a file that is missing, empty or no recording is an object for every command", async () => {
+test("every command reports a missing, empty or invalid file as a JSON error", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/here.jsonl`;
     for (
@@ -42,7 +42,7 @@ test("a file that is missing, empty or no recording is an object for every comma
   });
 });
 
-test("the place of damage stands in the object", async () => {
+test("a JSON error includes the position of the corruption", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/1.jsonl`;
     const lines = (await Deno.readTextFile(path)).split("\n");
@@ -61,7 +61,7 @@ test("the place of damage stands in the object", async () => {
   });
 });
 
-test("a recording that has a different outcome is an object, with the place of the step", async () => {
+test("a JSON error includes the position of a diverging step", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/2.jsonl`;
     const at = await breakCheck(path);
@@ -74,7 +74,7 @@ test("a recording that has a different outcome is an object, with the place of t
   });
 });
 
-test("what is not there, and what nothing violates, is an object without a place", async () => {
+test("a not-found JSON error has no position", async () => {
   await inFolder(async (folder) => {
     const notFound = await run("explain", `${folder}/cut`, "--term", "99", "--json");
     const { error } = JSON.parse(notFound.out);
@@ -95,7 +95,7 @@ test("without --json, standard output stays empty", async () => {
   });
 });
 
-test("options that do not exist, or lack their value, are wrong use", async () => {
+test("unknown options and missing values are usage errors", async () => {
   for (
     const args of [["diff", "--wiht", "x"], ["fork", "a.jsonl"], ["fork", "a.jsonl", "--at"], ["export"], ["shrink"]]
   ) {

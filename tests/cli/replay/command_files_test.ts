@@ -1,11 +1,11 @@
-/** Where the debugger's commands write: never over what they read, and they say what is in the way. */
+/** Output paths of the replay commands. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder, run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
-test("no command writes over the recordings that it reads", async () => {
+test("no command overwrites its input", async () => {
   await inFolder(async (folder) => {
     const [cut, path] = [`${folder}/cut`, `${folder}/cut/3.jsonl`];
     await Deno.copyFile(path, `${folder}/found-3.jsonl`);
@@ -32,7 +32,7 @@ test("no command writes over the recordings that it reads", async () => {
   });
 });
 
-test("a file in the place of a folder and a folder in the place of a file are said, before a long search begins", async () => {
+test("an unusable output path is reported before a long search starts", async () => {
   await inFolder(async (folder) => {
     const [cut, path, file] = [`${folder}/cut`, `${folder}/cut/3.jsonl`, `${folder}/check.js`];
     const isFile = "cannot create the directory, because a file is in the way. Choose another name with --out.";
@@ -58,7 +58,7 @@ test("a file in the place of a folder and a folder in the place of a file are sa
   });
 });
 
-test("a diagram for programs is one object", async () => {
+test("export --json prints a diagram as one object", async () => {
   await inFolder(async (folder) => {
     const args = ["export", `${folder}/cut`, "--to", "mermaid", "--from", "65", "--to-step", "75"];
     const { diagram } = JSON.parse((await run(...args, "--json")).out);
@@ -66,7 +66,7 @@ test("a diagram for programs is one object", async () => {
   });
 });
 
-test("numbers that make no sense together are wrong use", async () => {
+test("inconsistent step ranges are usage errors", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/3.jsonl`;
     for (

@@ -1,5 +1,5 @@
 /**
- * The command line, and a folder to try it on: the recordings of two stories, and modules for `--with` and `--check`.
+ * Runs the CLI in a temporary directory with two recorded scenarios and modules for `--with` and `--check`.
  *
  * @module
  */
@@ -51,7 +51,7 @@ export async function inFolder(body: (folder: string) => Promise<void>): Promise
   }
 }
 
-/** Makes the check of the first tick in a file of lines another one; returns the index of its line. */
+/** Corrupts the checksum of the first tick in a JSON Lines recording, and returns its line index. */
 export async function breakCheck(path: string): Promise<number> {
   const lines = (await Deno.readTextFile(path)).split("\n");
   const at = lines.findIndex((line) => line.includes('"Tick"'));
@@ -60,22 +60,20 @@ export async function breakCheck(path: string): Promise<number> {
   return at;
 }
 
-/** What a command has said, and its exit code. */
+/** A command's output and exit code. */
 export interface Ran {
-  /** The exit code. */
   readonly code: number;
-  /** What was written to standard output. */
+  /** Standard output. */
   readonly out: string;
-  /** What was written to standard error. */
+  /** Standard error. */
   readonly err: string;
 }
 
-/** Runs the program. */
 export function run(...args: readonly string[]): Promise<Ran> {
   return runWith({}, ...args);
 }
 
-/** Runs the program on another kind of output. */
+/** Runs the CLI with some members of its output replaced. */
 export async function runWith(changed: Partial<Output>, ...args: readonly string[]): Promise<Ran> {
   const output = new CapturedOutput();
   const { err, out, terminal } = output;

@@ -1,4 +1,4 @@
-/** A run without an end is read, and said to be one: its end may be lost. */
+/** A run without an end record is readable, but yields a warning. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { recordedRun } from "../../replay/viewer/browser.ts";
 import { testsThatNeed } from "../../permissions.ts";
@@ -6,7 +6,7 @@ import { run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
-test("every command that reads an unfinished run says up to where it could be read, and replay does not accept it", async () => {
+test("every command warns about an unfinished run, and replay rejects it", async () => {
   const folder = await recordedRun({ seconds: 2 });
   try {
     const path = `${folder}/node-1/00000001.recording`;

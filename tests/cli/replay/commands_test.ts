@@ -1,4 +1,4 @@
-/** The debugger's commands: what they say, and their exit codes. */
+/** Output and exit codes of the replay commands. */
 import { assert, assertArrayIncludes, assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
@@ -9,7 +9,7 @@ import { breakCheck, inFolder, ROOT, run } from "./command_line.ts";
 const test = testsThatNeed("read", "write");
 const testOfPrograms = testsThatNeed("read", "write", "run");
 
-test("replay sums up each node of several, and all of them", async () => {
+test("replay summarizes each node and the total", async () => {
   await inFolder(async (folder) => {
     const { code, out } = await run("replay", `${folder}/cut`);
     assertEquals(code, 0);
@@ -22,7 +22,7 @@ test("replay sums up each node of several, and all of them", async () => {
   });
 });
 
-test("replay under another version names the first wrong step, member by member", async () => {
+test("replay --with reports the first diverging step field by field", async () => {
   await inFolder(async (folder) => {
     const args = ["replay", `${folder}/cut/3.jsonl`, "--with", `${folder}/second_vote.js`];
     const { code, out } = await run(...args);
@@ -38,7 +38,7 @@ test("replay under another version names the first wrong step, member by member"
   });
 });
 
-test("a recording of another version is told apart: what this version makes of the step is shown", async () => {
+test("replay shows this version's outcome for a recording from another version", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/2.jsonl`;
     await breakCheck(path);
@@ -56,7 +56,7 @@ test("a recording of another version is told apart: what this version makes of t
   });
 });
 
-test("explain tells the leadership and what is odd, a term, an index and a step", async () => {
+test("explain describes the overview, a term, an index and a step", async () => {
   await inFolder(async (folder) => {
     const all = await run("explain", `${folder}/cut`);
     assertEquals(all.code, 0);
@@ -75,7 +75,7 @@ test("explain tells the leadership and what is odd, a term, an index and a step"
   });
 });
 
-test("diff finds nothing between a recording and itself, and the step in which two of them part", async () => {
+test("diff finds the step at which two recordings diverge", async () => {
   await inFolder(async (folder) => {
     const [cut, crashed] = [`${folder}/cut/2.jsonl`, `${folder}/crashed/2.jsonl`];
     assertEquals(await run("diff", cut, cut), { code: 0, out: "no difference", err: "" });
@@ -101,7 +101,7 @@ test("diff compares two versions on one recording", async () => {
   });
 });
 
-test("fork writes another future, which replays", async () => {
+test("fork writes a recording that replays", async () => {
   await inFolder(async (folder) => {
     const [path, out] = [`${folder}/cut/1.jsonl`, `${folder}/forked/one.jsonl`];
     const tick = '{"type":"Tick","random":0.5}';
@@ -129,7 +129,7 @@ test("fork writes another future, which replays", async () => {
   });
 });
 
-test("fork lets a whole cluster go on", async () => {
+test("fork continues a whole cluster", async () => {
   await inFolder(async (folder) => {
     const out = `${folder}/forked`;
     const campaign = '3:{"type":"Campaign"}';
@@ -255,7 +255,7 @@ test("export draws a range of steps as a diagram, and writes JSON Lines", async 
   });
 });
 
-test("what cannot be read is an error that names the place, for every command, and never a success", async () => {
+test("every command fails on unreadable input and names the position", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/1.jsonl`;
     const text = await Deno.readTextFile(path);
@@ -265,7 +265,7 @@ test("what cannot be read is an error that names the place, for every command, a
     const damages: readonly (readonly [string, string])[] = [
       ["", "the file is empty"],
       [text.slice(0, text.length / 2), ":"],
-      [lines.slice(0, 40).join("\n"), "cut off"],
+      [lines.slice(0, 40).join("\n"), "truncated"],
       [lines.toSpliced(one, 1).join("\n"), '"text" differs'],
       [sealed(lines.toSpliced(one, 1)).join("\n"), "there are no steps before these hashes"],
       [sealed(lines.with(one, lines[two]).with(two, lines[one])).join("\n"), "was expected here"],
@@ -291,7 +291,7 @@ test("what cannot be read is an error that names the place, for every command, a
   });
 });
 
-test("a bit that flipped anywhere in a binary recording is never a success", async () => {
+test("a flipped bit anywhere in a binary recording fails every command", async () => {
   await inFolder(async (folder) => {
     await recordOn(systemDisk(`${folder}/binary`), [loneLife({ commands: 30 })]);
     const path = `${folder}/binary/00000001.recording`;
@@ -310,7 +310,7 @@ test("a bit that flipped anywhere in a binary recording is never a success", asy
   });
 });
 
-test("wrong use is an error with a sentence", async () => {
+test("usage errors have an explanatory message", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/1.jsonl`;
     for (
@@ -326,7 +326,7 @@ test("wrong use is an error with a sentence", async () => {
         [["fork", `${folder}/cut`, "--at", "5", "--out", folder, "--insert", "{}"], "as in 2:{…}"],
         [["diff", path], "Name two recordings, or one and another version"],
         [["diff", path, `${folder}/cut/2.jsonl`], "and"],
-        [["explain", path, "--run", "foo"], "--run chooses a run of a recording of etcd-io/raft"],
+        [["explain", path, "--run", "foo"], "--run <name> applies only to etcd-io/raft"],
         [["export", path, "--from", "3"], "they need --to mermaid"],
         [["export", path, "--to", "jsonl", "--to-step", "3"], "they need --to mermaid"],
         [["fork", path, "--at", "5", "--run", "7"], "there is no run 7. There are the runs 1 (steps 1 to "],
@@ -345,7 +345,7 @@ test("wrong use is an error with a sentence", async () => {
   });
 });
 
-test("explain says what there is instead of what it was asked for, and the exit code is 1", async () => {
+test("explain exits with 1 and lists what exists when the subject is not found", async () => {
   await inFolder(async (folder) => {
     for (
       const [args, message] of [
@@ -364,7 +364,7 @@ test("explain says what there is instead of what it was asked for, and the exit 
   });
 });
 
-test("a folder without recordings is told in the same words by every command", async () => {
+test("every command reports a directory without recordings the same way", async () => {
   await inFolder(async (folder) => {
     const empty = `${folder}/empty`;
     await Deno.mkdir(empty);
@@ -376,7 +376,7 @@ test("a folder without recordings is told in the same words by every command", a
   });
 });
 
-test("the data folder of a cluster stands for the recordings of its nodes", async () => {
+test("a cluster's data directory resolves to its nodes' recordings", async () => {
   await inFolder(async (folder) => {
     const recording = `${folder}/data/1/recording`;
     await recordOn(systemDisk(recording), [loneLife({ commands: 3 })]);
@@ -387,7 +387,7 @@ test("the data folder of a cluster stands for the recordings of its nodes", asyn
   });
 });
 
-test("no line of a help text is broken twice", async () => {
+test("help text is wrapped only once", async () => {
   for (
     const name of ["replay", "explain", "diff", "fork", "shrink", "export", "view", "demo", "simulate", "explore"]
   ) {

@@ -1,4 +1,4 @@
-/** `diff` of clusters: each node with itself on the other side, and the first difference of them all. */
+/** `diff` on clusters, node by node. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { linesOfRuns } from "../../../effects/replay/run/write_run.ts";
@@ -8,7 +8,7 @@ import { CUT_OFF, runsIn } from "../../replay/stories/stories.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** Runs `body` in a folder that has a cluster, and another future of it from step 60 on. */
+/** Runs `body` with a recorded cluster and a fork of it at step 60. */
 async function inForkedFolder(body: (cut: string, forked: string, folder: string) => Promise<void>): Promise<void> {
   await inFolder(async (folder) => {
     const [cut, forked] = [`${folder}/cut`, `${folder}/forked`];
@@ -33,7 +33,7 @@ test("a cluster does not differ from itself, nor from a copy", async () => {
   });
 });
 
-test("the first difference is the one that happened first, whatever the numbers of the nodes", async () => {
+test("the earliest difference is reported first, regardless of node ids", async () => {
   await inForkedFolder(async (cut, forked) => {
     const { code, err, out } = await run("diff", cut, forked);
     assertEquals([code, err], [1, ""]);
@@ -72,7 +72,7 @@ test("a node that is on one side only is a difference", async () => {
   });
 });
 
-test("a recording that goes on where the other one is over is placed by the steps before", async () => {
+test("a difference in length is ordered by the preceding steps", async () => {
   await inFolder(async (folder) => {
     const [cut, crashed] = [`${folder}/cut`, `${folder}/crashed`];
     const left = JSON.parse((await run("diff", cut, crashed, "--json")).out);
@@ -110,7 +110,7 @@ test("two versions are compared on every node of a cluster", async () => {
   });
 });
 
-test("a run that begins in a different state comes before all that its node does", async () => {
+test("a different initial state is ordered before the node's steps", async () => {
   await inFolder(async (folder) => {
     const other = `${folder}/other`;
     await Deno.mkdir(other);

@@ -8,22 +8,22 @@ import { inFolder, ROOT, run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** Five of the examples, because every command reads all that there are. */
+/** A subset of the examples, to keep the tests fast. */
 const EXAMPLES = ["failover", "single-node", "restart", "snapshot-catch-up", "read-index"];
 const FLOW = `${ROOT}/tests/recordings/suite/raft_flow_control_test.jsonl.gz`;
 const SUITE = `${ROOT}/tests/recordings/suite/raft_test.jsonl.gz`;
 /** The first run of the examples. */
 const RUN = "example/failover";
-/** In this line of the examples a node that has voted in an old term is asked in a new one. */
+/** The line at which a node that voted in an earlier term receives a new vote request. */
 const ASKED = 512;
 
-/** Cannot take a proposal at all. */
+/** A reducer that throws on every proposal. */
 function broken(node: Node, message: Message): Step {
   if (message.type === "Propose") throw new Error("no idea");
   return step(node, message);
 }
 
-test("replay under another version judges that one, and names what differs", async () => {
+test("replay --with checks the given reducer and reports its differences", async () => {
   await inExamples(async (folder, examples) => {
     const other = `${folder}/second_vote.js`;
     const { code, err, out } = await run("replay", examples, "--with", other);
@@ -41,7 +41,7 @@ test("replay under another version judges that one, and names what differs", asy
   });
 });
 
-test("a version that throws disagrees in the steps in which it does", async () => {
+test("a reducer that throws counts as a disagreement in those steps", async () => {
   const { samples, transitions } = await judgeFile(FLOW, { step: broken });
   const sound = await judgeFile(FLOW);
   assertEquals([sound.transitions.disagree, sound.transitions.total], [0, transitions.total]);
@@ -51,7 +51,7 @@ test("a version that throws disagrees in the steps in which it does", async () =
   assertStringIncludes(String(samples[0].differences[0].got), "no idea");
 });
 
-test("diff of two versions names the first line of which they make something else", async () => {
+test("diff --with reports the first line at which two reducers diverge", async () => {
   await inExamples(async (folder, examples) => {
     const other = `${folder}/second_vote.js`;
     const { code, err, out } = await run("diff", examples, "--with", other);
@@ -75,7 +75,7 @@ test("diff of two versions names the first line of which they make something els
   });
 });
 
-test("diff of two versions goes through all runs of a file, and counts the steps of each by itself", async () => {
+test("diff --with covers all runs of a file and numbers their steps separately", async () => {
   await inExamples(async (folder, examples) => {
     await Deno.writeTextFile(
       `${folder}/reads.js`,
@@ -102,7 +102,7 @@ test("export draws one run of several", async () => {
       const [args, message] of [
         [[examples, "--to", "mermaid", "--run", "nothing"], "nothing"],
         [[examples, "--run", RUN], "These are 3 recordings. Name a folder for them with --out."],
-        [[`${folder}/cut`, "--to", "mermaid", "--run", RUN], "--run chooses a run of a recording of etcd-io/raft"],
+        [[`${folder}/cut`, "--to", "mermaid", "--run", RUN], "--run <name> applies only to etcd-io/raft"],
       ] as const
     ) {
       const { code, err } = await run("export", ...args);
@@ -135,7 +135,7 @@ test("a run of etcd's library can be forked and shrunk", async () => {
     const chosen = [examples, "--run", RUN];
     const forked = await run("fork", ...chosen, "--at", "100", "--out", `${folder}/same`, "--json");
     assertEquals(forked.code, 0, forked.err);
-    // Nothing was changed, so that every node comes to what was recorded, with its election timeouts.
+    // Without edits, every node reproduces its recorded states, including election timeouts.
     assertEquals(JSON.parse(forked.out).diverged, []);
     assertEquals((await run("export", ...chosen, "--out", `${folder}/exported`)).code, 0);
     assertEquals((await run("diff", `${folder}/exported`, `${folder}/same`)).out, "no difference in 3 nodes");
@@ -156,15 +156,15 @@ test("a fork repeats the snapshots and the compactions of etcd's hosts", async (
   });
 });
 
-test("of several runs of etcd's library one has to be chosen, and it is not mixed with recordings of nodes", async () => {
+test("an etcd recording requires --run and cannot be mixed with node recordings", async () => {
   await inExamples(async (folder, examples) => {
     const ours = `${folder}/cut/1.jsonl`;
     for (
       const [args, message] of [
         [["diff", examples, examples], "Choose one with --run"],
         [["diff", ours, examples], "Choose one with --run"],
-        [["replay", examples, ours], "name those of one kind"],
-        [["replay", ours, examples, "--with", `${folder}/second_vote.js`], "name those of one kind"],
+        [["replay", examples, ours], "name files of one kind"],
+        [["replay", ours, examples, "--with", `${folder}/second_vote.js`], "name files of one kind"],
         [["fork", examples, "--at", "3"], "Choose one with --run"],
         [["shrink", examples, "--check", `${folder}/check.js`], "Choose one with --run"],
         [
@@ -196,7 +196,7 @@ async function examples(): Promise<string> {
   return lines.join("\n");
 }
 
-/** Runs `body` in a folder as the other commands have it, and with a file of examples. */
+/** Runs `body` in the standard test directory, plus a file of examples. */
 async function inExamples(body: (folder: string, examples: string) => Promise<void>): Promise<void> {
   await inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/examples.jsonl`, `${await examples()}\n`);

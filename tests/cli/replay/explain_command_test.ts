@@ -58,6 +58,6 @@ test("explain --json includes the steps of each sentence", async () => {
     assertEquals(chapters[0].sentences[0], { depth: 0, text: "Entry 3 of term 1: a command of 4 bytes.", steps: [] });
     assertEquals(chapters[0].sentences[1].steps, [38, 39]);
     const help = (await run("explain", "--help")).out.replace(/\s+/g, " ");
-    assertStringIncludes(help, "nodes, steps and chapters; sentences have text, depth and the steps they name");
+    assertStringIncludes(help, "violations and chapters; sentences have text, depth and steps");
   });
 });

@@ -1,4 +1,4 @@
-/** Every command takes a message log, in whatever way a person has saved it. */
+/** Every command accepts a message log, in any common encoding. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { ROOT, run } from "./command_line.ts";
@@ -26,7 +26,7 @@ async function inFolder(body: (folder: string, log: string) => Promise<void>): P
   }
 }
 
-test("replay tells who was elected and why, and what was committed", async () => {
+test("replay reports elections with their reasons, and commits", async () => {
   await inFolder(async (_, log) => {
     const { code, err, out } = await run("replay", log);
     assertEquals([code, err], [0, ""]);
@@ -47,7 +47,7 @@ test("replay says in which lines a node has committed", async () => {
   });
 });
 
-test("replay ends with 1 where a node refuses a message, and names the line", async () => {
+test("replay exits with 1 and names the line when a node refuses a message", async () => {
   await inFolder(async (_, log) => {
     await Deno.writeTextFile(log, `${WRONG}\n`, { append: true });
     const { code, out } = await run("replay", log);
@@ -62,7 +62,7 @@ test("replay ends with 1 where a node refuses a message, and names the line", as
   });
 });
 
-test("of a long log, replay tells the beginning and the end", async () => {
+test("replay prints only the first and last events of a long log", async () => {
   await inFolder(async (_, log) => {
     const requests = new Array(100).fill('{"node":1,"type":"Propose","entries":["a"]}'); // there is no leader
     await Deno.writeTextFile(log, ['{"nodes":[1,2]}', ...requests].join("\n"));
@@ -103,7 +103,7 @@ test("explain, diff, fork, shrink and export take a message log", async () => {
   });
 });
 
-test("logs of several hosts are one story", async () => {
+test("per-node logs are merged into one timeline", async () => {
   await inFolder(async (folder) => {
     const own = (id: number): readonly string[] =>
       LOG.filter((line) => !line.includes(`"${id === 1 ? "to" : "node"}":${3 - id}`));
@@ -129,7 +129,7 @@ async function etcd(): Promise<string> {
   return text.slice(0, text.indexOf('{"run":', 1));
 }
 
-/** What editors, shells and programs make of a text. */
+/** Ways in which editors and shells save text. */
 const SAVED: Readonly<Record<string, (text: string) => Uint8Array<ArrayBuffer> | Promise<Uint8Array<ArrayBuffer>>>> = {
   "with a byte-order mark": (text) => new TextEncoder().encode(`\ufeff${text}`),
   "in Windows": (text) => new TextEncoder().encode(text.replaceAll("\n", "\r\n")),

@@ -1,4 +1,4 @@
-/** The ways into recordings by what people have at night: a key, a time, what a client was told, the logs of the nodes. */
+/** Querying recordings by key, time, client error and node logs. */
 import { gzipSync } from "node:zlib";
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
@@ -10,7 +10,7 @@ import { run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
-/** A cluster of one node that is asked for the writes of a few keys. */
+/** A single-node cluster that writes a few keys. */
 const LOG = `{"nodes":[1]}
 {"at":"2026-12-18T00:46:00Z","type":"Campaign"}
 {"at":"2026-12-18T00:46:16.079Z","type":"Propose","ticket":1,"entries":["SET k41 a"]}
@@ -29,7 +29,7 @@ async function withLog(body: (path: string) => Promise<void>, text = LOG): Promi
   }
 }
 
-test("explain --key lists the writes of a key, and with use --index for details", async () => {
+test("explain --key lists the writes to a key, and --index selects one", async () => {
   await withLog(async (path) => {
     const { code, out } = await run("explain", path, "--key", "k41");
     assertEquals([code, out.split("\n")], [0, [
@@ -55,7 +55,7 @@ test("explain --key lists the writes of a key, and with use --index for details"
   });
 });
 
-test("recordings are found wherever the nodes have put them, and if there are none, it says where there are some", async () => {
+test("recordings are found in any standard layout, and errors suggest nearby ones", async () => {
   const data = await Deno.makeTempDir();
   try {
     const inPlaces = async (...folders: readonly string[]): Promise<void> => {
@@ -65,7 +65,7 @@ test("recordings are found wherever the nodes have put them, and if there are no
     await Deno.mkdir(`${data}/beside/1/raft`, { recursive: true });
     await Deno.mkdir(`${data}/none/1/raft`, { recursive: true });
     const other = right(bootstrap({ id: 2, options: DEFAULT_OPTIONS }, [2]));
-    await inPlaces("mixed/1/recording"); // and a node that was told another name
+    await inPlaces("mixed/1/recording"); // plus a node with a custom recording directory
     await recordOn(systemDisk(`${data}/mixed/2/trace`), [loneLife({ commands: 1, first: other })]);
     await Deno.mkdir(`${data}/mixed/2/raft`);
     assertStringIncludes((await run("explain", `${data}/mixed`)).out, " of nodes 1 and 2");
@@ -78,13 +78,13 @@ test("recordings are found wherever the nodes have put them, and if there are no
       ["start/recordings", `there is no such file or directory. There are recordings in ${data}/start.`],
       ["start/recordings/1", `there is no such file or directory. There are recordings in ${data}/start.`],
       ["two/c", `There are recordings in ${data}/two/a, ${data}/two/b.`],
-      ["two", `those of several clusters. Name one: ${data}/two/a, ${data}/two/b.`],
+      ["two", `recordings of several clusters. Name one: ${data}/two/a, ${data}/two/b.`],
       ["none", "serve --record <folder>"],
     ];
     for (const [folder, why] of wrong) {
       const { code, err } = await run("explain", `${data}/${folder}`);
       assertEquals(code, 2, folder);
-      assertStringIncludes(err, `error: ${data}/${folder}: there is no `);
+      assertStringIncludes(err, `error: ${data}/${folder}: `);
       assertStringIncludes(err, why);
     }
   } finally {
@@ -92,7 +92,7 @@ test("recordings are found wherever the nodes have put them, and if there are no
   }
 });
 
-test("explain --at, --from and --to tell what happened at a time", async () => {
+test("explain --at, --from and --to describe a time range", async () => {
   await withLog(async (path) => {
     const told = async (...args: readonly string[]): Promise<readonly string[]> => {
       const { code, err, out } = await run("explain", path, ...args);
@@ -138,7 +138,7 @@ test("explain --at, --from and --to tell what happened at a time", async () => {
   });
 });
 
-test("a time of day that is there on several days is asked back, and recordings without dates have seconds", async () => {
+test("an ambiguous time of day needs a date, and undated recordings take seconds", async () => {
   const days = `${LOG}{"at":"2026-12-19T00:50:00Z","type":"Propose","ticket":4,"entries":["DEL k42"]}\n`;
   await withLog(async (path) => {
     const { code, err } = await run("explain", path, "--at", "00:46");
@@ -158,7 +158,7 @@ test("a time of day that is there on several days is asked back, and recordings 
   }, LOG.replaceAll(/"at":"[^"]*",/g, ""));
 });
 
-test("explain --client-error finds the request by the text that a client got, or by the line of its log", async () => {
+test("explain --client-error finds a request by its error message or log line", async () => {
   await withLog(async (path) => {
     const found = '00:46:16.079 index 2: "SET k41 a". It was committed after 0 ms.';
     const byIndex = "00:46:16.079 index 2: a command of 9 bytes. It was committed after 0 ms.";
@@ -199,7 +199,7 @@ test("explain --client-error finds the request by the text that a client got, or
   });
 });
 
-test("explain --logs reads the logs of the nodes along, as people keep them", async () => {
+test("explain --logs reads rotated and compressed node logs, with or without a recording", async () => {
   await withLog(async (path) => {
     const folder = `${path}.logs`;
     await Deno.mkdir(`${folder}/1`, { recursive: true });
@@ -208,7 +208,7 @@ test("explain --logs reads the logs of the nodes along, as people keep them", as
       '"finding":"StoodStill","since":"2026-12-18T00:46:25.000Z","ms":5000}';
     await Deno.writeTextFile(`${folder}/1/node.log`, `${slow}\r\nhello\r\n`);
     await Deno.writeFile(`${folder}/1/node.log.1.gz`, gzipSync(`${still}\n`));
-    await Deno.writeFile(`${folder}/1/00000001.log`, new Uint8Array(600)); // as the log of Raft
+    await Deno.writeFile(`${folder}/1/00000001.log`, new Uint8Array(600)); // like a Raft log segment
     const { code, err, out } = await run("explain", path, "--logs", folder);
     assertEquals([code, err], [0, ""]);
     assertStringIncludes(out, "Node 1 stood still. Only the log of node 1 says so.");

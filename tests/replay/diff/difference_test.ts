@@ -17,7 +17,7 @@ import * as samples from "../../runtime/wire/samples.ts";
 
 const { follower, leader } = samples.NODES;
 
-Deno.test("a node differs from itself in nothing, however often it is copied", () => {
+Deno.test("a copy of a state has no differences", () => {
   for (const node of [...Object.values(samples.NODES), ...nodesOfEachRole(5)]) {
     assertEquals(differencesOf(node, node), []);
     const { log } = node;
@@ -26,19 +26,19 @@ Deno.test("a node differs from itself in nothing, however often it is copied", (
   }
 });
 
-Deno.test("every change of a node in one place is one difference or several at that place", () => {
+Deno.test("changing one field yields differences only at that path", () => {
   for (const node of nodesOfEachRole(2)) {
     for (const { path, value } of everyChange(node)) {
       const found = differencesOf(node, value);
       assert(found.length > 0, path);
       const [top] = path.replace(/^\./, "").split(/[.[?]/);
-      if (path.startsWith(".configuration.members")) continue; // peers are named by it
+      if (path.startsWith(".configuration.members")) continue; // progress paths depend on the member list
       for (const one of found) assert(one.path.startsWith(top), `${path}: ${one.path}`);
     }
   }
 });
 
-Deno.test("what a leader knows of its peers stands under their numbers", () => {
+Deno.test("a leader's progress is keyed by node id", () => {
   if (leader.role !== "leader") throw new Error("There is no leader.");
   const [first, ...others] = leader.own.progress;
   const member = leader.configuration.members[0];
@@ -48,7 +48,7 @@ Deno.test("what a leader knows of its peers stands under their numbers", () => {
   assertEquals([difference.expected, difference.actual], [first.match, first.match + 1]);
 });
 
-Deno.test("an option is its value or nothing, and an entry stands under its index", () => {
+Deno.test("options are unwrapped, and entries are keyed by index", () => {
   const voted = { ...follower, vote: O.some(7) };
   assertEquals(differencesOf({ ...follower, vote: O.none }, voted), [{ path: "vote", expected: null, actual: 7 }]);
   const entry = { index: 1, term: 1, type: "normal", data: Uint8Array.of(1), size: 5 } as const;
@@ -65,7 +65,7 @@ Deno.test("an option is its value or nothing, and an entry stands under its inde
   });
 });
 
-Deno.test("a step's difference says what was before, expected and came out", () => {
+Deno.test("a step difference has the previous, expected and actual values", () => {
   const expected = { ...follower, vote: O.some(2), term: follower.term + 1 };
   const actual = { ...expected, vote: O.some(3) };
   const before = { ...follower, vote: O.none };
@@ -81,7 +81,7 @@ Deno.test("a step's difference says what was before, expected and came out", () 
   ]);
 });
 
-Deno.test("what a step changes is told member by member", () => {
+Deno.test("a step's changes are listed by field", () => {
   assertEquals(changesOf(follower, follower), []);
   const after = { ...follower, commit: follower.commit + 1, lead: O.none };
   assertEquals(changesOf({ ...follower, lead: O.some(1) }, after).map(describeChanged), [
@@ -90,7 +90,7 @@ Deno.test("what a step changes is told member by member", () => {
   ]);
 });
 
-/** A copy of all that is not a class. */
+/** A deep copy that shares class instances. */
 function structuredCloned<A extends object>(value: A): A {
   return { ...value, ...Object.fromEntries(Object.entries(value).map(([name, member]) => [name, copy(member)])) };
 }

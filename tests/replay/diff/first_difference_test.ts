@@ -15,13 +15,13 @@ Deno.test("a run does not differ from itself, nor from one that was read again",
   assertEquals(reducersDiffer(RUN, step), null);
 });
 
-Deno.test("another state at the beginning is the first difference", () => {
+Deno.test("a different initial state is the first difference", () => {
   const other = { ...RUN, node: { ...RUN.node, term: 3 } };
   const found = firstDifference(RUN, other);
   assertEquals(found?.what === "start" && found.differences, [{ path: "node.term", expected: 0, actual: 3 }]);
 });
 
-Deno.test("another input is found where it is, and an input less where one run is over", () => {
+Deno.test("a changed input and a shorter run are located", () => {
   const edited = forkRun(RUN, { at: 60, edit: new Map([[77, { type: "Beat" } as const]]) });
   const found = firstDifference(RUN, edited);
   assertEquals(found?.what === "input" && [found.step, found.messages[1].type], [77, "Beat"]);
@@ -30,7 +30,7 @@ Deno.test("another input is found where it is, and an input less where one run i
   assertEquals(firstDifference(shorter, RUN), { what: "length", step: RUN.inputs.length, longer: "second" });
 });
 
-Deno.test("a reducer that does something else is found at its first step, whatever it changes", () => {
+Deno.test("a diverging reducer is located at its first wrong step", () => {
   const changes: readonly ((outcome: Step) => Step)[] = [
     ([node, outbox]) => [{ ...node, electionElapsed: node.electionElapsed + 1 }, outbox],
     ([node, outbox]) => [{ ...node, vote: O.none }, outbox],
@@ -60,7 +60,7 @@ Deno.test("a reducer that throws is an error at its step", () => {
   assertEquals(found?.what === "error" && [found.step, found.error], [5, "Error: it does not like this"]);
 });
 
-Deno.test("one step is compared member by member, and a reducer may throw in it", () => {
+Deno.test("a single step is compared by field, even if the reducer throws", () => {
   const [one] = stepsOf(RUN);
   assertEquals(stepDiffers(one, step), null);
   const found = stepDiffers(one, (node, message) => [{ ...step(node, message)[0], term: 9 }, step(node, message)[1]]);
@@ -73,7 +73,7 @@ Deno.test("one step is compared member by member, and a reducer may throw in it"
   assertEquals(thrown?.what === "error" && [thrown.step, thrown.error], [1, "Error: it does not like this"]);
 });
 
-Deno.test("two runs are stepped by the reducer that is named", () => {
+Deno.test("two runs are compared with the given reducer", () => {
   let count = 0;
   const counted = (node: Node, message: Message): Step => {
     count++;
@@ -83,7 +83,7 @@ Deno.test("two runs are stepped by the reducer that is named", () => {
   assertEquals(count, 2 * RUN.inputs.length);
 });
 
-/** The same run, of which nothing is shared with the first one. */
+/** A deep copy of the run. */
 function structuredRun(): typeof RUN {
   const inputs = [...stepsOf(RUN)].map(({ message, ms }) => ({ ms, message: { ...message } }));
   return { ...RUN, node: { ...RUN.node }, inputs };

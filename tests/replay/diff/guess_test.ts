@@ -10,8 +10,8 @@ import { FAULTS } from "../stories/faults.ts";
 
 const RUNS = [...chaos(28)].flatMap(([, runs]) => runs);
 
-// The recording was made by the faulty version, as if the code had been mended since: only its hashes tell what it did.
-Deno.test("what a version that is gone did is guessed from the hashes, for most of its faults, and never wrongly", () => {
+// The buggy version made the recording and is no longer available, so only the hashes show what it did.
+Deno.test("the outcomes of most injected bugs are guessed from hashes, and never wrongly", () => {
   const guessed: string[] = [];
   for (const fault of FAULTS) {
     const run = RUNS.find((run) => reducersDiffer(run, fault.step) !== null);
@@ -30,7 +30,7 @@ Deno.test("what a version that is gone did is guessed from the hashes, for most 
   assert(guessed.length >= 7, guessed.join("\n"));
 });
 
-Deno.test("where nothing fits, nothing is guessed", () => {
+Deno.test("there is no guess if no variation matches", () => {
   const [run] = RUNS;
   const replay = new DetailedReplay();
   const strange = placedRecordsOf([run], "run", (node, message) => {

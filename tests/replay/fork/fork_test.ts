@@ -25,7 +25,7 @@ import { longTest } from "../../long.ts";
 const LIFE = loneLife({ commands: 20 });
 const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
 
-Deno.test("a fork of a run has its past, and the changed future", async () => {
+Deno.test("a forked run keeps its earlier inputs and applies the edits", async () => {
   const beat: Message = { type: "Beat" };
   const fork = forkRun(RUN, { at: 10, drop: [11, 13], insert: [beat], edit: new Map([[12, { type: "Campaign" }]]) });
   const messages = RUN.inputs.map(({ message }) => message);
@@ -39,7 +39,7 @@ Deno.test("a fork of a run has its past, and the changed future", async () => {
   assertEquals([differences, summary.steps], [[], fork.inputs.length]);
 });
 
-Deno.test("what is not in the run, or lies in its past, cannot be changed", () => {
+Deno.test("steps before the fork or outside the run cannot be edited", () => {
   const last = RUN.inputs.length;
   for (
     const edits of [{ at: -1 }, { at: last + 1 }, { at: 1.5 }, { at: 10, drop: [10] }, { at: 0, drop: [last + 1] }]
@@ -49,11 +49,11 @@ Deno.test("what is not in the run, or lies in its past, cannot be changed", () =
   assertThrows(
     () => forkRun(RUN, { at: 10, edit: new Map([[3, { type: "Beat" } as const]]) }),
     EditError,
-    "behind step 10",
+    "after step 10",
   );
 });
 
-Deno.test("a cluster of which nothing is changed has the future that was recorded, from any step on", async () => {
+Deno.test("a fork without edits reproduces the recording from any step", async () => {
   const runs = chaos(5, 3);
   const timeline = await timelineOf(runs);
   for (let at = 0; at <= timeline.length; at += Math.ceil(timeline.length / 12)) {
@@ -67,7 +67,7 @@ Deno.test("a cluster of which nothing is changed has the future that was recorde
   }
 });
 
-Deno.test("a message that is dropped takes what it has caused with it, and another leader is elected", async () => {
+Deno.test("dropping a message removes its consequences and elects a different leader", async () => {
   const timeline = await timelineIn(CUT_OFF);
   const vote = stepWith(timeline, ({ type }, node) => type === "RequestVote" && node === 3, 50);
   const fork = forkTimeline(timeline, { at: vote - 1, drop: [vote] });
@@ -81,7 +81,7 @@ Deno.test("a message that is dropped takes what it has caused with it, and anoth
   );
 });
 
-longTest("whatever is changed, the recordings of the future replay and are a story that can be told", async () => {
+longTest("randomly edited forks can be replayed and explained", async () => {
   for (const [seed, cut] of [[1, 7], [2, 11], [3, 5]] as const) {
     const timeline = await timelineOf(chaos(seed, 3));
     for (let at = 10; at < timeline.length; at += Math.ceil(timeline.length / cut)) {
@@ -108,7 +108,7 @@ longTest("whatever is changed, the recordings of the future replay and are a sto
   }
 });
 
-Deno.test("a diverged node that is started again goes on with what its disk holds by then", async () => {
+Deno.test("a diverged node restarts from its forked disk", async () => {
   const timeline = await timelineIn([...CRASHED, { type: "restart", node: 1 }, settle(4, true)]);
   const before = stepWith(timeline, ({ type }, node) => type === "Propose" && node === 1);
   const propose = timeline.step(before).message;
@@ -122,7 +122,7 @@ Deno.test("a diverged node that is started again goes on with what its disk hold
   assertEquals(restart.after.log.last.index, recorded.state.log.last.index + 1);
 });
 
-Deno.test("edits of a cluster that are not possible are named", async () => {
+Deno.test("invalid cluster edits are reported", async () => {
   const timeline = await timelineIn(CRASHED);
   assertThrows(() => forkTimeline(timeline, { at: timeline.length + 1 }), EditError, "There is no step");
   assertThrows(() => forkTimeline(timeline, { at: 5, drop: [5] }), EditError, "Step 5 cannot be changed");
@@ -136,7 +136,7 @@ Deno.test("a fork that would never end stops", async () => {
   assertLessOrEqual(fork.steps.length, 25 + 5);
 });
 
-Deno.test("the lines of a fork are those of a recording", () => {
+Deno.test("a fork exports as a valid recording", () => {
   const lines = linesOfRuns([forkRun(RUN, { at: 3 })]);
   assertEquals(lines[0], '{"recording":{"major":1,"minor":2}}');
   assertMatch(lines.at(-2) ?? "", new RegExp(`^\\{"end":\\{"before":${RUN.inputs.length}\\}`));
@@ -155,7 +155,7 @@ function stepWith(timeline: Timeline, isWanted: (message: Message, node: NodeId)
   throw new Error("There is no such step.");
 }
 
-/** The reducer finds no contradiction: no node is told what cannot be. */
+/** Asserts that no step has a fault, which would mean an impossible input. */
 function faultless(steps: ReturnType<typeof forkTimeline>["steps"]): void {
   for (const { message, outbox } of steps) {
     const fault = outbox.find(({ type }) => type === "Fault");
@@ -167,8 +167,7 @@ function endsWithStep(steps: ReturnType<typeof forkTimeline>["steps"], id: NodeI
   return steps.findLast(({ node }) => node === id)?.message !== null;
 }
 
-// `stepsOf` is what a viewer shows of a fork of one run.
-Deno.test("the steps of a fork are numbered on", () => {
+Deno.test("step numbers continue after the fork", () => {
   const fork = forkRun(RUN, { at: 5, insert: [{ type: "Beat" }] });
   assertEquals([...stepsOf(fork)].map(({ number }) => number), fork.inputs.map((_, i) => i + 1));
 });

@@ -12,7 +12,7 @@ import { loneLife } from "../recording/lives.ts";
 
 const LIFE = loneLife({ commands: 30, compactEvery: 10 });
 
-/** What comes back when JSON has been text. */
+/** Round-trips a value through JSON text. */
 function again(json: unknown): unknown {
   return JSON.parse(JSON.stringify(json));
 }
@@ -23,7 +23,7 @@ function objection(json: unknown): string {
   return describeErrors(decoded.left);
 }
 
-Deno.test("messages, effects and states come back as they were", () => {
+Deno.test("messages, effects and states round-trip", () => {
   const messages = LIFE.steps.map(({ message }) => message);
   const outbox = LIFE.steps.flatMap(({ outbox }) => outbox);
   assertEquals(messages.map(Message.encode).map((json) => right(Message.decode(again(json)))), messages);
@@ -38,7 +38,7 @@ Deno.test("messages, effects and states come back as they were", () => {
   }
 });
 
-Deno.test("effects of every kind come back, with every reason", () => {
+Deno.test("every effect and reason round-trips", () => {
   const effects: readonly Effect[] = [
     ...Object.values(EFFECTS),
     ...Object.values(ROLE_CHANGE_REASONS).map((reason) => ({ ...EFFECTS.RoleChanged, reason })),
@@ -59,7 +59,7 @@ Deno.test("a log that was decoded folds to the same state", () => {
   assertEquals(Node.encode(last), Node.encode(LIFE.steps[LIFE.steps.length - 1].after));
 });
 
-Deno.test("what is clear may be left out", () => {
+Deno.test("fields with defaults may be omitted", () => {
   assertEquals(right(Message.decode({ type: "Tick" })), { type: "Tick", random: 0 });
   const vote = { type: "RequestVote", from: 1, to: 2, term: 1 };
   assertEquals(right(Message.decode(vote)), { ...vote, last: { index: 0, term: 0 }, transfer: false } as AnyMessage);
@@ -80,7 +80,7 @@ Deno.test("what is clear may be left out", () => {
   ]);
 });
 
-Deno.test("bytes are text where they are text, and base64 where they are not", () => {
+Deno.test("bytes encode as text if printable, and otherwise as base64", () => {
   const written = (...data: number[]): unknown => {
     const proposal = { type: "normal", data: Uint8Array.from(data), size: data.length + 2 } as const;
     const message = { type: "Propose", ticket: 1, entries: [proposal] } as const;
@@ -102,9 +102,9 @@ Deno.test("bytes are read as JSON.stringify writes them", () => {
   }
 });
 
-Deno.test("what is wrong is refused by its name", () => {
+Deno.test("errors name the invalid field", () => {
   for (const data of [7, [97], { "0": 256 }, { "1": 97 }, { "0": 97, end: 1 }, { type: "Buffer", data: ["a"] }]) {
-    assertStringIncludes(objection({ type: "Propose", entries: [{ data }] }), "are no bytes: write them as text");
+    assertStringIncludes(objection({ type: "Propose", entries: [{ data }] }), "expected a string or");
   }
   assertStringIncludes(objection({ type: "Propose", entries: [{ data: { base64: "?" } }] }), "it is not base64");
   assertStringIncludes(objection({ type: "Propose", entries: ["\ud800"] }), "the string contains a lone surrogate");
@@ -130,7 +130,7 @@ Deno.test("a configuration change can be proposed by hand", () => {
   assertEquals(outbox.some(({ type }) => type === "Appended"), true);
 });
 
-Deno.test("the reducer refuses commands that are no bytes any more", () => {
+Deno.test("the reducer refuses commands that are not byte arrays", () => {
   const alone = right(bootstrap({ id: 1, options }, [1]));
   const own = { type: "RequestVoteResponse", from: 1, to: 1, term: 1, granted: true } as const;
   const [leader] = step(step(alone, { type: "Campaign" })[0], own);

@@ -1,4 +1,4 @@
-/** Logs as people write them: what they fold to, and what is said of those that cannot be read. */
+/** Folding handwritten logs, and the errors for invalid ones. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -22,12 +22,12 @@ function refusal(...lines: readonly string[]): string {
   return folded.left.message;
 }
 
-Deno.test("three lines elect a leader: a node's own vote counts, though nobody writes it", () => {
+Deno.test("three lines elect a leader, because its own vote is implied", () => {
   const others = { 2: "follower 0 0", 3: "follower 0 0" };
   assertEquals(states('{"nodes":[1,2,3]}', CAMPAIGN, VOTE), { 1: "leader 1 0", ...others });
 });
 
-Deno.test("where a log has what nodes tell themselves, nothing is added to it", () => {
+Deno.test("own votes are implied unless the disk is logged", () => {
   const first = '{"nodes":[1,2,3]}';
   assertEquals(states(first, CAMPAIGN, VOTE, OWN_VOTE)[1], "leader 1 0");
   assertEquals(states(first, CAMPAIGN, OWN_VOTE)[1], "candidate 1 0");
@@ -37,14 +37,14 @@ Deno.test("where a log has what nodes tell themselves, nothing is added to it", 
   });
 });
 
-Deno.test("a message may stand in a member of its own, or be the line", () => {
+Deno.test("a message may be the whole line or its message field", () => {
   const expected = states('{"nodes":[1,2,3]}', CAMPAIGN, VOTE);
   const flat = ['{"node":1,"at":120,"type":"Campaign"}', `{"node":1,"at":"2026-01-01T00:00:00Z","message":${VOTE}}`];
   assertEquals(states('{"nodes":[1,2,3]}', ...flat), expected);
   assertEquals(states('{"nodes":[1,2,3]}', flat[0], VOTE.replace('"to":1', '"node":1')), expected);
 });
 
-Deno.test("options are those of the first line, and a state may be given for each node", () => {
+Deno.test("the header sets options and initial states", () => {
   assertEquals(states('{"nodes":[1,2,3],"options":{"preVote":true}}', CAMPAIGN)[1], "preCandidate 0 0");
   assertEquals(states('{"nodes":[{"id":1,"term":6,"log":["a"]},2,3]}', CAMPAIGN)[1], "candidate 7 0");
   const again = '{"node":1,"state":{"term":1,"vote":1}}';
@@ -53,14 +53,14 @@ Deno.test("options are those of the first line, and a state may be given for eac
   assertEquals(states('{"nodes":[1,2,3]}', late, '{"node":4,"type":"Tick"}')[4], "follower 0 0");
 });
 
-Deno.test("without a first line, a log can only be about one node", () => {
+Deno.test("a log without a header or receivers is a single-node cluster", () => {
   assertEquals(states('{"type":"Campaign"}', '{"type":"Propose","entries":["a","b"]}'), { 1: "leader 1 3" });
   const sentence = refusal('{"type":"Campaign"}', "", VOTE);
   assertStringIncludes(sentence, "log:3: this line involves node 2, but the log does not list its nodes");
   assertStringIncludes(sentence, '{"nodes":[1,2,3]}');
 });
 
-Deno.test("what cannot be read is refused with its line and the cause", () => {
+Deno.test("invalid input is reported with its line and cause", () => {
   const first = '{"nodes":[1,2,3]}';
   for (
     const [lines, cause] of [
@@ -93,7 +93,7 @@ Deno.test("what cannot be read is refused with its line and the cause", () => {
   }
 });
 
-Deno.test("what JSON.stringify makes of options and of what may be missing is understood", () => {
+Deno.test("options and Option values are accepted as JSON.stringify writes them", () => {
   const first = `{"nodes":[1,2,3],"options":${JSON.stringify(DEFAULT_OPTIONS)}}`;
   const answer = { type: "AppendResponse", from: 2, to: 1, term: 1, index: 1, hint: O.none };
   assertEquals(states(first, CAMPAIGN, VOTE, JSON.stringify(answer))[1], "leader 1 1");
@@ -101,18 +101,18 @@ Deno.test("what JSON.stringify makes of options and of what may be missing is un
   assertEquals(states(first, CAMPAIGN, VOTE, JSON.stringify(refused))[1], "leader 1 0");
 });
 
-Deno.test("ten ticks without a leader are an election", () => {
+Deno.test("ten ticks without a leader start an election", () => {
   const tick = '{"node":1,"type":"Tick"}';
   assertEquals(states('{"nodes":[1,2,3]}', ...new Array(9).fill(tick))[1], "follower 0 0");
   assertEquals(states('{"nodes":[1,2,3]}', ...new Array(10).fill(tick))[1], "candidate 1 0");
 });
 
-Deno.test("a text may have a byte-order mark, and lines that end as in Windows", () => {
+Deno.test("a byte-order mark and CRLF are accepted", () => {
   const text = `\ufeff{"nodes":[1]}\r\n\r\n{"type":"Campaign"}\r\n`;
   assertEquals(right(foldLog(text)).get(1)?.role, "leader");
 });
 
-Deno.test("a log may be the bytes of a file, whatever has written it", () => {
+Deno.test("a log may be UTF-8 or UTF-16 bytes", () => {
   const text = `{"nodes":[1]}\r\n${CAMPAIGN}`;
   const utf16 = Uint8Array.from(`\ufeff${text}`, (character) => character.charCodeAt(0) & 0xff);
   const little = Uint8Array.from(

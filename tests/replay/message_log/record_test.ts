@@ -1,4 +1,4 @@
-/** Programs that only call `step` keep their messages, and the log folds to what they had. */
+/** `recordLog` yields a log that folds to the program's states. */
 import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, type Node, step } from "../../../core/mod.ts";
 import { foldLog, Node as NodeCodec, recordLog } from "../../../effects/replay/message_log/mod.ts";
@@ -20,7 +20,7 @@ Deno.test("a recorder steps as the core does, and its log folds to the same stat
   assertEquals([...folded.values()].map(NodeCodec.encode), [NodeCodec.encode(last)]);
 });
 
-Deno.test("nodes that begin alike need no more than the first line", () => {
+Deno.test("freshly bootstrapped nodes need only the header", () => {
   const log = recordLog({ now: () => 7 });
   for (const id of [2, 1]) log.step(fresh(id), CAMPAIGN);
   assertEquals(log.lines, [
@@ -30,13 +30,13 @@ Deno.test("nodes that begin alike need no more than the first line", () => {
   ]);
 });
 
-Deno.test("a node that goes on in a different state is told with that state", () => {
+Deno.test("a state that does not follow from the previous step is logged", () => {
   const lines: string[] = [];
   const log = recordLog({ write: (line) => lines.push(line) });
   log.step(fresh(1), CAMPAIGN);
   const [candidate] = step(fresh(1), CAMPAIGN);
   log.step(structuredCloneOf(candidate), CAMPAIGN); // the same state, but another object
-  log.step(fresh(1), CAMPAIGN); // it has lost all that it knew
+  log.step(fresh(1), CAMPAIGN); // restarted with an empty disk
   assertEquals(lines.map((line) => Object.keys(JSON.parse(line)).join(" ")), [
     "version nodes disk",
     "node message",
@@ -48,7 +48,7 @@ Deno.test("a node that goes on in a different state is told with that state", ()
   assertEquals(log.lines, []);
 });
 
-Deno.test("what is no message is refused, as by the core, and not in the log", () => {
+Deno.test("an invalid message is refused and not logged", () => {
   const log = recordLog();
   const own = { type: "RequestVoteResponse", from: 1, to: 1, term: 1, granted: true } as const;
   const [leader] = log.step(log.step(right(bootstrap({ id: 1, options }, [1])), CAMPAIGN)[0], own);

@@ -1,4 +1,4 @@
-/** A message log as a timeline: its lines are the order, and its times are told where it has some. */
+/** Opening a message log as a timeline. */
 import { assertEquals } from "@std/assert";
 import { buildTimeline, type Timeline } from "../../../effects/replay/mod.ts";
 import { translateLog } from "../../../effects/replay/message_log/translate.ts";
@@ -17,19 +17,19 @@ function placesIn(timeline: Timeline): readonly string[] {
 
 const TICKS = ['{"node":2,"type":"Tick"}', '{"node":1,"type":"Tick"}', '{"node":2,"type":"Tick"}'];
 
-Deno.test("steps have the order of the lines, and what a node tells itself comes right behind its cause", async () => {
+Deno.test("steps follow line order, with self-addressed messages right after their cause", async () => {
   const timeline = await timelineOf('{"nodes":[1,2]}', TICKS[0], '{"node":1,"type":"Campaign"}', TICKS[2]);
   assertEquals(placesIn(timeline), ["2: 2 Tick", "3: 1 Campaign", "3: 1 RequestVoteResponse", "4: 2 Tick"]);
   assertEquals(timeline.step(1).at, null);
 });
 
-Deno.test("a line without a time has that of the line before, and the first ones that of the first", async () => {
+Deno.test("a line without a time inherits the previous one, or else the first", async () => {
   const at = "2026-01-31T12:00:00Z";
   const timeline = await timelineOf('{"nodes":[1,2]}', TICKS[0], `{"node":1,"at":"${at}","type":"Tick"}`, TICKS[2]);
   assertEquals([1, 2, 3].map((number) => timeline.step(number).at), [at, at, at].map(Date.parse));
 });
 
-Deno.test("a node that begins again has another run", async () => {
+Deno.test("a state line starts a new run", async () => {
   const again = '{"node":1,"state":{"term":4}}';
   const timeline = await timelineOf('{"nodes":[1,2]}', TICKS[1], again, TICKS[1], TICKS[1]);
   assertEquals(timeline.runs.map(({ first, last, state }) => [first, last, state.term]), [[1, 1, 0], [2, 3, 4]]);

@@ -1,5 +1,5 @@
 /**
- * Every value that differs from another one in a single place: what a hash has to notice.
+ * Enumerates single-field mutations of a value, each of which a hash must detect.
  *
  * @module
  */
@@ -8,13 +8,14 @@ import { Log, NO_BYTES } from "../../../core/mod.ts";
 
 /** A value that differs from the original, and where. */
 export interface Changed<A> {
-  /** The names of the members on the way to what was changed. */
+  /** The path of the changed field. */
   readonly path: string;
-  /** The value. */
   readonly value: A;
 }
 
-/** All values that differ from `value` in one leaf: another number, flag or byte, an element less, nothing in an option. */
+/**
+ * Yields copies of `value` with one change: a number, flag or byte altered, an element removed, or an option emptied.
+ */
 export function* everyChange<A>(value: A, path = ""): Generator<Changed<A>> {
   for (const other of changes(value, path)) yield other as Changed<A>;
 }
@@ -22,7 +23,7 @@ export function* everyChange<A>(value: A, path = ""): Generator<Changed<A>> {
 function* changes(value: unknown, path: string): Generator<Changed<unknown>> {
   if (typeof value === "number") return yield { path, value: value === 5 ? 6 : 5 };
   if (typeof value === "boolean") return yield { path, value: !value };
-  if (typeof value !== "object" || value === null) return; // names are other variants, which have other members
+  if (typeof value !== "object" || value === null) return; // strings are tags, and another tag would need other fields
   if (value instanceof Uint8Array) return yield* changesOfBytes(value, path);
   if (value instanceof Log) return yield* changesOfLog(value, path);
   if (Array.isArray(value)) return yield* changesOfList(value, path);

@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { checksum, tableChecksum } from "../../../effects/runtime/wire/checksum.ts";
 
-Deno.test("checksums are those of zlib, with and without the help of the runtime, at any length and position", () => {
+Deno.test("native and fallback checksums match zlib at any length and offset", () => {
   const random = seededRandom(3);
   const bytes = Uint8Array.from({ length: 1_000 }, () => Math.floor(256 * random.next()));
   for (let length = 0; length < 200; length++) {

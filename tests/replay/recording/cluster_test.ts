@@ -1,4 +1,4 @@
-/** A cluster that is recorded through all that can happen to it, and replayed. */
+/** Records and replays a cluster through elections, snapshots, crashes and membership changes. */
 import { assert, assertEquals, assertGreater, assertGreaterOrEqual } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -38,7 +38,7 @@ Deno.test("a cluster is recorded through elections, snapshots, restarts and a ch
     assertEquals(seen, runs.flatMap(({ steps, lost }) => lost ? steps.slice(0, seenOf(records, steps.length)) : steps));
     addSummary(total, summary);
   }
-  // All of it has happened, or nothing is proven.
+  // Guard against a vacuous test: every kind of event must have occurred.
   assertEquals([...total.nodes].sort(), [1, 2, 3, 4]);
   assert(total.runs >= 7 && total.elected >= 3, JSON.stringify([total.runs, total.elected]));
   const { snapshotsMade, snapshotsSent, snapshotsInstalled } = total;
@@ -68,7 +68,7 @@ Deno.test("the exported recording of a cluster replays like the binary one", asy
   }
 });
 
-Deno.test("a broken reducer is found at the first step where it does something else", async () => {
+Deno.test("a buggy reducer is located at its first diverging step", async () => {
   const { step } = await import("../../../core/mod.ts");
   const [, { disk }] = [...await recordedCluster("full")][0];
   const records = await recordsOn(disk);
@@ -78,7 +78,7 @@ Deno.test("a broken reducer is found at the first step where it does something e
     step(node, message) {
       const [after, outbox] = step(node, message);
       count++;
-      // It forgets to vote for whom it has granted its vote.
+      // The bug: a granted vote is not remembered.
       const granted = outbox.some((effect) =>
         effect.type === "Persist" && effect.then.some((m) => m.type === "RequestVoteResponse" && m.granted)
       );
@@ -106,7 +106,7 @@ interface Recorded {
   readonly runs: Run[];
 }
 
-/** Leads a cluster through everything. */
+/** Runs and records the whole scenario. */
 async function recordedCluster(payloads: Payloads): Promise<ReadonlyMap<NodeId, Recorded>> {
   const recorded = new Map<NodeId, Recorded>();
   const disks = new Map<NodeId, Killable>();
@@ -138,7 +138,7 @@ async function recordedCluster(payloads: Payloads): Promise<ReadonlyMap<NodeId, 
   const leader = await cluster.leader();
   right(await cluster.waitFor(leader.changeMembers({ add: new Map([[4, "node-4"]]) })));
   await write(20);
-  // The leader is killed in the middle of it, and comes back.
+  // The leader is killed during writes, and restarts.
   const killed = (await cluster.leader()).id;
   disks.get(killed)?.kill();
   const run = recorded.get(killed)?.runs.at(-1);
@@ -160,7 +160,7 @@ async function recordedCluster(payloads: Payloads): Promise<ReadonlyMap<NodeId, 
   return recorded;
 }
 
-/** Hands everything to a recorder, and keeps what it was. */
+/** Wraps a recorder and keeps a reference copy of every step. */
 function witnessed(recorder: Recorder, runs: Run[]): Recorder {
   return {
     begin(node, outbox) {
@@ -175,7 +175,7 @@ function witnessed(recorder: Recorder, runs: Run[]): Recorder {
   };
 }
 
-/** A disk that a process which was killed does not reach any more. */
+/** A disk that can simulate a killed process by discarding further writes. */
 class Killable implements Disk {
   private killed = false;
 
@@ -217,7 +217,7 @@ class Killable implements Disk {
     this.living().syncFolder(folder);
   }
 
-  /** The system unlocks what a process has locked when it is killed. */
+  /** The operating system releases a killed process's locks. */
   lock(): Option<() => void> {
     return O.some(() => {});
   }
@@ -228,7 +228,7 @@ class Killable implements Disk {
   }
 }
 
-/** How many steps of the run that was killed are there. */
+/** The number of recorded steps of the killed run. */
 function seenOf(records: readonly PlacedRecord[], most: number): number {
   const cut = records.map(({ record }) => record).find((record) => record.type === "Cut");
   assert(cut !== undefined && cut.type === "Cut" && cut.before <= most && cut.before > most / 2, JSON.stringify(cut));
@@ -244,7 +244,7 @@ async function outcomes(records: readonly PlacedRecord[]): Promise<readonly stri
   return seen;
 }
 
-/** All of a state and an outbox. Their encodings are the same for equal values only. */
+/** Serializes a state and outbox for exact comparison. */
 function text(node: Node, outbox: Outbox): string {
   return `${encode(node, writeNode).toBase64()} ${encode(outbox, writeOutbox).toBase64()}`;
 }

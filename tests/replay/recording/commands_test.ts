@@ -15,10 +15,10 @@ const test = testsThatNeed("read", "write");
 
 const LIFE = loneLife({ commands: 100, compactEvery: 30 });
 
-/** The bytes of the record with which a short run ends. */
+/** The size of a short run's end record. */
 const END = 12;
 
-/** The same life of another node. */
+/** The same run with a different node id. */
 function ofNode(id: number): Life {
   return { ...LIFE, id, first: { ...LIFE.first, id }, steps: [] };
 }
@@ -67,14 +67,14 @@ async function run<Options>(
   return { code, out: output.lines.join("\n"), err: output.errors.join("\n") };
 }
 
-test("replay goes through recordings and sums them up", async () => {
+test("replay summarizes recordings", async () => {
   await inFolder(async (folder) => {
     const { code, out, err } = await run(replayRecordings, [`${folder}/one`, `${folder}/two`], { unfinished: true });
     assertEquals([code, err], [0, ""]);
     const steps = 2 * LIFE.steps.length;
     assertStringIncludes(out, `${folder}/one: node 1, 2 runs, ${steps.toLocaleString("en")} steps, as recorded`);
     assertStringIncludes(out, `${folder}/two: node 2, 1 run, 3 steps, as recorded`);
-    assertStringIncludes(out, "1 run without an end record: the node has crashed, or it still runs");
+    assertStringIncludes(out, "1 run without an end record: the node crashed or is still running");
     assert(/\nruns +3, of 2 nodes\nsteps +1,[\d,]+ in /.test(out), out);
     assert(/\nelections +2 won\n/.test(out), out);
     assert(/\nterms +0 to 1\n/.test(out), out);
@@ -82,7 +82,7 @@ test("replay goes through recordings and sums them up", async () => {
   });
 });
 
-test("a run without an end is an error that names file and byte, unless it is said that this is right", async () => {
+test("an unfinished run is an error with file and offset, unless --unfinished is given", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/two/00000001.recording`;
     const { size } = await Deno.stat(path);
@@ -91,7 +91,7 @@ test("a run without an end is an error that names file and byte, unless it is sa
     assertEquals(cut.code, 1);
     assertStringIncludes(
       cut.err,
-      `error: ${place}. It has no end: the node has crashed, or it still runs, or the `,
+      `error: ${place}. It has no end record: the node crashed or is still running, or the `,
     );
     assertStringIncludes(cut.err, "with --unfinished");
     const accepted = await run(replayRecordings, [`${folder}/two`], { unfinished: true });
@@ -112,7 +112,7 @@ test("a run without an end is an error that names file and byte, unless it is sa
   });
 });
 
-test("a node that has crashed and was started again says that nothing is missing, or else what is", async () => {
+test("a restart after a crash shows whether the previous segment is complete", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/crashed`;
     const first = `${path}/00000001.recording`;
@@ -135,15 +135,13 @@ test("a node that has crashed and was started again says that nothing is missing
       assertEquals(cut.code, 2);
       assertStringIncludes(
         cut.err,
-        `error: ${first} at byte ${
-          size - 1
-        }: the file ends here, but it had ${size} bytes when the node was started again`,
+        `error: ${first} at byte ${size - 1}: the file ends here, but it had ${size} bytes when the node restarted`,
       );
     }
   });
 });
 
-test("a segment that holds nothing is an error as well", async () => {
+test("an empty segment is an error", async () => {
   await inFolder(async (folder) => {
     const names = (await Array.fromAsync(Deno.readDir(`${folder}/one`))).map(({ name }) => name);
     const last = names.filter((name) => name.endsWith(".recording")).length;
@@ -151,12 +149,12 @@ test("a segment that holds nothing is an error as well", async () => {
     await Deno.writeTextFile(next, "RFrc");
     const { code, err } = await run(replayRecordings, [`${folder}/one`], {});
     assertEquals(code, 1);
-    assertStringIncludes(err, `error: ${next} at byte 0: the run that starts here is empty; 4 bytes behind it`);
+    assertStringIncludes(err, `error: ${next} at byte 0: the run that starts here is empty; 4 bytes of a torn record`);
     assertEquals((await run(replayRecordings, [`${folder}/one`], { unfinished: true })).code, 0);
   });
 });
 
-test("a folder of recordings is all of them", async () => {
+test("a directory resolves to all recordings in it", async () => {
   await inFolder(async (folder) => {
     for (const path of [folder, `${folder}/`]) {
       const { code, out } = await run(replayRecordings, [path], { unfinished: true });
@@ -167,7 +165,7 @@ test("a folder of recordings is all of them", async () => {
   });
 });
 
-test("for programs there is one JSON object", async () => {
+test("--json prints one object", async () => {
   await inFolder(async (folder) => {
     const { code, out } = await run(replayRecordings, [folder], { json: true, unfinished: true });
     const { recordings, total, differences, seconds } = JSON.parse(out);
@@ -219,7 +217,7 @@ test("a damaged recording is an error that names file and place, and the exit co
   });
 });
 
-test("what is no recording is an error", async () => {
+test("a path without a recording is an error", async () => {
   await inFolder(async (folder) => {
     await Deno.mkdir(`${folder}/empty`);
     await Deno.writeTextFile(`${folder}/binary`, "ELF\0\0");
@@ -240,7 +238,7 @@ test("what is no recording is an error", async () => {
   });
 });
 
-test("a recording is known by what is in it", async () => {
+test("recordings are detected by content, not by name", async () => {
   await inFolder(async (folder) => {
     assertEquals(await kindOf(folder), "folder");
     assertEquals(await kindOf(`${folder}/one`), "folder");
@@ -268,7 +266,7 @@ test("segments that are named one by one are one recording, in this order", asyn
   });
 });
 
-test("what was exported replays like what it was exported from", async () => {
+test("an export replays like its source", async () => {
   await inFolder(async (folder) => {
     for (const name of ["one.jsonl", "one.jsonl.gz"]) {
       const path = `${folder}/${name}`;
@@ -292,7 +290,7 @@ test("compressed lines that are cut off or damaged are an error that names file 
     assertEquals((await run(exportRecording, [`${folder}/one`], { out: path })).code, 0);
     const whole = await Deno.readFile(path);
     const damaged = Array.from({ length: 20 }, (_, i) => {
-      const at = 10 + Math.floor(i * (whole.length - 10) / 20); // behind the header, whose time and system mean nothing
+      const at = 10 + Math.floor(i * (whole.length - 10) / 20); // skip the gzip header, whose time and OS fields are not checked
       return [whole.slice(0, at), whole.with(at, whole[at] ^ (1 << (i % 8)))];
     });
     for (const bytes of [...damaged.flat(), whole.slice(0, -1)]) {
@@ -341,7 +339,7 @@ test("recordings of the same name are exported side by side", async () => {
   });
 });
 
-test("an export that fails leaves no half of a file", async () => {
+test("a failed export leaves no partial file", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/one/00000002.recording`;
     const bytes = await Deno.readFile(path);
@@ -353,6 +351,6 @@ test("an export that fails leaves no half of a file", async () => {
     assertEquals(await Deno.stat(`${folder}/one.jsonl`).catch(() => null), null);
     const nowhere = await run(exportRecording, [`${folder}/two`], { out: `${folder}/one/00000001.recording/x.jsonl` });
     assertEquals(nowhere.code, 2);
-    assertStringIncludes(nowhere.err, "cannot be a folder");
+    assertStringIncludes(nowhere.err, "cannot create the directory");
   });
 });

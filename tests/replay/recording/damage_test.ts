@@ -1,6 +1,6 @@
 /**
- * Damaged recordings: whatever bit is wrong, whatever is missing, doubled or in another place, whoever reads gets an error
- * that names file and position. Only an end that a crash could have left as well is no error but a `Cut`.
+ * Any flipped bit and any missing, duplicated or reordered part of a recording yields an error with file and position.
+ * Only a truncation that a crash could cause yields a `Cut` instead.
  */
 import { assert, assertEquals } from "@std/assert";
 import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
@@ -21,7 +21,7 @@ import { type Life, loneLife, randomLives, record, recordOn } from "./lives.ts";
 import { times } from "../../long.ts";
 
 const VARIED = { hashEvery: 5, keyframeEvery: 8, bufferBytes: 90, msPerStep: 10 };
-/** Text that is no UTF-8, as readers of files say it. */
+/** Stands in for the file reader's error on invalid UTF-8. */
 class BadText extends Error {}
 
 /** Two runs, the first of which was cut off by a crash, with gaps, keyframes, snapshots and a change of the configuration. */
@@ -30,10 +30,10 @@ cutOff(DISK, "00000001.recording", 5);
 await recordOn(DISK, [changingLife()], VARIED);
 const FILES = filesOn(DISK);
 const LINES = await linesOf(FILES);
-/** Short ones, of which every bit is tried. */
+/** Short recordings, in which every bit is flipped. */
 const SHORT = filesOn(await record([tinyLife(), tinyLife()], { hashEvery: 4, msPerStep: 10 }));
 const SHORT_LINES = await linesOf(SHORT.slice(0, 1));
-/** Of the long ones every so many. */
+/** In long recordings, only every nth bit is flipped. */
 const STRIDE = times(61, 601);
 const WHOLE = await attempt(readRecording(files(FILES)));
 assert(!(WHOLE instanceof Error), String(WHOLE));
@@ -42,7 +42,7 @@ const TORN_FROM = WHOLE.cuts[0].place.at;
 
 type Files = readonly { readonly name: string; readonly bytes: Uint8Array }[];
 
-Deno.test("the recordings that are damaged here replay as long as they are not", async () => {
+Deno.test("the undamaged fixtures replay", async () => {
   const records = await Array.fromAsync(readRecording(files(FILES)));
   const types = new Set(records.flat().map(({ record }) => record.type));
   assertEquals([...types].sort(), ["Cut", "End", "Entries", "Gap", "Keyframe", "Segment", "Steps"]);
@@ -52,7 +52,7 @@ Deno.test("the recordings that are damaged here replay as long as they are not",
   }
 });
 
-Deno.test("no single bit flip of segments passes as success", async () => {
+Deno.test("every single bit flip in segments is detected", async () => {
   const flips = async (whole: Files, i: number, stride: number): Promise<void> => {
     const { bytes, name } = whole[i];
     for (let bit = 0; bit < 8 * bytes.length; bit += stride) {
@@ -67,7 +67,7 @@ Deno.test("no single bit flip of segments passes as success", async () => {
   }
 });
 
-Deno.test("no single bit flip of lines passes as success", async () => {
+Deno.test("every single bit flip in JSON Lines is detected", async () => {
   for (const [lines, stride] of [[SHORT_LINES, times(1, 11)], [LINES, STRIDE]] as const) {
     const bytes = textOf(lines);
     for (let bit = 0; bit < 8 * bytes.length; bit += stride) {
@@ -76,7 +76,7 @@ Deno.test("no single bit flip of lines passes as success", async () => {
   }
 });
 
-Deno.test("lines that are cut off at any byte are no success, but for the newline at the end", async () => {
+Deno.test("truncated JSON Lines are detected, except for the final newline", async () => {
   const bytes = textOf(SHORT_LINES);
   for (let length = 0; length < bytes.length - 1; length++) {
     assertNamed(await attempt(linesIn(bytes.slice(0, length))), /^run\.jsonl:\d+: /, `${length} bytes`);
@@ -85,7 +85,7 @@ Deno.test("lines that are cut off at any byte are no success, but for the newlin
   assert(!(outcome instanceof Error), String(outcome));
 });
 
-Deno.test("lines that are missing, doubled or in another order are no success", async () => {
+Deno.test("missing, duplicated and reordered lines are detected", async () => {
   for (let at = 0; at < LINES.length; at++) {
     const next = LINES[at + 1];
     const damaged = [
@@ -99,7 +99,7 @@ Deno.test("lines that are missing, doubled or in another order are no success", 
   }
 });
 
-Deno.test("segments that are cut off at any byte are an error, or at the end of the recording an end that nobody has seen", async () => {
+Deno.test("a truncated segment is an error, or an unfinished run if it is the last", async () => {
   const [first, last] = FILES;
   for (let length = 0; length < first.bytes.length; length++) {
     const cut = { ...first, bytes: first.bytes.slice(0, length) };
@@ -151,12 +151,12 @@ Deno.test("versions that are not known are refused in both forms", async () => {
   }
 });
 
-/** What a crash has left behind the last whole record is nothing that is read: no bit of it means anything. */
+/** Whether an offset lies in the torn record of a crash, which is never decoded. */
 function isTorn(at: number): boolean {
   return at >= TORN_FROM;
 }
 
-/** Whether a recording was read, and another one came of it. */
+/** Whether the replay reports a divergence. */
 function isOther(outcome: Replayer | Error): boolean {
   return !(outcome instanceof Error) && canonical([outcome.summary, outcome.cuts]) !== UNCHANGED;
 }
@@ -166,7 +166,7 @@ function assertNamed(outcome: Replayer | Error, place: RegExp, what: string): vo
   assert(place.test(outcome.message), `${what}: ${outcome.message}`);
 }
 
-/** What comes of reading and replaying; the error that says where something is wrong. */
+/** Reads and replays records, returning the error if there is one. */
 async function attempt(records: AsyncIterable<readonly PlacedRecord[]>): Promise<Replayer | Error> {
   try {
     const replayer = await replayRecords(records);
@@ -214,7 +214,7 @@ function cutOff(disk: MemoryDisk, name: string, bytes: number): void {
   file.close();
 }
 
-/** The shortest of some random lives that changes the configuration. */
+/** The shortest of several random runs that changes the configuration. */
 function changingLife(): Life {
   const changing = randomLives(60).flat().filter(({ id, steps }) =>
     id === 1 && steps.some(({ message }) => message.type === "ApplyConfChange")

@@ -1,4 +1,4 @@
-/** Recordings whose checksums are right and whose contents are not: no error but a `RecordingError`, whatever is in them. */
+/** Fuzzes recordings with valid checksums and corrupt contents. Only `RecordingError` may be thrown. */
 import { assert } from "@std/assert";
 import { contentOf } from "../../../effects/runtime/disk/content_of.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
@@ -20,7 +20,7 @@ import { times } from "../../long.ts";
 
 const RUNS = times(2_000);
 
-Deno.test("segments with damaged contents are read or refused, and replayed or found different", async () => {
+Deno.test("corrupt segment contents never crash the reader or replayer", async () => {
   const random = seededRandom(7);
   const outcomes = { refused: 0, different: 0, same: 0 };
   const segments = await Promise.all(
@@ -38,7 +38,7 @@ Deno.test("segments with damaged contents are read or refused, and replayed or f
   assert(outcomes.refused > RUNS / 10 && outcomes.different > RUNS / 10, JSON.stringify(outcomes));
 });
 
-Deno.test("lines with damaged contents are read or refused, and replayed or found different", async () => {
+Deno.test("corrupt line contents never crash the reader or replayer", async () => {
   const random = seededRandom(8);
   const outcomes = { refused: 0, different: 0, same: 0 };
   const lines: string[] = [];
@@ -64,7 +64,7 @@ async function outcomeOf(
   }
 }
 
-/** A life with every kind of record and as much state as possible. */
+/** A run with every kind of record and as much state as possible. */
 function livesOfALeader() {
   const lives = randomLives(60).flat();
   const led = lives.filter(({ steps }) => steps.some(({ after }) => after.role === "leader"));
@@ -100,7 +100,7 @@ function damage(bytes: Uint8Array, random: Random): void {
   bytes[at] = random.next() < 0.5 ? bytes[at] ^ (1 << Math.floor(random.next() * 8)) : Math.floor(random.next() * 256);
 }
 
-/** The value with another one in some place. */
+/** Replaces a random part of `value`. */
 function changed(value: unknown, random: Random): unknown {
   const others = [0, 1, 2 ** 53, -1, 0.5, null, "", "AQ==", [], {}, true, "0".repeat(16)];
   const isOpen = typeof value === "object" && value !== null && Object.keys(value).length > 0;

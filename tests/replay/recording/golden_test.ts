@@ -1,7 +1,6 @@
 /**
- * Recordings that were made when the formats got their versions: they are read, and replay to what they hold, for as long as
- * the formats have these versions. Those of version 1.0 cannot be made any more;
- * `UPDATE=1 deno test -A tests/replay/recording/golden_test.ts` makes those of the newest one.
+ * Recordings from each format version must stay readable. Those of 1.0 cannot be regenerated; `UPDATE=1 deno test -A
+ * tests/replay/recording/golden_test.ts` writes those of the newest version.
  *
  * @module
  */
@@ -22,7 +21,7 @@ const GOLDEN = fileURLToPath(new URL("./golden/", import.meta.url));
 const COMMANDS = 30;
 
 for (const payloads of ["full", "hash", "none"] as const) {
-  test(`a golden recording of version 1.0 with payloads "${payloads}" replays as ever`, async () => {
+  test(`a golden 1.0 recording with payloads "${payloads}" still replays`, async () => {
     for (const path of [`${GOLDEN}${payloads}`, `${GOLDEN}${payloads}.jsonl`]) {
       const [recording] = orThrow(await openRecordings([path])());
       const { differences, summary } = await replayRecords(recording.records());
@@ -33,7 +32,7 @@ for (const payloads of ["full", "hash", "none"] as const) {
   });
 }
 
-test("a golden recording of version 1.1 replays as ever: a node that crashed, and was started again", async () => {
+test("a golden 1.1 recording with a crash and restart still replays", async () => {
   if (UPDATE) await make();
   for (const path of [`${GOLDEN}again`, `${GOLDEN}again.jsonl`]) {
     const [recording] = orThrow(await openRecordings([path])());
@@ -43,7 +42,7 @@ test("a golden recording of version 1.1 replays as ever: a node that crashed, an
   }
 });
 
-test("recordings say the version of the program that deno.json says", async () => {
+test("the recorded program version matches deno.json", async () => {
   const { version } = JSON.parse(await Deno.readTextFile(new URL("../../../deno.json", import.meta.url)));
   assertEquals(VERSION, version);
 });
@@ -54,7 +53,7 @@ async function make(): Promise<void> {
   const options = { segmentBytes: 3_000, hashEvery: 20, keyframeEvery: 50, msPerStep: 10, cluster: "golden" };
   await recordOn(systemDisk(folder), [loneLife({ commands: COMMANDS, compactEvery: 10 })], options);
   const last = `${folder}/00000002.recording`;
-  await Deno.truncate(last, (await Deno.stat(last)).size - 5); // within its end, as a crash leaves it
+  await Deno.truncate(last, (await Deno.stat(last)).size - 5); // tear the end record, as a crash would
   await recordOn(systemDisk(folder), [loneLife({ commands: COMMANDS, compactEvery: 10 })], options);
   await Deno.remove(`${folder}/lock`);
   const [recording] = orThrow(await openRecordings([folder])());

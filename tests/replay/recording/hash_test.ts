@@ -13,14 +13,14 @@ function ofBytes(bytes: Uint8Array): string {
   return hexadecimal(hashOf((hasher) => hasher.bytes(bytes)));
 }
 
-Deno.test("hashes are what they were when the first recordings were made", () => {
+Deno.test("hash values are stable across versions", () => {
   assertEquals(hexadecimal(hashOf(() => {})), "ae084c966cc8e406");
   assertEquals(hexadecimal(hashOf((hasher) => hasher.number(1))), "202c95a3953b1ff5");
   assertEquals(ofBytes(Uint8Array.from({ length: 200 }, (_, i) => i)), "6121b9ed476c6317");
   assertEquals(hexadecimal(hashOf((hasher) => hasher.number(2 ** 40 + 0.5))), "c79a10771c5b8cf8");
 });
 
-Deno.test("long runs of bytes are hashed as short ones are", () => {
+Deno.test("the fast path for long inputs matches the path for short ones", () => {
   for (let length = 0; length < 400; length++) {
     const bytes = Uint8Array.from({ length }, (_, i) => (i * 7) & 255);
     const byWords = hashOf((hasher) => {
@@ -37,7 +37,7 @@ Deno.test("long runs of bytes are hashed as short ones are", () => {
   }
 });
 
-Deno.test("any changed bit of bytes is another hash", () => {
+Deno.test("flipping any bit changes the hash", () => {
   for (const length of [1, 3, 4, 17, 159, 160, 163]) {
     const bytes = new Uint8Array(length);
     const seen = new Set([ofBytes(bytes)]);
@@ -50,7 +50,7 @@ Deno.test("any changed bit of bytes is another hash", () => {
   }
 });
 
-Deno.test("bytes of zeros differ by their number", () => {
+Deno.test("zero bytes of different lengths hash differently", () => {
   const hashes = Array.from({ length: 300 }, (_, length) => ofBytes(new Uint8Array(length)));
   assertEquals(new Set(hashes).size, 300);
 });
@@ -72,7 +72,7 @@ Deno.test("different numbers have different hashes", () => {
   assertEquals(hashOf((hasher) => hasher.number(NaN)), hashOf((hasher) => hasher.number(NaN)));
 });
 
-Deno.test("a sequence that differs in one value has another hash, whatever follows", () => {
+Deno.test("changing one value changes the hash, whatever follows", () => {
   const values = fc.array(fc.nat(), { minLength: 1, maxLength: 40 });
   fc.assert(
     fc.property(values, fc.nat(), fc.nat(), (values, at, other) => {
@@ -85,20 +85,20 @@ Deno.test("a sequence that differs in one value has another hash, whatever follo
   );
 });
 
-Deno.test("what is missing is not zero, and not false", () => {
+Deno.test("None hashes differently from zero and false", () => {
   const hashes = [O.none, O.some(0), O.some(1)].map((value) => hexadecimal(hashOf((hasher) => hasher.optional(value))));
   assertEquals(new Set(hashes).size, 3);
   assertNotEquals(hashOf((hasher) => hasher.boolean(true)), hashOf((hasher) => hasher.boolean(false)));
 });
 
-Deno.test("a hasher that was reset knows nothing any more", () => {
+Deno.test("reset restores the initial state", () => {
   const hasher = new Hasher();
   hasher.number(7);
   hasher.reset();
   assertEquals(hasher.hash(), new Hasher().hash());
 });
 
-Deno.test("the halves of a hash and its check are parts of it", () => {
+Deno.test("high, low and check agree with the full hash", () => {
   const hasher = new Hasher();
   for (let i = 0; i < 100; i++) {
     hasher.number(i);
@@ -107,18 +107,18 @@ Deno.test("the halves of a hash and its check are parts of it", () => {
   }
 });
 
-Deno.test("checks of sixteen bits are spread evenly", () => {
+Deno.test("16-bit checksums are evenly distributed", () => {
   const hasher = new Hasher();
   const seen = new Set<number>();
   for (let i = 0; i < 65_536; i++) {
     hasher.number(i);
     seen.add(hasher.check());
   }
-  // Of 65,536 that are drawn at random, about 41,427 are different ones.
+  // 65,536 uniform samples contain about 41,427 distinct values.
   assert(seen.size > 40_900 && seen.size < 42_000, `${seen.size} different checks`);
 });
 
-Deno.test("a hash as text is sixteen digits, and nothing else is a hash", () => {
+Deno.test("only sixteen hexadecimal digits parse as a hash", () => {
   const hash = { high: 0x0000_00ab, low: 0xffff_ffff };
   assertEquals(hexadecimal(hash), "000000abffffffff");
   assertEquals(parseHash("000000abffffffff"), O.some(hash));

@@ -19,13 +19,13 @@ import { sealed } from "./sealed_lines.ts";
 const LIFE = loneLife({ commands: 20, compactEvery: 10 });
 const LINES = await linesOf(await recordsOn(await record([LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 })));
 
-Deno.test("every message has a JSON form, and comes back as it was", () => {
+Deno.test("every message round-trips through JSON", () => {
   const messages: readonly Message[] = Object.values(samples.MESSAGES);
   for (const message of messages) assertSame(messageCodec, message, canonical);
   fc.assert(fc.property(anyMessage, (message) => assertSame(messageCodec, message, canonical)), { seed: 1 });
 });
 
-Deno.test("a state in every role has a JSON form, and comes back as it was", () => {
+Deno.test("a state of every role round-trips through JSON", () => {
   for (const node of [...Object.values(samples.NODES), ...nodesOfEachRole(10)]) {
     const bare: Node = { ...node, log: Log.after(node.log.snapshot) };
     assertSame(nodeCodec, bare, observable);
@@ -41,7 +41,7 @@ Deno.test("numbers that JSON does not have are written as text", () => {
   for (const text of ["1", "", "infinity", "0x10"]) assert(E.isLeft(real.decode(text)), text);
 });
 
-Deno.test("the lines are what the documentation says", () => {
+Deno.test("lines match the documented format", () => {
   assertEquals(LINES[0], '{"recording":{"major":1,"minor":2}}');
   const kinds = LINES.map((line) => Object.keys(JSON.parse(line)).join());
   assertEquals(kinds.slice(0, 4), ["recording", "segment,text", "keyframe,text", "step"]);
@@ -52,13 +52,13 @@ Deno.test("the lines are what the documentation says", () => {
   assertStringIncludes(LINES.join("\n"), `\n${tick}`);
 });
 
-Deno.test("lines may come in any portions, and an empty one at the end is none", async () => {
+Deno.test("lines may arrive in any batches, and a trailing blank line is ignored", async () => {
   const whole = await read(LINES);
   const portions = LINES.map((line) => [line]);
   assertEquals(canonical(await collect(readJsonLines("run.jsonl", [...portions, [""]]))), canonical(whole));
 });
 
-Deno.test("every record says in which line it is", async () => {
+Deno.test("every record has its line number", async () => {
   for (const { record, place } of await read(LINES)) {
     assertEquals([place.file, place.unit], ["run.jsonl", "line"]);
     const kind = Object.keys(JSON.parse(LINES[place.at - 1]))[0];
@@ -66,7 +66,7 @@ Deno.test("every record says in which line it is", async () => {
   }
 });
 
-Deno.test("what is wrong with a line is an error that names file, line and member", async () => {
+Deno.test("errors name the file, line and field", async () => {
   const segment = JSON.parse(LINES[1]);
   const keyframe = JSON.parse(LINES[2]);
   const step = JSON.parse(LINES[3]);
@@ -77,8 +77,12 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
       { recording: { major: 2, minor: 0 } },
       /^run.jsonl:1: recording format 2\.0 is newer than 1\.x, which this version reads$/,
     ],
-    [1, { recording: { major: 0, minor: 3 } }, /^run.jsonl:1: recording format 0\.3 is not known any more$/],
-    [1, { recording: { major: "1", minor: 0 } }, /^run.jsonl:1: "recording\.major" is invalid: "1" is no /],
+    [1, { recording: { major: 0, minor: 3 } }, /^run.jsonl:1: recording format 0\.3 is no longer supported$/],
+    [
+      1,
+      { recording: { major: "1", minor: 0 } },
+      /^run.jsonl:1: "recording\.major" is invalid: expected non-negative integer/,
+    ],
     [1, step, /^run.jsonl:1: the recording header is missing$/],
     [2, { recording: { major: 1, minor: 0 } }, /^run.jsonl:2: another recording begins here/],
     [
@@ -89,7 +93,7 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
     [
       2,
       { segment: { ...segment.segment, version: { major: 0, minor: 9 } }, text },
-      /^run.jsonl:2: segment format 0\.9 is not known any more$/,
+      /^run.jsonl:2: segment format 0\.9 is no longer supported$/,
     ],
     [
       2,
@@ -99,7 +103,7 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
     [
       3,
       { keyframe: { ...keyframe.keyframe, node: { ...keyframe.keyframe.node, term: 0.5 } }, text },
-      /^run.jsonl:3: "keyframe\.node.*term" is invalid: 0\.5 is not a whole number/,
+      /^run.jsonl:3: "keyframe\.node.*term" is invalid: expected a non-negative integer, got 0\.5/,
     ],
     [
       3,
@@ -114,10 +118,14 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
     [
       4,
       { step: { ...step.step, message: { type: "Nonsense" } } },
-      /^run.jsonl:4: "step\.message" is invalid: it is no message$/,
+      /^run.jsonl:4: "step\.message" is invalid: unknown message type$/,
     ],
     [4, { step: { ...step.step, message: { type: "Tick" } } }, /^run.jsonl:4: "step\.message\.random" is invalid/],
-    [4, { step: { ...step.step, check: "xyz" } }, /^run.jsonl:4: "step\.check" is invalid: "xyz" is no check$/],
+    [
+      4,
+      { step: { ...step.step, check: "xyz" } },
+      /^run.jsonl:4: "step\.check" is invalid: expected 8 hexadecimal digits, got "xyz"$/,
+    ],
     [4, { step: { ...step.step, number: 0 } }, /^run.jsonl:4: step numbers must start at 1$/],
     [5, { step: { ...step.step, number: 5 } }, /^run.jsonl:5: step 2 was expected here, but found step 5$/],
     [5, { end: { before: 1 }, text }, /^run.jsonl:5: the hashes of the preceding steps are missing$/],
@@ -128,7 +136,7 @@ Deno.test("what is wrong with a line is an error that names file, line and membe
     ],
     [4, { strange: 1 }, /^run.jsonl:4: unknown kind of line$/],
     [4, { strange: 1, skippable: true }, /^run.jsonl:4: unknown kind of line$/],
-    [4, 17, /^run.jsonl:4: this is no kind of line/],
+    [4, 17, /^run.jsonl:4: unknown kind of line/],
   ];
   for (const [line, value, message] of cases) {
     await assertFails(sealed(LINES.with(line - 1, JSON.stringify(value))), message);
@@ -152,7 +160,7 @@ Deno.test("lines that are missing, doubled or cut off are errors", async () => {
   await assertFails([], /^run.jsonl:1: the file is empty$/);
 });
 
-Deno.test("of a later minor version, lines that may be passed over and members that are new are no error", async () => {
+Deno.test("skippable lines and new fields of a newer minor version are ignored", async () => {
   for (const text of ["", ',"text":"00000000"']) {
     const lines = sealed([
       '{"recording":{"major":1,"minor":3},"new":1}',
@@ -161,17 +169,17 @@ Deno.test("of a later minor version, lines that may be passed over and members t
       ...LINES.slice(4),
     ]);
     assertEquals((await read(lines)).length, (await read(LINES)).length);
-    await assertFails(lines.with(4, '{"weather":"bad"}'), /^run.jsonl:5: this is no kind of line/);
+    await assertFails(lines.with(4, '{"weather":"bad"}'), /^run.jsonl:5: unknown kind of line/);
     await assertFails(lines.with(4, lines[4].replace("fine", "hail")), /^run.jsonl:\d+: .*"text" differs$/);
   }
 });
 
-Deno.test("a line whose check is not that of the text before it is an error that names the lines", async () => {
+Deno.test("a checksum mismatch names the affected lines", async () => {
   const ms = LINES.with(3, LINES[3].replace('"ms":0', '"ms":1'));
   const hashes = LINES.findIndex((line) => line.startsWith('{"hashes"')) + 1;
   await assertFails(
     ms,
-    new RegExp(`^run.jsonl:${hashes}: lines 4 to ${hashes} are not as written, or a line is missing`),
+    new RegExp(`^run.jsonl:${hashes}: lines 4 to ${hashes} are corrupt, or a line is missing`),
   );
   await assertFails(
     LINES.with(2, LINES[2].replace('"applies":0', '"applies":1')),
@@ -184,18 +192,18 @@ Deno.test("a line whose check is not that of the text before it is an error that
   await read([...LINES, ""]);
 });
 
-Deno.test("lines of version 1.0 have no checks, and are read without; those that are there have to be right", async () => {
+Deno.test("checksums are optional in format 1.0, but verified if present", async () => {
   const first = '{"recording":{"major":1,"minor":0}}';
   const old = LINES.slice(1, -1).map((line) => line.replace(/,"text":.*/, "}"));
   assertEquals(
     canonical((await read([first, ...old])).map(({ record }) => record)),
     canonical((await read(LINES)).map(({ record }) => record)),
   );
-  await assertFails([first, ...LINES.slice(1)], /^run.jsonl:2: lines 1 to 2 are not as written/);
+  await assertFails([first, ...LINES.slice(1)], /^run.jsonl:2: lines 1 to 2 are corrupt/);
   await assertFails([LINES[0], ...old], /^run.jsonl:2: the line does not end with its check/);
 });
 
-Deno.test("payloads that were left out are described", async () => {
+Deno.test("omitted payloads are exported as length and hash", async () => {
   for (
     const [payloads, expected] of [["hash", /"data":\{"length":20,"hash":"[0-9a-f]{16}"\}/], [
       "none",

@@ -1,5 +1,5 @@
 /**
- * What nodes were told in random runs, from each start to the next, and recordings of it.
+ * Generates reference runs of nodes, from each start to the next, and records them.
  *
  * @module
  */
@@ -39,14 +39,13 @@ import { World } from "../../core/properties/world.ts";
 import { right } from "../../either.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 
-/** One step. */
 export interface LifeStep {
   readonly message: Message;
   readonly after: Node;
   readonly outbox: Outbox;
 }
 
-/** A node from a start to the end. */
+/** One run of a node, with the outcome of every step. */
 export interface Life {
   readonly id: NodeId;
   readonly first: Node;
@@ -54,7 +53,7 @@ export interface Life {
   readonly steps: LifeStep[];
 }
 
-/** The lives of all nodes in a run. */
+/** The runs of all nodes in a cluster that performs `actions`. */
 export function livesOf(setup: Setup, actions: readonly Action[]): readonly Life[] {
   const lives: Life[] = [];
   const current = new Map<NodeId, Life>();
@@ -72,28 +71,27 @@ export function livesOf(setup: Setup, actions: readonly Action[]): readonly Life
   return lives;
 }
 
-/** The lives in `count` random runs that are always the same; those of each run together. */
+/** The node runs of `count` seeded random clusters, grouped by cluster. */
 export function randomLives(count: number, length = 80, seed = 1): readonly (readonly Life[])[] {
   return fc.sample(fc.tuple(setups, anySchedule(length)), { seed, numRuns: count })
     .map(([setup, actions]) => livesOf(setup, actions));
 }
 
-/** How to record. */
 export interface RecordOptions extends Partial<Omit<FileRecorderOptions, "clock" | "disk">> {
-  /** Milliseconds that pass with every step; 1 if it is not given. */
+  /** Milliseconds per step. Default: 1. */
   readonly msPerStep?: number;
-  /** Whether the last life is not closed in order. */
+  /** Whether the last run ends without closing its recorder. */
   readonly crash?: boolean;
 }
 
-/** Records lives of one node on a disk, one after the other. */
+/** Records consecutive runs of one node on a memory disk. */
 export async function record(lives: readonly Life[], options: RecordOptions = {}): Promise<MemoryDisk> {
   const disk = memoryDisk();
   await recordOn(disk, lives, options);
   return disk;
 }
 
-/** The same, on any disk. */
+/** Like {@linkcode record}, on the given disk. */
 export async function recordOn(disk: Disk, lives: readonly Life[], options: RecordOptions = {}): Promise<void> {
   const { msPerStep = 1, crash = false, ...settings } = options;
   for (const [i, life] of lives.entries()) {
@@ -116,15 +114,14 @@ export async function recordsOn(disk: MemoryDisk, folder = ""): Promise<readonly
   return records;
 }
 
-/** How a node that is alone in its cluster lives. */
+/** The workload of a single-node cluster. */
 export interface LoneLife {
-  /** How many commands it applies. */
   readonly commands: number;
-  /** How long each of them is; 20 bytes if it is not given. */
+  /** The size of each command. Default: 20. */
   readonly bytes?: number;
-  /** After so many of them its log is cut; never if it is not given. */
+  /** The number of commands between compactions. Default: never. */
   readonly compactEvery?: number;
-  /** What it begins with; a new cluster if it is not given. */
+  /** The initial state. Default: freshly bootstrapped. */
   readonly first?: Node;
 }
 
@@ -163,12 +160,12 @@ function newNode(): Node {
   return right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1]));
 }
 
-/** What was seen of a replay: each outbox and state as a text. */
+/** Serializes each state and outbox for comparison. */
 export function seen(lives: readonly Life[]): readonly string[] {
   return lives.flatMap(({ steps }) => steps.map(({ after, outbox }) => `${observable(after)} ${canonical(outbox)}`));
 }
 
-/** Replays `records`, and returns what was seen. */
+/** Replays `records` and serializes each state and outbox. */
 export async function replayed(
   records: readonly PlacedRecord[],
   options: ReplayOptions = {},

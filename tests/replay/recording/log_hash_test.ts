@@ -29,7 +29,7 @@ const changes: fc.Arbitrary<readonly Change[]> = fc.array(
   { maxLength: 30 },
 );
 
-Deno.test("a sum that follows every change of a log is the sum from scratch", () => {
+Deno.test("the incremental hash equals the hash from scratch", () => {
   fc.assert(
     fc.property(fc.nat(100), changes, (length, changes) => {
       const followed = new LogHash("full");
@@ -46,7 +46,7 @@ Deno.test("a sum that follows every change of a log is the sum from scratch", ()
   );
 });
 
-Deno.test("what has changed is the same, however much of the log was summed up", () => {
+Deno.test("the sum of changes is independent of hashing progress", () => {
   fc.assert(
     fc.property(fc.nat(100), changes, (length, changes) => {
       const [lazy, eager] = [new LogHash("full"), new LogHash("full")];
@@ -69,7 +69,7 @@ Deno.test("what has changed is the same, however much of the log was summed up",
   );
 });
 
-Deno.test("a long log is summed up in pieces", () => {
+Deno.test("a long log is hashed in slices", () => {
   const log = Log.of({ index: 0, term: 0 }, entries(1, 10_000, 1));
   const hash = new LogHash("full");
   hash.reset(log);
@@ -82,7 +82,7 @@ Deno.test("a long log is summed up in pieces", () => {
   assert(pieces > 15, `${pieces} pieces by their bytes`);
 });
 
-Deno.test("an entry has the same hash, whether it is known already or not", () => {
+Deno.test("cached and computed entry hashes agree", () => {
   const log = Log.of({ index: 0, term: 0 }, entries(1, 20, 1));
   const hash = fresh(log);
   const empty = new LogHash("full");
@@ -94,7 +94,7 @@ Deno.test("an entry has the same hash, whether it is known already or not", () =
   }
 });
 
-Deno.test("an entry that only looks like one of the log is hashed for itself", () => {
+Deno.test("a different entry at the same position does not use the cached hash", () => {
   const log = Log.of({ index: 0, term: 0 }, entries(1, 3, 1));
   const hash = fresh(log);
   const [ours, other] = [new Hasher(), new Hasher()];
@@ -103,7 +103,7 @@ Deno.test("an entry that only looks like one of the log is hashed for itself", (
   assertNotEquals(ours.hash().low, other.hash().low);
 });
 
-Deno.test("a log that does not follow from the one before is summed up anew", () => {
+Deno.test("an unrelated log is rehashed", () => {
   const hash = fresh(Log.of({ index: 0, term: 0 }, entries(1, 10, 1)));
   const other = Log.of({ index: 0, term: 0 }, entries(1, 30, 2)).append(entries(31, 1, 2));
   hash.follow(other);

@@ -26,13 +26,13 @@ function entriesOf(message: Message): readonly Proposal[] {
   return "entries" in message ? message.entries : [];
 }
 
-Deno.test("with everything recorded, messages are what they were", () => {
+Deno.test("full payload mode preserves messages", () => {
   for (const message of Object.values(samples.MESSAGES)) {
     assertEquals(canonical(throughRecording(message, "full")), canonical(message));
   }
 });
 
-Deno.test("without payloads, whatever is no payload is what it was", () => {
+Deno.test("omitting payloads preserves all other fields", () => {
   for (const payloads of ["hash", "none"] as const) {
     for (const message of Object.values(samples.MESSAGES)) {
       if (entriesOf(message).some(hasPayload)) continue;
@@ -41,7 +41,7 @@ Deno.test("without payloads, whatever is no payload is what it was", () => {
   }
 });
 
-Deno.test("a payload that is left out has its length, its size and zeros", () => {
+Deno.test("an omitted payload keeps its length and size, and reads as zeros", () => {
   for (const payloads of ["hash", "none"] as const) {
     for (const message of MESSAGES) {
       const [before, after] = [entriesOf(message), entriesOf(throughRecording(message, payloads))];
@@ -60,7 +60,7 @@ Deno.test("a payload that is left out has its length, its size and zeros", () =>
   }
 });
 
-Deno.test("a payload that is left out has the hash that it had, where hashes are kept", () => {
+Deno.test("an omitted payload keeps its hash in hash mode", () => {
   const [kept] = entriesOf(throughRecording(MESSAGES[0], "hash"));
   assertEquals(hexadecimal(payloadHash(kept.data)), hexadecimal(payloadHash(COMMAND.data)));
   const [gone] = entriesOf(throughRecording(MESSAGES[0], "none"));
@@ -74,20 +74,20 @@ Deno.test("many payloads in one message each have their own note", () => {
   after.forEach(({ data }, i) => assertEquals(payloadHash(data), payloadHash(entries[i].data)));
 });
 
-Deno.test("large payloads that were left out share their zeros", () => {
+Deno.test("large placeholders share their memory", () => {
   const [a, b] = [new LeftOut(1 << 24, O.none), new LeftOut(1 << 20, O.none)];
   assertEquals([a.length, b.length], [1 << 24, 1 << 20]);
   assertEquals(b.buffer, a.buffer);
 });
 
-Deno.test("parts and copies of what was left out are zeros", () => {
+Deno.test("slices and copies of a placeholder are zeros", () => {
   const data = new LeftOut(10, O.none);
   for (const part of [data.subarray(2, 5), data.slice(2, 5), data.map((byte) => byte).subarray(7)]) {
     assertEquals([...part], [0, 0, 0]);
   }
 });
 
-Deno.test("what was left out can be left out once more", () => {
+Deno.test("a placeholder can be recorded again", () => {
   const once = throughRecording(MESSAGES[0], "hash");
   assertEquals(canonical(throughRecording(once, "hash")), canonical(once));
   const [a, b] = [once, throughRecording(once, "hash")].map((message) => payloadHash(entriesOf(message)[0].data));

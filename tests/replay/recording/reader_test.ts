@@ -41,7 +41,7 @@ const SEGMENTS = await segmentsOf(
   }),
 );
 
-Deno.test("chunks may be cut anywhere", async () => {
+Deno.test("chunk boundaries may fall anywhere", async () => {
   const expected = texts(await recordsOn(DISK));
   for (const size of [1, 7, 64, 1_000]) {
     const chunks: Uint8Array[] = [];
@@ -50,7 +50,7 @@ Deno.test("chunks may be cut anywhere", async () => {
   }
 });
 
-Deno.test("every record says where it is", async () => {
+Deno.test("every record has its file position", async () => {
   let at = 8;
   for (const { record, place } of await recordsOn(DISK)) {
     assertEquals(describePlace(place), `00000001.recording at byte ${at}`, record.type);
@@ -59,7 +59,7 @@ Deno.test("every record says where it is", async () => {
   assertEquals(at, WHOLE.length);
 });
 
-Deno.test("a run that was cut off anywhere is read up to its last whole record, and a Cut says so", async () => {
+Deno.test("a truncated run is read up to its last complete record and ends in a Cut", async () => {
   const whole = texts(await recordsOn(DISK));
   for (let length = WHOLE.length - 1; length >= 8; length -= 13) {
     const outcome = await attempt([file(1, WHOLE.slice(0, length))]);
@@ -77,8 +77,8 @@ Deno.test("a run that was cut off anywhere is read up to its last whole record, 
   }
 });
 
-Deno.test("zeros at the end of a run without an end are a cut as well", async () => {
-  const cut = WHOLE.slice(0, -13); // without the end
+Deno.test("trailing zeros in an unfinished run yield a Cut", async () => {
+  const cut = WHOLE.slice(0, -13); // without the end record
   const records = await read([file(1, Uint8Array.of(...cut, ...new Uint8Array(5_000)))]);
   const last = records[records.length - 1];
   assert(last.record.type === "Cut", last.record.type);
@@ -86,13 +86,13 @@ Deno.test("zeros at the end of a run without an end are a cut as well", async ()
   await assertFails([file(1, Uint8Array.of(...cut, ...new Uint8Array(5_000), 1))], /at byte \d+: Cannot read a frame/);
 });
 
-Deno.test("zeros are no end where something else follows them in another chunk", async () => {
+Deno.test("zeros followed by data in a later chunk are an error", async () => {
   const chunks = [WHOLE.slice(0, -13), new Uint8Array(100), Uint8Array.of(0, 1)];
   const files: RecordingFile[] = [{ name: "00000001.recording", chunks: () => chunks }];
   await assertFails(files, new RegExp(`^00000001.recording at byte ${WHOLE.length - 13}: Cannot read a frame`));
 });
 
-Deno.test("the beginning of a record at the end of a segment is an error where the run goes on", async () => {
+Deno.test("a torn record is an error if the run continues in the next segment", async () => {
   const first = Uint8Array.of(...frames(V1, [segment({}), keyframe({}), steps(0, 2)]), 1, 2, 3);
   const second = frames(V1, [segment({ sequence: 2, before: 2 }), keyframe({ before: 2, cause: "segment" }), end(2)]);
   const message = `^00000001.recording at byte ${
@@ -102,13 +102,13 @@ Deno.test("the beginning of a record at the end of a segment is an error where t
   assertEquals(types(await read([file(1, first.slice(0, -3)), file(2, second)])).at(-1), "End");
 });
 
-Deno.test("a segment that is cut off is an error where the run goes on", async () => {
+Deno.test("a truncated segment is an error if the run continues", async () => {
   for (const cut of [SEGMENTS[1].bytes.slice(0, -1), SEGMENTS[1].bytes.slice(0, 200), new Uint8Array(0)]) {
     const error = await assertFails(
       [SEGMENTS[0].file, file(2, cut), ...SEGMENTS.slice(2).map(({ file }) => file)],
       /./,
     );
-    assert(/cut off here|is missing|was expected/.test(error.message), error.message);
+    assert(/truncated here|is missing|was expected/.test(error.message), error.message);
     assert(/^0000000[23]\.recording at byte \d+: /.test(error.message), error.message);
   }
 });
@@ -129,7 +129,7 @@ Deno.test("a missing segment is an error", async () => {
   }
 });
 
-Deno.test("where the oldest segments are gone, what is left is read", async () => {
+Deno.test("a recording is readable after its oldest segments were deleted", async () => {
   const { differences, summary } = await replayRecords([await read(SEGMENTS.slice(2).map(({ file }) => file))]);
   assertEquals([differences, summary.unreachable], [[], 0]);
   assertGreater(summary.steps, 100);
@@ -142,13 +142,13 @@ Deno.test("segments in another order, or twice, are an error", async () => {
   await assertFails([a, b, b, c], /^00000002\.recording at byte 8: segment 3 is missing/);
 });
 
-Deno.test("a segment under another name is an error", async () => {
+Deno.test("a renamed segment is an error", async () => {
   const [a, b, c] = SEGMENTS;
   await assertFails(
     [a.file, file(2, c.bytes), file(3, b.bytes)],
     /^00000002\.recording at byte 8: the file was renamed: it holds segment 3/,
   );
-  // A name that says nothing is no contradiction.
+  // Names without a segment number are not checked.
   const named = [a, b, c].map(({ bytes }, i): RecordingFile => ({ name: `part${i}`, chunks: () => [bytes] }));
   assertEquals((await read(named)).filter(({ record }) => record.type === "Segment").length, 3);
 });
@@ -164,26 +164,26 @@ Deno.test("segments of two nodes, or two clusters, are an error", async () => {
   );
   await assertFails(
     [first, segment({ cluster: "b" })],
-    /^00000002\.recording at byte 8: this is a recording of another cluster/,
+    /^00000002\.recording at byte 8: this recording belongs to a different cluster/,
   );
   await read([first, segment({})]);
 });
 
-Deno.test("nothing at all is an error", async () => {
+Deno.test("empty input is an error", async () => {
   await assertFails([], /no recording segments found/);
   await assertFails([file(1, new Uint8Array(0))], /^00000001\.recording at byte 0: the recording is empty/);
   await assertFails([file(1, WHOLE.slice(0, 5))], /^00000001\.recording at byte 0: the recording is empty/);
   await assertFails([file(1, made({ steps: 0 }))], /the recording is empty: it holds no steps/);
 });
 
-Deno.test("a file of something else is an error", async () => {
+Deno.test("a file of another format is an error", async () => {
   await assertFails(
     [file(1, new TextEncoder().encode("something else"))],
     /at byte 0: Cannot read: this is not a recording/,
   );
 });
 
-Deno.test("a newer major version is refused by its name", async () => {
+Deno.test("a newer major version is rejected with its number", async () => {
   const version = { major: 2, minor: 0 };
   await assertFails(
     [file(1, made({ version }))],
@@ -191,24 +191,24 @@ Deno.test("a newer major version is refused by its name", async () => {
   );
 });
 
-Deno.test("a later minor version is read: members that were added at the end, and records that may be passed over", async () => {
+Deno.test("appended fields and skippable records of a newer minor version are ignored", async () => {
   const version = { major: 1, minor: 7 };
   const records = await read([file(1, made({ version, added: true, skippable: true }))]);
   assertEquals(records.map(({ record }) => record.type), ["Segment", "Keyframe", "Steps", "End"]);
   assertEquals((await replayRecords([records])).differences, []);
 });
 
-Deno.test("members that no version has are an error, and so is a record that must be known", async () => {
+Deno.test("extra fields in a known version and unknown mandatory records are errors", async () => {
   await assertFails([file(1, made({ added: true }))], /at byte \d+: the record is damaged\. .*bytes are left over/);
   await assertFails(
     [file(1, made({ version: { major: 1, minor: 7 }, kind: 99 }))],
-    /99 is no kind of record that this version knows/,
+    /unknown record kind 99/,
   );
 });
 
-Deno.test("records that do not follow each other are errors", async () => {
+Deno.test("records out of sequence are errors", async () => {
   const cases: readonly [Write[], RegExp][] = [
-    [[keyframe({}), end(0)], /does not say which one it is/],
+    [[keyframe({}), end(0)], /segment record is missing/],
     [[segment({}), segment({})], /a segment begins within another one/],
     [[segment({}), steps(0, 1)], /Steps is out of place: Keyframe was expected/],
     [[segment({}), end(0)], /End is out of place/],
@@ -244,7 +244,7 @@ Deno.test("records that do not follow each other are errors", async () => {
   }
 });
 
-Deno.test("a later segment has to go on where the one before has stopped", async () => {
+Deno.test("a segment must continue where the previous one stopped", async () => {
   const first = (...more: Write[]): RecordingFile =>
     file(1, frames(V1, [segment({}), keyframe({}), steps(0, 2), ...more]));
   const second = (options: Partial<Parts>): RecordingFile =>
@@ -266,7 +266,7 @@ Deno.test("a later segment has to go on where the one before has stopped", async
   assertEquals(types(runs).filter((type) => type === "Cut" || type === "End"), ["Cut", "End"]);
 });
 
-Deno.test("a start that failed is passed over", async () => {
+Deno.test("the empty segment of a failed start is skipped", async () => {
   const run = (sequence: number): RecordingFile => file(sequence, made({ sequence, run: sequence }));
   for (const nothing of [new Uint8Array(0), made({}).slice(0, 6), made({}).slice(0, 12)]) {
     const records = await read([run(1), file(2, nothing), run(3)]);
@@ -276,7 +276,7 @@ Deno.test("a start that failed is passed over", async () => {
   }
 });
 
-Deno.test("where a run was not ended and the node was started again, a cut says whether anything was lost", async () => {
+Deno.test("after a restart, the Cut says whether the previous file is complete", async () => {
   const first = frames(V1, [segment({}), keyframe({}), steps(0, 2)]);
   const next = (found?: number): RecordingFile => file(2, made({ sequence: 2, run: 2, found }));
   for (const torn of [first, Uint8Array.of(...first, 1, 2, 3), Uint8Array.of(...first, ...new Uint8Array(50))]) {
@@ -290,7 +290,7 @@ Deno.test("where a run was not ended and the node was started again, a cut says 
   }
 });
 
-Deno.test("a file that is not as long as it was when the node was started again is an error", async () => {
+Deno.test("a file whose size changed since the restart is an error", async () => {
   const cut = frames(V1, [segment({}), keyframe({}), steps(0, 2)]);
   const closed = made({});
   for (const whole of [cut, closed]) {
@@ -303,11 +303,11 @@ Deno.test("a file that is not as long as it was when the node was started again 
   }
   await assertFails(
     [file(1, Uint8Array.of(...closed, 0)), file(2, made({ sequence: 2, run: 2, found: closed.length }))],
-    /^00000001\.recording at byte \d+: the file ends here, but it had \d+ bytes when the node was started again/,
+    /^00000001\.recording at byte \d+: the file ends here, but it had \d+ bytes when the node restarted/,
   );
 });
 
-Deno.test("a start that failed is a cut, unless the next start has found it like that", async () => {
+Deno.test("a failed start yields a Cut, unless the next start confirms its size", async () => {
   const run = (sequence: number, found?: number): RecordingFile =>
     file(sequence, made({ sequence, run: sequence, found }));
   const nothing = made({}).slice(0, 12);
@@ -324,7 +324,7 @@ Deno.test("a start that failed is a cut, unless the next start has found it like
   ]);
 });
 
-Deno.test("what is behind the end of a run is an error", async () => {
+Deno.test("data after the end record is an error", async () => {
   await assertFails(
     [file(1, Uint8Array.of(...made({}), 1, 2))],
     /2 unexpected bytes follow the end of the run/,
@@ -335,7 +335,7 @@ Deno.test("what is behind the end of a run is an error", async () => {
   );
 });
 
-Deno.test("a payload that is not described is an error", async () => {
+Deno.test("an invalid payload placeholder is an error", async () => {
   const bytes = frames(V1, [
     segment({ payloads: "hash" }),
     keyframe({ last: 1 }),
@@ -344,7 +344,7 @@ Deno.test("a payload that is not described is an error", async () => {
   await assertFails([file(1, bytes)], /invalid placeholder for an omitted payload/);
 });
 
-/** What a made-up segment holds. */
+/** The contents of a synthetic segment. */
 interface Parts {
   readonly version: Version;
   readonly sequence: number;

@@ -22,7 +22,7 @@ import type { FileRecorderOptions } from "../../../effects/replay/recording/reco
 import { type PlacedRecord, type ReplayedStep, replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { type Life, type LifeStep, loneLife, record, recordOn, recordsOn, replayed, seen } from "./lives.ts";
 
-/** A recorder on a disk of its own, and what it has said. */
+/** A recorder with its own disk and captured log lines. */
 class Recording {
   readonly clock = new SimulatedClock();
   readonly said: string[] = [];
@@ -36,7 +36,7 @@ class Recording {
     this.recorder = fileRecorder({ disk, clock: this.clock, logger, ...options });
   }
 
-  /** Lets it take `steps`, between which `ms` milliseconds pass. */
+  /** Records `steps`, `ms` milliseconds apart. */
   async take(steps: readonly LifeStep[], ms = 1): Promise<void> {
     for (const { message, after, outbox } of steps) {
       this.recorder.folded(message, after, outbox);
@@ -58,7 +58,7 @@ const SHORT = loneLife({ commands: 50 });
 const MIDDLE = loneLife({ commands: 100 });
 const LONG = loneLife({ commands: 2_000, compactEvery: 100 });
 
-Deno.test("nothing is written while a message is folded; it is written a little later", async () => {
+Deno.test("steps are flushed later, never during the step", async () => {
   const operations: string[] = [];
   const recording = new Recording(memoryDisk({ onOperation: ({ type }) => void operations.push(type) }));
   recording.recorder.begin(SHORT.first, []);
@@ -73,7 +73,7 @@ Deno.test("nothing is written while a message is folded; it is written a little 
   await recording.close();
 });
 
-Deno.test("what is too much to wait for is written in the next turn", async () => {
+Deno.test("a large buffer is flushed in the next event loop iteration", async () => {
   const recording = new Recording();
   recording.recorder.begin(LONG.first, []);
   await recording.clock.advance(0);
@@ -85,7 +85,7 @@ Deno.test("what is too much to wait for is written in the next turn", async () =
   await recording.close();
 });
 
-Deno.test("why a node stopped is kept whole, with what to do about it", async () => {
+Deno.test("the stop reason is recorded in full", async () => {
   const why = describeStop({ type: "Fault", reason: { type: "CommitBeyondLog", commit: 1_000_136, last: 136 } });
   const recording = new Recording();
   recording.recorder.begin(SHORT.first, []);
@@ -95,7 +95,7 @@ Deno.test("why a node stopped is kept whole, with what to do about it", async ()
   assertEquals(end, { type: "End", before: SHORT.steps.length, why });
 });
 
-Deno.test("a run that is closed has an end, and one that is not is cut", async () => {
+Deno.test("only a closed run has an end record", async () => {
   const last = async (crash: boolean): Promise<unknown> =>
     (await recordsOn(await record([SHORT], { crash }))).at(-1)?.record;
   assertEquals(await last(false), { type: "End", before: SHORT.steps.length });
@@ -123,7 +123,7 @@ Deno.test("one recorder can record one run after the other", async () => {
   await assertAllReplay(await recordsOn(recording.disk), SHORT, SHORT);
 });
 
-Deno.test("a header says what was recorded, by whom and when", async () => {
+Deno.test("a segment record has the node, program version and time", async () => {
   const disk = await record([SHORT], { cluster: "cafe", wall: () => "2026-01-02T03:04:05Z", payloads: "hash" });
   const [{ record: segment }] = await recordsOn(disk);
   assert(segment.type === "Segment", segment.type);
@@ -136,13 +136,13 @@ Deno.test("a header says what was recorded, by whom and when", async () => {
   assertMatch(program, /^\d+\.\d+\.\d+/);
 });
 
-Deno.test("steps know when they were recorded, by the clock of the node", async () => {
+Deno.test("steps are timestamped with the node's clock", async () => {
   const records = await recordsOn(await record([SHORT], { msPerStep: 250 }));
   const times = records.flatMap(({ record }) => record.type === "Steps" ? [record.ms] : []);
   assertEquals(times.slice(0, 4), [0, 250, 500, 750]);
 });
 
-Deno.test("steps after a pause of the process have a time of their own, though no timer ran meanwhile", async () => {
+Deno.test("steps after a process pause get their own time, although no timer ran", async () => {
   let now = 0;
   const disk = memoryDisk();
   const clock = { now: () => now, after: () => () => {}, soon: (callback: () => void) => void setTimeout(callback, 0) };
@@ -157,7 +157,7 @@ Deno.test("steps after a pause of the process have a time of their own, though n
   assertEquals(steps.map(({ times }) => times), [[0, 10, 20, 4_030, 4_040, 4_050]]);
 });
 
-Deno.test("segments are of the size that was asked for, and every one begins with a keyframe", async () => {
+Deno.test("segments respect the size option and start with a keyframe", async () => {
   const disk = await record([LONG], { segmentBytes: 20_000, msPerStep: 10 });
   const names = disk.list("").filter((name) => name.endsWith(".recording"));
   assert(names.length > 5, names.join(" "));
@@ -172,7 +172,7 @@ Deno.test("segments are of the size that was asked for, and every one begins wit
   await assertAllReplay(await recordsOn(disk), LONG);
 });
 
-Deno.test("the oldest segments go, and what is left replays from its first keyframe on", async () => {
+Deno.test("the oldest segments are deleted, and the rest still replays", async () => {
   const most = 60_000;
   const peaks: number[] = [];
   const disk = memoryDisk({ onOperation: () => void peaks.push(disk.used()) });
@@ -198,7 +198,7 @@ Deno.test("without a limit every segment stays", async () => {
   assertEquals(disk.list("").filter((name) => name.endsWith(".recording")).length, 3);
 });
 
-Deno.test("the files take no more than what was asked for, though each begins with a log that has grown", async () => {
+Deno.test("total size stays within the limit as keyframes grow", async () => {
   const most = 1_000_000;
   const peaks: number[] = [];
   const disk = memoryDisk({ onOperation: () => void peaks.push(disk.used()) });
@@ -209,7 +209,7 @@ Deno.test("the files take no more than what was asked for, though each begins wi
   await assertReplayable(disk);
 });
 
-Deno.test("while the log is too long for the files, steps are left out; then the recording goes on", async () => {
+Deno.test("recording pauses while the log is too large, then resumes", async () => {
   const [most, log] = [200_000, { entries: 1_000, bytes: 100 }];
   const recording = new Recording(memoryDisk(), { mostBytes: most, segmentBytes: most / 64, mostLogBytes: most / 4 });
   recording.recorder.begin(LONG.first, []);
@@ -238,7 +238,7 @@ Deno.test("an old segment stays until the keyframe of a newer one is complete", 
   const oldest = new Set<string>();
   for (let i = 0; i < life.steps.length; i += 150) {
     await recording.take(life.steps.slice(i, i + 150), 0);
-    // A few turns of the recorder, after which it may be in the middle of a keyframe.
+    // Run a few flushes, which may stop in the middle of a keyframe.
     let turns = 0;
     await recording.clock.runUntil(() => turns++ > i % 4, 101);
     oldest.add(disk.list("")[0]);
@@ -248,18 +248,18 @@ Deno.test("an old segment stays until the keyframe of a newer one is complete", 
   assert(oldest.size > 1, [...oldest].join(" "));
 });
 
-Deno.test("keyframes come between the steps, as often as was asked for", async () => {
+Deno.test("keyframes are written at the configured interval", async () => {
   const records = await recordsOn(await record([LONG], { keyframeEvery: 500, msPerStep: 10 }));
   const keyframes = records.flatMap(({ record }) => record.type === "Keyframe" ? [record.before] : []);
   assert(keyframes.length > 15, keyframes.join(" "));
   for (const [i, before] of keyframes.entries()) {
-    // One is due when something is written.
+    // Keyframes are only started during a flush.
     if (i > 0) assert(before - keyframes[i - 1] >= 500 && before - keyframes[i - 1] < 560, keyframes.join(" "));
   }
   await assertAllReplay(records, LONG);
 });
 
-Deno.test("keyframes between the steps take only a part of the bytes", async () => {
+Deno.test("periodic keyframes take a bounded share of the bytes", async () => {
   const life = loneLife({ commands: 2_000 });
   const records = await recordsOn(await record([life], { keyframeEvery: 10, msPerStep: 10 }));
   const keyframes = records.filter(({ record }) => record.type === "Keyframe");
@@ -300,7 +300,7 @@ Deno.test("a node that crashes before its first keyframe is complete leaves step
   await recording.close();
 });
 
-Deno.test("what does not fit into the buffer is left out, and a gap says so", async () => {
+Deno.test("a full buffer drops steps and records a gap", async () => {
   const recording = new Recording(memoryDisk(), { bufferBytes: 3_000 });
   recording.recorder.begin(MIDDLE.first, []);
   await recording.clock.advance(1_000);
@@ -320,7 +320,7 @@ Deno.test("what does not fit into the buffer is left out, and a gap says so", as
   assertEquals(recording.said.filter((line) => line.startsWith("warn: The recorder is dropping steps")).length, 1);
 });
 
-Deno.test("a message that cannot be written is left out with its frame, and the node does not notice", async () => {
+Deno.test("an unencodable message drops its frame without affecting the node", async () => {
   const recording = new Recording();
   recording.recorder.begin(SHORT.first, []);
   await recording.take(SHORT.steps.slice(0, 20));
@@ -334,7 +334,7 @@ Deno.test("a message that cannot be written is left out with its frame, and the 
   assertGreater(replayer.summary.steps, SHORT.steps.length - 25);
 });
 
-Deno.test("after a failed write it goes on with another file, and says what it has lost", async () => {
+Deno.test("after a write error, recording resumes in a new file with a gap", async () => {
   const recording = new Recording();
   recording.recorder.begin(LONG.first, []);
   await recording.take(LONG.steps.slice(0, 1_000));
@@ -354,7 +354,7 @@ Deno.test("after a failed write it goes on with another file, and says what it h
   assertMatch(recording.said.join("\n"), /^info: The recorder resumed/m);
 });
 
-Deno.test("a full disk keeps it from recording until there is room", async () => {
+Deno.test("recording pauses while the disk is full", async () => {
   let capacity = 30_000;
   const disk = memoryDisk({
     get capacity() {
@@ -373,7 +373,7 @@ Deno.test("a full disk keeps it from recording until there is room", async () =>
   assertGreater(replayer.summary.leftOut, 1_000);
 });
 
-Deno.test("a disk that fails for good never stops the node, nor its end", async () => {
+Deno.test("a permanently failing disk blocks neither the node nor its shutdown", async () => {
   const recording = new Recording(memoryDisk({ capacity: 0 }));
   recording.recorder.begin(SHORT.first, []);
   await recording.take(SHORT.steps);
@@ -385,7 +385,7 @@ Deno.test("a slow disk is written to less often", async () => {
   const slow = memoryDisk();
   const clock = new SimulatedClock();
   let writes = 0;
-  // A write that takes 20 ms moves the clock on, since nothing else happens meanwhile.
+  // Simulate a blocking 20 ms write by advancing the clock.
   let passed = 0;
   const disk: Disk = {
     makeFolder: (folder) => slow.makeFolder(folder),
@@ -440,7 +440,7 @@ Deno.test("two recorders do not record into one folder", async () => {
   await next.clock.waitFor(next.recorder.close());
 });
 
-Deno.test("a run in a folder that another one has locked meanwhile waits until it is free", async () => {
+Deno.test("a new run waits while another recorder holds the directory lock", async () => {
   const disk = memoryDisk();
   const recording = new Recording(disk);
   recording.recorder.begin(SHORT.first, []);
@@ -457,13 +457,13 @@ Deno.test("a run in a folder that another one has locked meanwhile waits until i
   assertEquals([differences, summary.runs, summary.leftOut], [[], 2, 50]);
 });
 
-Deno.test("an old segment that cannot be removed stays, and that is said", async () => {
+Deno.test("failing to delete an old segment logs a warning", async () => {
   const recording = new Recording(memoryDisk(), { segmentBytes: 5_000, mostBytes: 20_000 });
   recording.recorder.begin(LONG.first, []);
   recording.disk.fail("remove");
   await recording.take(LONG.steps, 10);
   await assertReplayable(recording.disk);
-  assertEquals(recording.said.filter((line) => line.startsWith("warn: An old part")).length, 1);
+  assertEquals(recording.said.filter((line) => line.startsWith("warn: Cannot delete")).length, 1);
   await recording.close();
 });
 
@@ -474,7 +474,7 @@ Deno.test("nothing is recorded before a run has begun", async () => {
   assertEquals(recording.used(), 0);
 });
 
-Deno.test("a recorder that is closed takes nothing any more, and closes only once", async () => {
+Deno.test("a closed recorder ignores steps, and closing is idempotent", async () => {
   const recording = new Recording();
   recording.recorder.begin(SHORT.first, []);
   await recording.take(SHORT.steps);
@@ -503,19 +503,19 @@ Deno.test("a recorder that is closed leaves no timer behind", async () => {
   await clock.advance(1_000);
   for (const { message, after, outbox } of SHORT.steps) recorder.folded(message, after, outbox);
   await clock.advance(1);
-  assertEquals(timers.size, 1); // what was recorded is written a little later
+  assertEquals(timers.size, 1); // the pending flush
   await clock.waitFor(recorder.close());
   assertEquals(timers.size, 0);
 });
 
-Deno.test("files that are no segments are left alone", async () => {
+Deno.test("files other than segments are left alone", async () => {
   const disk = memoryDisk();
   disk.open("notes.txt", { create: true }).write(Uint8Array.of(1), 0);
   await recordOn(disk, [LONG], { segmentBytes: 5_000, mostBytes: 20_000, msPerStep: 10 });
   assertArrayIncludes(disk.list(""), ["notes.txt"]);
 });
 
-Deno.test("what a start applies is part of the recording", async () => {
+Deno.test("entries applied at startup are recorded", async () => {
   const entries = [1, 2, 3].map((index) => entryAt(proposal(Uint8Array.of(index)), index, 1));
   const first: Node = { ...SHORT.first, term: 1, log: Log.of({ index: 0, term: 0 }, entries), stable: 3, commit: 3 };
   const disk = await record(
@@ -544,7 +544,7 @@ async function assertAllReplay(records: readonly PlacedRecord[], ...lives: reado
   assertEquals(summary.steps, lives.reduce((sum, { steps }) => sum + steps.length, 0));
 }
 
-/** A node that was started with a long log, and goes on. */
+/** A run that starts with a long log. */
 function withLongLog(
   { entries, bytes = 64, commands = 40 }: { entries: number; bytes?: number; commands?: number },
 ): Life {

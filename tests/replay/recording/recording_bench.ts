@@ -75,13 +75,13 @@ async function closed(promise: Promise<void>, clock: ManualClock): Promise<void>
   }
 }
 
-/** CPU time of this process in milliseconds: others use the machine too. */
+/** This process's CPU time in milliseconds, which other load on the machine does not inflate. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }
 
-/** A clock that calls back when it is told to. */
+/** A clock whose timers fire only on request. */
 class ManualClock implements Clock {
   private callbacks: (() => void)[] = [];
 

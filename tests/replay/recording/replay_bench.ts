@@ -1,9 +1,8 @@
 /**
- * How fast recordings are read and replayed, beside `JSON.parse` alone on the same lines; and what a long one takes to open
- * as a timeline, to keep, and to jump about in:
- * `deno run -A --v8-flags=--expose-gc tests/replay/recording/replay_bench.ts [STEPS]`.
+ * Measures the CPU time to read and replay recordings, compared with `JSON.parse` alone, and the time and memory of a
+ * long timeline. Three nodes replicate 64-byte payloads and compact periodically.
  *
- * Three nodes replicate payloads of 64 bytes, and cut their logs now and then. All times are CPU time of this process.
+ * `deno run -A --v8-flags=--expose-gc tests/replay/recording/replay_bench.ts [STEPS]`
  *
  * @module
  */
@@ -17,7 +16,7 @@ import type { PlacedRecord, RecordingFile } from "../../../effects/replay/record
 import { type Recorded, steadyCluster } from "./steady_cluster.ts";
 
 const ROUNDS = 5;
-/** So many lines come at a time, as they do from a file. */
+/** Lines per batch, similar to reading a file. */
 const BATCH = 2_000;
 
 function cpuMs(): number {
@@ -32,7 +31,7 @@ function filesOf({ segments }: Recorded): readonly RecordingFile[] {
 async function linesOf(recorded: Recorded): Promise<readonly (readonly string[])[]> {
   const lines: string[] = [];
   for await (const some of exportLines(readRecording(filesOf(recorded)))) lines.push(...some);
-  // Lines of a file are parts of a long text.
+  // Make the lines slices of one string, as they are when read from a file.
   const text = lines.join("\n");
   const batches: string[][] = [];
   let at = 0;
@@ -86,7 +85,7 @@ function percent(ratio: number): string {
   return `${Math.round(100 * ratio)} %`;
 }
 
-/** Bytes in use once everything that can go is gone; some of it goes only after a while. */
+/** Memory in use after garbage collection, which needs several rounds. */
 async function used(): Promise<number> {
   const collect: unknown = Reflect.get(globalThis, "gc");
   for (let i = 0; i < 4; i++) {
@@ -97,7 +96,7 @@ async function used(): Promise<number> {
   return heapUsed + external;
 }
 
-/** What every state of a run takes if all of them are kept. */
+/** Measures the memory per state when all states of a run are retained. */
 async function keepAll(recorded: readonly Recorded[]): Promise<void> {
   let [all, count] = [0, 0];
   const each: string[] = [];

@@ -12,7 +12,7 @@ const RECORDS = await recordsOn(await record([LIFE], { keyframeEvery: 100, msPer
 
 type Reducer = (node: Node, message: Message) => Step;
 
-/** The reducer, but for what `change` makes of the outcome of one step. */
+/** The core's reducer with `change` applied to the outcome of one step. */
 function broken(at: number, change: (step: Step) => Step): Reducer {
   let count = 0;
   return (node, message) => {
@@ -36,11 +36,11 @@ function withOutbox(change: (outbox: Outbox) => Outbox): (step: Step) => Step {
   return ([node, outbox]) => [node, change(outbox)];
 }
 
-Deno.test("a reducer that works as it did has no difference", async () => {
+Deno.test("an unchanged reducer has no differences", async () => {
   assertEquals(await differences(step), []);
 });
 
-Deno.test("a state that comes out different is found at its step, and named", async () => {
+Deno.test("a diverging state is reported at its step", async () => {
   for (const at of [1, 2, 57, 180, LIFE.steps.length]) {
     const changes: readonly ((node: Node) => Node)[] = [
       (node) => ({ ...node, electionElapsed: node.electionElapsed + 1 }),
@@ -65,7 +65,7 @@ Deno.test("a state that comes out different is found at its step, and named", as
   }
 });
 
-Deno.test("an outbox that comes out different is found at its step, and named", async () => {
+Deno.test("a diverging outbox is reported at its step", async () => {
   for (const at of [1, 2, 57, 180, LIFE.steps.length]) {
     const changes: readonly ((outbox: Outbox) => Outbox)[] = [
       (outbox) => [...outbox, { type: "SnapshotWanted", to: 3 }],
@@ -82,7 +82,7 @@ Deno.test("an outbox that comes out different is found at its step, and named", 
   }
 });
 
-Deno.test("a payload that comes out different is found at its step", async () => {
+Deno.test("a diverging payload is reported at its step", async () => {
   const at = LIFE.steps.findIndex(({ outbox }) => outbox.some(({ type }) => type === "Apply")) + 40;
   const step = LIFE.steps.findIndex(({ outbox }, i) => i >= at && outbox.some(({ type }) => type === "Apply")) + 1;
   const flipped = withOutbox((outbox) =>
@@ -95,7 +95,7 @@ Deno.test("a payload that comes out different is found at its step", async () =>
   assertEquals((await differences(broken(step, flipped))).map((difference) => difference.step), [step]);
 });
 
-Deno.test("an entry that comes out different in the log alone is found at its step", async () => {
+Deno.test("an entry that diverges only in the log is reported at its step", async () => {
   const at = LIFE.steps.findIndex(({ message }) => message.type === "Propose") + 1;
   const [difference] = await differences(broken(
     at,
@@ -108,8 +108,8 @@ Deno.test("an entry that comes out different in the log alone is found at its st
   assertEquals([difference.step, difference.what], [at, "state"]);
 });
 
-Deno.test("what the look at every step does not see is found by the hash of the whole state", async () => {
-  // A queue that holds other messages than it should, but as many, with as many bytes and the same one in front.
+Deno.test("the full state hash catches what the per-step digest misses", async () => {
+  // An in-flight queue with different contents but the same count, bytes and first element.
   const lives = randomLives(40).flatMap((lives) => lives).filter(({ steps }) =>
     steps.some(({ after }) => queueOf(after))
   );
@@ -129,7 +129,7 @@ Deno.test("a reducer that throws is found at its step", async () => {
   assertEquals([difference.step, difference.what, difference.details], [33, "error", "Error: It is broken"]);
 });
 
-Deno.test("where nobody wants to compare, everything is replayed and nothing differs", async () => {
+Deno.test("without verification, every step is replayed and nothing differs", async () => {
   const checks = RECORDS.map(({ record, place }): PlacedRecord => ({
     record: record.type === "Steps" ? { ...record, checks: record.checks.map((check) => check ^ 1) } : record,
     place,
@@ -143,7 +143,7 @@ Deno.test("where nobody wants to compare, everything is replayed and nothing dif
   assertEquals([none.length, steps.length], [0, LIFE.steps.length]);
 });
 
-Deno.test("after a difference the rest of the run is not judged, but the next run is", async () => {
+Deno.test("a divergence skips the rest of its run, but not the next run", async () => {
   const records = await recordsOn(await record([LIFE, LIFE], { msPerStep: 10 }));
   let count = 0;
   const found = await differences((node, message) => {
@@ -154,7 +154,7 @@ Deno.test("after a difference the rest of the run is not judged, but the next ru
   assertEquals(found.map(({ run, step }) => [run, step]), [[1, 50], [2, 21]]);
 });
 
-Deno.test("a keyframe that is not the state there is found", async () => {
+Deno.test("a keyframe that differs from the replayed state is reported", async () => {
   const at = RECORDS.findIndex(({ record }) => record.type === "Keyframe" && record.cause === "interval");
   const { record, place } = RECORDS[at];
   assert(record.type === "Keyframe", record.type);
@@ -167,7 +167,7 @@ Deno.test("a keyframe that is not the state there is found", async () => {
   assertEquals(found[0].place, place);
 });
 
-Deno.test("a replay may begin at any segment, and comes to the same", async () => {
+Deno.test("replaying from any segment gives the same result", async () => {
   const records = await recordsOn(await record([LIFE], { segmentBytes: 1_500, msPerStep: 10 }));
   const { seen: all } = await replayed(records);
   const begins = records.flatMap(({ record }, i) => record.type === "Segment" ? [i] : []);
@@ -179,7 +179,7 @@ Deno.test("a replay may begin at any segment, and comes to the same", async () =
   }
 });
 
-Deno.test("whoever watches sees every start and every step, with its place", async () => {
+Deno.test("watch callbacks receive every start and step with its position", async () => {
   const starts: unknown[] = [];
   const numbers: number[] = [];
   let last: Node | null = null;
@@ -204,7 +204,7 @@ Deno.test("whoever watches sees every start and every step, with its place", asy
   assertEquals(numbers, LIFE.steps.map((_, i) => i + 1));
 });
 
-Deno.test("a summary says what happened", async () => {
+Deno.test("the summary counts a run's events", async () => {
   const { summary } = await replayRecords([RECORDS]);
   const { applied, committed, elected, firstTerm, lastTerm, runs, snapshotsMade, steps } = summary;
   assertEquals({ applied, committed, elected, firstTerm, lastTerm, runs, snapshotsMade, steps }, {
@@ -219,7 +219,7 @@ Deno.test("a summary says what happened", async () => {
   });
 });
 
-longTest("a summary counts what random runs hold", async () => {
+longTest("the summary matches the events of random runs", async () => {
   const total = { elected: 0, refused: 0, rejected: 0, snapshotsSent: 0, configurations: 0 };
   const reasons = new Set<string>();
   for (const lives of randomLives(60)) {

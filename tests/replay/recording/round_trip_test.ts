@@ -15,7 +15,7 @@ const SMALL = { hashEvery: 5, keyframeEvery: 13, segmentBytes: 2_000, msPerStep:
 
 const CLUSTERS = randomLives(RUNS);
 
-Deno.test("what was recorded replays to the same states and outboxes", async () => {
+Deno.test("a recording replays to the same states and outboxes", async () => {
   let steps = 0;
   for (const lives of ofEachNode()) {
     const { replayer, seen: got } = await replayed(await recordsOn(await record(lives, SMALL)));
@@ -28,7 +28,7 @@ Deno.test("what was recorded replays to the same states and outboxes", async () 
   assert(steps > times(3_000), `${steps} steps`);
 });
 
-Deno.test("what was exported replays to the same states and outboxes", async () => {
+Deno.test("an export replays to the same states and outboxes", async () => {
   for (const payloads of ["full", "hash", "none"] as const) {
     for (const lives of ofEachNode(times(20, 4))) {
       const records = await recordsOn(await record(lives, { ...SMALL, payloads }));
@@ -42,7 +42,7 @@ Deno.test("what was exported replays to the same states and outboxes", async () 
 });
 
 for (const payloads of ["hash", "none"] as const) {
-  Deno.test(`without payloads, "${payloads}", it replays to the same but for them`, async () => {
+  Deno.test(`payload mode "${payloads}" replays identically except for payloads`, async () => {
     let leftOut = 0;
     for (const lives of ofEachNode(times(25, 5))) {
       const records = await recordsOn(await record(lives, { ...SMALL, payloads }));
@@ -62,7 +62,7 @@ for (const payloads of ["hash", "none"] as const) {
   });
 }
 
-Deno.test("a recording that keeps hashes of payloads has the hashes of one that keeps them whole", async () => {
+Deno.test("hash mode and full mode record the same hashes", async () => {
   let others = 0;
   for (const lives of ofEachNode(times(20, 4))) {
     const [full, hash, none] = await Promise.all(
@@ -90,7 +90,7 @@ Deno.test("a recording without payloads does not hold them", async () => {
   }
 });
 
-/** The lives of every node of every run, where it took a step. */
+/** The non-empty runs of each node of each random cluster. */
 function ofEachNode(runs: number = RUNS): readonly (readonly Life[])[] {
   return CLUSTERS.slice(0, runs).flatMap((lives) =>
     [...new Set(lives.map(({ id }) => id))]
@@ -106,12 +106,12 @@ async function throughLines(records: readonly PlacedRecord[]): Promise<readonly 
 }
 
 async function hashesOf(lives: readonly Life[], payloads: Payloads): Promise<unknown> {
-  // Where keyframes come depends on how many bytes there are between, and the chains of hashes begin anew with each of them.
+  // Avoid periodic keyframes: their positions depend on byte counts, and each one resets the hash chains.
   const records = await recordsOn(await record(lives, { hashEvery: 5, payloads }));
   return records.flatMap(({ record }) => record.type === "Steps" ? [record.hashes, record.checks] : []);
 }
 
-/** A step as text, with the length of every payload in the place of it. */
+/** Serializes a step with each payload replaced by its length. */
 function withoutData({ message, after, outbox }: LifeStep): string {
   return canonical(blanked({ message, after: { ...after, log: entriesOf(after) }, outbox }));
 }

@@ -1,4 +1,4 @@
-/** Whatever is changed of a state or an outbox, its hash is another one. */
+/** Any change to a state or outbox changes its hash. */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { configuration, type Effect, type Entry, Log, type Node, type Outbox } from "../../../core/mod.ts";
 import { Hasher, hexadecimal } from "../../../effects/replay/recording/hash.ts";
@@ -24,7 +24,7 @@ const EFFECTS: readonly Effect[] = [
   ...Object.values(samples.FAULT_REASONS).map((reason): Effect => ({ type: "Fault", reason })),
 ];
 
-Deno.test("a state that differs anywhere has another hash", () => {
+Deno.test("any change to a state changes its hash", () => {
   for (const node of NODES) {
     const hash = hexadecimal(stateHash(node));
     let count = 0;
@@ -47,7 +47,7 @@ Deno.test("states in different roles have different hashes", () => {
   assertEquals(new Set(alike.map(digestOf)).size, 3);
 });
 
-Deno.test("the look at a state after every step sees all that is not inside of a list", () => {
+Deno.test("the per-step digest covers everything except the inside of lists", () => {
   for (const node of NODES) {
     const digest = digestOf(node);
     for (const { path, value } of changesOf(node)) {
@@ -57,7 +57,7 @@ Deno.test("the look at a state after every step sees all that is not inside of a
   }
 });
 
-Deno.test("the look at a state depends on nothing but the state", () => {
+Deno.test("the per-step digest depends only on the state", () => {
   const log = new LogHash("full");
   const digest = new StateDigest(log);
   for (const node of [...NODES, ...NODES.toReversed()]) {
@@ -68,7 +68,7 @@ Deno.test("the look at a state depends on nothing but the state", () => {
   }
 });
 
-Deno.test("an outbox that differs anywhere has another hash", () => {
+Deno.test("any change to an outbox changes its hash", () => {
   let count = 0;
   for (const effect of EFFECTS) {
     const outbox: Outbox = [effect];
@@ -87,19 +87,19 @@ Deno.test("different outboxes have different hashes", () => {
   assertEquals(new Set(outboxes.map((outbox) => hashOf(outbox))).size, different);
 });
 
-Deno.test("an entry of another type has another hash", () => {
+Deno.test("an entry's type affects its hash", () => {
   const [entry] = samples.ENTRIES;
   const types = ["normal", "confChange", "confChangeV2", "empty"] as const;
   const hashes = types.map((type) => hashOf([{ type: "Apply", entries: [{ ...entry, type }] }]));
   assertEquals(new Set(hashes).size, types.length);
 });
 
-Deno.test("effects in another order are another outbox", () => {
+Deno.test("the order of effects affects the hash", () => {
   const { Persist, Send } = samples.EFFECTS;
   assertNotEquals(hashOf([Persist, Send]), hashOf([Send, Persist]));
 });
 
-Deno.test("an outbox has the same hash, whether its entries are known already or not", () => {
+Deno.test("cached entry hashes do not affect an outbox's hash", () => {
   const { leader } = samples.NODES;
   const known = new LogHash("full");
   known.reset(leader.log);
@@ -111,7 +111,7 @@ Deno.test("an outbox has the same hash, whether its entries are known already or
   assertEquals(hexadecimal(hasher.hash()), hashOf(outbox));
 });
 
-Deno.test("without payloads, what they hold makes no difference, but their length does", () => {
+Deno.test("without payloads, only their length affects the hash", () => {
   const [entry] = samples.ENTRIES;
   const other: Entry = { ...entry, data: Uint8Array.of(9, 9, 9, 9, 9) };
   const longer: Entry = { ...entry, data: new Uint8Array(6) };
@@ -132,18 +132,18 @@ Deno.test("without payloads, what they hold makes no difference, but their lengt
   assertNotEquals(hexadecimal(stateHash(node(entry), "none")), hexadecimal(stateHash(node(longer), "none")));
 });
 
-Deno.test("a configuration change counts with what it holds, also without payloads", () => {
+Deno.test("configuration changes are hashed in full even without payloads", () => {
   const change = samples.ENTRIES[1];
   const other: Entry = { ...change, data: change.data.with(0, change.data[0] ^ 1) };
   const outboxOf = (entry: Entry): Outbox => [{ type: "Apply", entries: [entry] }];
   assertNotEquals(hashOf(outboxOf(change), "none"), hashOf(outboxOf(other), "none"));
 });
 
-/** The changes that make a state, and not something that no reducer comes to. */
+/** The mutations that yield a well-formed state. */
 function* changesOf(node: Node): Generator<Changed<Node>> {
   for (const changed of everyChange(node)) {
     const { path, value } = changed;
-    // These follow from the lists of members, and a queue is its elements.
+    // Skip derived fields.
     if (/^\.configuration\.(members|incoming|outgoing)/.test(path)) continue;
     if (/inflights/.test(path)) continue;
     if (path.startsWith(".options.")) {
@@ -156,7 +156,7 @@ function* changesOf(node: Node): Generator<Changed<Node>> {
   }
 }
 
-// Of lists, the first and last elements are seen as far as they are of interest; of logs, what steps change.
+// The digest covers only the ends of lists, and the changes to the log.
 function isInsideOfAList(path: string): boolean {
   return /^\.log(\[|\.first|$)/.test(path) || /^\.(heldReads|own\.reads\.pending)\[\d+\]/.test(path);
 }
@@ -175,7 +175,7 @@ function hashOf(outbox: Outbox, payloads: Payloads = "full"): string {
   return hexadecimal(hasher.hash());
 }
 
-/** The same state, of which no part is the same object. */
+/** A deep copy of a state. */
 function structured(node: Node): Node {
   const log = Log.of(node.log.snapshot, node.log.slice(node.log.first, node.log.last.index));
   return { ...structuredClone({ ...node, log: null }), log } as Node;

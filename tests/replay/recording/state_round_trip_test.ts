@@ -1,7 +1,6 @@
 /**
- * Whatever state a node is in: a recording that begins with it gives it back, in both forms, and the node that was read goes
- * on as the one that was written. The states are those of random clusters that have heard more random messages. What states
- * and messages have to hold is counted.
+ * Any state round-trips through both recording formats and then behaves like the original. States come from random
+ * clusters plus random messages, and the test verifies that they cover every field's variants.
  */
 import { assertEquals } from "@std/assert";
 import fc from "fast-check";
@@ -31,7 +30,7 @@ import { MESSAGES } from "../../runtime/wire/samples.ts";
 import { type LifeStep, randomLives, record, recordsOn } from "./lives.ts";
 import { longTest, times } from "../../long.ts";
 
-/** What the members of values were: there or not, true or false, empty or not, or which name. */
+/** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */
 class Forms {
   readonly #seen = new Map<string, Set<string>>();
 
@@ -54,17 +53,16 @@ class Forms {
     }
   }
 
-  /** The members that were always there or never, always true or never, always empty or never. */
+  /** The fields for which only one of two variants was seen. */
   get halves(): readonly string[] {
     return this.all.filter((line) => /: (none|some|false|true|\[.?\])$/.test(line));
   }
 
-  /** The members that are names, and which. */
+  /** The string fields and their observed values. */
   get names(): readonly string[] {
     return this.all.filter((line) => !/: (none|some|false|true|\[.?\])(, |$)/.test(line));
   }
 
-  /** All members. */
   get all(): readonly string[] {
     return [...this.#seen].map(([path, forms]) => `${path}: ${[...forms].sort().join(", ")}`).sort();
   }
@@ -78,20 +76,22 @@ function isInflights(value: object): value is Inflights {
   return "front" in value && "back" in value;
 }
 
-/** One state of each kind that random clusters come to: among all of them, the rare ones would hardly be drawn. */
+/** One state of each kind, so that rare kinds are sampled as often as common ones. */
 const POOL: readonly Node[] = [
   ...new Map(
     randomLives(times(150, 1), 60).flat().flatMap(({ steps }) => steps).map(({ after }) => [kindOf(after), after]),
   ).values(),
 ];
 
-/** A state, and messages that are told next. */
+/** A state and its next inputs. */
 interface Case {
   readonly node: Node;
   readonly messages: readonly Message[];
 }
 
-/** States that have heard more messages, whose numbers are those of the state: others would be refused. */
+/**
+ * States after further random messages, whose terms and indexes are chosen near the state's so that they are accepted.
+ */
 const cases: fc.Arbitrary<Case> = fc.tuple(fc.constantFrom(...POOL), fc.boolean()).chain(([first, lenient]) => {
   const { applied, commit, configuration, id, log, term } = first;
   const number = fc.constantFrom(
@@ -123,7 +123,7 @@ const cases: fc.Arbitrary<Case> = fc.tuple(fc.constantFrom(...POOL), fc.boolean(
 });
 
 longTest(
-  "whatever state a node is in comes back from either form of a recording, and goes on as it would have",
+  "any state round-trips through both formats and continues identically",
   async () => {
     const [states, told, types] = [new Forms(), new Forms(), new Set<string>()];
     await fc.assert(
@@ -157,10 +157,10 @@ async function assertRoundTrips(node: Node, messages: readonly Message[]): Promi
   }
 }
 
-/** What may be there, true or empty in a state was so, and was not so. */
+/** Asserts that the sampled states covered both variants of every field. */
 function assertOfEveryKind({ halves, names }: Forms): void {
   assertEquals(halves, [
-    "configuration.incoming: […]", // a node that knows of no cluster takes part in none
+    "configuration.incoming: […]", // every sampled node has a configuration
     "configuration.members: […]",
     "configuration.voters: […]",
     "own.progress: […]",
@@ -176,7 +176,7 @@ function assertOfEveryKind({ halves, names }: Forms): void {
   ]);
 }
 
-/** The same of messages. */
+/** Asserts the same coverage for messages. */
 function assertOfEveryForm({ halves, names }: Forms): void {
   assertEquals(halves, []);
   assertEquals(names, [
@@ -188,7 +188,7 @@ function assertOfEveryForm({ halves, names }: Forms): void {
   ]);
 }
 
-/** What a node does, whatever its numbers. */
+/** Classifies a state by its shape, ignoring numeric values. */
 function kindOf({ configuration, heldReads, own, pendingSnapshot, role, vote }: Node): string {
   const forms = new Forms();
   forms.see("", { votersOutgoing: configuration.votersOutgoing, heldReads, own, pendingSnapshot, role, vote });

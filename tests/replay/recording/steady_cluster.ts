@@ -1,6 +1,5 @@
 /**
- * A cluster of bare reducers that replicates one proposal after the other without trouble, and the recordings of all its
- * nodes: as long as a benchmark needs them, and always the same.
+ * Deterministic recordings of any length, from a fault-free cluster of bare reducers. Used by benchmarks.
  *
  * @module
  */
@@ -25,31 +24,27 @@ import type { FileRecorderOptions } from "../../../effects/replay/recording/reco
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
 import { right } from "../../either.ts";
 
-/** What a cluster does. */
+/** The workload. */
 export interface Steady {
   /** About how many steps all nodes take together. */
   readonly steps: number;
-  /** How many nodes there are; three if it is not given. */
+  /** Default: 3. */
   readonly nodes?: number;
-  /** How many bytes a proposal has; 64 if it is not given. */
+  /** The size of each proposal. Default: 64. */
   readonly bytes?: number;
-  /** After so many proposals the logs are cut; 4,096 if it is not given. */
+  /** The number of proposals between compactions. Default: 4,096. */
   readonly compactEvery?: number;
-  /** How it is recorded. */
   readonly recorder?: Partial<FileRecorderOptions>;
 }
 
 /** The recording of a node: its segments, each in pieces. */
 export interface Recorded {
-  /** The node. */
   readonly id: NodeId;
-  /** The segments. */
   readonly segments: readonly { readonly name: string; readonly chunks: readonly Bytes[] }[];
-  /** How many steps it took. */
   readonly steps: number;
 }
 
-/** Lets a cluster live, and returns the recordings of its nodes. */
+/** Runs the workload and returns each node's recording. */
 export async function steadyCluster(steady: Steady): Promise<readonly Recorded[]> {
   const cluster = new Cluster(steady);
   cluster.tell(1, { type: "Campaign" });
@@ -57,7 +52,7 @@ export async function steadyCluster(steady: Steady): Promise<readonly Recorded[]
   return await cluster.close();
 }
 
-/** A clock that calls back when it is told to. */
+/** A clock whose timers fire only on request. */
 class ManualClock implements Clock {
   #now = 0;
   #callbacks: (() => void)[] = [];
@@ -139,7 +134,7 @@ class Cluster {
     this.#recorders.forEach((recorder, i) => recorder.begin(this.#nodes[i], []));
   }
 
-  /** Replicates the proposal number `i`; now and then all nodes tick, and cut their logs. */
+  /** Replicates proposal `i`, with periodic ticks and compactions. */
   propose(i: number): void {
     const data = new Uint8Array(this.#bytes).fill(i & 255);
     this.tell(1, { type: "Propose", ticket: i, entries: [proposal(data)] });
@@ -148,7 +143,7 @@ class Cluster {
     if (i % this.#compactEvery === 0) { for (const id of this.#ids) this.#compact(id); }
   }
 
-  /** Tells a node something, and does whatever follows from it. */
+  /** Delivers a message and executes all resulting effects. */
   tell(id: NodeId, message: Message): void {
     const inbox: [id: NodeId, message: Message][] = [[id, message]];
     for (let at = 0; at < inbox.length; at++) {

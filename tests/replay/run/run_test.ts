@@ -6,7 +6,7 @@ import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { loneLife, record, recordsOn } from "../recording/lives.ts";
 import { chaos } from "../stories/chaos.ts";
 
-Deno.test("runs that are written are read again as they were, and replay", async () => {
+Deno.test("runs round-trip through a recording and replay", async () => {
   for (const runs of chaos(3, 3).values()) {
     const lines = linesOfRuns(runs);
     const records = [];
@@ -27,7 +27,7 @@ Deno.test("the runs of a recording on a disk have the inputs that were recorded"
   assertEquals([differences, summary.runs, summary.steps], [[], 2, 2 * life.steps.length]);
 });
 
-Deno.test("what follows a gap is a run of its own, and is written behind one", async () => {
+Deno.test("the steps after a gap form a separate part, and are written after a gap", async () => {
   const life = loneLife({ commands: 40 });
   const run = runOf(life.first, life.steps.map(({ message }) => message));
   const [head, tail] = [run.inputs.slice(0, 20), run.inputs.slice(50)];
@@ -42,7 +42,7 @@ Deno.test("what follows a gap is a run of its own, and is written behind one", a
   assertEquals(again.map(({ before, inputs }) => [before, inputs.length]), [[0, 20], [50, tail.length]]);
 });
 
-Deno.test("the state after a step is the one that the step came to", () => {
+Deno.test("stateAfter returns the state that a step produced", () => {
   const life = loneLife({ commands: 5 });
   const run = runOf(life.first, life.steps.map(({ message }) => message));
   assertEquals(stateAfter(run, 0), life.first);

@@ -10,7 +10,7 @@ Deno.test("minimize() leaves exactly what is needed", () => {
   }
 });
 
-Deno.test("nothing can be taken away alone from what minimize() leaves", () => {
+Deno.test("no single element can be removed from the result of minimize()", () => {
   const holds = (part: readonly number[]): boolean =>
     part.filter((n) => n % 3 === 0).length >= 5 && part.length % 2 === 1;
   const least = minimize(NUMBERS.slice(0, 51), holds);
@@ -18,7 +18,7 @@ Deno.test("nothing can be taken away alone from what minimize() leaves", () => {
   least.forEach((one, i) => assert(!holds(least.toSpliced(i, 1)), `${one} is not needed in ${least.join(" ")}`));
 });
 
-Deno.test("minimize() tries at most as often as it may, and says how far it is", () => {
+Deno.test("minimize() respects its attempt limit and reports progress", () => {
   const seen: [number, number][] = [];
   const least = minimize(NUMBERS, (part) => part.includes(7), {
     tries: 5,
@@ -29,7 +29,7 @@ Deno.test("minimize() tries at most as often as it may, and says how far it is",
   assertEquals(seen.map(([tries]) => tries), [1, 2, 3, 4, 5]);
 });
 
-Deno.test("minimizeWith() goes on with what an attempt says is enough", () => {
+Deno.test("minimizeWith() continues with the part that an attempt returns", () => {
   let attempts = 0;
   const least = minimizeWith(NUMBERS, (part) => {
     attempts++;

@@ -24,14 +24,14 @@ import { longTest } from "../../long.ts";
 const LIFE = loneLife({ commands: 500 });
 const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
 
-/** No index behind 3 is committed: which is wrong, but small to show. */
+/** A deliberately false property with a small counterexample: nothing after index 3 is committed. */
 const COMMITS_LITTLE: Property = () => ({ after }) => after.commit > 3 ? `index ${after.commit} is committed` : null;
 
-Deno.test("a property that holds has nothing to be shrunk", () => {
+Deno.test("shrinking returns null if the property holds", () => {
   assertEquals(shrink(scriptOf(RUN), () => () => null), null);
 });
 
-Deno.test("what is left is possible, violates the property in its last line, and is small", () => {
+Deno.test("the shrunk script is small, playable, and violates the property in its last line", () => {
   const shrunk = shrink(scriptOf(RUN), COMMITS_LITTLE);
   assertExists(shrunk);
   const { lines } = shrunk.script;
@@ -49,7 +49,7 @@ Deno.test("what is left is possible, violates the property in its last line, and
   assertEquals(data.filter((entry) => entry.data.length !== 0), []);
 });
 
-Deno.test("a limit of tries is kept, and what was found by then is handed out", () => {
+Deno.test("the best script so far is returned at the attempt limit", () => {
   const shrunk = shrink(scriptOf(RUN), COMMITS_LITTLE, { tries: 10 });
   assertExists(shrunk);
   assertLessOrEqual(shrunk.tries, 10);
@@ -71,7 +71,7 @@ longTest("a long script of one node may begin in the middle", () => {
   assert(shrunk !== null && shrunk.script.lines.length <= 16, `${shrunk?.script.lines.length}`);
 });
 
-Deno.test("nobody receives what no node of the script has said, and no disk reports what it was not asked for", async () => {
+Deno.test("playing skips unsent messages and unrequested disk completions", async () => {
   const timeline = await timelineIn(CUT_OFF);
   const script = scriptOfTimeline(timeline);
   assertEquals([...play(script)].length, timeline.length);
@@ -118,11 +118,11 @@ Deno.test("a check of a cluster is shrunk over all nodes: two votes in one term 
   const shrunk = shrink(script, ONE_LEADER, { step: twice.step, tries: 3_000 });
   assertExists(shrunk);
   assertStringIncludes(shrunk.objection.sentence, "both lead term 1");
-  // Two campaigns, the two own votes, four questions, and the four answers that make two majorities of five.
+  // Two campaigns, two self-votes, four requests, and the four responses that make two majorities of five.
   assertEquals(shrunk.script.lines.length, 12);
 });
 
-Deno.test("what was shrunk is written as recordings that replay, and with restarts as runs", async () => {
+Deno.test("a shrunk script exports as replayable recordings, with one run per restart", async () => {
   const timeline = await timelineOf(chaos(1, 2));
   const script = scriptOfTimeline(timeline);
   for (const some of runsOfScript(script).values()) {
@@ -132,7 +132,7 @@ Deno.test("what was shrunk is written as recordings that replay, and with restar
   }
 });
 
-Deno.test("a test file says what it imports, holds the lines, and nothing that it does not need", () => {
+Deno.test("the generated test has the script and only the imports that it needs", () => {
   const shrunk = shrink(scriptOf(RUN), COMMITS_LITTLE, { tries: 300 });
   assertExists(shrunk);
   const file = {

@@ -152,7 +152,7 @@ testsThatNeed("read")("what a timeline is made of runs in browsers: nothing of i
       if (found.has(file)) continue;
       const text = await Deno.readTextFile(new URL(file));
       found.set(file, text);
-      todo.push(...importsOf(text, file));
+      todo.push(...importsOf(text.replaceAll(/^import type [^;]*;/gm, ""), file));
     }
     assertGreater(found.size, 60);
     for (const [file, text] of found) {

@@ -98,8 +98,8 @@ test("view rejects invalid files and invalid or busy ports", () =>
     const cases: readonly (readonly [args: readonly string[], error: string])[] = [
       [[`${folder}/none`], "none: "],
       [[`${folder}/text`], "text: no Raft messages found."],
-      [[`${folder}/run`, "--port", "x"], '"x" is no port.'],
-      [[`${folder}/run`, "--port", "65536"], '"65536" is no port.'],
+      [[`${folder}/run`, "--port", "x"], '"x" is not a port.'],
+      [[`${folder}/run`, "--port", "65536"], '"65536" is not a port.'],
       [[`${folder}/run`, "--port", `${taken.addr.port}`], `port ${taken.addr.port} is in use.`],
       [[], "missing required argument"],
     ];
@@ -166,7 +166,7 @@ test("demo rejects an invalid port before running", async () => {
   for (const args of [["--text"], ["--no-open"], []]) {
     const output = new CapturedOutput();
     assertEquals([await main(["demo", "--port", "x", ...args], output), output.lines], [2, []]);
-    assertStringIncludes(output.errors.join("\n"), '"x" is no port.');
+    assertStringIncludes(output.errors.join("\n"), '"x" is not a port.');
   }
 });
 
