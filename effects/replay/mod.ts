@@ -38,7 +38,7 @@ export { findingsOf } from "./findings/findings_of.ts";
 export type { Cause, Consequence, Finding, Ways } from "../runtime/findings/finding.ts";
 export { explainIndex } from "./explain/entry.ts";
 export { explainLeadership, explainTerm } from "./explain/leadership.ts";
-export { explainOddities } from "./explain/oddities.ts";
+export { explainOddities } from "./explain/anomalies.ts";
 export { linesOfSentences, type Sentence } from "./explain/sentence.ts";
 export { describeNode, explainStep } from "./explain/step.ts";
 export { explainTicket, stepsWithTicket } from "./explain/ticket.ts";

@@ -31,7 +31,7 @@ export function checkRecordings(found: readonly FoundRecording[], output: Output
     TE.flatMap((recordings) =>
       withProgress(output, bytesOf(recordings), (bar) => attempt(() => readAll(recordings, bar)))
     ),
-    TE.map(() => unfinished.tell(output)),
+    TE.map(() => unfinished.warn(output)),
   );
 }
 

@@ -61,7 +61,7 @@ function betweenRecordings([a, b]: Names, { run }: DiffOptions, output: Output):
       ({ left, right }) => pairsOf(a, unfinished.in(left), { path: b, recordings: unfinished.in(right) }),
     ),
     TE.flatMap(({ pairs }) => verdictOn([a, b], pairs, null, output)),
-    TE.tapIO(() => () => unfinished.tell(output)),
+    TE.tapIO(() => () => unfinished.warn(output)),
   );
 }
 
@@ -112,7 +112,7 @@ function versionsOnNodes(
   return pipe(
     pairsOf(names[0], unfinished.in(recordings), null),
     TE.flatMap((pairs) => verdictOn(names, pairs, other, output)),
-    TE.tapIO(() => () => unfinished.tell(output)),
+    TE.tapIO(() => () => unfinished.warn(output)),
   );
 }
 

@@ -143,7 +143,7 @@ export function compareNodes(
   const work = ({ sides: [a, b] }: Pair) =>
     a === null || b === null ? 0 : other === null ? 2 * a.bytes + b.bytes : 2 * a.bytes;
   return withProgress(output, pairs.reduce((sum, pair) => sum + work(pair), 0), (bar) => {
-    const comparing = new Comparing(other?.step ?? null, bar);
+    const comparing = new NodeComparer(other?.step ?? null, bar);
     return pipe(
       TE.fromTask(() => bar.ready()), // comparing never yields to the event loop, so load the bar first
       TE.flatMap(() => pipe(pairs, TE.traverseSeqArray((pair) => compared(pair, other, comparing)))),
@@ -154,7 +154,7 @@ export function compareNodes(
 function compared(
   { node, sides: [a, b] }: Pair,
   other: Version | null,
-  comparing: Comparing,
+  comparing: NodeComparer,
 ): TaskEither<Problem, Compared> {
   const only = b === null ? "first" : a === null ? "second" : null;
   const names = [a?.name ?? null, other?.name ?? b?.name ?? null] as const;
@@ -165,7 +165,7 @@ function compared(
 }
 
 /** Progress counts each byte when it is read, and the first side's bytes again when they are compared. */
-class Comparing {
+class NodeComparer {
   readonly #other: Reducer | null;
   readonly #bar: Progress;
   #bytes = 0;

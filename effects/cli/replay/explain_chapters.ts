@@ -13,7 +13,7 @@ import { explainKey } from "../../replay/explain/key.ts";
 import { type KeyWrites, similarKeys, writesOf } from "../../replay/explain/key_writes.ts";
 import { explainLeadership, explainTerm, termsIn } from "../../replay/explain/leadership.ts";
 import { explainFindings } from "../../replay/findings/explain_findings.ts";
-import { explainOddities } from "../../replay/explain/oddities.ts";
+import { explainOddities } from "../../replay/explain/anomalies.ts";
 import type { Sentence } from "../../replay/explain/sentence.ts";
 import { explainStep } from "../../replay/explain/step.ts";
 import { explainRange } from "../../replay/explain/time_range.ts";

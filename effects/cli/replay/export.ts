@@ -20,7 +20,7 @@ import type { ExportOptions } from "./options.ts";
 import { writeFile } from "./output_files.ts";
 
 /** The number of steps drawn without `--to-step`. */
-const DRAWN = 200;
+const DEFAULT_DIAGRAM_STEPS = 200;
 
 /** Runs `export`. Exits with 2 if reading or writing fails. */
 export function exportRecordings(options: ExportOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -60,7 +60,7 @@ function asJson(file: string, lines: number): string {
 }
 
 function diagramOf(timeline: Timeline, { from = 1, toStep }: ExportOptions): Either<Problem, readonly string[]> {
-  const to = toStep ?? from + DRAWN - 1;
+  const to = toStep ?? from + DEFAULT_DIAGRAM_STEPS - 1;
   if (to < from) {
     return E.left(new BadInput(`--to-step: step ${to} is before step ${from}, with which the diagram begins.`));
   }

@@ -17,7 +17,7 @@ import { type Progress, withProgress } from "../terminal/progress.ts";
 import { checkInputs } from "./inputs_only.ts";
 import { bytesOf, openNodes, readTimeline } from "./open_nodes.ts";
 import type { ExportOptions } from "./options.ts";
-import { cannotWrite, makeRoomFor } from "./output_files.ts";
+import { cannotWrite, prepareOutputPath } from "./output_files.ts";
 import { Unfinished } from "./unfinished.ts";
 
 /** One exported file. */
@@ -40,7 +40,7 @@ export function exportAsLines(
     TE.map((exported): ExitCode => {
       if (json && out !== undefined) output.out(JSON.stringify({ exported }));
       else for (const { name, file, lines } of exported) output.out(`${name}: ${lines} lines in ${file}`);
-      unfinished.tell(output);
+      unfinished.warn(output);
       return 0;
     }),
   );
@@ -61,7 +61,7 @@ export function exportAsLog(
       const lines = logOfTimeline(timeline, !recordings.some(({ sequenced }) => sequenced));
       if (out === undefined) return attempt(() => printLines(lines, output));
       return pipe(
-        makeRoomFor(out, recordings),
+        prepareOutputPath(out, recordings),
         TE.flatMap(() => writeLines(lines, out, () => Promise.resolve())),
         TE.map((lines) =>
           output.out(json ? JSON.stringify({ exported: [{ file: out, lines }] }) : `${out}: ${lines} lines`)
@@ -112,7 +112,7 @@ function exportAll(
       recordings,
       TE.traverseSeqArrayWithIndex((i, { name, records }) =>
         pipe(
-          makeRoomFor(files[i], recordings),
+          prepareOutputPath(files[i], recordings),
           TE.flatMap(() => writeLines(exportLines(records(count)), files[i], progress)),
           TE.map((lines) => ({ name, file: files[i], lines })),
         )

@@ -64,7 +64,7 @@ export function readTimeline(
     TE.bimap(
       withHint("replay shows what differs, and replay --with <module> tries another reducer version."),
       (timeline) => {
-        unfinished.tell(output);
+        unfinished.warn(output);
         return timeline;
       },
     ),

@@ -23,7 +23,7 @@ export function makeFolder(path: string): TaskEither<Problem, void> {
 }
 
 /** Creates the parent directory of `path`. Fails if `path` is a directory or one of the input `recordings`. */
-export function makeRoomFor(path: string, recordings: readonly OpenRecording[] = []): TaskEither<Problem, void> {
+export function prepareOutputPath(path: string, recordings: readonly OpenRecording[] = []): TaskEither<Problem, void> {
   const cut = path.lastIndexOf("/");
   return pipe(
     TE.fromTask(() => isFolder(path)),
@@ -56,7 +56,7 @@ export function writeFile(
   recordings: readonly OpenRecording[] = [],
 ): TaskEither<Problem, void> {
   return pipe(
-    makeRoomFor(path, recordings),
+    prepareOutputPath(path, recordings),
     TE.flatMap(() => TE.tryCatch(() => Deno.writeTextFile(path, text), cannotWrite(path))),
   );
 }

@@ -12,7 +12,7 @@ import { describeNode } from "../../replay/explain/step.ts";
 import { linesOfSentences } from "../../replay/explain/sentence.ts";
 import { replayLog } from "../../replay/message_log/read_log.ts";
 import { describeReport, type LogReport } from "../../replay/message_log/report.ts";
-import { type LogNews, LogStory, type Told } from "../../replay/message_log/story.ts";
+import { type EventSample, LogSummary, type NotableEvent } from "../../replay/message_log/log_summary.ts";
 import { addSummary, emptySummary, summaryToJson } from "../../replay/recording/summary.ts";
 import type { Reducer } from "../../replay/run/run.ts";
 import { many } from "../../replay/timeline/describe.ts";
@@ -32,7 +32,7 @@ const FULL_PASSES = 2;
 /** The result for one log. */
 interface FoldedLog {
   readonly name: string;
-  readonly story: LogStory;
+  readonly story: LogSummary;
   readonly report: LogReport;
   /** The final states of the nodes that received a message. */
   readonly nodes: readonly Node[];
@@ -78,7 +78,7 @@ async function foldFile(
   bar: Progress,
   count: { bytes: number },
 ): Promise<FoldedLog> {
-  const story = new LogStory();
+  const story = new LogSummary();
   const active = new Set<NodeId>();
   const { nodes, report } = await replayLog(file, async function* (options) {
     for await (const lines of readLines(file, count, options)) {
@@ -101,16 +101,16 @@ function linesOf({ name, nodes, report, story }: FoldedLog): readonly string[] {
   if (report.isIllustration) return [`${name}: messages to ${nodesInWords(nodes.map(({ id }) => id))}`, ...verdict];
   return [
     `${name}: ${many(story.summary.steps, "step")} of ${nodesInWords(nodes.map(({ id }) => id))}`,
-    ...newsOf(story.events),
-    ...newsOf(story.ignored),
-    ...newsOf(story.objections),
+    ...describeSample(story.events),
+    ...describeSample(story.ignored),
+    ...describeSample(story.objections),
     ...nodes.map((node) => `  At the end node ${node.id} is ${describeNode(node)}.`),
     ...verdict,
   ];
 }
 
-function newsOf({ count, first, last }: Told): readonly string[] {
-  const tell = ({ line, node, text }: LogNews): string => `  line ${line}: node ${node} ${text}`;
+function describeSample({ count, first, last }: EventSample): readonly string[] {
+  const tell = ({ line, node, text }: NotableEvent): string => `  line ${line}: node ${node} ${text}`;
   const between = count - first.length - last.length;
   return [...first.map(tell), ...between > 0 ? [`  … and ${figure(between)} more`] : [], ...last.map(tell)];
 }

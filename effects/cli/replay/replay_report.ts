@@ -77,7 +77,7 @@ export function describeUnfinished(cut: CutEnd): string {
 }
 
 /** Only the latest unfinished runs are listed. */
-const NAMED = 5;
+const MAX_LISTED = 5;
 
 function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly CutEnd[]): readonly string[] {
   const lines: string[] = [];
@@ -92,8 +92,10 @@ function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly C
     const why = "the node crashed or is still running, or a file is truncated";
     lines.push(`  ${many(unknown.length, "run")} without an end record: ${why}`);
   }
-  if (unknown.length > NAMED) lines.push(`    ${many(unknown.length - NAMED, "earlier end")}; --json has all of them`);
-  lines.push(...unknown.slice(-NAMED).map((cut) => `    ${describeCut(cut)}`));
+  if (unknown.length > MAX_LISTED) {
+    lines.push(`    ${many(unknown.length - MAX_LISTED, "earlier end")}; --json has all of them`);
+  }
+  lines.push(...unknown.slice(-MAX_LISTED).map((cut) => `    ${describeCut(cut)}`));
   if (gaps > 0) lines.push(`  the recorder left out ${many(leftOut, "step")} in ${many(gaps, "place")}`);
   if (unreachable > 0) {
     lines.push(`  ${many(unreachable, "step")} precede the first complete keyframe and cannot be replayed`);

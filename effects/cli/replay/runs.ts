@@ -48,7 +48,7 @@ export function readNode(
       (bar) => readRuns(watched, { ...options, progress: (bytes, steps) => bar.update(bytes, steps) }),
     ),
     TE.map((read) => {
-      unfinished.tell(output);
+      unfinished.warn(output);
       return read;
     }),
   );
@@ -137,9 +137,9 @@ export function withSteps<A>(
 export function counting(reducer: Reducer, progress: (steps: number) => void): Reducer {
   let steps = 0;
   return (node, message) => {
-    if (++steps % STEPS_BETWEEN === 0) progress(steps);
+    if (++steps % PROGRESS_INTERVAL_STEPS === 0) progress(steps);
     return reducer(node, message);
   };
 }
 
-const STEPS_BETWEEN = 256;
+const PROGRESS_INTERVAL_STEPS = 256;

@@ -28,7 +28,7 @@ import { NotFound } from "./failures.ts";
 import { isModuleSpecifier, loadModule, loadReducer } from "./load_module.ts";
 import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ShrinkOptions } from "./options.ts";
-import { makeRoomFor, writeFile } from "./output_files.ts";
+import { prepareOutputPath, writeFile } from "./output_files.ts";
 import { chosenRun, readNode, runOption } from "./runs.ts";
 
 /** The property to violate, and how the generated test imports it. */
@@ -48,7 +48,7 @@ export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEi
     TE.bindW("recordings", () => openNodes(files, output, { ...run, verify: false })),
     // Validate the output path first, so that a long search is not wasted.
     TE.tap(({ recordings }) =>
-      pipe(TE.fromEither(checkOut(out, recordings)), TE.flatMap(() => makeRoomFor(`${out}_test.ts`)))
+      pipe(TE.fromEither(checkOut(out, recordings)), TE.flatMap(() => prepareOutputPath(`${out}_test.ts`)))
     ),
     TE.bindW("scripts", ({ recordings }) => scriptsOf(recordings, run.segment, output)),
     TE.flatMap(({ goal, scripts }) =>

@@ -9,7 +9,7 @@ import type { Output } from "../terminal/output.ts";
 import { many } from "../../replay/timeline/describe.ts";
 
 /** Only the latest positions are listed. */
-const NAMED = 3;
+const MAX_LISTED = 3;
 
 /** Collects the positions at which unfinished runs stop. */
 export class Unfinished {
@@ -28,11 +28,11 @@ export class Unfinished {
   }
 
   /** Prints the warning to standard error. */
-  tell(output: Output): void {
+  warn(output: Output): void {
     const places = [...this.#places];
     if (places.length === 0) return;
-    const named = places.slice(-NAMED);
-    const more = places.length > NAMED ? ` and ${many(places.length - NAMED, "place")} before` : "";
+    const named = places.slice(-MAX_LISTED);
+    const more = places.length > MAX_LISTED ? ` and ${many(places.length - MAX_LISTED, "place")} before` : "";
     output.err(
       `note: a run has no end record, and was read up to ${named.join(", ")}${more}: ` +
         "the node crashed or is still running, or the file is truncated.",

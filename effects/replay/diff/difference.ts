@@ -77,7 +77,7 @@ export function differenceToJson(difference: Difference | StepDifference): unkno
 
 /** Converts a value to plain JSON data, unwrapping options and expanding logs. */
 export function plain(value: unknown): unknown {
-  const open = opened(value);
+  const open = unwrapOuter(value);
   if (typeof open !== "object" || open === null) {
     return typeof open === "number" && !Number.isFinite(open) ? String(open) : open;
   }
@@ -88,7 +88,7 @@ export function plain(value: unknown): unknown {
 function compare(path: string, a: unknown, b: unknown, list: Difference[]): void {
   if (a === b || Object.is(a, b)) return;
   if (a instanceof Log && b instanceof Log) return compareLogs(path, a, b, list);
-  const [left, right] = [opened(a), opened(b)];
+  const [left, right] = [unwrapOuter(a), unwrapOuter(b)];
   if (Object.is(left, right)) return;
   if (Array.isArray(left) && Array.isArray(right)) {
     const length = Math.max(left.length, right.length);
@@ -120,7 +120,7 @@ function entryOf(log: Log, index: number): unknown {
 }
 
 /** Applies {@linkcode plain} to the outermost layer only. */
-function opened(value: unknown): unknown {
+function unwrapOuter(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (value instanceof Uint8Array) return toBase64(value);
   if (value instanceof Log) {
@@ -128,7 +128,7 @@ function opened(value: unknown): unknown {
     return { snapshot: value.snapshot, ...Object.fromEntries(entries.map((entry) => [entry.index, entry])) };
   }
   if (!isRecord(value)) return value;
-  if ("_tag" in value) return "value" in value ? opened(value.value) : null;
+  if ("_tag" in value) return "value" in value ? unwrapOuter(value.value) : null;
   if (isInflights(value)) return { count: value.count, bytes: value.bytes, messages: listInflights(value) };
   const { configuration, own } = value;
   if (isRecord(own) && Array.isArray(own.progress) && isRecord(configuration) && Array.isArray(configuration.members)) {
@@ -153,7 +153,7 @@ function at(node: Node, path: string): unknown {
     if (name === "") continue;
     if (value instanceof Log && name !== "snapshot") value = entryOf(value, Number(name));
     else {
-      const open = opened(value);
+      const open = unwrapOuter(value);
       if (Array.isArray(open)) value = Number(name) < open.length ? open[Number(name)] : MISSING;
       else value = isRecord(open) && name in open ? open[name] : MISSING;
     }
@@ -170,7 +170,7 @@ export function show(value: unknown): string {
   if (value === MISSING) return "nothing";
   if (value === null) return "none";
   const text = typeof value === "string" ? value : JSON.stringify(value);
-  return text.length <= LONGEST ? text : `${text.slice(0, LONGEST - 1)}…`;
+  return text.length <= MAX_CHARS ? text : `${text.slice(0, MAX_CHARS - 1)}…`;
 }
 
-const LONGEST = 160;
+const MAX_CHARS = 160;

@@ -30,13 +30,13 @@ export interface UnknownOutcome {
 }
 
 /** The maximum number of steps hashed over all guesses. */
-const BUDGET = 3_000_000;
+const MAX_HASHED_STEPS = 3_000_000;
 
 /** Returns a small variation of the actual outcome that matches the recorded checksum, if one is found. */
 export function guess(step: UnknownOutcome): O.Option<Step> {
   const { actual: [node, outbox], check, keyframe, message, outcomes } = step;
   const before = outcomes.length === 0 ? keyframe : outcomes[outcomes.length - 1][0];
-  let tries = Math.floor(BUDGET / (outcomes.length + 1));
+  let tries = Math.floor(MAX_HASHED_STEPS / (outcomes.length + 1));
   const checkOf = (candidate: Step): number => {
     tries--;
     return checkAfter(step, candidate);

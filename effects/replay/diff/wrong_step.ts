@@ -77,7 +77,7 @@ export class DetailedReplay {
         stepped: (step) => {
           this.#last = step;
           this.#state = step.after;
-          if (this.#outcomes.length <= KEPT) this.#outcomes.push([step.after, step.outbox]);
+          if (this.#outcomes.length <= MAX_KEPT_OUTCOMES) this.#outcomes.push([step.after, step.outbox]);
         },
       },
     });
@@ -161,7 +161,7 @@ export class DetailedReplay {
 
   #unknownOutcome({ after, message, number, outbox }: ReplayedStep, record: RecordingRecord): UnknownOutcome | null {
     const keyframe = this.#since;
-    if (record.type !== "Steps" || keyframe === null || this.#outcomes.length > KEPT) return null;
+    if (record.type !== "Steps" || keyframe === null || this.#outcomes.length > MAX_KEPT_OUTCOMES) return null;
     const check = record.checks[number - record.before - 1];
     const outcomes = this.#outcomes.slice(0, -1);
     return { payloads: this.#payloads, keyframe, outcomes, message, actual: [after, outbox], check };
@@ -169,7 +169,7 @@ export class DetailedReplay {
 }
 
 /** Guessing is abandoned after this many steps without a keyframe. */
-const KEPT = 50_000;
+const MAX_KEPT_OUTCOMES = 50_000;
 
 /** Adds a guess of the recorded outcome to `wrong`, unless the outcome is already known. */
 export function withGuess(wrong: WrongStep): WrongStep {

@@ -8,7 +8,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { many, position } from "../timeline/describe.ts";
 import type { Copy, EntryHistory, EntryMessage } from "./entry_history.ts";
 import { type Narrator, stepsInWords } from "./sentence.ts";
-import { whyNoneReceived } from "./describe_fate.ts";
+import { whyNoneReceived } from "./describe_delivery.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 export function narrateCopies(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {

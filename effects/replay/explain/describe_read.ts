@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeRejection, many } from "../timeline/describe.ts";
-import { whyNotReceived } from "./describe_fate.ts";
+import { whyNotReceived } from "./describe_delivery.ts";
 import { readAt, type ReadEnd, type ReadHistory, type SentHeartbeat } from "./read.ts";
 import { type Narrator, stepsInWords, when } from "./sentence.ts";
 import { narrateLost, narrateSubmitter, NO_ANSWER, routeInWords } from "./describe_route.ts";

@@ -14,7 +14,7 @@ import {
   electionsOf,
   type Leadership,
 } from "./elections.ts";
-import { whyNotReceived } from "./describe_fate.ts";
+import { whyNotReceived } from "./describe_delivery.ts";
 import { runEndInWords } from "./run_end.ts";
 import { beginning, between, Narrator, type Sentence, stepsInWords, when } from "./sentence.ts";
 import { narrateSilence } from "./silence.ts";

@@ -20,7 +20,7 @@ import {
 } from "../timeline/describe.ts";
 import { whyRefused, whySilent } from "./elections.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { whyNotReceived } from "./describe_fate.ts";
+import { whyNotReceived } from "./describe_delivery.ts";
 import { narrateProposal, narrateProposed } from "./describe_proposal.ts";
 import { narrateRead, narrateReader } from "./describe_read.ts";
 import { Narrator, type Sentence, when } from "./sentence.ts";

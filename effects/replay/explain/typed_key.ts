@@ -5,7 +5,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { asLatin1 } from "../../kv/redis/words.ts";
+import { asLatin1 } from "../../kv/engine/words.ts";
 import { splitInline } from "../../kv/redis/inline.ts";
 
 /** The possible interpretations of `typed` as Latin-1 strings, likeliest first. */

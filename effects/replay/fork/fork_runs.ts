@@ -12,7 +12,7 @@ import { type Input, type Run, runOf } from "../run/run.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** A run under construction. */
-interface Growing {
+interface RunBuilder {
   readonly node: Node;
   readonly before: number;
   readonly applies: number;
@@ -21,11 +21,11 @@ interface Growing {
 }
 
 /** Larger times are Unix milliseconds; smaller ones are relative to the first step. */
-const EPOCH_TIMES = 1e11;
+const MIN_UNIX_MS = 1e11;
 
 /** Returns each node's runs: the recorded steps up to the fork, followed by the forked ones. */
 export function runsOfFork(timeline: Timeline, fork: ForkedTimeline): ReadonlyMap<NodeId, readonly Run[]> {
-  const runs = new Map<NodeId, Growing[]>();
+  const runs = new Map<NodeId, RunBuilder[]>();
   let now = timeline.length === 0 ? null : timeline.step(1).at;
   const past = timeline.runs.filter(({ first, node }, i) => {
     return (first > 0 && first <= fork.at) || timeline.runs.findIndex((run) => run.node === node) === i;
@@ -64,8 +64,8 @@ function appliedBy({ applied, commit }: Node): number {
   return commit > applied ? commit : 0;
 }
 
-function finished({ applies, before, began, inputs, node }: Growing, i: number, again: boolean): Run {
-  const time = began !== null && began > EPOCH_TIMES ? O.some(new Date(began).toISOString()) : O.none;
+function finished({ applies, before, began, inputs, node }: RunBuilder, i: number, again: boolean): Run {
+  const time = began !== null && began > MIN_UNIX_MS ? O.some(new Date(began).toISOString()) : O.none;
   const run = runOf(node, [], { sequence: i + 1, run: i + 1, began: time });
   return { ...run, applies, before, inputs, ended: !again };
 }

@@ -11,7 +11,7 @@
  */
 import type { Message } from "../../../core/message.ts";
 import { EditError } from "./fork.ts";
-import { Future } from "./fork_future.ts";
+import { ForkSimulation } from "./fork_simulation.ts";
 import type { ForkedTimeline, ForkTimelineOptions, TimelineEdits } from "./forked.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
@@ -25,7 +25,7 @@ export function forkTimeline(
 ): ForkedTimeline {
   checkEdits(timeline, edits);
   const { at, drop = [], edit = new Map<number, Message>(), insert = [] } = edits;
-  const future = new Future(timeline, at, options);
+  const future = new ForkSimulation(timeline, at, options);
   for (const { node, message } of insert) future.insert(node, message);
   const dropped = new Set(drop);
   for (let number = at + 1; number <= timeline.length && !future.over; number++) {

@@ -24,7 +24,7 @@ import type { Reducer } from "../run/run.ts";
 export interface SentMessage {
   readonly message: PeerMessage | Persisted;
   /** The write that must be durable first; null if the message is sent immediately. */
-  readonly behind: Persist | null;
+  readonly waitsFor: Persist | null;
 }
 
 export interface TakenStep {
@@ -70,8 +70,8 @@ export class ForkedNode {
     const [host] = runEffects({ ...this.#host, node: after }, outbox);
     this.#host = after.applied > before.applied ? { ...host, ...restOf(after, host.pending) } : host;
     const sent = outbox.flatMap((effect): readonly SentMessage[] => {
-      if (effect.type === "Send") return [{ message: effect.message, behind: null }];
-      return effect.type === "Persist" ? effect.then.map((message) => ({ message, behind: effect })) : [];
+      if (effect.type === "Send") return [{ message: effect.message, waitsFor: null }];
+      return effect.type === "Persist" ? effect.then.map((message) => ({ message, waitsFor: effect })) : [];
     });
     return { before, after, outbox, sent };
   }

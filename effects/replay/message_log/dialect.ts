@@ -18,7 +18,7 @@ import {
   proposal as proposalOf,
 } from "../../../core/entry.ts";
 import { type MessageCodecs, messageCodecs, UNKNOWN_SIZE } from "../recording/json_message.ts";
-import { isObject, needed, struct } from "../recording/json_struct.ts";
+import { isObject, required, struct } from "../recording/json_struct.ts";
 import { type JsonCodec, option } from "../recording/json_values.ts";
 import { bytes, payload } from "./text_bytes.ts";
 
@@ -41,26 +41,26 @@ function nullOrOption<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
 
 /** A proposal may be a string, an object with `data`, or an object with a configuration `change`. */
 function shortProposal(full: JsonCodec<Proposal>, confChange: JsonCodec<ConfChange>): JsonCodec<Proposal> {
-  const withChange = struct<{ readonly change: ConfChange }>(full.name, { change: needed(confChange) });
+  const withChange = struct<{ readonly change: ConfChange }>(full.name, { change: required(confChange) });
   return new t.Type<Proposal, unknown>(
     full.name,
     full.is,
     (value, context) =>
       isObject(value) && "change" in value
         ? pipe(withChange.validate(value, context), E.map(({ change }) => proposeConfChange(change)))
-        : pipe(full.validate(unfolded(value), context), E.map(sized)),
+        : pipe(full.validate(expandString(value), context), E.map(sized)),
     (value) => withoutSize(full.encode(value), value.size === proposalOf(value.data, value.type).size),
   );
 }
 
-/** An entry may be a string. An omitted index or term is 0 until {@linkcode placed} fills it in. */
+/** An entry may be a string. An omitted index or term is 0 until {@linkcode withPositions} fills it in. */
 function shortEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
   return new t.Type<Entry, unknown>(
     full.name,
     full.is,
     (value, context) =>
       pipe(
-        full.validate(unfolded(value), context),
+        full.validate(expandString(value), context),
         E.map((entry) => entry.index > 0 && entry.term > 0 ? sizedEntry(entry) : entry),
       ),
     (value) => withoutSize(full.encode(value), value.size === sizedEntry({ ...value, size: UNKNOWN_SIZE }).size),
@@ -68,7 +68,11 @@ function shortEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
 }
 
 /** Fills in omitted fields: indexes continue from `prev`, and terms default to `term`. */
-export function placed(entries: readonly Entry[], prev: EntryId = ORIGIN, term: number = prev.term): readonly Entry[] {
+export function withPositions(
+  entries: readonly Entry[],
+  prev: EntryId = ORIGIN,
+  term: number = prev.term,
+): readonly Entry[] {
   return entries.map((entry, i) =>
     sizedEntry({ ...entry, index: entry.index || prev.index + 1 + i, term: entry.term || term })
   );
@@ -82,7 +86,7 @@ function sizedEntry(entry: Entry): Entry {
   return entry.size === UNKNOWN_SIZE ? entryAt(proposalOf(entry.data, entry.type), entry.index, entry.term) : entry;
 }
 
-function unfolded(value: unknown): unknown {
+function expandString(value: unknown): unknown {
   return typeof value === "string" ? { data: value } : value;
 }
 

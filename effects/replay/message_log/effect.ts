@@ -13,7 +13,7 @@ import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../runtime/
 import { type JsonCodec, option, real, tagged, whole } from "../recording/json_values.ts";
 import { LOGGED } from "./dialect.ts";
 import { Message } from "./message.ts";
-import { type Members, needed, struct } from "../recording/json_struct.ts";
+import { type FieldsOf, required, struct } from "../recording/json_struct.ts";
 import { bytes } from "./text_bytes.ts";
 
 /** An action that the reducer asks its host to perform. */
@@ -21,43 +21,43 @@ export type Effect = core.Effect;
 
 /** The fields of each variant of `A`. */
 type Variants<A extends Tagged<string>> = {
-  readonly [T in A["type"]]: Members<Omit<Extract<A, Tagged<T>>, "type">>;
+  readonly [T in A["type"]]: FieldsOf<Omit<Extract<A, Tagged<T>>, "type">>;
 };
 
 const { entries, snapshot } = LOGGED;
 
 const hardState: JsonCodec<core.HardState> = struct("a hard state", {
-  term: needed(whole),
-  vote: needed(option(whole)),
-  commit: needed(whole),
+  term: required(whole),
+  vote: required(option(whole)),
+  commit: required(whole),
 });
 
 /** The codec of an effect: `outbox.map(Effect.encode)` is JSON. */
 export const Effect: t.Type<Effect, unknown> = union("an effect", {
   Persist: {
-    hardState: needed(option(hardState)),
-    entries: needed(entries),
-    snapshot: needed(option(snapshot)),
-    sync: needed(t.boolean),
-    then: needed(t.readonlyArray(only<core.Persist["then"][number]>(isSent))),
+    hardState: required(option(hardState)),
+    entries: required(entries),
+    snapshot: required(option(snapshot)),
+    sync: required(t.boolean),
+    then: required(t.readonlyArray(only<core.Persist["then"][number]>(isSent))),
   },
-  Send: { message: needed(only<core.Send["message"]>((message) => "from" in message)) },
-  Apply: { entries: needed(entries) },
-  RestoreSnapshot: { snapshot: needed(snapshot) },
-  SnapshotWanted: { to: needed(whole) },
-  ReadReady: { ticket: needed(whole), index: needed(whole) },
-  ForwardedReadReady: { context: needed(bytes), index: needed(whole) },
-  Appended: { ticket: needed(whole), first: needed(whole), count: needed(whole) },
-  Rejected: { ticket: needed(option(whole)), reason: needed(named(REJECT_REASONS)) },
+  Send: { message: required(only<core.Send["message"]>((message) => "from" in message)) },
+  Apply: { entries: required(entries) },
+  RestoreSnapshot: { snapshot: required(snapshot) },
+  SnapshotWanted: { to: required(whole) },
+  ReadReady: { ticket: required(whole), index: required(whole) },
+  ForwardedReadReady: { context: required(bytes), index: required(whole) },
+  Appended: { ticket: required(whole), first: required(whole), count: required(whole) },
+  Rejected: { ticket: required(option(whole)), reason: required(named(REJECT_REASONS)) },
   RoleChanged: {
-    from: needed(named(ROLE_NAMES)),
-    to: needed(named(ROLE_NAMES)),
-    term: needed(whole),
-    lead: needed(option(whole)),
-    reason: needed(reason(ROLE_CHANGE_REASON)),
+    from: required(named(ROLE_NAMES)),
+    to: required(named(ROLE_NAMES)),
+    term: required(whole),
+    lead: required(option(whole)),
+    reason: required(reason(ROLE_CHANGE_REASON)),
   },
-  Refused: { reason: needed(reason(REFUSED_REASON)) },
-  Fault: { reason: needed(reason(FAULT_REASON)) },
+  Refused: { reason: required(reason(REFUSED_REASON)) },
+  Fault: { reason: required(reason(FAULT_REASON)) },
 });
 
 function isSent(message: Message): boolean {
@@ -92,7 +92,7 @@ function named<A extends string>({ names }: Enumeration<A>): JsonCodec<A> {
 /** Derives the JSON codec of a reason from its binary codec. */
 function reason<A extends Tagged<string>>({ variants }: UnionCodec<A>): JsonCodec<A> {
   const members = (codecs: object) =>
-    Object.fromEntries(Object.entries(codecs).map(([name, codec]) => [name, needed(numberOrName(codec))]));
+    Object.fromEntries(Object.entries(codecs).map(([name, codec]) => [name, required(numberOrName(codec))]));
   return union(
     "a reason",
     Object.fromEntries(Object.entries(variants).map(([type, codecs]) => [type, members(codecs)])) as Variants<A>,
@@ -112,7 +112,7 @@ function union<A extends Tagged<string>>(name: string, variants: Variants<A>): J
     Object.fromEntries(
       Object.entries<object>(variants).map(([type, members]) => [
         type,
-        struct<A>(type, { type: needed(t.literal(type)), ...members } as Members<A>),
+        struct<A>(type, { type: required(t.literal(type)), ...members } as FieldsOf<A>),
       ]),
     ),
   );

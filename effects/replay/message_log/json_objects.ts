@@ -6,7 +6,7 @@
  */
 import { reasonOf } from "../../runtime/problem.ts";
 import { MAX_LINE_CHARS } from "./log_event.ts";
-import { shortly } from "../recording/json_struct.ts";
+import { previewJson } from "../recording/json_struct.ts";
 
 /** An object and the line on which it starts. */
 export interface JsonObject {
@@ -45,7 +45,7 @@ export class JsonObjects {
       if (this.#inComment || (this.#depth === 0 && /[\s,[\]]/.test(char))) continue;
       if (char === "#" || text.startsWith("//", at)) break;
       if (this.#depth === 0) {
-        if (char !== "{") throw this.#fail(`expected a JSON object, got ${shortly(text.slice(at))}`, line);
+        if (char !== "{") throw this.#fail(`expected a JSON object, got ${previewJson(text.slice(at))}`, line);
         [this.#pending, this.#firstLine] = ["", line];
       }
       const end = char === '"' ? closingQuote(text, at) : at;

@@ -54,7 +54,7 @@ export class LogFold {
       if (node === undefined) break; // unreachable: readers emit a node's state before its messages
       const [after, outbox] = this.#step(node, message);
       steps.push({ before: node, message, after, outbox, at, line });
-      if (this.#disk === "instant") inbox.push(...toItself(outbox));
+      if (this.#disk === "instant") inbox.push(...selfAddressed(outbox));
       node = after;
     }
     if (node !== undefined) this.#nodes.set(id, node);
@@ -62,6 +62,6 @@ export class LogFold {
   }
 }
 
-function toItself(outbox: Outbox): readonly Message[] {
+function selfAddressed(outbox: Outbox): readonly Message[] {
   return outbox.flatMap((effect) => effect.type === "Persist" ? effect.then.filter(isOwn) : []);
 }

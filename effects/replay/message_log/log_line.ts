@@ -13,18 +13,19 @@ import { reasonOf } from "../../runtime/problem.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 import { describeErrors } from "../recording/json_errors.ts";
 import { type JsonCodec, mapped, real, whole } from "../recording/json_values.ts";
-import { isObject, needed, optional, shortly, struct } from "../recording/json_struct.ts";
+import { isObject, optional, previewJson, required, struct } from "../recording/json_struct.ts";
 
 /** The version of the format that this program writes. */
 export const LOG_VERSION: Version = { major: 1, minor: 0 };
 
 /** An example header for error messages. */
-export const FIRST_LINE = '{"nodes":[1,2,3]}';
+export const HEADER_EXAMPLE = '{"nodes":[1,2,3]}';
 
 /** An example message for error messages. */
-export const MESSAGE_LINE = '{"node":1,"message":{"type":"Campaign"}}';
+export const MESSAGE_EXAMPLE = '{"node":1,"message":{"type":"Campaign"}}';
 
-export const NO_NODES = `"nodes" must be an array of node ids, or of states with an "id", such as ${FIRST_LINE}`;
+export const INVALID_NODES =
+  `"nodes" must be an array of node ids, or of states with an "id", such as ${HEADER_EXAMPLE}`;
 
 /**
  * How a node gets the messages that follow a disk write: `Persisted` and its own votes and acknowledgements. They are
@@ -44,7 +45,7 @@ export interface FirstLine {
 }
 
 /** A line after the header: a message or a state. */
-export interface LaterLine {
+export interface EventLine {
   /** Null if the message's `to` field gives the node, or there is only one. */
   readonly node: NodeId | null;
   /** The time in milliseconds, if logged. */
@@ -61,7 +62,7 @@ const version: JsonCodec<Version> = mapped(
   (value): value is Version => isObject(value) && "major" in value,
   (text) => {
     const [, major, minor] = /^(\d+)\.(\d+)$/.exec(text) ?? [];
-    if (major === undefined) return E.left(`expected a version such as "1.0", got ${shortly(text)}`);
+    if (major === undefined) return E.left(`expected a version such as "1.0", got ${previewJson(text)}`);
     if (Number(major) === LOG_VERSION.major) return E.right({ major: Number(major), minor: Number(minor) });
     return E.left(`message log ${text} is not supported; this version reads ${LOG_VERSION.major}.x`);
   },
@@ -102,13 +103,13 @@ const options: JsonCodec<Options> = mapped(
 const list: JsonCodec<readonly unknown[]> = new t.Type<readonly unknown[], unknown>(
   "nodes",
   (value): value is readonly unknown[] => Array.isArray(value),
-  (value, context) => Array.isArray(value) ? t.success(value) : t.failure(value, context, NO_NODES),
+  (value, context) => Array.isArray(value) ? t.success(value) : t.failure(value, context, INVALID_NODES),
   (value) => value,
 );
 
 export const firstLine: JsonCodec<FirstLine> = struct<FirstLine>("the first line", {
   version: optional(version, LOG_VERSION),
-  nodes: needed(list),
+  nodes: required(list),
   options: optional(options, DEFAULT_OPTIONS),
   disk: optional<Disk | null>(t.union([t.keyof({ instant: null, logged: null }), t.null]), null),
 });
@@ -121,13 +122,13 @@ const time: JsonCodec<number> = mapped(
   (value) => {
     const ms = typeof value === "number" ? value : parseDate(value);
     return Number.isNaN(new Date(ms).getTime())
-      ? E.left(`expected milliseconds or a date such as "2026-01-31T12:00:00Z", got ${shortly(value)}`)
+      ? E.left(`expected milliseconds or a date such as "2026-01-31T12:00:00Z", got ${previewJson(value)}`)
       : E.right(ms);
   },
   (value) => value,
 );
 
-export const laterLine: JsonCodec<LaterLine> = struct<LaterLine>("a line", {
+export const eventLine: JsonCodec<EventLine> = struct<EventLine>("a line", {
   node: optional<number | null>(t.union([whole, t.null]), null),
   at: optional<number | null>(t.union([time, t.null]), null),
   message: optional<unknown>(t.unknown, null),
@@ -135,7 +136,7 @@ export const laterLine: JsonCodec<LaterLine> = struct<LaterLine>("a line", {
 });
 
 /** Whether a line is the header of a message log. */
-export function isFirstLine(text: string): boolean {
+export function isHeaderLine(text: string): boolean {
   return pipe(
     E.tryCatch((): unknown => JSON.parse(text), reasonOf),
     E.exists((line) => isObject(line) && Array.isArray(line.nodes)),

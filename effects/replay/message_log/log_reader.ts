@@ -15,17 +15,17 @@ import { type EventReader, type LogEvent, SUPPORTED_FORMATS } from "./log_event.
 import {
   decodeLine,
   type Disk,
-  FIRST_LINE,
+  type EventLine,
+  eventLine,
   firstLine,
-  type LaterLine,
-  laterLine,
-  MESSAGE_LINE,
-  NO_NODES,
+  HEADER_EXAMPLE,
+  INVALID_NODES,
+  MESSAGE_EXAMPLE,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { type FirstStart, startedNode } from "./node.ts";
 import { expandShorthand } from "./shorthand.ts";
-import { isObject, shortly } from "../recording/json_struct.ts";
+import { isObject, previewJson } from "../recording/json_struct.ts";
 
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 const MAX_TICKS = 10_000;
@@ -70,13 +70,13 @@ export class LogReader implements EventReader {
   #read({ line, value }: JsonObject): readonly LogEvent[] {
     this.#line = line;
     if ("nodes" in value) return this.#readHeader(value);
-    if ("message" in value || "state" in value) return this.#readEvent(this.#unwrap(decodeLine(laterLine, value)));
+    if ("message" in value || "state" in value) return this.#readEvent(this.#unwrap(decodeLine(eventLine, value)));
     if (!("type" in value)) {
       const hint = this.#started.size === 0 ? `. ${SUPPORTED_FORMATS}` : "";
-      throw this.#failure(`expected a header such as ${FIRST_LINE} or a message such as ${MESSAGE_LINE}${hint}`);
+      throw this.#failure(`expected a header such as ${HEADER_EXAMPLE} or a message such as ${MESSAGE_EXAMPLE}${hint}`);
     }
     const { at, node, ...message } = value;
-    return this.#readEvent(this.#unwrap(decodeLine(laterLine, { at, node, message })));
+    return this.#readEvent(this.#unwrap(decodeLine(eventLine, { at, node, message })));
   }
 
   #readHeader(value: unknown): readonly LogEvent[] {
@@ -84,12 +84,12 @@ export class LogReader implements EventReader {
     const { disk, nodes, options } = this.#unwrap(decodeLine(firstLine, value));
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
-    if (!voters.every(isId) || voters.length === 0) throw this.#failure(NO_NODES);
+    if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
     this.#cluster = { options, voters };
     return nodes.map((node, i) => this.#start(voters[i], isObject(node) ? node : {}, null));
   }
 
-  #readEvent({ at, message: json, node, state }: LaterLine): readonly LogEvent[] {
+  #readEvent({ at, message: json, node, state }: EventLine): readonly LogEvent[] {
     if (state !== null) {
       return [this.#start(node ?? (isObject(state) && isId(state.id) ? state.id : this.#implicitNode()), state, at)];
     }
@@ -113,7 +113,7 @@ export class LogReader implements EventReader {
     if (isObject(fields) && fields.type === "Tick") {
       const { ticks = 1, times = ticks, count = times, ...tick } = fields;
       if (!isId(count) || count > MAX_TICKS) {
-        throw this.#failure(`the count of a Tick must be an integer from 1 to ${MAX_TICKS}, got ${shortly(count)}`);
+        throw this.#failure(`the count of a Tick must be an integer from 1 to ${MAX_TICKS}, got ${previewJson(count)}`);
       }
       return [this.#unwrap(decodeLine(Message, tick)), count];
     }
@@ -145,7 +145,7 @@ export class LogReader implements EventReader {
     this.lacksHeader = true;
     if (!this.#hasImplicitReceiver && isId(id)) return;
     throw this.#failure(
-      `this line involves node ${id}, but the log does not list its nodes. Start it with a header such as ${FIRST_LINE} ` +
+      `this line involves node ${id}, but the log does not list its nodes. Start it with a header such as ${HEADER_EXAMPLE} ` +
         'and give each message a "node" (docs/reference/message-logs.md describes the formats)',
     );
   }
@@ -155,7 +155,7 @@ export class LogReader implements EventReader {
     const [id = 1] = this.#started;
     this.#hasImplicitReceiver = true;
     if (this.#started.size <= 1) return id;
-    throw this.#failure(`the receiver is missing. Add "node", as in ${MESSAGE_LINE}`);
+    throw this.#failure(`the receiver is missing. Add "node", as in ${MESSAGE_EXAMPLE}`);
   }
 
   #start(id: NodeId, state: unknown, at: number | null): LogEvent {

@@ -34,7 +34,7 @@ export class LogWriter {
       return [JSON.stringify({ node: id, at: at ?? undefined, state: isFresh ? {} : Node.encode(node) })];
     }
     const version = `${LOG_VERSION.major}.${LOG_VERSION.minor}`;
-    const first = isFresh ? { nodes: voters, options: unusual(options) } : { nodes: [Node.encode(node)] };
+    const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
     return [JSON.stringify({ version, ...first, disk: "logged" })];
   }
 
@@ -58,7 +58,7 @@ export function isSameState(a: Node, b: Node): boolean {
 }
 
 /** The options that differ from the defaults, or undefined if none do. */
-function unusual(options: Options): object | undefined {
+function nonDefaultOptions(options: Options): object | undefined {
   const others = Object.entries(options).filter(([name, value]) => value !== Reflect.get(DEFAULT_OPTIONS, name));
   if (others.length === 0) return undefined;
   return Object.fromEntries(

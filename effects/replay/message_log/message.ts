@@ -8,8 +8,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type * as core from "../../../core/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { isObject, shortly } from "../recording/json_struct.ts";
-import { LOGGED, placed } from "./dialect.ts";
+import { isObject, previewJson } from "../recording/json_struct.ts";
+import { LOGGED, withPositions } from "./dialect.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** Any input of the reducer. */
@@ -23,16 +23,20 @@ export const Message: t.Type<Message, unknown> = new t.Type<Message, unknown>(
   "Message",
   LOGGED.message.is,
   (value, context) => {
-    if (!isObject(value)) return t.failure(value, context, `a message must be an object, got ${shortly(value)}`);
+    if (!isObject(value)) return t.failure(value, context, `a message must be an object, got ${previewJson(value)}`);
     const { type } = value;
     if (!TYPES.has(type)) {
-      return t.failure(value, context, `${noMessage(type)}. The types are ${listInWords(MESSAGE_TYPES.names)}`);
+      return t.failure(
+        value,
+        context,
+        `${describeUnknownType(type)}. The types are ${listInWords(MESSAGE_TYPES.names)}`,
+      );
     }
     return pipe(
       LOGGED.message.validate(value, context),
       E.map((message) =>
         message.type === "Append"
-          ? { ...message, entries: placed(message.entries, message.prev, message.term) }
+          ? { ...message, entries: withPositions(message.entries, message.prev, message.term) }
           : message
       ),
     );
@@ -42,6 +46,6 @@ export const Message: t.Type<Message, unknown> = new t.Type<Message, unknown>(
 
 const TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names);
 
-function noMessage(type: unknown): string {
-  return type === undefined ? '"type" is missing' : `unknown message type ${shortly(type)}`;
+function describeUnknownType(type: unknown): string {
+  return type === undefined ? '"type" is missing' : `unknown message type ${previewJson(type)}`;
 }

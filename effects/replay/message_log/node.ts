@@ -14,7 +14,7 @@ import type { Options } from "../../../core/options.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { nodeCodec } from "../recording/json_node.ts";
 import { type JsonCodec, mapped, whole } from "../recording/json_values.ts";
-import { LOGGED, placed } from "./dialect.ts";
+import { LOGGED, withPositions } from "./dialect.ts";
 import { Message } from "./message.ts";
 import { expandEntry } from "./shorthand.ts";
 import { isObject, optional, struct } from "../recording/json_struct.ts";
@@ -36,7 +36,7 @@ const log: JsonCodec<Log> = mapped(
   }),
   (value): value is Log => value instanceof Log,
   ({ entries, index, term }) => {
-    const all = placed(entries, { index, term });
+    const all = withPositions(entries, { index, term });
     const gap = all.findIndex((entry, i) => entry.index !== index + 1 + i);
     return gap < 0 ? E.right(Log.of({ index, term }, all)) : E.left(`entry ${index + 1 + gap} is missing`);
   },
@@ -79,7 +79,7 @@ export function startedNode({ id, options, voters }: FirstStart): Either<string,
               "a state has no such field",
             );
           }
-          return Node.validate(completed(value, fresh), context);
+          return Node.validate(withDefaults(value, fresh), context);
         },
         Node.encode,
       );
@@ -89,7 +89,7 @@ export function startedNode({ id, options, voters }: FirstStart): Either<string,
 
 type Json = Readonly<Record<string, unknown>>;
 
-function completed(value: Json, fresh: Json): unknown {
+function withDefaults(value: Json, fresh: Json): unknown {
   const term = value.term ?? fresh.term;
   const log = Array.isArray(value.log)
     ? { term: 0, entries: value.log.map((one) => withTerm(expandEntry(one), term)) }

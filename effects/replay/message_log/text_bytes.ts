@@ -10,20 +10,20 @@ import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { bytes as base64, hash, type JsonCodec, option, whole } from "../recording/json_values.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { isObject, needed, optional, shortly, struct } from "../recording/json_struct.ts";
+import { isObject, optional, previewJson, required, struct } from "../recording/json_struct.ts";
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Control characters other than tab and line breaks. */
 // deno-lint-ignore no-control-regex
-const NO_TEXT = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/;
+const CONTROL_CHARACTERS = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/;
 
-const inBase64 = struct<{ readonly base64: Bytes }>("data", { base64: needed(base64) });
+const inBase64 = struct<{ readonly base64: Bytes }>("data", { base64: required(base64) });
 
 /** A payload that was recorded only by length and hash. */
 const leftOut = struct<Pick<LeftOut, "length" | "of">>("data", {
-  length: needed(whole),
+  length: required(whole),
   of: optional(option(hash), O.none),
 });
 
@@ -43,7 +43,7 @@ export const bytes: JsonCodec<Bytes> = new t.Type<Bytes, unknown>(
     }
     const numbers = numbersIn(value);
     if (numbers?.every(isByte)) return t.success(Uint8Array.from(numbers));
-    return t.failure(value, context, `expected a string or {"base64":"…"}, got ${shortly(value)}`);
+    return t.failure(value, context, `expected a string or {"base64":"…"}, got ${previewJson(value)}`);
   },
   (value) => E.toUnion(textOf(value)),
 );
@@ -75,7 +75,7 @@ function isByte(value: unknown): value is number {
 function textOf(value: Bytes): Either<unknown, string> {
   try {
     const text = DECODER.decode(value);
-    return NO_TEXT.test(text) ? E.left(inBase64.encode({ base64: value })) : E.right(text);
+    return CONTROL_CHARACTERS.test(text) ? E.left(inBase64.encode({ base64: value })) : E.right(text);
   } catch {
     return E.left(inBase64.encode({ base64: value }));
   }

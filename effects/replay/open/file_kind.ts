@@ -8,7 +8,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
-import { isFirstLine } from "../message_log/log_line.ts";
+import { isHeaderLine } from "../message_log/log_line.ts";
 import { type FileKind, HEAD_BYTES, kindOfContent } from "./content_kind.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {
@@ -17,8 +17,8 @@ export async function kindOfFile(path: string): Promise<FileKind> {
 }
 
 /** Whether a file starts with a message log header, which distinguishes it from other JSON Lines. */
-export async function hasFirstLine(path: string): Promise<boolean> {
-  return isFirstLine(await firstLineOf(path));
+export async function hasLogHeader(path: string): Promise<boolean> {
+  return isHeaderLine(await firstLineOf(path));
 }
 
 /** The first line that is not empty. */

@@ -58,14 +58,14 @@ export function findRecordings(
     findAll(paths),
     TE.flatMapEither((found): Either<Problem, readonly FoundRecording[]> => {
       const etcd = found.find(({ format }) => format === "etcd");
-      if (etcd === undefined) return run === undefined ? E.right(found) : refused(NOT_OF_NODES);
+      if (etcd === undefined) return run === undefined ? E.right(found) : refused(RUN_NEEDS_ETCD);
       if (found.length === 1) return E.right([run === undefined ? etcd : { ...etcd, run }]);
       return refused(`${etcd.name}: this is a recording of a whole cluster. It cannot be opened along with others.`);
     }),
   );
 }
 
-const NOT_OF_NODES = "--run <name> applies only to etcd-io/raft conformance recordings, not to recordings of nodes.";
+const RUN_NEEDS_ETCD = "--run <name> applies only to etcd-io/raft conformance recordings, not to recordings of nodes.";
 
 function recordingsAt({ kind, path }: Named): TaskEither<Problem, readonly FoundRecording[]> {
   if (kind === "other") return pipe(attempt(() => noRecordingAt(path)), TE.flatMap(TE.left));

@@ -12,9 +12,9 @@ import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
-const DEPTH = 4;
+const MAX_SEARCH_DEPTH = 4;
 /** Longer lines are truncated. */
-const LONGEST = 1 << 16;
+const MAX_CHARS = 1 << 16;
 const CHUNK = 1 << 18;
 
 /** Typical log file names: `node.log`, `node.log.2.gz`, `messages-20261218`, `raftfold.err`. */
@@ -27,7 +27,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
     const info = await stat(path).catch((error) => {
       throw new BadInput(`--logs: ${path}: ${fileCause(error)}.`);
     });
-    const inFolder = info.isDirectory() ? await logsIn(path.replace(/\/+$/, ""), DEPTH) : [path];
+    const inFolder = info.isDirectory() ? await logsIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH) : [path];
     if (inFolder.length === 0) throw new BadInput(`--logs: ${path}: there is no log in this folder. Name the files.`);
     found.push(...inFolder);
   }
@@ -36,7 +36,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
 
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
-  const text = new TextLines({ fatal: false, longest: LONGEST });
+  const text = new TextLines({ fatal: false, longest: MAX_CHARS });
   const file = createReadStream(path, { highWaterMark: CHUNK });
   const compressed = isGzip(await headOf(path));
   const gunzip = createGunzip({ chunkSize: CHUNK });

@@ -7,11 +7,11 @@ import { stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { checkFile } from "../../runtime/input/reader.ts";
 import { SUPPORTED_FORMATS } from "../message_log/log_event.ts";
-import { clustersBelow, DEPTH, folderOf, recordingsIn } from "./search_folder.ts";
+import { clustersBelow, folderOf, MAX_SEARCH_DEPTH, recordingsIn } from "./search_folder.ts";
 
 export async function noRecordingAt(path: string): Promise<BadInput> {
   const info = await stat(path).catch(() => null);
-  if (info?.isDirectory()) return new BadInput(await whyNone(path));
+  if (info?.isDirectory()) return new BadInput(await describeEmptyDirectory(path));
   if (info === null) {
     const near = await nearestTo(path);
     if (near.length > 0) {
@@ -29,13 +29,13 @@ export async function noRecordingAt(path: string): Promise<BadInput> {
   );
 }
 
-async function whyNone(folder: string): Promise<string> {
+async function describeEmptyDirectory(folder: string): Promise<string> {
   const clusters = await clustersBelow(folder);
   if (clusters.length > 1) {
     const places = some(clusters.map(({ folder }) => folder));
     return `${folder}: this directory contains recordings of several clusters. Name one: ${places}.`;
   }
-  return `${folder}: there is no recording in this folder. It was searched ${DEPTH} levels down for files such as ` +
+  return `${folder}: there is no recording in this folder. It was searched ${MAX_SEARCH_DEPTH} levels down for files such as ` +
     "00000001.recording. Nodes write them with serve --record <folder>, and start records automatically " +
     "(in <data>/<node>/recording, unless --no-view is given). Name TinyKV and etcd files directly.";
 }
@@ -43,7 +43,7 @@ async function whyNone(folder: string): Promise<string> {
 /** Finds directories with recordings near a path that does not exist. */
 async function nearestTo(path: string): Promise<readonly string[]> {
   let folder = path.replace(/[\\/]+$/, "");
-  for (let up = 0; up < MOST_UP; up++) {
+  for (let up = 0; up < MAX_PARENTS_SEARCHED; up++) {
     folder = folderOf(folder);
     if (!(await stat(folder).catch(() => null))?.isDirectory()) continue;
     if ((await recordingsIn(folder).catch(() => [])).length > 0) return [folder];
@@ -53,10 +53,10 @@ async function nearestTo(path: string): Promise<readonly string[]> {
 }
 
 /** The number of parent directories searched for suggestions. */
-const MOST_UP = 2;
+const MAX_PARENTS_SEARCHED = 2;
 
-const MOST_SHOWN = 5;
+const MAX_SUGGESTIONS = 5;
 
 function some(places: readonly string[]): string {
-  return `${places.slice(0, MOST_SHOWN).join(", ")}${places.length > MOST_SHOWN ? ", …" : ""}`;
+  return `${places.slice(0, MAX_SUGGESTIONS).join(", ")}${places.length > MAX_SUGGESTIONS ? ", …" : ""}`;
 }

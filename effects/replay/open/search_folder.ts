@@ -7,17 +7,17 @@ import { readdir } from "node:fs/promises";
 import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../runtime/group_by.ts";
 import { sequenceOf } from "../recording/segment_name.ts";
-import { hasFirstLine, kindOfFile } from "./file_kind.ts";
+import { hasLogHeader, kindOfFile } from "./file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 
 /** The subdirectory of a data directory that `start` records into. */
-const OF_NODE = "recording";
+const RECORDING_DIRECTORY = "recording";
 /** The subdirectory with the Raft log, which identifies a data directory. */
 const LOG = "raft";
 /** The maximum directory depth searched. */
-export const DEPTH = 4;
+export const MAX_SEARCH_DEPTH = 4;
 /** The maximum number of directories visited. */
-const MOST_FOLDERS = 5_000;
+const MAX_DIRECTORIES = 5_000;
 
 /**
  * Finds the recordings of one node or cluster. Tries the directory's own segments, then its exported files and direct
@@ -33,14 +33,14 @@ export async function recordingsIn(path: string): Promise<readonly FoundRecordin
     const path = `${folder}/${name}`;
     const kind = await kindOfFile(path);
     // Require a header, so that other programs' JSON Lines are not picked up.
-    const isOne = kind === "lines" || (kind === "log" && await hasFirstLine(path));
+    const isOne = kind === "lines" || (kind === "log" && await hasLogHeader(path));
     if (isOne) found.push({ name: path, format: kind, files: [path] });
   }
   for (const name of folders) {
     const path = `${folder}/${name}`;
     const { files, folders } = await listed(path);
     if (files.some(isSegment)) found.push(segmentsIn(path, files));
-    else if (folders.includes(OF_NODE)) found.push(...await recordingsIn(`${path}/${OF_NODE}`));
+    else if (folders.includes(RECORDING_DIRECTORY)) found.push(...await recordingsIn(`${path}/${RECORDING_DIRECTORY}`));
     else if (folders.includes(LOG)) found.push(...await recordingsBeside(path, folders));
   }
   if (found.length > 0) return found.sort((a, b) => a.name < b.name ? -1 : 1);
@@ -71,11 +71,11 @@ export interface FoundCluster {
 export async function clustersBelow(folder: string): Promise<readonly FoundCluster[]> {
   let level: readonly string[] = [folder];
   let visited = 0;
-  for (let depth = 0; depth <= DEPTH && level.length > 0; depth++) {
+  for (let depth = 0; depth <= MAX_SEARCH_DEPTH && level.length > 0; depth++) {
     const recordings: FoundRecording[] = [];
     const next: string[] = [];
     for (const path of level) {
-      if (++visited > MOST_FOLDERS) return [];
+      if (++visited > MAX_DIRECTORIES) return [];
       // Skip unreadable directories: partial results are still useful.
       const { files, folders } = await listed(path).catch(() => ({ files: [], folders: [] }));
       if (files.some(isSegment)) recordings.push(segmentsIn(path, files));

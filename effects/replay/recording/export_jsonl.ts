@@ -6,11 +6,11 @@
 import type { RecordingRecord, Records, StepsRecord } from "./record.ts";
 import { JSON_VERSION, LINES } from "./json_record.ts";
 import { digits } from "./hash.ts";
-import { addToChecksum, checkOf, NO_TEXT } from "./line_text.ts";
+import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "./line_checksum.ts";
 
 /** Formats one recording. Call `header`, then `record` for each record, then `end`. */
 export class LineWriter {
-  #sum = NO_TEXT;
+  #sum = INITIAL_CHECKSUM;
 
   /** The first line. */
   header(): string {
@@ -69,7 +69,7 @@ export class LineWriter {
   /** Appends a checksum of all text so far to the line. */
   #sealed(value: unknown): string {
     const text = this.#add(JSON.stringify(value).slice(0, -1));
-    return `${text},"text":"${digits(checkOf(this.#sum))}"}`;
+    return `${text},"text":"${digits(finalizeChecksum(this.#sum))}"}`;
   }
 
   #add(text: string): string {

@@ -16,7 +16,7 @@ import type { Recorder } from "../../runtime/node/recorder.ts";
 import { writeFormat } from "../../runtime/wire/version.ts";
 import { Writer } from "../../runtime/wire/writer.ts";
 import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
-import { Notes } from "./payload.ts";
+import { PayloadStripper } from "./payload.ts";
 import { VERSION } from "../../runtime/version.ts";
 import type { KeyframeCause } from "./record.ts";
 import { inFrame, writeEnd, writeGap, writeSegment } from "./record_codec.ts";
@@ -30,23 +30,23 @@ import { type FileRecorderOptions, type RecorderSettings, recorderSettings } fro
 const BLOCK = 1 << 16;
 
 /** How much of a long log is hashed per event loop iteration. */
-const SUM_ENTRIES = 8192;
+const HASH_SLICE_ENTRIES = 8192;
 
-const SUM_BYTES = 1 << 20;
+const HASH_SLICE_BYTES = 1 << 20;
 
 /** One sixteenth of the size limit is reserved, in case the next keyframe is larger than the last. */
-const SPARE = 16;
+const RESERVE_DIVISOR = 16;
 
 /** After a write that takes longer than this, the recorder pauses for a multiple of its duration. */
 const SLOW_MS = 2;
 
-const REST = 9;
+const BACKOFF_FACTOR = 9;
 
 /** The delay before retrying after a write error. */
 const RETRY_MS = 5_000;
 
 /** A stop reason is truncated to this length. */
-const LONGEST_WHY = 2_000;
+const MAX_STOP_REASON_CHARS = 2_000;
 
 /** The value of `#gap` while no steps are being dropped. */
 const NONE = -1;
@@ -82,10 +82,10 @@ class FileRecorder implements Recorder {
 
   constructor(settings: RecorderSettings) {
     this.#settings = settings;
-    this.#schedule = new WriteSchedule(settings.clock, () => this.#pumped());
+    this.#schedule = new WriteSchedule(settings.clock, () => this.#onFlushDue());
     this.#files = new SegmentFiles(settings.disk, settings.folder, settings.logger);
     this.#checks = new StepChecks(settings.payloads);
-    const notes = new Notes(settings.payloads);
+    const notes = new PayloadStripper(settings.payloads);
     this.#frame = new StepsWriter(this.#out, this.#checks, notes);
     this.#keyframe = new KeyframeWriter(this.#out, notes, settings.keyframeEvery);
     this.#files.open();
@@ -99,9 +99,9 @@ class FileRecorder implements Recorder {
     this.#steps = 0;
     this.#writtenSteps = 0;
     this.#node = node;
-    this.#keyframe.giveUp();
+    this.#keyframe.abandon();
     this.#frame.drop();
-    this.#schedule.rested();
+    this.#schedule.resume();
     this.#out.reset();
     this.#began = this.#settings.clock.now();
     this.#date = this.#settings.wall?.();
@@ -109,7 +109,7 @@ class FileRecorder implements Recorder {
       this.#files.open();
       this.#beginSegment(node, "start", appliedBy(outbox));
     });
-    this.#pumpSoon();
+    this.#flushSoon();
   }
 
   folded(message: Message, after: Node, outbox: Outbox): void {
@@ -120,31 +120,34 @@ class FileRecorder implements Recorder {
     if (this.#gap !== NONE) return;
     const out = this.#out;
     if (out.length + this.#payloadOf(message) > this.#settings.bufferBytes) {
-      return this.#leaveOut(before, "The buffer is full");
+      return this.#dropSteps(before, "The buffer is full");
     }
     const ms = Math.round(this.#settings.clock.now() - this.#began);
     if (!this.#frame.isOpen) this.#openFrame(ms);
     try {
       this.#frame.add(message, after, outbox, ms);
     } catch (error) {
-      return this.#leaveOutFrame(String(error));
+      return this.#dropFrame(String(error));
     }
     if (this.#frame.count >= this.#settings.hashEvery || this.#frame.bytes >= BLOCK) this.#frame.end(after);
-    if (out.length >= BLOCK) this.#pumpSoon();
+    if (out.length >= BLOCK) this.#flushSoon();
   }
 
   async close(why?: string): Promise<void> {
     if (this.#closed) return;
     do {
-      this.#schedule.rested(); // the node has stopped, so writes can no longer delay it
-      this.#pump();
+      this.#schedule.resume(); // the node has stopped, so writes can no longer delay it
+      this.#flush();
       await new Promise<void>((resolve) => this.#settings.clock.soon(resolve));
     } while (this.#unfinished());
     this.#closed = true;
     this.#schedule.cancel();
     if (this.#node !== null && !this.#failed) {
       this.#attempt(() => {
-        inFrame(this.#out, () => writeEnd(this.#out, { before: this.#steps, why: why?.slice(0, LONGEST_WHY) }));
+        inFrame(
+          this.#out,
+          () => writeEnd(this.#out, { before: this.#steps, why: why?.slice(0, MAX_STOP_REASON_CHARS) }),
+        );
         this.#write();
       });
     }
@@ -159,19 +162,19 @@ class FileRecorder implements Recorder {
   }
 
   /** Flushes the buffer and does one slice of keyframe or hashing work. */
-  #pump(): void {
+  #flush(): void {
     const node = this.#node;
     if (node === null || this.#closed) return;
     const { clock } = this.#settings;
     const now = clock.now();
-    if (this.#schedule.rests(now)) return;
-    if (this.#failed && this.#isTooLong(node)) return this.#schedule.rest(RETRY_MS);
+    if (this.#schedule.isPaused(now)) return;
+    if (this.#failed && this.#isTooLong(node)) return this.#schedule.pause(RETRY_MS);
     this.#attempt(() => {
-      if (this.#failed) return this.#beginAgain(node);
+      if (this.#failed) return this.#reopen(node);
       this.#frame.end(node);
       this.#write();
       if (this.#gap !== NONE) this.#resume(node);
-      if (!this.#checks.complete) this.#checks.advance(SUM_ENTRIES, SUM_BYTES);
+      if (!this.#checks.complete) this.#checks.advance(HASH_SLICE_ENTRIES, HASH_SLICE_BYTES);
       else if (this.#keyframe.isUnfinished) this.#advanceKeyframe();
       else if (this.#files.length >= this.#largestSegment()) this.#rotate(node);
       else if (this.#keyframe.isDue(this.#steps)) this.#beginKeyframe(node, "interval", 0);
@@ -179,7 +182,7 @@ class FileRecorder implements Recorder {
       this.#makeRoom();
     });
     const took = clock.now() - now;
-    if (took > SLOW_MS) this.#schedule.rest(REST * took);
+    if (took > SLOW_MS) this.#schedule.pause(BACKOFF_FACTOR * took);
   }
 
   /** The payload bytes that a message adds to the buffer. Its other fields are negligible. */
@@ -197,27 +200,27 @@ class FileRecorder implements Recorder {
 
   #openFrame(ms: number): void {
     this.#frame.open(this.#steps - 1, ms);
-    this.#pumpAfter(this.#settings.flushMs);
+    this.#flushAfter(this.#settings.flushMs);
   }
 
   /** Drops the open frame after an encoding error, which leaves the hash chains in an unknown state. */
-  #leaveOutFrame(why: string): void {
+  #dropFrame(why: string): void {
     const first = this.#steps - 1 - this.#frame.count;
     this.#frame.drop();
     this.#beginGap(first, why);
   }
 
   /** Drops the latest step and all further steps until the buffer is flushed. */
-  #leaveOut(before: Node, why: string): void {
+  #dropSteps(before: Node, why: string): void {
     this.#frame.end(before);
     this.#beginGap(this.#steps - 1, why);
   }
 
   #beginGap(before: number, why: string): void {
     this.#gap = before;
-    this.#keyframe.giveUp();
+    this.#keyframe.abandon();
     this.#settings.logger.log("warn", "The recorder is dropping steps", { step: this.#steps, why });
-    this.#pumpSoon();
+    this.#flushSoon();
   }
 
   /** Ends a gap once the buffer is empty. */
@@ -239,7 +242,7 @@ class FileRecorder implements Recorder {
     const { mostBytes, segmentBytes } = this.#settings;
     if (mostBytes === Infinity) return false;
     const growth = this.#largestSegment() - this.#files.length;
-    return this.#files.prune(mostBytes - Math.max(segmentBytes, growth, mostBytes / SPARE));
+    return this.#files.prune(mostBytes - Math.max(segmentBytes, growth, mostBytes / RESERVE_DIVISOR));
   }
 
   #rotate(node: Node): void {
@@ -250,7 +253,7 @@ class FileRecorder implements Recorder {
   }
 
   /** Recovers from a write error with a new segment that starts with a gap record. */
-  #beginAgain(node: Node): void {
+  #reopen(node: Node): void {
     this.#files.open();
     this.#out.reset();
     this.#segment(node, this.#gap);
@@ -266,7 +269,7 @@ class FileRecorder implements Recorder {
       this.#checks.begin(node);
       while (this.#makeRoom()); // blocking is harmless before the node serves requests
     }
-    this.#checks.advance(SUM_ENTRIES, SUM_BYTES);
+    this.#checks.advance(HASH_SLICE_ENTRIES, HASH_SLICE_BYTES);
     this.#beginKeyframe(node, cause, applies);
     this.#write();
   }
@@ -324,29 +327,29 @@ class FileRecorder implements Recorder {
     try {
       work();
     } catch (error) {
-      this.#files.giveUp();
+      this.#files.abandon();
       this.#frame.drop();
       this.#out.reset();
-      this.#keyframe.giveUp();
+      this.#keyframe.abandon();
       this.#gap = this.#writtenSteps;
       this.#failed = true;
-      this.#schedule.rest(RETRY_MS);
+      this.#schedule.pause(RETRY_MS);
       this.#settings.logger.log("error", "The recorder cannot write", { error: String(error) });
     }
   }
 
-  #pumpSoon(): void {
+  #flushSoon(): void {
     if (!this.#closed && this.#node !== null) this.#schedule.soon();
   }
 
-  #pumpAfter(ms: number): void {
+  #flushAfter(ms: number): void {
     if (!this.#closed) this.#schedule.after(ms);
   }
 
-  #pumped(): void {
-    this.#pump();
+  #onFlushDue(): void {
+    this.#flush();
     const waits = this.#failed || this.#frame.isOpen || this.#out.length > 0 || this.#gap !== NONE;
-    if (waits || this.#keyframe.isUnfinished || !this.#checks.complete) this.#pumpSoon();
+    if (waits || this.#keyframe.isUnfinished || !this.#checks.complete) this.#flushSoon();
   }
 }
 

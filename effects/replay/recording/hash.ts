@@ -23,7 +23,7 @@ export const HIGH_SEED = 0x243f6a88;
 const LOW_SEED = 0x13198a2e;
 
 /** For shorter inputs, creating a DataView costs more than it saves. */
-const WORTH_A_VIEW = 160;
+const MIN_DATAVIEW_BYTES = 160;
 
 /** Precedes every number that is not an unsigned 32-bit integer. */
 const LONG = 0x9e3779b9 | 0;
@@ -90,7 +90,7 @@ export class Hasher {
     const { length } = bytes;
     this.word(length);
     const whole = length & ~3;
-    if (length < WORTH_A_VIEW) this.#shortRun(bytes, whole);
+    if (length < MIN_DATAVIEW_BYTES) this.#shortRun(bytes, whole);
     else this.#longRun(new DataView(bytes.buffer, bytes.byteOffset, whole), whole);
     if (whole === length) return;
     let rest = 0;

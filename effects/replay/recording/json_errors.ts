@@ -4,7 +4,7 @@
  * @module
  */
 import type * as t from "io-ts";
-import { shortly } from "./json_struct.ts";
+import { previewJson } from "./json_struct.ts";
 
 /** Describes the most deeply nested error, with the path of its field. */
 export function describeErrors(errors: t.Errors): string {
@@ -14,7 +14,7 @@ export function describeErrors(errors: t.Errors): string {
   const path = context.map(({ key }) => key).filter((key, i) => key !== "" && !isAlternative(context, i)).join(".");
   const { name } = context[context.length - 1].type;
   const kind = name.startsWith("ReadonlyArray<") ? "array" : name.startsWith("{") ? "object" : name;
-  const why = message ?? `expected ${kind}, got ${shortly(value)}`;
+  const why = message ?? `expected ${kind}, got ${previewJson(value)}`;
   return path === "" ? why : `"${path}" is invalid: ${why}`;
 }
 

@@ -8,11 +8,19 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type ConfChange, NO_CHANGE } from "../../../core/conf_change.ts";
 import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
-import { type Bytes, type Entry, type EntryId, type EntryType, NO_BYTES, ORIGIN, type Proposal } from "../../../core/entry.ts";
+import {
+  type Bytes,
+  type Entry,
+  type EntryId,
+  type EntryType,
+  NO_BYTES,
+  ORIGIN,
+  type Proposal,
+} from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { isPeerType, type Kind, membersOf, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
-import { type Member, needed, optional, recordedStruct, type struct } from "./json_struct.ts";
+import { type Field, optional, recordedStruct, required, type struct } from "./json_struct.ts";
 import { bytes, type JsonCodec, option, payload, real, tagged, whole } from "./json_values.ts";
 
 /** The choices that distinguish one JSON format from another. */
@@ -41,10 +49,10 @@ export const UNKNOWN_SIZE: number = -1;
 
 const ids: JsonCodec<readonly number[]> = t.readonlyArray(whole);
 const entryType: JsonCodec<EntryType> = t.keyof({ normal: null, confChange: null, confChangeV2: null, empty: null });
-const HEADER = { from: needed(whole), to: needed(whole), term: needed(whole) };
+const HEADER = { from: required(whole), to: required(whole), term: required(whole) };
 
 /** Fields that have a default although their kind has none. */
-const DEFAULTS_BY_NAME: Readonly<Record<string, Member<number> | Member<boolean>>> = {
+const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>> = {
   commit: optional(whole, 0),
   ticket: optional(whole, 0),
   transfer: optional(t.boolean, false),
@@ -53,10 +61,13 @@ const DEFAULTS_BY_NAME: Readonly<Record<string, Member<number> | Member<boolean>
 export function messageCodecs(dialect: JsonDialect): MessageCodecs {
   const kinds = fieldsByKind(dialect);
   const variant = (type: MessageType): JsonCodec<Message> => {
-const fields = Object.entries(membersOf(type)).map(([name, kind]) => [name, DEFAULTS_BY_NAME[name] ?? kinds[kind]]);
-return dialect.struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, {
-type: needed(t.literal(type)), ...(isPeerType(type) ? HEADER : {}), ...Object.fromEntries(fields) });
-};
+    const fields = Object.entries(membersOf(type)).map(([name, kind]) => [name, DEFAULTS_BY_NAME[name] ?? kinds[kind]]);
+    return dialect.struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, {
+      type: required(t.literal(type)),
+      ...(isPeerType(type) ? HEADER : {}),
+      ...Object.fromEntries(fields),
+    });
+  };
   return {
     message: tagged("message", Object.fromEntries(MESSAGE_TYPES.names.map((type) => [type, variant(type)]))),
     position: kinds.position.codec,
@@ -66,12 +77,18 @@ type: needed(t.literal(type)), ...(isPeerType(type) ? HEADER : {}), ...Object.fr
   };
 }
 
-function fieldsByKind({ bytes, entry, option, payload, proposal, struct }: JsonDialect): { readonly [K in Kind]: Member<Values[K]> } {
-  const id = { index: needed(whole), term: needed(whole) };
+function fieldsByKind(
+  { bytes, entry, option, payload, proposal, struct }: JsonDialect,
+): { readonly [K in Kind]: Field<Values[K]> } {
+  const id = { index: required(whole), term: required(whole) };
   const position = struct<EntryId>("a position", id);
-  const content = { type: optional<EntryType>(entryType, "normal"), data: optional(payload, NO_BYTES), size: optional(whole, UNKNOWN_SIZE) };
-  const configuration = needed(struct<ConfigurationIds>("a configuration", {
-    voters: needed(ids),
+  const content = {
+    type: optional<EntryType>(entryType, "normal"),
+    data: optional(payload, NO_BYTES),
+    size: optional(whole, UNKNOWN_SIZE),
+  };
+  const configuration = required(struct<ConfigurationIds>("a configuration", {
+    voters: required(ids),
     votersOutgoing: optional(ids, NO_MEMBERS.votersOutgoing),
     learners: optional(ids, NO_MEMBERS.learners),
     learnersNext: optional(ids, NO_MEMBERS.learnersNext),
@@ -79,31 +96,38 @@ function fieldsByKind({ bytes, entry, option, payload, proposal, struct }: JsonD
   }));
   const confChange = struct<ConfChange>("a change", {
     transition: optional(t.keyof({ auto: null, jointImplicit: null, jointExplicit: null }), NO_CHANGE.transition),
-    changes: needed(t.readonlyArray(struct<ConfChange["changes"][number]>("a change of a node", {
-      type: needed(t.keyof({ addNode: null, removeNode: null, updateNode: null, addLearnerNode: null })),
-      id: needed(whole),
+    changes: required(t.readonlyArray(struct<ConfChange["changes"][number]>("a change of a node", {
+      type: required(t.keyof({ addNode: null, removeNode: null, updateNode: null, addLearnerNode: null })),
+      id: required(whole),
     }))),
     context: optional(bytes, NO_BYTES),
   });
   const fullEntry = struct<Entry>("an entry", { index: optional(whole, 0), term: optional(whole, 0), ...content });
   return {
-    whole: needed(whole),
+    whole: required(whole),
     real: optional(real, 0),
-    node: needed(whole),
-    boolean: needed(t.boolean),
+    node: required(whole),
+    boolean: required(t.boolean),
     bytes: optional(bytes, NO_BYTES),
     position: optional(position, ORIGIN),
     entries: optional(t.readonlyArray(entry(fullEntry)), []),
-    proposals: needed(t.readonlyArray(proposal(struct<Proposal>("a proposal", content), confChange))),
-    snapshot: needed(struct<Snapshot>("a snapshot", { ...id, configuration, data: optional(bytes, NO_BYTES) })),
+    proposals: required(t.readonlyArray(proposal(struct<Proposal>("a proposal", content), confChange))),
+    snapshot: required(struct<Snapshot>("a snapshot", { ...id, configuration, data: optional(bytes, NO_BYTES) })),
     configuration,
-    confChange: needed(confChange),
+    confChange: required(confChange),
     "whole?": optional(option(whole), O.none),
     "position?": optional(option(position), O.none),
   };
 }
 
 /** The codecs of recordings: bytes are base64, and there are no short forms. */
-export const RECORDED: MessageCodecs = messageCodecs({ struct: recordedStruct, option, bytes, payload, entry: (full) => full, proposal: (full) => full });
+export const RECORDED: MessageCodecs = messageCodecs({
+  struct: recordedStruct,
+  option,
+  bytes,
+  payload,
+  entry: (full) => full,
+  proposal: (full) => full,
+});
 
 export const message: JsonCodec<Message> = RECORDED.message;

@@ -9,33 +9,33 @@ import type { JsonCodec } from "./json_values.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** A field's codec and default. Without a default, the field is required. */
-export interface Member<A> {
+export interface Field<A> {
   readonly codec: JsonCodec<A>;
   readonly absent?: A;
 }
 
-export type Members<A> = { readonly [K in keyof A]-?: Member<A[K]> };
+export type FieldsOf<A> = { readonly [K in keyof A]-?: Field<A[K]> };
 
-export function needed<A>(codec: JsonCodec<A>): Member<A> {
+export function required<A>(codec: JsonCodec<A>): Field<A> {
   return { codec };
 }
 
 /** A field that defaults to `absent`. */
-export function optional<A>(codec: JsonCodec<A>, absent: A): Member<A> {
+export function optional<A>(codec: JsonCodec<A>, absent: A): Field<A> {
   return { codec, absent };
 }
 
 /**
  * The codec of a handwritten object. Decoding applies defaults and rejects unknown fields; encoding writes every field.
  */
-export function struct<A extends object>(name: string, members: Members<A>): JsonCodec<A> {
-  const known: readonly (readonly [string, Member<unknown>])[] = Object.entries(members);
+export function struct<A extends object>(name: string, members: FieldsOf<A>): JsonCodec<A> {
+  const known: readonly (readonly [string, Field<unknown>])[] = Object.entries(members);
   const names = known.map(([key]) => key).filter((key) => key !== "type");
   return new t.Type<A, unknown>(
     name,
     (value): value is A => isObject(value) && known.every(([key, { codec }]) => codec.is(value[key])),
     (value, context) => {
-      if (!isObject(value)) return t.failure(value, context, `${name} must be an object, got ${shortly(value)}`);
+      if (!isObject(value)) return t.failure(value, context, `${name} must be an object, got ${previewJson(value)}`);
       const fails = (key: string, why: string): t.Validation<A> =>
         t.failure(value[key], t.appendContext(context, key, t.unknown, value[key]), why);
       const decoded: Record<string, unknown> = {};
@@ -59,8 +59,8 @@ export function struct<A extends object>(name: string, members: Members<A>): Jso
 }
 
 /** The codec of an object that a program wrote. Every field is required, and fields of newer versions are ignored. */
-export function recordedStruct<A extends object>(name: string, members: Members<A>): JsonCodec<A> {
-  const known: readonly (readonly [string, Member<unknown>])[] = Object.entries(members);
+export function recordedStruct<A extends object>(name: string, members: FieldsOf<A>): JsonCodec<A> {
+  const known: readonly (readonly [string, Field<unknown>])[] = Object.entries(members);
   const codec: t.Mixed = t.type(Object.fromEntries(known.map(([key, { codec }]) => [key, codec])), name);
   return codec;
 }
@@ -71,9 +71,9 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 }
 
 /** Formats a value as truncated JSON, for error messages. */
-export function shortly(value: unknown): string {
+export function previewJson(value: unknown): string {
   const text = E.toUnion(E.tryCatch(() => JSON.stringify(value) ?? "nothing", () => "a deeply nested value"));
-  return text.length <= LONGEST ? text : `${text.slice(0, LONGEST)}…`;
+  return text.length <= MAX_CHARS ? text : `${text.slice(0, MAX_CHARS)}…`;
 }
 
-const LONGEST = 40;
+const MAX_CHARS = 40;

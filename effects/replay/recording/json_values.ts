@@ -50,12 +50,12 @@ export const real: JsonCodec<number> = mapped(
   (value): value is number => typeof value === "number",
   (value) => {
     if (typeof value === "number") return E.right(value);
-    return STRANGE.has(value) ? E.right(Number(value)) : E.left(`expected a number, got "${value}"`);
+    return NON_JSON_NUMBERS.has(value) ? E.right(Number(value)) : E.left(`expected a number, got "${value}"`);
   },
   (value) => Object.is(value, -0) ? "-0" : Number.isFinite(value) ? value : String(value),
 );
 
-const STRANGE: ReadonlySet<string> = new Set(["NaN", "Infinity", "-Infinity", "-0"]);
+const NON_JSON_NUMBERS: ReadonlySet<string> = new Set(["NaN", "Infinity", "-Infinity", "-0"]);
 
 /** Bytes, in base64. */
 export const bytes: JsonCodec<Bytes> = mapped(

@@ -6,7 +6,7 @@
 import type { Log } from "../../../core/log.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
 import { LogSlices } from "./log_slices.ts";
-import type { Notes } from "./payload.ts";
+import type { PayloadStripper } from "./payload.ts";
 import type { KeyframeRecord } from "./record.ts";
 import { inFrame, writeKeyframe } from "./record_codec.ts";
 
@@ -19,7 +19,7 @@ const ENTRY_BYTES = 16;
 /** Tracks the progress of the current keyframe. */
 export class KeyframeWriter {
   readonly #out: Writer;
-  readonly #notes: Notes;
+  readonly #notes: PayloadStripper;
   readonly #every: number;
   #slices: LogSlices | null = null;
   /** The number of steps before the keyframe. */
@@ -28,7 +28,7 @@ export class KeyframeWriter {
   #bytesSince = 0;
 
   /** `every` is the minimum number of steps between periodic keyframes. */
-  constructor(out: Writer, notes: Notes, every: number) {
+  constructor(out: Writer, notes: PayloadStripper, every: number) {
     this.#out = out;
     this.#notes = notes;
     this.#every = every;
@@ -68,7 +68,7 @@ export class KeyframeWriter {
   }
 
   /** Abandons the unwritten part of the log. */
-  giveUp(): void {
+  abandon(): void {
     this.#slices = null;
   }
 
@@ -84,10 +84,10 @@ export class KeyframeWriter {
 }
 
 /** Whether a keyframe of `log` would exceed the given number of bytes. */
-export function isLongerThan(most: number, log: Log): boolean {
+export function isLongerThan(maxBytes: number, log: Log): boolean {
   let bytes = 0;
-  for (let index = log.first; index <= log.last.index && bytes <= most; index++) {
+  for (let index = log.first; index <= log.last.index && bytes <= maxBytes; index++) {
     bytes += log.at(index).data.length + ENTRY_BYTES;
   }
-  return bytes > most;
+  return bytes > maxBytes;
 }

@@ -12,7 +12,7 @@ import { EntryHasher } from "./entry_hash.ts";
 import type { Hasher } from "./hash.ts";
 import type { Payloads } from "./payload.ts";
 
-const SMALLEST = 1024;
+const INITIAL_CAPACITY = 1024;
 
 /** The hashes of the entries of one log. */
 export class LogHash {
@@ -27,8 +27,8 @@ export class LogHash {
   #changedHigh = 0;
   #changedLow = 0;
   /** A ring buffer with the two hash words of each entry, addressed by log index. */
-  #words = new Int32Array(2 * SMALLEST);
-  #mask = SMALLEST - 1;
+  #words = new Int32Array(2 * INITIAL_CAPACITY);
+  #mask = INITIAL_CAPACITY - 1;
 
   /** An empty log. With `payloads` "none", payloads count by their length only. */
   constructor(payloads: Payloads) {
@@ -78,8 +78,8 @@ export class LogHash {
     const { written } = log;
     // Written entries replace the log from their first index on.
     const kept = written.length > 0 ? written[0].index - 1 : log.last.index;
-    this.#replaceBehind(before, Math.min(kept, this.#to));
-    if (log.snapshot.index !== before.snapshot.index) this.#takeOffUpTo(Math.min(log.snapshot.index, this.#to));
+    this.#replaceAfter(before, Math.min(kept, this.#to));
+    if (log.snapshot.index !== before.snapshot.index) this.#subtractUpTo(Math.min(log.snapshot.index, this.#to));
     // A step makes one contiguous change. Any other change requires rehashing the log.
     if (written.length > 0 && written[0].index !== this.#to + 1) return this.reset(log);
     for (let i = 0; i < written.length; i++) this.#append(written[i]);
@@ -135,10 +135,10 @@ export class LogHash {
   }
 
   // Replaced entries that were not hashed yet are read from the previous log.
-  #replaceBehind(before: Log, index: number): void {
+  #replaceAfter(before: Log, index: number): void {
     for (; this.#to > index; this.#to--) {
       if (this.#to >= this.#from) {
-        this.#takeOff(this.#to);
+        this.#subtract(this.#to);
         const at = 2 * (this.#to & this.#mask);
         this.#changed(-this.#words[at], -this.#words[at + 1]);
       } else if (this.#to >= before.first) {
@@ -149,12 +149,12 @@ export class LogHash {
     if (this.#to < this.#from) this.#empty(index);
   }
 
-  #takeOffUpTo(index: number): void {
-    while (this.#from <= index && this.#from <= this.#to) this.#takeOff(this.#from++);
+  #subtractUpTo(index: number): void {
+    while (this.#from <= index && this.#from <= this.#to) this.#subtract(this.#from++);
     if (this.#to < this.#from) this.#empty(this.#to);
   }
 
-  #takeOff(index: number): void {
+  #subtract(index: number): void {
     const at = 2 * (index & this.#mask);
     this.#high = (this.#high - this.#words[at]) | 0;
     this.#low = (this.#low - this.#words[at + 1]) | 0;

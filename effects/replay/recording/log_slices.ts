@@ -6,20 +6,20 @@
 import type { EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
-import type { Notes } from "./payload.ts";
+import type { PayloadStripper } from "./payload.ts";
 import { inFrame, writeEntriesRecord } from "./record_codec.ts";
 
-const MOST_ENTRIES = 2048;
-const MOST_BYTES = 1 << 18;
+const MAX_SLICE_ENTRIES = 2048;
+const MAX_SLICE_BYTES = 1 << 18;
 
 /** The entries of one version of a log that are still to be written. */
 export class LogSlices {
   #prev: EntryId;
   readonly #log: Log;
-  readonly #notes: Notes;
+  readonly #notes: PayloadStripper;
 
   /** `log` is immutable, so the node can keep running while it is written. */
-  constructor(log: Log, notes: Notes) {
+  constructor(log: Log, notes: PayloadStripper) {
     this.#log = log;
     this.#notes = notes;
     this.#prev = log.snapshot;
@@ -35,7 +35,9 @@ export class LogSlices {
     const from = prev.index + 1;
     let to = from;
     let bytes = log.at(from).data.length;
-    while (to < log.last.index && to - from < MOST_ENTRIES && bytes < MOST_BYTES) bytes += log.at(++to).data.length;
+    while (to < log.last.index && to - from < MAX_SLICE_ENTRIES && bytes < MAX_SLICE_BYTES) {
+      bytes += log.at(++to).data.length;
+    }
     inFrame(writer, () => writeEntriesRecord(writer, prev, this.#notes.entries(log.slice(from, to))));
     this.#prev = log.idAt(to);
   }

@@ -15,7 +15,7 @@ import { EntryHasher } from "./entry_hash.ts";
 import { hashHeader, hashPosition } from "./hash_parts.ts";
 import { Hasher } from "./hash.ts";
 import type { LogHash } from "./log_hash.ts";
-import { Notes, type Payloads } from "./payload.ts";
+import { type Payloads, PayloadStripper } from "./payload.ts";
 
 /** Tags for hashed effects and messages. `ENCODED` precedes the wire encoding of any other type. */
 const ENCODED = 0;
@@ -36,7 +36,7 @@ export class OutboxHash {
   readonly #log: LogHash;
   readonly #writer = new Writer(256);
   readonly #proposals: EntryHasher;
-  readonly #notes: Notes;
+  readonly #notes: PayloadStripper;
   /** Caches the hash of the last entry array, because the same array is persisted and sent to every peer. */
   #entries: readonly Entry[] | null = null;
   readonly #ofEntries = new Hasher();
@@ -45,7 +45,7 @@ export class OutboxHash {
   constructor(log: LogHash, payloads: Payloads) {
     this.#log = log;
     this.#proposals = new EntryHasher(payloads);
-    this.#notes = new Notes(payloads);
+    this.#notes = new PayloadStripper(payloads);
   }
 
   outbox(hasher: Hasher, outbox: Outbox): void {

@@ -45,7 +45,7 @@ export class LeftOut extends Uint8Array {
 }
 
 /** Limits the memory that a corrupt length can allocate. */
-const LONGEST = 1 << 30;
+const MAX_PAYLOAD_BYTES = 1 << 30;
 
 let shared = new ArrayBuffer(1024);
 
@@ -98,7 +98,7 @@ export function entriesWithHashes<A extends Proposal>(entries: readonly A[]): re
 const hasher = new Hasher();
 
 /** Replaces payloads with their length and hash, as the payload mode requires. */
-export class Notes {
+export class PayloadStripper {
   readonly #payloads: Payloads;
   readonly #writer = new Writer(1 << 12);
   readonly #hasher = new Hasher();
@@ -155,6 +155,6 @@ function leftOut<A extends Proposal>(entry: A, payloads: Payloads, reader: Reade
 
 function readNote(reader: Reader, payloads: Payloads): LeftOut {
   const length = reader.varint();
-  if (length === 0 || length > LONGEST) throw new WireError(`invalid payload length ${length}`);
+  if (length === 0 || length > MAX_PAYLOAD_BYTES) throw new WireError(`invalid payload length ${length}`);
   return new LeftOut(length, payloads === "hash" ? O.some({ high: reader.u32(), low: reader.u32() }) : O.none);
 }

@@ -8,7 +8,7 @@ import { Continuity } from "./continuity.ts";
 import { describeErrors } from "./json_errors.ts";
 import { type HashesLine, JSON_VERSION, LINES, type SegmentLine, type StepLine } from "./json_record.ts";
 import type { JsonCodec } from "./json_values.ts";
-import { addToChecksum, checkOf, NO_TEXT } from "./line_text.ts";
+import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "./line_checksum.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
 import { FORMATS } from "../../runtime/wire/version.ts";
 import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } from "./record.ts";
@@ -24,7 +24,7 @@ export async function* readJsonLines(
   file: string,
   lines: AsyncIterable<readonly string[]> | Iterable<readonly string[]>,
 ): AsyncGenerator<readonly PlacedRecord[]> {
-  const reading = new Reading(file);
+  const reading = new RecordReader(file);
   for await (const some of lines) {
     const records: PlacedRecord[] = [];
     for (const line of some) reading.push(line, records);
@@ -34,14 +34,14 @@ export async function* readJsonLines(
 }
 
 /** The state of a reader between two lines. */
-class Reading {
+class RecordReader {
   readonly #continuity = new Continuity();
   #line = 0;
   #begun = false;
   #newer = false;
   /** Whether the format version requires text checksums. */
   #sealed = false;
-  #sum = NO_TEXT;
+  #sum = INITIAL_CHECKSUM;
   /** The last line up to which the text was checked. */
   #checked = 0;
   #complete = false;
@@ -79,7 +79,7 @@ class Reading {
       return;
     }
     const first = this.#checked + 1;
-    if (checkOf(this.#sum) !== parseInt(seal[1], 16)) {
+    if (finalizeChecksum(this.#sum) !== parseInt(seal[1], 16)) {
       const which = first === this.#line ? "this line is" : `lines ${first} to ${this.#line} are`;
       throw this.#failure(`${which} corrupt, or a line is missing, duplicated or moved: the "text" checksum differs`);
     }

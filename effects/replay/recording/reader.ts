@@ -34,18 +34,18 @@ interface FileEnd {
 }
 
 /** Decoding in small portions keeps the decoded records short-lived. */
-const PORTION = 1 << 16;
+const DECODE_BATCH_BYTES = 1 << 16;
 
 /** The records of `files`, which are the segments of one node in order. Throws {@linkcode RecordingError}. */
 export async function* readRecording(
   files: Iterable<RecordingFile> | AsyncIterable<RecordingFile>,
 ): AsyncGenerator<readonly PlacedRecord[]> {
-  const reading = new Reading();
+  const reading = new RecordReader();
   for await (const file of files) {
     reading.begin(file.name);
     for await (const chunk of file.chunks()) {
-      for (let at = 0; at < chunk.length; at += PORTION) {
-        const records = reading.push(chunk.subarray(at, at + PORTION));
+      for (let at = 0; at < chunk.length; at += DECODE_BATCH_BYTES) {
+        const records = reading.push(chunk.subarray(at, at + DECODE_BATCH_BYTES));
         if (records.length > 0) yield records;
       }
     }
@@ -56,7 +56,7 @@ export async function* readRecording(
 }
 
 /** The state of a reader between two chunks. */
-class Reading {
+class RecordReader {
   readonly #continuity = new Continuity();
   #decoder = new SegmentDecoder("");
   #file = "";
@@ -115,14 +115,14 @@ class Reading {
       );
     }
     this.#begun = true;
-    const whole = this.#isAsFound(segment);
-    if (this.#continuity.goesOn(segment)) this.#goOn();
+    const whole = this.#verifyPreviousSize(segment);
+    if (this.#continuity.goesOn(segment)) this.#continueRun();
     else this.#endRun(whole, records);
     this.#empty = [];
   }
 
   /** Verifies the previous file's size against the size recorded at restart. Returns false if none was recorded. */
-  #isAsFound({ found, sequence }: SegmentRecord): boolean {
+  #verifyPreviousSize({ found, sequence }: SegmentRecord): boolean {
     const last = this.#last;
     const follows = last !== null && O.isSome(last.sequence) && last.sequence.value + 1 === sequence;
     if (found === undefined || !follows) return false;
@@ -132,7 +132,7 @@ class Reading {
     throw new RecordingError({ ...last.place, at: size }, `the file ends here, but it had ${found} bytes ${when}`);
   }
 
-  #goOn(): void {
+  #continueRun(): void {
     const torn = this.#end !== null && this.#end.bytes > 0 ? this.#end : this.#empty[0];
     if (torn === undefined) return;
     throw new RecordingError(torn.place, `the file is truncated here, although the run continues in ${this.#file}`);

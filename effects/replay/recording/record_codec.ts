@@ -52,7 +52,7 @@ const PAYLOADS = new Enumeration<Payloads>("payload mode", { full: 0, hash: 1, n
 const CAUSES = new Enumeration<KeyframeCause>("cause of a keyframe", { start: 0, segment: 1, interval: 2, gap: 3 });
 
 /** The minimum encoded size of a step: a message tag and a checksum. */
-const LEAST_STEP = 5;
+const MIN_STEP_BYTES = 5;
 
 /** `version` must match the file header. */
 export function writeSegment(
@@ -222,7 +222,7 @@ function readSteps(reader: Reader, version: Version, payloads: Payloads): StepsR
   const before = reader.varint();
   const ms = reader.varint();
   const count = reader.u32();
-  if (count * LEAST_STEP > reader.rest) throw reader.failure(`${count} steps do not fit in the remaining bytes`);
+  if (count * MIN_STEP_BYTES > reader.rest) throw reader.failure(`${count} steps do not fit in the remaining bytes`);
   const messages = new Array<Message>(count);
   const checks = new Array<number>(count);
   for (let i = 0; i < count; i++) {

@@ -12,7 +12,7 @@ import { type Place, type PlacedRecord, RecordingError, type SegmentRecord, type
 import { readRecord } from "./record_codec.ts";
 
 /** The maximum record size. The recorder drops anything larger. */
-const LONGEST_RECORD = 1 << 30;
+const MAX_RECORD_BYTES = 1 << 30;
 
 /** Decodes one segment. Methods throw {@linkcode RecordingError} on corrupt input. */
 export class SegmentDecoder {
@@ -37,7 +37,7 @@ export class SegmentDecoder {
     if (this.#version === null && !this.#readVersion()) return records;
     let at = 0;
     while (at < this.#rest.length && !this.#zeros) {
-      const frame = frameAt(this.#rest, at, LONGEST_RECORD);
+      const frame = frameAt(this.#rest, at, MAX_RECORD_BYTES);
       if (frame.type === "CutShort") break;
       if (frame.type === "Frame") {
         this.#read(frame.payload, records);

@@ -89,7 +89,7 @@ export class SegmentFiles {
   }
 
   /** After a failed write, truncates the partial data and closes the segment. */
-  giveUp(): void {
+  abandon(): void {
     const file = this.#file;
     if (file === null) return;
     try {
@@ -105,9 +105,9 @@ export class SegmentFiles {
    * Deletes the oldest segment if the total size exceeds the limit, and returns whether it did. Deletes one per call,
    * because large files take time. The last closed segment is always kept.
    */
-  prune(most: number): boolean {
+  prune(maxBytes: number): boolean {
     const bytes = this.#closed.reduce((sum, { bytes }) => sum + bytes, this.#written);
-    if (bytes <= most || this.#closed.length < 2) return false;
+    if (bytes <= maxBytes || this.#closed.length < 2) return false;
     try {
       this.#disk.remove(this.#path(this.#closed[0].name));
       this.#closed.shift();

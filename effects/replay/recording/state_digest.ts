@@ -20,7 +20,7 @@ import { Hasher } from "./hash.ts";
 import type { LogHash } from "./log_hash.ts";
 
 /** Caches the hash of a rarely changing value by object identity. */
-class Kept<A> {
+class CachedHash<A> {
   #value: A | null = null;
   readonly #kept = new Hasher();
 
@@ -44,13 +44,13 @@ class Kept<A> {
 /** Adds successive states to a hash chain. */
 export class StateDigest {
   readonly #writer = new Writer(256);
-  readonly #options = new Kept((hasher, value: Options) => this.#encoded(hasher, value, writeOptions));
-  readonly #configuration = new Kept((hasher, value: Configuration) =>
+  readonly #options = new CachedHash((hasher, value: Options) => this.#encoded(hasher, value, writeOptions));
+  readonly #configuration = new CachedHash((hasher, value: Configuration) =>
     this.#encoded(hasher, value, writeConfiguration)
   );
-  readonly #snapshot = new Kept((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
-  readonly #pending = new Kept((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
-  readonly #progress: Kept<Progress>[] = [];
+  readonly #snapshot = new CachedHash((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
+  readonly #pending = new CachedHash((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
+  readonly #progress: CachedHash<Progress>[] = [];
   readonly #hasher = new Hasher();
   #last: Node | null = null;
   readonly #log: LogHash;
@@ -134,12 +134,12 @@ export class StateDigest {
     for (const { from, position } of own.reads.acks) pair(hasher, from, position);
     hasher.word(own.progress.length);
     for (let i = 0; i < own.progress.length; i++) {
-      if (i === this.#progress.length) this.#progress.push(new Kept(progressOf));
+      if (i === this.#progress.length) this.#progress.push(new CachedHash(progressOf));
       this.#progress[i].tell(hasher, own.progress[i]);
     }
   }
 
-  #maybe<A>(hasher: Hasher, kept: Kept<A>, option: O.Option<A>): void {
+  #maybe<A>(hasher: Hasher, kept: CachedHash<A>, option: O.Option<A>): void {
     if (O.isNone(option)) {
       hasher.word(0);
     } else {

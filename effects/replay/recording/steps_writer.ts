@@ -9,7 +9,7 @@ import type { Outbox } from "../../../core/outbox.ts";
 import { beginFrame, endFrame } from "../../runtime/wire/frame.ts";
 import { writeMessage } from "../../runtime/wire/message.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
-import type { Notes } from "./payload.ts";
+import type { PayloadStripper } from "./payload.ts";
 import { beginSteps, endSteps } from "./record_codec.ts";
 import type { StepChecks } from "./step_checks.ts";
 
@@ -20,7 +20,7 @@ const NONE = -1;
 export class StepsWriter {
   readonly #out: Writer;
   readonly #checks: StepChecks;
-  readonly #notes: Notes;
+  readonly #notes: PayloadStripper;
   #frame = NONE;
   #countAt = 0; // the offset of the step count
   /** The milliseconds between each step and the previous one. */
@@ -28,7 +28,7 @@ export class StepsWriter {
   /** The time of the last step. */
   #ms = 0;
 
-  constructor(out: Writer, checks: StepChecks, notes: Notes) {
+  constructor(out: Writer, checks: StepChecks, notes: PayloadStripper) {
     this.#out = out;
     this.#checks = checks;
     this.#notes = notes;

@@ -20,17 +20,17 @@ export class WriteSchedule {
   }
 
   /** Whether flushing is paused at time `now`. */
-  rests(now: number): boolean {
+  isPaused(now: number): boolean {
     return now < this.#notBefore;
   }
 
   /** Pauses flushing for `ms` milliseconds. */
-  rest(ms: number): void {
+  pause(ms: number): void {
     this.#notBefore = Math.max(this.#notBefore, this.#clock.now() + ms);
   }
 
   /** Ends the pause. */
-  rested(): void {
+  resume(): void {
     this.#notBefore = 0;
   }
 

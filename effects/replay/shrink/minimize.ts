@@ -17,18 +17,18 @@ export interface MinimizeOptions {
 export class Tries {
   /** The number of attempts so far. */
   count = 0;
-  readonly #most: number;
+  readonly #limit: number;
   readonly #tried: MinimizeOptions["tried"];
 
   /** Without options there is no limit. */
   constructor({ tries = Infinity, tried }: MinimizeOptions = {}) {
-    this.#most = tries;
+    this.#limit = tries;
     this.#tried = tried;
   }
 
   /** Whether the budget is exhausted. */
   get over(): boolean {
-    return this.count >= this.#most;
+    return this.count >= this.#limit;
   }
 
   /** Counts an attempt. `length` is that of the shortest list so far. */

@@ -75,7 +75,7 @@ export function scriptOfTimeline(timeline: Timeline, last: number = timeline.len
 
 /** Plays `script`, skipping impossible lines. */
 export function* play(script: Script, reducer: Reducer = coreStep): Generator<ScriptStep | ScriptStart> {
-  const stage = new Stage(script.nodes, reducer);
+  const stage = new ScriptPlayer(script.nodes, reducer);
   for (const line of script.lines) {
     const happened = stage.perform(line);
     if (happened !== null) yield happened;
@@ -83,11 +83,11 @@ export function* play(script: Script, reducer: Reducer = coreStep): Generator<Sc
 }
 
 /** The nodes of a script, and which messages they can receive. */
-class Stage {
+class ScriptPlayer {
   readonly #machines = new Map<NodeId, ForkedNode>();
   readonly #numbers = new Map<NodeId, number>();
   /** The messages that scripted nodes have sent, each with the write that it waits for. */
-  readonly #sent = new Map<string, { readonly by: NodeId; readonly behind: Persist | null }>();
+  readonly #sent = new Map<string, { readonly by: NodeId; readonly waitsFor: Persist | null }>();
 
   constructor(nodes: readonly Node[], reducer: Reducer) {
     for (const node of nodes) this.#machines.set(node.id, new ForkedNode(node, reducer));
@@ -105,7 +105,7 @@ class Stage {
     const { before, after, outbox, sent } = machine.take(line.message);
     const number = (this.#numbers.get(line.node) ?? 0) + 1;
     this.#numbers.set(line.node, number);
-    for (const { message, behind } of sent) this.#sent.set(sentBy(machine.id, message), { by: machine.id, behind });
+    for (const { message, waitsFor } of sent) this.#sent.set(sentBy(machine.id, message), { by: machine.id, waitsFor });
     return { line, number, before, after, outbox };
   }
 
@@ -125,7 +125,7 @@ class Stage {
   #wasSent(by: NodeId, message: Message): boolean {
     const sent = this.#sent.get(sentBy(by, message));
     if (sent === undefined) return false;
-    if (sent.behind !== null) this.#machines.get(sent.by)?.durable(sent.behind);
+    if (sent.waitsFor !== null) this.#machines.get(sent.by)?.durable(sent.waitsFor);
     return true;
   }
 }

@@ -67,7 +67,7 @@ export interface ShrinkOptions extends MinimizeOptions {
 
 /** The first violation of `property` in `script`; null if there is none. */
 export function objectionTo(script: Script, property: Property, reducer: Reducer = coreStep): Objection | null {
-  const watcher = new Watcher(script, property());
+  const watcher = new PropertyRunner(script, property());
   const lines: ScriptLine[] = [];
   for (const happened of play(script, reducer)) {
     lines.push(happened.line);
@@ -94,7 +94,7 @@ export function shrink(script: Script, property: Property, options: ShrinkOption
     return { nodes: candidate.nodes, lines: found.lines };
   };
   let best: Script = { nodes: script.nodes, lines: first.lines };
-  for (const late of lateScripts(best, step)) {
+  for (const late of suffixScripts(best, step)) {
     tries.take(best.lines.length);
     const found = attempt(late);
     if (found === null) continue;
@@ -114,7 +114,7 @@ export function shrink(script: Script, property: Property, options: ShrinkOption
 }
 
 /** Yields suffixes of a long single-node script, each starting from the state at that point. */
-function* lateScripts(script: Script, reducer: Reducer): Generator<Script> {
+function* suffixScripts(script: Script, reducer: Reducer): Generator<Script> {
   const { lines, nodes } = script;
   if (lines.length <= LONG || nodes.length !== 1) return;
   const states = nodes.slice();
@@ -177,7 +177,7 @@ function sizeOf({ nodes, lines }: Script): number {
 }
 
 /** Runs a property over the steps of a script. */
-class Watcher {
+class PropertyRunner {
   readonly #property: StepCheck | Check;
   readonly #hosts: readonly Host[];
 

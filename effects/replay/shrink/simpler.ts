@@ -24,7 +24,7 @@ export function* simplerScripts(script: Script): Generator<Script> {
     const [lower, term] = [terms[i - 1], terms[i]];
     if (term > lower + 1) yield withTerms(script, (other) => other >= term ? other - (term - lower - 1) : other);
   }
-  yield withLines(script, (message) => everyBytes(message));
+  yield withLines(script, (message) => withEmptyPayloads(message));
 }
 
 /** Lines that are simpler than `line`, the simplest first. */
@@ -96,7 +96,7 @@ function changedTerms(value: unknown, change: (term: number) => number): unknown
   return changed;
 }
 
-function everyBytes(message: Message): Message {
+function withEmptyPayloads(message: Message): Message {
   switch (message.type) {
     case "Append":
       return { ...message, entries: message.entries.map((entry) => ({ ...entry, data: NO_BYTES })) };

@@ -9,7 +9,7 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
-import { Notes, type Payloads, withLeftOut } from "../recording/payload.ts";
+import { type Payloads, PayloadStripper, withLeftOut } from "../recording/payload.ts";
 import { readMessage, writeMessage } from "../../runtime/wire/message.ts";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { WireError } from "../../runtime/wire/wire_error.ts";
@@ -34,7 +34,7 @@ const NO_BLOCK_YET = -1;
 /** Packs messages into blocks. */
 export class BlockWriter {
   readonly #writer = new Writer(1 << 14);
-  #notes = new Notes("full");
+  #notes = new PayloadStripper("full");
   #payloads: Payloads = "full";
   #first = NO_BLOCK_YET;
   #length = 0;
@@ -48,7 +48,7 @@ export class BlockWriter {
 
   /** Begins a block whose first step is at `first`, in the state `node`. */
   begin(first: number, node: Node, payloads: Payloads): void {
-    if (payloads !== this.#payloads) this.#notes = new Notes(payloads);
+    if (payloads !== this.#payloads) this.#notes = new PayloadStripper(payloads);
     this.#payloads = payloads;
     this.#first = first;
     this.#node = node;

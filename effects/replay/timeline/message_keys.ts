@@ -11,7 +11,7 @@ import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
 import { hashHeader, hashPosition } from "../recording/hash_parts.ts";
 import { Hasher } from "../recording/hash.ts";
-import { Notes } from "../recording/payload.ts";
+import { PayloadStripper } from "../recording/payload.ts";
 import { typeCode } from "../../runtime/wire/entry.ts";
 import { writeMessage } from "../../runtime/wire/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
@@ -35,7 +35,7 @@ export class MessageKeys {
   /** Messages of different epochs are never equal. */
   epoch = 0;
   readonly #hasher = new Hasher();
-  readonly #notes = new Notes("hash");
+  readonly #notes = new PayloadStripper("hash");
   readonly #writer = new Writer(64);
   /** An open-addressing table with three words per slot: both halves of the hash, and the key plus 1. */
   #table = new Int32Array(3 * INITIAL_SLOTS);

@@ -21,7 +21,7 @@ import {
   growingNumbers,
   type GrowingWords,
   growingWords,
-} from "./growing.ts";
+} from "./growable_array.ts";
 import type { MessageKeys } from "./message_keys.ts";
 
 /** The message key of a step whose input came from the host. */

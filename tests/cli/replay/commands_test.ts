@@ -2,7 +2,7 @@
 import { assert, assertArrayIncludes, assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
-import { loneLife, recordOn } from "../../replay/recording/lives.ts";
+import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
 import { sealed } from "../../replay/recording/sealed_lines.ts";
 import { breakCheck, inFolder, ROOT, run } from "./command_line.ts";
 
@@ -293,7 +293,7 @@ test("every command fails on unreadable input and names the position", async () 
 
 test("a flipped bit anywhere in a binary recording fails every command", async () => {
   await inFolder(async (folder) => {
-    await recordOn(systemDisk(`${folder}/binary`), [loneLife({ commands: 30 })]);
+    await recordOn(systemDisk(`${folder}/binary`), [singleNodeRun({ commands: 30 })]);
     const path = `${folder}/binary/00000001.recording`;
     const sound = await Deno.readFile(path);
     for (let at = 0; at < sound.length; at += 61) {
@@ -379,7 +379,7 @@ test("every command reports a directory without recordings the same way", async 
 test("a cluster's data directory resolves to its nodes' recordings", async () => {
   await inFolder(async (folder) => {
     const recording = `${folder}/data/1/recording`;
-    await recordOn(systemDisk(recording), [loneLife({ commands: 3 })]);
+    await recordOn(systemDisk(recording), [singleNodeRun({ commands: 3 })]);
     await Deno.mkdir(`${folder}/data/1/raft`);
     await Deno.mkdir(`${folder}/data/2/raft`, { recursive: true }); // it does not record
     const [named, found] = [await run("explain", recording), await run("explain", `${folder}/data`)];

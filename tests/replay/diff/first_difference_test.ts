@@ -4,9 +4,9 @@ import { type Message, type Node, type Step, step } from "../../../core/mod.ts";
 import { firstDifference, reducersDiffer, stepDiffers } from "../../../effects/replay/diff/first_difference.ts";
 import { forkRun } from "../../../effects/replay/fork/fork.ts";
 import { runOf, stepsOf } from "../../../effects/replay/run/run.ts";
-import { loneLife } from "../recording/lives.ts";
+import { singleNodeRun } from "../recording/node_runs.ts";
 
-const LIFE = loneLife({ commands: 200 });
+const LIFE = singleNodeRun({ commands: 200 });
 const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
 
 Deno.test("a run does not differ from itself, nor from one that was read again", () => {

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeError, withClue } from "../../../effects/kv/redis/error_replies.ts";
 import { cluesIn } from "../../../effects/replay/explain/client_clues.ts";
-import { withClue as withHttpClue } from "../../../effects/runtime/http/http_problem.ts";
+import { withFailureLocation } from "../../../effects/runtime/http/http_problem.ts";
 import { nodeProblem } from "../../../effects/runtime/http/node_problem.ts";
 import type { ProposeError } from "../../../effects/runtime/node/raft_node.ts";
 
@@ -20,7 +20,7 @@ Deno.test("every Redis and HTTP error of a node is classified", () => {
   ];
   for (const [error, executed, index] of errors) {
     const redis = withClue(proposeError(error, true, () => O.none), SOURCE);
-    const http = JSON.stringify({ error: withHttpClue(nodeProblem(error, "write"), SOURCE).error });
+    const http = JSON.stringify({ error: withFailureLocation(nodeProblem(error, "write"), SOURCE).error });
     for (const text of [redis.text, http]) {
       const clues = cluesIn(text);
       assertEquals([clues.executed, clues.index, clues.node, clues.isRead], [executed, index, 2, false], text);

@@ -21,9 +21,9 @@ Deno.test("explains why an unreachable or removed node was never sent an entry",
     { type: "propose", node: 1, count: 1 },
     settle(6),
   ]);
-  const told = linesOfSentences(explainIndex(timeline, 3)).join("\n");
+  const explanation = linesOfSentences(explainIndex(timeline, 3)).join("\n");
   assertStringIncludes(
-    told,
+    explanation,
     "Node 3 does not have it, and was never sent it: the leader was probing for a matching index, from 2 on, and waited for an answer.",
   );
   const later = linesOfSentences(explainIndex(timeline, 5)).join("\n");
@@ -40,12 +40,12 @@ Deno.test("a commit in a joint configuration is explained with both majorities",
     settle(6),
   ];
   const done = await timelineIn([...joint, { type: "propose", node: 1, count: 1 }, settle(6)]);
-  const told = linesOfSentences(explainIndex(done, 3)).join("\n");
+  const explanation = linesOfSentences(explainIndex(done, 3)).join("\n");
   assert(
     /because majorities of both halves of the joint configuration hold the log up to this index: nodes 1 and 2\./.test(
-      told,
+      explanation,
     ),
-    told,
+    explanation,
   );
   const cut = await timelineIn([
     ...joint,

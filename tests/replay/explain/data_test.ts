@@ -12,7 +12,7 @@ import { LeftOut } from "../../../effects/replay/recording/payload.ts";
 import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
 import { writeStamp } from "../../../effects/runtime/session/stamp.ts";
 import { bytes } from "../../bytes.ts";
-import { lonelyTimeline, lonelyWith } from "../stories/lonely.ts";
+import { singleNodeTimeline, singleNodeWith } from "../stories/single_node.ts";
 
 const [A, B, ONE] = ["a", "b", "1"].map(bytes);
 const PUT: KvCommand = { type: "Set", cf: "default", key: A, value: ONE, condition: "always", returnOld: false };
@@ -117,16 +117,16 @@ Deno.test("unrecorded payloads are flagged, and a custom describer takes precede
 
 Deno.test("a retried request lists all its log positions and failed attempts", async () => {
   const propose = (ticket: number, data: Bytes): Message => ({ type: "Propose", ticket, entries: [proposal(data)] });
-  const timeline = await lonelyTimeline([
+  const timeline = await singleNodeTimeline([
     propose(1, inSession(2, 3, 1)),
     { type: "Campaign" },
     propose(2, inSession(2, 3, 1)),
     propose(3, inSession(2, 3, 2)),
     propose(4, inSession(2, 4)),
   ]);
-  const told = linesOfSentences(explainIndex(timeline, 2));
-  assertEquals(told[0], 'Entry 2 of term 1: put "a" = "1" for session 2, request 3.');
-  assertEquals(told.slice(2, 4), [
+  const explanation = linesOfSentences(explainIndex(timeline, 2));
+  assertEquals(explanation[0], 'Entry 2 of term 1: put "a" = "1" for session 2, request 3.');
+  assertEquals(explanation.slice(2, 4), [
     "  Request 3 of session 2 was also proposed in step 1, to no effect: no leader is known.",
     "  Request 3 of session 2 is also at 3/1 (proposed in step 13): the first one that is committed is applied, the others get its reply.",
   ]);
@@ -140,16 +140,16 @@ Deno.test("a retried request lists all its log positions and failed attempts", a
 });
 
 Deno.test("a step shows new entries as commands, not bytes", async () => {
-  const timeline = await lonelyWith([inSession(2, 3)]);
-  const told = linesOfSentences(explainStep(timeline, 7)).join("\n");
-  assertStringIncludes(told, '\n    log.2: nothing → 2/1, put "a" = "1" for session 2, request 3\n');
+  const timeline = await singleNodeWith([inSession(2, 3)]);
+  const explanation = linesOfSentences(explainStep(timeline, 7)).join("\n");
+  assertStringIncludes(explanation, '\n    log.2: nothing → 2/1, put "a" = "1" for session 2, request 3\n');
 });
 
 Deno.test("without a session, an identical payload counts as a retry only if it failed", async () => {
   const data = encodeEnvelope({ type: "Plain", command: kvCommandCodec.encode(PUT) });
-  const twice = await lonelyWith([data, data]);
+  const twice = await singleNodeWith([data, data]);
   assertNotMatch(linesOfSentences(explainIndex(twice, 2)).join("\n"), /also/);
-  const vain = await lonelyTimeline([
+  const vain = await singleNodeTimeline([
     { type: "Propose", ticket: 1, entries: [proposal(data)] },
     { type: "Campaign" },
     { type: "Propose", ticket: 2, entries: [proposal(data)] },

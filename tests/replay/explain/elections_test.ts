@@ -26,10 +26,10 @@ Deno.test("explains why a leader and its follower ignore a vote request", async 
   assertEquals(heard(0), "it has heard from leader 1 just before, within the election timeout");
   assertEquals(heard(1), "it has heard from leader 1 1 tick before, within the election timeout");
   assertEquals(heard(2), "it has heard from leader 1 2 ticks before, within the election timeout");
-  const told = text(timeline, 2);
+  const explanation = text(timeline, 2);
   assert(
-    /Node 1 does not answer in step \d+: it is the leader and recently heard from a majority\./.test(told),
-    told,
+    /Node 1 does not answer in step \d+: it is the leader and recently heard from a majority\./.test(explanation),
+    explanation,
   );
 });
 
@@ -50,22 +50,22 @@ Deno.test("a term's campaigns and leaders are listed chronologically", async () 
     { type: "tick", node: 3, count: 9, random: 0 },
     settle(3),
   ]);
-  const told = text(timeline, 1);
-  const steps = [...told.matchAll(/^ {2}Node \d (?:starts|campaigns|leads).*? step (\d+)/gm)].map(([, step]) =>
+  const explanation = text(timeline, 1);
+  const steps = [...explanation.matchAll(/^ {2}Node \d (?:starts|campaigns|leads).*? step (\d+)/gm)].map(([, step]) =>
     Number(step)
   );
-  assert(told.indexOf("Node 1 leads term 1") < told.indexOf("Node 3 starts a pre-vote"), told);
+  assert(explanation.indexOf("Node 1 leads term 1") < explanation.indexOf("Node 3 starts a pre-vote"), explanation);
   assertEquals(steps, steps.toSorted((a, b) => a - b));
-  assertEquals(steps.length, 4, told);
+  assertEquals(steps.length, 4, explanation);
 });
 
 Deno.test("a leader that restarts is reported as crashed, with its restart step", async () => {
   const timeline = await timelineIn([...CRASHED, { type: "restart", node: 1 }, settle(4, true)]);
   const again = timeline.runs.find(({ node, run }) => node === 1 && run === 2)?.first;
   assertStringIncludes(text(timeline, 1), `: it crashed; it restarted in step ${again}.`);
-  const told = linesOfSentences(explainLeadership(timeline)).join("\n");
-  assertStringIncludes(told, `Leader 1 crashed after step 54; it restarted in step ${again}.`);
-  assert(!told.includes("or its recording ends"), told);
+  const explanation = linesOfSentences(explainLeadership(timeline)).join("\n");
+  assertStringIncludes(explanation, `Leader 1 crashed after step 54; it restarted in step ${again}.`);
+  assert(!explanation.includes("or its recording ends"), explanation);
 });
 
 Deno.test("describes each way a run can end, including a recording gap", async () => {

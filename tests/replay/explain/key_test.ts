@@ -11,7 +11,7 @@ import { linesOfSentences } from "../../../effects/replay/mod.ts";
 import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
 import { bytes } from "../../bytes.ts";
 import { timelineOf } from "../stories/chaos.ts";
-import { lonelyRun, lonelyWith } from "../stories/lonely.ts";
+import { singleNodeRun, singleNodeWith } from "../stories/single_node.ts";
 import { CUT_OFF, timelineIn } from "../stories/stories.ts";
 
 const [A, B, ONE] = ["a", "b", "1"].map(bytes);
@@ -28,8 +28,8 @@ function put(key: Bytes): Extract<KvCommand, { type: "Set" }> {
   return { type: "Set", cf: "default", key, value: ONE, condition: "always", returnOld: false };
 }
 
-async function told(data: readonly Bytes[], key: string): Promise<readonly string[]> {
-  const timeline = await lonelyWith(data);
+async function explanation(data: readonly Bytes[], key: string): Promise<readonly string[]> {
+  const timeline = await singleNodeWith(data);
   return writesOf(timeline, key).writes.map(({ id, what }) => `${id?.index} ${what}`);
 }
 
@@ -70,14 +70,14 @@ Deno.test("every command that writes a key is found, and reduced to that key", a
     [{ type: "Publish", cf, channel: A, message: A }, null],
     [put(B), null],
   ];
-  const found = await told(commands.map(([command]) => entry(command)), "a");
+  const found = await explanation(commands.map(([command]) => entry(command)), "a");
   const expected = commands.flatMap(([, words], i) => words === null ? [] : [`${i + 2} ${words}`]);
   assertEquals(found, expected.toReversed());
 });
 
 Deno.test("a key is found when quoted, escaped or URL-encoded", async () => {
   const keys = ["k41", "K41", "a b", "ü/1", "\u0000\u0001x", 'say "hi"', "100%", "k".repeat(40)];
-  const timeline = await lonelyWith([
+  const timeline = await singleNodeWith([
     ...keys.map((key) => entry(put(bytes(key)))),
     entry(put(new Uint8Array([0xff, 0x61]))),
   ]);
@@ -106,14 +106,19 @@ Deno.test("a key is found when quoted, escaped or URL-encoded", async () => {
 });
 
 Deno.test("the verbatim interpretation of a key takes precedence", async () => {
-  const timeline = await lonelyWith([entry(put(bytes('"a"'))), entry(put(A)), entry(put(bytes("a%20b")))]);
+  const timeline = await singleNodeWith([entry(put(bytes('"a"'))), entry(put(A)), entry(put(bytes("a%20b")))]);
   assertEquals(writesOf(timeline, '"a"').writes.map(({ id }) => id?.index), [2]);
   assertEquals(writesOf(timeline, "a").writes.map(({ id }) => id?.index), [3]);
   assertEquals(writesOf(timeline, "a%20b").writes.map(({ id }) => id?.index), [4]);
 });
 
 Deno.test("keys of other applications are found in descriptions and text payloads", async () => {
-  const timeline = await lonelyWith([bytes("SET a 1"), bytes('{"add":\n"ab"}'), new Uint8Array([7, 7]), entry(put(A))]);
+  const timeline = await singleNodeWith([
+    bytes("SET a 1"),
+    bytes('{"add":\n"ab"}'),
+    new Uint8Array([7, 7]),
+    entry(put(A)),
+  ]);
   assertEquals(writesOf(timeline, "a").writes.map(({ what }) => what), ['put "a" = "1"', '"SET a 1"']);
   assertEquals(writesOf(timeline, "ab").writes.map(({ what }) => what), ['"{"add": "ab"}"']);
   const describe = (data: Bytes): string | null => data.length === 2 ? `count a up by ${data[0]}` : null;
@@ -121,14 +126,14 @@ Deno.test("keys of other applications are found in descriptions and text payload
 });
 
 Deno.test("commands with unrecorded payloads are counted as possible writes", async () => {
-  const { segment, ...run } = lonelyRun([
+  const { segment, ...run } = singleNodeRun([
     { type: "Campaign" },
     { type: "Propose", ticket: 1, entries: [proposal(entry(put(A)))] },
   ]);
   const timeline = await timelineOf(new Map([[1, [{ ...run, segment: { ...segment, payloads: "hash" } }]]]));
   const found = writesOf(timeline, "a");
   assertEquals([found.leftOut, found.writes], [1, []]);
-  const { writes } = writesOf(await lonelyWith([entry(put(A))]), "a");
+  const { writes } = writesOf(await singleNodeWith([entry(put(A))]), "a");
   assertStringIncludes(
     linesOfSentences(explainKey(timeline, { ...found, writes })).join("\n"),
     "1 other command cannot be searched, because their payloads were not recorded.",

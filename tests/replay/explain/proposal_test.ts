@@ -73,14 +73,17 @@ Deno.test("a batch of entries that was forwarded twice", async () => {
     { type: "deliver", to: 1, nth: 0 },
     settle(8),
   ]);
-  const told = about(timeline, "Propose");
-  assertEquals(told[0], "It holds a command of 3 bytes; a command of 4 bytes; a command of 2 bytes; and 1 more.");
+  const explanation = about(timeline, "Propose");
+  assertEquals(
+    explanation[0],
+    "It holds a command of 3 bytes; a command of 4 bytes; a command of 2 bytes; and 1 more.",
+  );
   assertStringIncludes(
-    told[2],
+    explanation[2],
     "  Node 3 forwarded it to node 1, which forwarded it in step 36 to leader 2, which appended it in step 40 (at 02:00:00.040) as entries 3 to 6 of term 2.",
   );
-  assertEquals(told[3], "    Entry 3 (use --index for the others):");
-  assert(told[4].startsWith("      Leader 2 itself knew in step "), told[4]);
+  assertEquals(explanation[3], "    Entry 3 (use --index for the others):");
+  assert(explanation[4].startsWith("      Leader 2 itself knew in step "), explanation[4]);
   assertStringIncludes(
     lines(explainIndex(timeline, 5)),
     "The host of node 3 proposed it in step 34, with ticket 1, as one of 4 entries, 3 to 6; node 3 forwarded it to node 1, which forwarded it in step 36 to leader 2, which appended it in step 40",
@@ -89,16 +92,16 @@ Deno.test("a batch of entries that was forwarded twice", async () => {
 
 Deno.test("--step and --index agree on a proposal's outcome", async () => {
   const timeline = await timelineIn(CUT_OFF);
-  const told = about(timeline, "Propose");
-  assertEquals(told.slice(0, 3), [
+  const explanation = about(timeline, "Propose");
+  assertEquals(explanation.slice(0, 3), [
     "It holds a command of 3 bytes.",
     "Outcome of the proposal:",
     "  Leader 1 appended it in step 20 (at 02:00:00.020) as entry 2 of term 1.",
   ]);
   const index = linesOfSentences(explainIndex(timeline, 2));
-  assertEquals(told.slice(3).map((line) => line.trimStart()), index.slice(2).map((line) => line.trimStart()));
+  assertEquals(explanation.slice(3).map((line) => line.trimStart()), index.slice(2).map((line) => line.trimStart()));
   assertEquals(
-    told.at(-1),
+    explanation.at(-1),
     "    The host of node 1 could answer its client: ticket 1 was at 2/1, which its node reported as applied in step 31.",
   );
 });
@@ -139,9 +142,9 @@ Deno.test("a forwarded proposal whose entry was replaced: its host does not lear
     { type: "heal" },
     settle(8, true),
   ]);
-  const [told] = explainIndex(timeline, 2).filter(({ text }) => text.includes("does not learn"));
+  const [explanation] = explainIndex(timeline, 2).filter(({ text }) => text.includes("does not learn"));
   assertEquals(
-    told?.text,
+    explanation?.text,
     "The host of node 3 does not learn that. Forwarded proposals carry no ticket: it waits until it times out.",
   );
 });
@@ -181,9 +184,9 @@ Deno.test("a duplicated forwarding message yields two entries", async () => {
   const at = led.inputs.findIndex(({ message }) => message.type === "ForwardedPropose");
   runs.set(1, [{ ...led, inputs: led.inputs.slice(0, at + 1).concat(led.inputs[at]), ended: false }]);
   const timeline = await timelineOf(runs);
-  const told = about(timeline, "ForwardedPropose").join("\n");
-  assert(/as entry 3 of term 1\.\n/.test(told), told);
-  assert(/as entry 4 of term 1, since the message was duplicated\.(\n|$)/.test(told), told);
+  const explanation = about(timeline, "ForwardedPropose").join("\n");
+  assert(/as entry 3 of term 1\.\n/.test(explanation), explanation);
+  assert(/as entry 4 of term 1, since the message was duplicated\.(\n|$)/.test(explanation), explanation);
   assert(
     /The message that forwarded it was duplicated: its content is at 4\/1 too, since step \d+\./.test(
       lines(explainIndex(timeline, 3)),
@@ -213,10 +216,10 @@ Deno.test("without the leader's recording, a forwarded proposal's outcome is unk
 function about(timeline: Timeline, type: string): readonly string[] {
   for (let number = 1; number <= timeline.length; number++) {
     if (timeline.step(number).message.type !== type) continue;
-    const told = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));
-    const from = told.findIndex((line) => line.startsWith("Outcome of the proposal"));
-    const before = told.slice(0, from).filter((line) => /^It holds|^The host/.test(line));
-    return [...before, ...told.slice(from)];
+    const explanation = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));
+    const from = explanation.findIndex((line) => line.startsWith("Outcome of the proposal"));
+    const before = explanation.slice(0, from).filter((line) => /^It holds|^The host/.test(line));
+    return [...before, ...explanation.slice(from)];
   }
   throw new Error(`There is no ${type}.`);
 }

@@ -5,7 +5,7 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { runsOf, timelineOf } from "../stories/chaos.ts";
-import { lonelyTimeline } from "../stories/lonely.ts";
+import { singleNodeTimeline } from "../stories/single_node.ts";
 import { LED, settle, timelineIn } from "../stories/stories.ts";
 
 const ELLIPSIS: Action = { type: "partition", mask: 1, lossy: true };
@@ -33,14 +33,20 @@ Deno.test("a forwarded read has the same explanation in all three of its steps",
     { type: "read", node: 3 },
     settle(8),
   ]);
-  const told = about(timeline, "ReadIndex");
-  assert(/^ {2}Node 3 forwarded it to node 1, which got it in step \d+\.$/.test(told[1]), told.join("\n"));
-  assert(told.some((line) => /^ {2}Node 3 got the answer in step \d+\.$/.test(line)), told.join("\n"));
-  assert(/^ {2}The host of node 3 could answer the read with ticket 2 /.test(told.at(-1) ?? ""), told.join("\n"));
+  const explanation = about(timeline, "ReadIndex");
+  assert(
+    /^ {2}Node 3 forwarded it to node 1, which got it in step \d+\.$/.test(explanation[1]),
+    explanation.join("\n"),
+  );
+  assert(explanation.some((line) => /^ {2}Node 3 got the answer in step \d+\.$/.test(line)), explanation.join("\n"));
+  assert(
+    /^ {2}The host of node 3 could answer the read with ticket 2 /.test(explanation.at(-1) ?? ""),
+    explanation.join("\n"),
+  );
   for (const type of ["ForwardedReadIndex", "ReadIndexResponse"]) {
     const [asked, ...rest] = about(timeline, type);
     assert(/^The host of node 3 had asked for it in step \d+, with ticket 2\.$/.test(asked), asked);
-    assertEquals(rest, told);
+    assertEquals(rest, explanation);
   }
 });
 
@@ -60,10 +66,10 @@ Deno.test("an unconfirmed read: reports the lost heartbeats and the leader stepp
     { type: "read", node: 1 },
     settle(14, true),
   ]);
-  const told = about(await timelineOf(runs), "ReadIndex");
-  assertStringIncludes(told[2], "Node 2 did not: none of 6 heartbeats arrived (sent in steps 20, ");
+  const explanation = about(await timelineOf(runs), "ReadIndex");
+  assertStringIncludes(explanation[2], "Node 2 did not: none of 6 heartbeats arrived (sent in steps 20, ");
   assertEquals(
-    told.at(-1),
+    explanation.at(-1),
     "  Node 1 rejected it in step 41, because the leader has stepped down. Its host may ask again.",
   );
 });
@@ -80,8 +86,8 @@ Deno.test("a leader that steps down drops a forwarded read without a response", 
     { type: "heal" },
     settle(6, true),
   ]);
-  const told = about(timeline, "ReadIndex");
-  assertEquals(told.at(-1), `  Leader 1 stepped down in step 39 and dropped it. ${NO_ANSWER}`);
+  const explanation = about(timeline, "ReadIndex");
+  assertEquals(explanation.at(-1), `  Leader 1 stepped down in step 39 and dropped it. ${NO_ANSWER}`);
 });
 
 Deno.test("a read waits for the leader's first commit", async () => {
@@ -129,7 +135,7 @@ Deno.test("a read with a lost request, a lost response or no leader", async () =
 
 Deno.test("a single voter or a lease holder answers a read immediately", async () => {
   const context = new Uint8Array([1]);
-  const alone = await lonelyTimeline([{ type: "Campaign" }, { type: "ReadIndex", ticket: 3, context }]);
+  const alone = await singleNodeTimeline([{ type: "Campaign" }, { type: "ReadIndex", ticket: 3, context }]);
   assertStringIncludes(
     about(alone, "ReadIndex").join("\n"),
     "Leader 1 answered in step 7: it is the only voter, and the read",
@@ -148,9 +154,9 @@ Deno.test("a single voter or a lease holder answers a read immediately", async (
 function about(timeline: Timeline, type: string): readonly string[] {
   for (let number = 1; number <= timeline.length; number++) {
     if (timeline.step(number).message.type !== type) continue;
-    const told = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));
-    const from = told.findIndex((line) => line.startsWith("Outcome of the read"));
-    return [...told.slice(0, from).filter((line) => line.startsWith("The host")), ...told.slice(from)];
+    const explanation = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));
+    const from = explanation.findIndex((line) => line.startsWith("Outcome of the read"));
+    return [...explanation.slice(0, from).filter((line) => line.startsWith("The host")), ...explanation.slice(from)];
   }
   throw new Error(`There is no ${type}.`);
 }

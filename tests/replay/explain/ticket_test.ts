@@ -40,10 +40,10 @@ test("explain --ticket filters by --node and reports unknown tickets", async () 
       const code = await explainCommand.run({ ...options, files: [`${folder}/cut`] }, output);
       return [code, [...output.lines, ...output.errors].join("\n")];
     };
-    const [code, told] = await explain({ ticket: "2" });
-    assertEquals([code, told], await explain({ step: "38" }));
+    const [code, explanation] = await explain({ ticket: "2" });
+    assertEquals([code, explanation], await explain({ step: "38" }));
     assertEquals(code, 0);
-    assertEquals(await explain({ ticket: "2", node: "3" }), [code, told]);
+    assertEquals(await explain({ ticket: "2", node: "3" }), [code, explanation]);
     const json = await explain({ ticket: "2", json: true });
     assertGreater(JSON.parse(json[1]).chapters[0].sentences.length, 3);
     const wrong: readonly (readonly [Parameters<typeof explain>[0], number, string])[] = [

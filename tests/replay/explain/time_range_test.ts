@@ -10,7 +10,7 @@ import { CUT_OFF, runsIn, timelineIn } from "../stories/stories.ts";
 /** The start time of the scenario. */
 const BEGIN = Date.parse("2026-03-01T02:00:00.000Z");
 
-function told(timeline: Timeline, from: number, to: number): readonly string[] {
+function explanation(timeline: Timeline, from: number, to: number): readonly string[] {
   return linesOfSentences(explainRange(timeline, { from: BEGIN + from, to: BEGIN + to }, {}, { findings: [] }));
 }
 
@@ -25,7 +25,7 @@ Deno.test("a write is in flight from its append until its index is committed", a
 
 Deno.test("a time range lists its leaders and overwritten writes", async () => {
   const timeline = await timelineIn(CUT_OFF);
-  assertEquals(told(timeline, 0, 60), [
+  assertEquals(explanation(timeline, 0, 60), [
     "No problem was found then.",
     "Node 1 led term 1 from 02:00:00.005 on.",
     "1 of 3 writes waited for more than 200 ms, or were not committed; the others took at most 9 ms each:",
@@ -35,7 +35,7 @@ Deno.test("a time range lists its leaders and overwritten writes", async () => {
 
 Deno.test("a leader without a recording is inferred from its followers", async () => {
   const [, , third] = runsIn(CUT_OFF);
-  assertEquals(told(await timelineOf(new Map([third])), 0, 60), [
+  assertEquals(explanation(await timelineOf(new Map([third])), 0, 60), [
     "No problem was found then.",
     "Node 1 led term 1, according to its followers. Its writes are not recorded.",
     "No writes are recorded.",

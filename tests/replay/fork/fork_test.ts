@@ -16,13 +16,13 @@ import { type Run, runOf, stepsOf } from "../../../effects/replay/run/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { linesOfRuns, placedRecordsOf } from "../../../effects/replay/run/write_run.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
-import { loneLife } from "../recording/lives.ts";
+import { singleNodeRun } from "../recording/node_runs.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { CRASHED, CUT_OFF, settle, timelineIn } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = loneLife({ commands: 20 });
+const LIFE = singleNodeRun({ commands: 20 });
 const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
 
 Deno.test("a forked run keeps its earlier inputs and applies the edits", async () => {

@@ -8,9 +8,9 @@ import { Effect, Message, Node } from "../../../effects/replay/message_log/mod.t
 import { describeErrors } from "../../../effects/replay/recording/json_errors.ts";
 import { left, right } from "../../either.ts";
 import { EFFECTS, FAULT_REASONS, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "../../runtime/wire/samples.ts";
-import { loneLife } from "../recording/lives.ts";
+import { singleNodeRun } from "../recording/node_runs.ts";
 
-const LIFE = loneLife({ commands: 30, compactEvery: 10 });
+const LIFE = singleNodeRun({ commands: 30, compactEvery: 10 });
 
 /** Round-trips a value through JSON text. */
 function again(json: unknown): unknown {

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, type Node, step } from "../../../core/mod.ts";
 import { foldLog, Node as NodeCodec, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../either.ts";
-import { loneLife } from "../recording/lives.ts";
+import { singleNodeRun } from "../recording/node_runs.ts";
 
 const CAMPAIGN: Message = { type: "Campaign" };
 
@@ -12,7 +12,7 @@ function fresh(id: number): Node {
 }
 
 Deno.test("a recorder steps as the core does, and its log folds to the same states", () => {
-  const { first, steps } = loneLife({ commands: 20, compactEvery: 10 });
+  const { first, steps } = singleNodeRun({ commands: 20, compactEvery: 10 });
   const log = recordLog();
   const last = steps.reduce((node, { message }) => log.step(node, message)[0], first);
   assertEquals(NodeCodec.encode(last), NodeCodec.encode(steps[steps.length - 1].after));

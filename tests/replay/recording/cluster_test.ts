@@ -14,7 +14,7 @@ import { addSummary, emptySummary } from "../../../effects/replay/recording/summ
 import { encode, writeMessage, writeNode, writeOutbox } from "../../../effects/runtime/wire/mod.ts";
 import { right } from "../../either.ts";
 import { Cluster, type Wishes } from "../../runtime/node/cluster.ts";
-import { recordsOn } from "./lives.ts";
+import { recordsOn } from "./node_runs.ts";
 
 const LIMITS: Wishes = { compaction: { entries: 20, keep: 5 } };
 

@@ -9,17 +9,17 @@ import { kindOf } from "../../../effects/replay/open/find_recordings.ts";
 import type { Reducer } from "../../../effects/replay/run/run.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { testsThatNeed } from "../../permissions.ts";
-import { type Life, loneLife, recordOn } from "./lives.ts";
+import { type NodeRun, recordOn, singleNodeRun } from "./node_runs.ts";
 
 const test = testsThatNeed("read", "write");
 
-const LIFE = loneLife({ commands: 100, compactEvery: 30 });
+const LIFE = singleNodeRun({ commands: 100, compactEvery: 30 });
 
 /** The size of a short run's end record. */
 const END = 12;
 
 /** The same run with a different node id. */
-function ofNode(id: number): Life {
+function ofNode(id: number): NodeRun {
   return { ...LIFE, id, first: { ...LIFE.first, id }, steps: [] };
 }
 

@@ -17,7 +17,7 @@ import {
 } from "../../../effects/replay/recording/mod.ts";
 import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import { type Life, loneLife, randomLives, record, recordOn } from "./lives.ts";
+import { type NodeRun, randomNodeRuns, record, recordOn, singleNodeRun } from "./node_runs.ts";
 import { times } from "../../long.ts";
 
 const VARIED = { hashEvery: 5, keyframeEvery: 8, bufferBytes: 90, msPerStep: 10 };
@@ -25,7 +25,7 @@ const VARIED = { hashEvery: 5, keyframeEvery: 8, bufferBytes: 90, msPerStep: 10 
 class BadText extends Error {}
 
 /** Two runs, the first of which was cut off by a crash, with gaps, keyframes, snapshots and a change of the configuration. */
-const DISK = await record([loneLife({ commands: 3, compactEvery: 2, bytes: 4 })], VARIED);
+const DISK = await record([singleNodeRun({ commands: 3, compactEvery: 2, bytes: 4 })], VARIED);
 cutOff(DISK, "00000001.recording", 5);
 await recordOn(DISK, [changingLife()], VARIED);
 const FILES = filesOn(DISK);
@@ -215,14 +215,14 @@ function cutOff(disk: MemoryDisk, name: string, bytes: number): void {
 }
 
 /** The shortest of several random runs that changes the configuration. */
-function changingLife(): Life {
-  const changing = randomLives(60).flat().filter(({ id, steps }) =>
+function changingLife(): NodeRun {
+  const changing = randomNodeRuns(60).flat().filter(({ id, steps }) =>
     id === 1 && steps.some(({ message }) => message.type === "ApplyConfChange")
   );
   return changing.reduce((a, b) => b.steps.length < a.steps.length ? b : a);
 }
 
-function tinyLife(): Life {
-  const { steps, ...life } = loneLife({ commands: 2, compactEvery: 2, bytes: 4 });
+function tinyLife(): NodeRun {
+  const { steps, ...life } = singleNodeRun({ commands: 2, compactEvery: 2, bytes: 4 });
   return { ...life, steps: steps.slice(0, 6) };
 }

@@ -13,7 +13,7 @@ import { exportLines } from "../../../effects/replay/recording/mod.ts";
 import { beginFrame, endFrame, frameAt } from "../../../effects/runtime/wire/frame.ts";
 import { FORMAT_HEADER, writeFormat } from "../../../effects/runtime/wire/version.ts";
 import { Writer } from "../../../effects/runtime/wire/writer.ts";
-import { loneLife, randomLives, record, recordsOn } from "./lives.ts";
+import { randomNodeRuns, record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
 import type { MemoryDisk } from "../../../effects/runtime/disk/memory_disk.ts";
 import { times } from "../../long.ts";
@@ -42,7 +42,7 @@ Deno.test("corrupt line contents never crash the reader or replayer", async () =
   const random = seededRandom(8);
   const outcomes = { refused: 0, different: 0, same: 0 };
   const lines: string[] = [];
-  const records = await recordsOn(await record([loneLife({ commands: 10, compactEvery: 5 })]));
+  const records = await recordsOn(await record([singleNodeRun({ commands: 10, compactEvery: 5 })]));
   for await (const some of exportLines([records])) lines.push(...some);
   for (let run = 0; run < RUNS; run++) {
     const at = Math.floor(random.next() * lines.length);
@@ -66,7 +66,7 @@ async function outcomeOf(
 
 /** A run with every kind of record and as much state as possible. */
 function livesOfALeader() {
-  const lives = randomLives(60).flat();
+  const lives = randomNodeRuns(60).flat();
   const led = lives.filter(({ steps }) => steps.some(({ after }) => after.role === "leader"));
   led.sort((a, b) => b.steps.length - a.steps.length);
   return led.slice(0, 1);

@@ -13,7 +13,7 @@ import { VERSION } from "../../../effects/runtime/version.ts";
 import { openRecordings } from "../../../effects/replay/open/open_recordings.ts";
 import { orThrow } from "../../../effects/runtime/problem.ts";
 import { isGranted, testsThatNeed } from "../../permissions.ts";
-import { loneLife, recordOn } from "./lives.ts";
+import { recordOn, singleNodeRun } from "./node_runs.ts";
 
 const test = testsThatNeed("read");
 const UPDATE = isGranted("read", "write", "env") && Deno.env.get("UPDATE") === "1";
@@ -51,10 +51,10 @@ async function make(): Promise<void> {
   const folder = `${GOLDEN}again`;
   await Deno.remove(folder, { recursive: true }).catch(() => {});
   const options = { segmentBytes: 3_000, hashEvery: 20, keyframeEvery: 50, msPerStep: 10, cluster: "golden" };
-  await recordOn(systemDisk(folder), [loneLife({ commands: COMMANDS, compactEvery: 10 })], options);
+  await recordOn(systemDisk(folder), [singleNodeRun({ commands: COMMANDS, compactEvery: 10 })], options);
   const last = `${folder}/00000002.recording`;
   await Deno.truncate(last, (await Deno.stat(last)).size - 5); // tear the end record, as a crash would
-  await recordOn(systemDisk(folder), [loneLife({ commands: COMMANDS, compactEvery: 10 })], options);
+  await recordOn(systemDisk(folder), [singleNodeRun({ commands: COMMANDS, compactEvery: 10 })], options);
   await Deno.remove(`${folder}/lock`);
   const [recording] = orThrow(await openRecordings([folder])());
   const lines: string[] = [];

@@ -13,10 +13,10 @@ import { nodesOfEachRole } from "../../core/properties/pool.ts";
 import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import * as samples from "../../runtime/wire/samples.ts";
-import { loneLife, record, recordsOn } from "./lives.ts";
+import { record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
 
-const LIFE = loneLife({ commands: 20, compactEvery: 10 });
+const LIFE = singleNodeRun({ commands: 20, compactEvery: 10 });
 const LINES = await linesOf(await recordsOn(await record([LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 })));
 
 Deno.test("every message round-trips through JSON", () => {

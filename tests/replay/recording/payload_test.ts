@@ -2,7 +2,13 @@ import { assertEquals, assertInstanceOf } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Proposal, proposal, proposeConfChange } from "../../../core/mod.ts";
 import { hexadecimal } from "../../../effects/replay/recording/hash.ts";
-import { hasPayload, LeftOut, Notes, payloadHash, withLeftOut } from "../../../effects/replay/recording/payload.ts";
+import {
+  hasPayload,
+  LeftOut,
+  payloadHash,
+  PayloadStripper,
+  withLeftOut,
+} from "../../../effects/replay/recording/payload.ts";
 import { encode, Reader, readMessage, writeMessage } from "../../../effects/runtime/wire/mod.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import * as samples from "../../runtime/wire/samples.ts";
@@ -17,7 +23,7 @@ const MESSAGES: readonly Message[] = [
 ];
 
 function throughRecording(message: Message, payloads: "full" | "hash" | "none"): Message {
-  const bytes = encode(new Notes(payloads).message(message), writeMessage);
+  const bytes = encode(new PayloadStripper(payloads).message(message), writeMessage);
   const reader = new Reader(bytes);
   return withLeftOut(readMessage(reader), payloads, reader);
 }

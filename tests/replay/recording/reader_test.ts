@@ -29,13 +29,13 @@ import { FORMATS, type Version, writeFormat } from "../../../effects/runtime/wir
 import { Writer } from "../../../effects/runtime/wire/writer.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { right } from "../../either.ts";
-import { loneLife, record, recordsOn } from "./lives.ts";
+import { record, recordsOn, singleNodeRun } from "./node_runs.ts";
 
-const LIFE = loneLife({ commands: 30, compactEvery: 10 });
+const LIFE = singleNodeRun({ commands: 30, compactEvery: 10 });
 const DISK = await record([LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 });
 const WHOLE = contentOf(DISK.open("00000001.recording"));
 const SEGMENTS = await segmentsOf(
-  await record([loneLife({ commands: 300, compactEvery: 10 })], {
+  await record([singleNodeRun({ commands: 300, compactEvery: 10 })], {
     segmentBytes: 2_000,
     msPerStep: 10,
   }),

@@ -20,7 +20,16 @@ import type { Recorder } from "../../../effects/runtime/node/recorder.ts";
 import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
 import type { FileRecorderOptions } from "../../../effects/replay/recording/recorder_options.ts";
 import { type PlacedRecord, type ReplayedStep, replayRecords } from "../../../effects/replay/recording/mod.ts";
-import { type Life, type LifeStep, loneLife, record, recordOn, recordsOn, replayed, seen } from "./lives.ts";
+import {
+  type NodeRun,
+  type NodeRunStep,
+  record,
+  recordOn,
+  recordsOn,
+  replayed,
+  seen,
+  singleNodeRun,
+} from "./node_runs.ts";
 
 /** A recorder with its own disk and captured log lines. */
 class Recording {
@@ -37,7 +46,7 @@ class Recording {
   }
 
   /** Records `steps`, `ms` milliseconds apart. */
-  async take(steps: readonly LifeStep[], ms = 1): Promise<void> {
+  async take(steps: readonly NodeRunStep[], ms = 1): Promise<void> {
     for (const { message, after, outbox } of steps) {
       this.recorder.folded(message, after, outbox);
       if (ms > 0) await this.clock.advance(ms);
@@ -54,9 +63,9 @@ class Recording {
   }
 }
 
-const SHORT = loneLife({ commands: 50 });
-const MIDDLE = loneLife({ commands: 100 });
-const LONG = loneLife({ commands: 2_000, compactEvery: 100 });
+const SHORT = singleNodeRun({ commands: 50 });
+const MIDDLE = singleNodeRun({ commands: 100 });
+const LONG = singleNodeRun({ commands: 2_000, compactEvery: 100 });
 
 Deno.test("steps are flushed later, never during the step", async () => {
   const operations: string[] = [];
@@ -103,7 +112,7 @@ Deno.test("only a closed run has an end record", async () => {
 });
 
 Deno.test("every start of a node is a run of its own in the same folder", async () => {
-  const lives = [SHORT, loneLife({ commands: 20 }), SHORT];
+  const lives = [SHORT, singleNodeRun({ commands: 20 }), SHORT];
   const disk = await record(lives, { crash: true });
   const records = await recordsOn(disk);
   const runs = records.flatMap(({ record }) => record.type === "Segment" ? [[record.sequence, record.run]] : []);
@@ -260,7 +269,7 @@ Deno.test("keyframes are written at the configured interval", async () => {
 });
 
 Deno.test("periodic keyframes take a bounded share of the bytes", async () => {
-  const life = loneLife({ commands: 2_000 });
+  const life = singleNodeRun({ commands: 2_000 });
   const records = await recordsOn(await record([life], { keyframeEvery: 10, msPerStep: 10 }));
   const keyframes = records.filter(({ record }) => record.type === "Keyframe");
   assert(keyframes.length > 5 && keyframes.length < 60, `${keyframes.length} keyframes`);
@@ -538,7 +547,7 @@ async function assertReplayable(disk: MemoryDisk): Promise<void> {
   assertEquals([differences, summary.unreachable], [[], 0]);
 }
 
-async function assertAllReplay(records: readonly PlacedRecord[], ...lives: readonly Life[]): Promise<void> {
+async function assertAllReplay(records: readonly PlacedRecord[], ...lives: readonly NodeRun[]): Promise<void> {
   const { differences, summary } = await replayRecords([records]);
   assertEquals([differences, summary.unreachable, summary.leftOut], [[], 0, 0]);
   assertEquals(summary.steps, lives.reduce((sum, { steps }) => sum + steps.length, 0));
@@ -547,9 +556,9 @@ async function assertAllReplay(records: readonly PlacedRecord[], ...lives: reado
 /** A run that starts with a long log. */
 function withLongLog(
   { entries, bytes = 64, commands = 40 }: { entries: number; bytes?: number; commands?: number },
-): Life {
+): NodeRun {
   const log = Array.from({ length: entries }, (_, i) => entryAt(proposal(new Uint8Array(bytes).fill(i)), i + 1, 1));
-  return loneLife({
+  return singleNodeRun({
     commands,
     first: {
       ...SHORT.first,

@@ -4,10 +4,10 @@ import { addInflight, type Message, type Node, type Outbox, type Step, step } fr
 import type { Difference, PlacedRecord, RecordingRecord } from "../../../effects/replay/recording/mod.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import type { RunSummary } from "../../../effects/replay/recording/summary.ts";
-import { type Life, loneLife, randomLives, record, recordsOn, replayed } from "./lives.ts";
+import { type NodeRun, randomNodeRuns, record, recordsOn, replayed, singleNodeRun } from "./node_runs.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = loneLife({ commands: 60, compactEvery: 20 });
+const LIFE = singleNodeRun({ commands: 60, compactEvery: 20 });
 const RECORDS = await recordsOn(await record([LIFE], { keyframeEvery: 100, msPerStep: 10 }));
 
 type Reducer = (node: Node, message: Message) => Step;
@@ -110,12 +110,12 @@ Deno.test("an entry that diverges only in the log is reported at its step", asyn
 
 Deno.test("the full state hash catches what the per-step digest misses", async () => {
   // An in-flight queue with different contents but the same count, bytes and first element.
-  const lives = randomLives(40).flatMap((lives) => lives).filter(({ steps }) =>
+  const lives = randomNodeRuns(40).flatMap((lives) => lives).filter(({ steps }) =>
     steps.some(({ after }) => queueOf(after))
   );
   assertGreater(lives.length, 0);
   const at = lives[0].steps.findIndex(({ after }) => queueOf(after)) + 1;
-  const life: Life = { ...lives[0], steps: lives[0].steps.slice(0, at) };
+  const life: NodeRun = { ...lives[0], steps: lives[0].steps.slice(0, at) };
   const records = await recordsOn(await record([life], { msPerStep: 0 }));
   const [difference] = await differences(broken(at, withNode(otherQueue)), records);
   assertEquals([difference.step, difference.what], [1, "state"]);
@@ -222,7 +222,7 @@ Deno.test("the summary counts a run's events", async () => {
 longTest("the summary matches the events of random runs", async () => {
   const total = { elected: 0, refused: 0, rejected: 0, snapshotsSent: 0, configurations: 0 };
   const reasons = new Set<string>();
-  for (const lives of randomLives(60)) {
+  for (const lives of randomNodeRuns(60)) {
     for (const life of lives.filter(({ steps }) => steps.length > 0)) {
       const { summary } = await replayRecords([await recordsOn(await record([life], { msPerStep: 0 }))]);
       for (const name of Object.keys(total) as (keyof typeof total)[]) total[name] += summary[name];
@@ -239,7 +239,7 @@ longTest("the summary matches the events of random runs", async () => {
 Deno.test("faults are counted by their reason", async () => {
   const message: Message = { type: "Applied", index: 99 };
   const [after, outbox] = step(LIFE.first, message);
-  const life: Life = { ...LIFE, steps: [{ message, after, outbox }] };
+  const life: NodeRun = { ...LIFE, steps: [{ message, after, outbox }] };
   const { summary }: { readonly summary: RunSummary } = await replayRecords([await recordsOn(await record([life]))]);
   assertEquals(Object.fromEntries(summary.faults), { AppliedOutOfRange: 1 });
 });
@@ -268,7 +268,7 @@ function otherQueue(node: Node): Node {
   return { ...node, own: { ...node.own, progress } };
 }
 
-function elections({ steps }: Life): number {
+function elections({ steps }: NodeRun): number {
   return steps.reduce(
     (sum, { outbox }) =>
       sum + outbox.filter((effect) => effect.type === "RoleChanged" && effect.to === "leader").length,

@@ -5,7 +5,7 @@ import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { LeftOut, type Payloads, type PlacedRecord } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import { type Life, type LifeStep, randomLives, record, recordsOn, replayed, seen } from "./lives.ts";
+import { type NodeRun, type NodeRunStep, randomNodeRuns, record, recordsOn, replayed, seen } from "./node_runs.ts";
 import { times } from "../../long.ts";
 
 const RUNS = times(40, 8);
@@ -13,7 +13,7 @@ const RUNS = times(40, 8);
 /** Small enough that in every run there are several segments and keyframes. */
 const SMALL = { hashEvery: 5, keyframeEvery: 13, segmentBytes: 2_000, msPerStep: 40 };
 
-const CLUSTERS = randomLives(RUNS);
+const CLUSTERS = randomNodeRuns(RUNS);
 
 Deno.test("a recording replays to the same states and outboxes", async () => {
   let steps = 0;
@@ -82,7 +82,7 @@ Deno.test("a recording without payloads does not hold them", async () => {
     entries: [{ type: "normal", data: secret, size: 2 + secret.length }],
   };
   const [lives] = ofEachNode();
-  const life: Life = { ...lives[0], steps: [{ message, after: lives[0].first, outbox: [] }] };
+  const life: NodeRun = { ...lives[0], steps: [{ message, after: lives[0].first, outbox: [] }] };
   for (const payloads of ["full", "hash", "none"] as const) {
     const disk = await record([life], { payloads });
     const bytes = contentOf(disk.open(disk.list("")[0]));
@@ -91,7 +91,7 @@ Deno.test("a recording without payloads does not hold them", async () => {
 });
 
 /** The non-empty runs of each node of each random cluster. */
-function ofEachNode(runs: number = RUNS): readonly (readonly Life[])[] {
+function ofEachNode(runs: number = RUNS): readonly (readonly NodeRun[])[] {
   return CLUSTERS.slice(0, runs).flatMap((lives) =>
     [...new Set(lives.map(({ id }) => id))]
       .map((id) => lives.filter((life) => life.id === id))
@@ -105,14 +105,14 @@ async function throughLines(records: readonly PlacedRecord[]): Promise<readonly 
   return again;
 }
 
-async function hashesOf(lives: readonly Life[], payloads: Payloads): Promise<unknown> {
+async function hashesOf(lives: readonly NodeRun[], payloads: Payloads): Promise<unknown> {
   // Avoid periodic keyframes: their positions depend on byte counts, and each one resets the hash chains.
   const records = await recordsOn(await record(lives, { hashEvery: 5, payloads }));
   return records.flatMap(({ record }) => record.type === "Steps" ? [record.hashes, record.checks] : []);
 }
 
 /** Serializes a step with each payload replaced by its length. */
-function withoutData({ message, after, outbox }: LifeStep): string {
+function withoutData({ message, after, outbox }: NodeRunStep): string {
   return canonical(blanked({ message, after: { ...after, log: entriesOf(after) }, outbox }));
 }
 

@@ -4,15 +4,15 @@
  * @module
  */
 import { digits } from "../../../effects/replay/recording/hash.ts";
-import { addToChecksum, checkOf, NO_TEXT } from "../../../effects/replay/recording/line_text.ts";
+import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "../../../effects/replay/recording/line_checksum.ts";
 
 const SEAL = /,"text":"[0-9a-f]{8}"\}$/;
 
 export function sealed(lines: readonly string[]): readonly string[] {
-  let sum = NO_TEXT;
+  let sum = INITIAL_CHECKSUM;
   return lines.map((line) => {
     const open = line.replace(SEAL, "");
     sum = addToChecksum(sum, open);
-    return open === line ? line : `${open},"text":"${digits(checkOf(sum))}"}`;
+    return open === line ? line : `${open},"text":"${digits(finalizeChecksum(sum))}"}`;
   });
 }

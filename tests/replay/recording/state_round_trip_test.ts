@@ -27,7 +27,7 @@ import { idsOf } from "../../../effects/runtime/host/applied_state.ts";
 import { anyMessage } from "../../runtime/wire/arbitraries.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { MESSAGES } from "../../runtime/wire/samples.ts";
-import { type LifeStep, randomLives, record, recordsOn } from "./lives.ts";
+import { type NodeRunStep, randomNodeRuns, record, recordsOn } from "./node_runs.ts";
 import { longTest, times } from "../../long.ts";
 
 /** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */
@@ -79,7 +79,7 @@ function isInflights(value: object): value is Inflights {
 /** One state of each kind, so that rare kinds are sampled as often as common ones. */
 const POOL: readonly Node[] = [
   ...new Map(
-    randomLives(times(150, 1), 60).flat().flatMap(({ steps }) => steps).map(({ after }) => [kindOf(after), after]),
+    randomNodeRuns(times(150, 1), 60).flat().flatMap(({ steps }) => steps).map(({ after }) => [kindOf(after), after]),
   ).values(),
 ];
 
@@ -195,7 +195,7 @@ function kindOf({ configuration, heldReads, own, pendingSnapshot, role, vote }: 
   return forms.all.join();
 }
 
-function future(node: Node, messages: readonly Message[]): LifeStep[] {
+function future(node: Node, messages: readonly Message[]): NodeRunStep[] {
   let before = node;
   return messages.map((message) => {
     const [after, outbox] = step(before, message);
@@ -204,7 +204,7 @@ function future(node: Node, messages: readonly Message[]): LifeStep[] {
   });
 }
 
-function hashesOf(node: Node, steps: readonly LifeStep[]): readonly string[] {
+function hashesOf(node: Node, steps: readonly NodeRunStep[]): readonly string[] {
   const after = steps.map(({ after, outbox }) => `${hexadecimal(stateHash(after))} ${hashOf(outbox)}`);
   return [hexadecimal(stateHash(node)), ...after];
 }

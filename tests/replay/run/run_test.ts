@@ -3,7 +3,7 @@ import { readRuns, runOf, stateAfter, stepsOf } from "../../../effects/replay/ru
 import { linesOfRuns, placedRecordsOf } from "../../../effects/replay/run/write_run.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
-import { loneLife, record, recordsOn } from "../recording/lives.ts";
+import { record, recordsOn, singleNodeRun } from "../recording/node_runs.ts";
 import { chaos } from "../stories/chaos.ts";
 
 Deno.test("runs round-trip through a recording and replay", async () => {
@@ -18,7 +18,7 @@ Deno.test("runs round-trip through a recording and replay", async () => {
 });
 
 Deno.test("the runs of a recording on a disk have the inputs that were recorded", async () => {
-  const life = loneLife({ commands: 300, compactEvery: 50 });
+  const life = singleNodeRun({ commands: 300, compactEvery: 50 });
   const records = await recordsOn(await record([life, life], { segmentBytes: 4_000, keyframeEvery: 100 }));
   const runs = await readRuns([records]);
   assertEquals(runs.map(({ inputs }) => inputs.length), [life.steps.length, life.steps.length]);
@@ -28,7 +28,7 @@ Deno.test("the runs of a recording on a disk have the inputs that were recorded"
 });
 
 Deno.test("the steps after a gap form a separate part, and are written after a gap", async () => {
-  const life = loneLife({ commands: 40 });
+  const life = singleNodeRun({ commands: 40 });
   const run = runOf(life.first, life.steps.map(({ message }) => message));
   const [head, tail] = [run.inputs.slice(0, 20), run.inputs.slice(50)];
   const rest = { ...run, node: stateAfter(run, 50), before: 50, inputs: tail };
@@ -43,7 +43,7 @@ Deno.test("the steps after a gap form a separate part, and are written after a g
 });
 
 Deno.test("stateAfter returns the state that a step produced", () => {
-  const life = loneLife({ commands: 5 });
+  const life = singleNodeRun({ commands: 5 });
   const run = runOf(life.first, life.steps.map(({ message }) => message));
   assertEquals(stateAfter(run, 0), life.first);
   for (const { number, after } of stepsOf(run)) assertEquals(stateAfter(run, number).term, after.term);

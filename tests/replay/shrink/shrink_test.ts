@@ -14,14 +14,14 @@ import { objectionTo, type Property, shrink } from "../../../effects/replay/shri
 import { placedRecordsOf } from "../../../effects/replay/run/write_run.ts";
 import { type Check, violated } from "../../../effects/replay/check.ts";
 import { replayRecords } from "../../../effects/replay/recording/mod.ts";
-import { loneLife } from "../recording/lives.ts";
+import { singleNodeRun } from "../recording/node_runs.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { chaos, runsOf, timelineOf } from "../stories/chaos.ts";
 import { FAULTS } from "../stories/faults.ts";
 import { CUT_OFF, timelineIn } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = loneLife({ commands: 500 });
+const LIFE = singleNodeRun({ commands: 500 });
 const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
 
 /** A deliberately false property with a small counterexample: nothing after index 3 is committed. */
@@ -65,7 +65,7 @@ Deno.test("without simplifying, lines stay as they were recorded", () => {
 });
 
 longTest("a long script of one node may begin in the middle", () => {
-  const long = runOf(LIFE.first, loneLife({ commands: 2_000 }).steps.map(({ message }) => message));
+  const long = runOf(LIFE.first, singleNodeRun({ commands: 2_000 }).steps.map(({ message }) => message));
   const property: Property = () => ({ after }) => after.commit === 1_800 ? "it is" : null;
   const shrunk = shrink(scriptOf(long), property, { tries: 500 });
   assert(shrunk !== null && shrunk.script.lines.length <= 16, `${shrunk?.script.lines.length}`);

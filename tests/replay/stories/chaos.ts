@@ -13,7 +13,7 @@ import type { Action } from "../../core/properties/action.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import { PLAIN, type Setup } from "../../core/properties/setup.ts";
 import { World } from "../../core/properties/world.ts";
-import { type Life, livesOf } from "../recording/lives.ts";
+import { type NodeRun, nodeRunsOf } from "../recording/node_runs.ts";
 import type { Check } from "../../core/properties/check.ts";
 import { assert } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
@@ -25,8 +25,8 @@ export function chaos(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly Ru
 }
 
 /** The same runs with the result of every step, as the reference for their recordings. */
-export function chaoticLives(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly Life[]> {
-  return Map.groupBy(livesOf(FIVE, chaoticActions(seed, schedules)), ({ id }) => id);
+export function chaoticLives(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly NodeRun[]> {
+  return Map.groupBy(nodeRunsOf(FIVE, chaoticActions(seed, schedules)), ({ id }) => id);
 }
 
 const FIVE: Setup = { ...PLAIN, voters: 5 };

@@ -22,7 +22,7 @@ import { patchesOf } from "../../testing/mutants/mutant.ts";
 import { MUTANTS } from "../../testing/mutants/mutants.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import { type Life, recordOn } from "../recording/lives.ts";
+import { type NodeRun, recordOn } from "../recording/node_runs.ts";
 import { chaoticLives } from "./chaos.ts";
 import { ROOT, run } from "../../cli/replay/command_line.ts";
 import { FAULTS } from "./faults.ts";
@@ -143,7 +143,7 @@ function firstWrong(reducer: Reducer): readonly Wrong[] {
   return found;
 }
 
-function firstWrongIn(life: Life, reducer: Reducer): Omit<Wrong, "node" | "run"> | null {
+function firstWrongIn(life: NodeRun, reducer: Reducer): Omit<Wrong, "node" | "run"> | null {
   let before = life.first;
   for (const [i, { after, message, outbox }] of life.steps.entries()) {
     const [other, wants] = reducer(before, message);

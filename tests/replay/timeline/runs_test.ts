@@ -13,12 +13,12 @@ import {
 import { left, right } from "../../either.ts";
 import { importsOf } from "../../structure/cycles.ts";
 import { testsThatNeed } from "../../permissions.ts";
-import { loneLife, record, recordsOn } from "../recording/lives.ts";
+import { record, recordsOn, singleNodeRun } from "../recording/node_runs.ts";
 import { steadyCluster } from "../recording/steady_cluster.ts";
 import { randomStories, recordStory, timelineOf } from "../stories/timeline_story.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = loneLife({ commands: 60, compactEvery: 20 });
+const LIFE = singleNodeRun({ commands: 60, compactEvery: 20 });
 const RECORDS = await recordsOn(await record([LIFE, LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 }));
 
 Deno.test("a run counts as closed only if it has an end record", async () => {

@@ -19,10 +19,10 @@ interface Sent {
 }
 
 /** The number of steps before the fork from which message delays are sampled. */
-const LOOK_BACK = 2_000;
+const DELAY_SAMPLE_STEPS = 2_000;
 
 /** How the messages of a timeline were delivered, from the step of a fork on. */
-export class RecordedFates {
+export class RecordedNetwork {
   readonly #timeline: Timeline;
   readonly #at: number;
   /** Recorded receipts whose message the fork has also sent. */
@@ -30,13 +30,13 @@ export class RecordedFates {
   /** Recorded sends that the fork has not repeated yet, by sender and content, oldest first. */
   readonly #expected = new Map<string, Sent[]>();
   /** The recorded sends on each link, oldest first. */
-  readonly #ways = new Map<string, Sent[]>();
+  readonly #sendsByLink = new Map<string, Sent[]>();
 
   /** `at` is the last step before the fork. */
   constructor(timeline: Timeline, at: number) {
     this.#timeline = timeline;
     this.#at = at;
-    for (let number = Math.max(1, at - LOOK_BACK); number <= timeline.length; number++) {
+    for (let number = Math.max(1, at - DELAY_SAMPLE_STEPS); number <= timeline.length; number++) {
       this.#take(timeline.step(number));
     }
   }
@@ -52,7 +52,7 @@ export class RecordedFates {
    */
   send(from: NodeId, message: PeerMessage, now: number): readonly number[] {
     const [sent] = this.#expected.get(`${from} ${keyOf(message)}`)?.splice(0, 1) ?? [];
-    if (sent === undefined) return this.#likeOthers(from, message.to, now);
+    if (sent === undefined) return this.#imitateNearestSend(from, message.to, now);
     const delays: number[] = [];
     for (const received of sent.received) {
       if (received > now) this.#arriving.add(received);
@@ -79,7 +79,7 @@ export class RecordedFates {
     for (const { duplicates, fate, message, received, to } of deliveries) {
       if (!isFromPeer(message) || fate === "unknown") continue;
       const sent: Sent = { at: number, received: received === null ? [] : [received, ...duplicates] };
-      pushTo(this.#ways, `${node} ${to}`, sent);
+      pushTo(this.#sendsByLink, `${node} ${to}`, sent);
       if (number > this.#at) pushTo(this.#expected, `${node} ${keyOf(message)}`, sent);
     }
   }
@@ -87,9 +87,9 @@ export class RecordedFates {
   /**
    * Copies the delay or loss of the nearest recorded message on the same link. Without one, delivers at the next step.
    */
-  #likeOthers(from: NodeId, to: NodeId, now: number): readonly number[] {
+  #imitateNearestSend(from: NodeId, to: NodeId, now: number): readonly number[] {
     let nearest: Sent | null = null;
-    for (const sent of this.#ways.get(`${from} ${to}`) ?? []) {
+    for (const sent of this.#sendsByLink.get(`${from} ${to}`) ?? []) {
       if (nearest === null || Math.abs(sent.at - now) < Math.abs(nearest.at - now)) nearest = sent;
     }
     if (nearest === null) return [now + 1];

@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import { step as coreStep } from "../../../core/step.ts";
-import { RecordedFates } from "./fork_fates.ts";
+import { RecordedNetwork } from "./recorded_network.ts";
 import { isFromPeer, isOwn } from "../run/message_origin.ts";
 import { ForkedNode, type SentMessage } from "./forked_node.ts";
 import type { Timeline, TimelineRun, TimelineStep } from "../timeline/timeline.ts";
@@ -14,7 +14,7 @@ import type { Timeline, TimelineRun, TimelineStep } from "../timeline/timeline.t
 import type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions } from "./forked.ts";
 
 /** The default limit on steps after a fork. */
-const MOST = 100_000;
+const DEFAULT_MAX_STEPS = 100_000;
 
 /** A message in flight that was not sent in the recording. */
 interface Envelope {
@@ -25,12 +25,12 @@ interface Envelope {
 }
 
 /** The state of a forked cluster. */
-export class Future {
+export class ForkSimulation {
   readonly #timeline: Timeline;
   readonly #at: number;
-  readonly #most: number;
+  readonly #limit: number;
   readonly #machines = new Map<NodeId, ForkedNode>();
-  readonly #fates: RecordedFates;
+  readonly #fates: RecordedNetwork;
   readonly #steps: ForkedStep[] = [];
   readonly #vanished: number[] = [];
   readonly #diverged = new Map<NodeId, number>();
@@ -39,13 +39,13 @@ export class Future {
   #now: number;
 
   /** Starts from the states after step `at`. */
-  constructor(timeline: Timeline, at: number, { most = MOST, step = coreStep }: ForkTimelineOptions) {
+  constructor(timeline: Timeline, at: number, { most = DEFAULT_MAX_STEPS, step = coreStep }: ForkTimelineOptions) {
     this.#timeline = timeline;
     this.#at = at;
     this.#now = at;
-    this.#most = most;
+    this.#limit = most;
     for (const node of timeline.state(at).values()) this.#machines.set(node.id, new ForkedNode(node, step));
-    this.#fates = new RecordedFates(timeline, at);
+    this.#fates = new RecordedNetwork(timeline, at);
     const begun = new Set<NodeId>();
     for (const run of timeline.runs) {
       if (run.first > at && begun.has(run.node)) this.#starts.set(run.first, run);
@@ -55,7 +55,7 @@ export class Future {
 
   /** Whether the step limit is reached. */
   get over(): boolean {
-    return this.#steps.length >= this.#most;
+    return this.#steps.length >= this.#limit;
   }
 
   /** Gives a node a message that was not recorded. */

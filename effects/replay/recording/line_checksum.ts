@@ -6,7 +6,7 @@
 import { HIGH_SEED, mixed } from "./hash.ts";
 
 /** The initial checksum. */
-export const NO_TEXT: number = HIGH_SEED;
+export const INITIAL_CHECKSUM: number = HIGH_SEED;
 
 const ENCODER = new TextEncoder();
 
@@ -24,7 +24,7 @@ export function addToChecksum(sum: number, text: string): number {
 }
 
 /** Finalizes a running checksum. */
-export function checkOf(sum: number): number {
+export function finalizeChecksum(sum: number): number {
   return mixed(sum) >>> 0;
 }
 

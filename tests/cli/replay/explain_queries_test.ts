@@ -5,7 +5,7 @@ import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
-import { loneLife, recordOn } from "../../replay/recording/lives.ts";
+import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
 import { run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
@@ -59,14 +59,14 @@ test("recordings are found in any standard layout, and errors suggest nearby one
   const data = await Deno.makeTempDir();
   try {
     const inPlaces = async (...folders: readonly string[]): Promise<void> => {
-      for (const folder of folders) await recordOn(systemDisk(`${data}/${folder}`), [loneLife({ commands: 1 })]);
+      for (const folder of folders) await recordOn(systemDisk(`${data}/${folder}`), [singleNodeRun({ commands: 1 })]);
     };
     await inPlaces("start/1/recording", "beside/recordings/1", "inside/node/1/trace", "two/a/1", "two/a/2", "two/b/1");
     await Deno.mkdir(`${data}/beside/1/raft`, { recursive: true });
     await Deno.mkdir(`${data}/none/1/raft`, { recursive: true });
     const other = right(bootstrap({ id: 2, options: DEFAULT_OPTIONS }, [2]));
     await inPlaces("mixed/1/recording"); // plus a node with a custom recording directory
-    await recordOn(systemDisk(`${data}/mixed/2/trace`), [loneLife({ commands: 1, first: other })]);
+    await recordOn(systemDisk(`${data}/mixed/2/trace`), [singleNodeRun({ commands: 1, first: other })]);
     await Deno.mkdir(`${data}/mixed/2/raft`);
     assertStringIncludes((await run("explain", `${data}/mixed`)).out, " of nodes 1 and 2");
     for (const folder of ["start", "start/1", "beside", "beside/recordings/", "inside"]) {

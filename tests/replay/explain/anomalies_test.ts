@@ -11,13 +11,13 @@ import { longTest } from "../../long.ts";
 
 Deno.test("reports an entry that was overwritten on a partitioned leader", async () => {
   const odd = explainOddities(await timelineIn(CUT_OFF));
-  const told = odd.find(({ text }) => text.includes("no effect"));
+  const explanation = odd.find(({ text }) => text.includes("no effect"));
   assertEquals(
-    told?.text,
+    explanation?.text,
     "1 proposed entry has no effect, because another one is committed in its place: 4/1 (known in step 88). " +
       "Use --index for details.",
   );
-  assertEquals(told?.steps, [88]);
+  assertEquals(explanation?.steps, [88]);
 });
 
 Deno.test("a long list of overwritten entries is truncated and counted", async () => {
@@ -31,14 +31,14 @@ Deno.test("a long list of overwritten entries is truncated and counted", async (
     { type: "propose", node: 2, count: 9 },
     settle(6),
   ]);
-  const [told] = explainOddities(timeline).filter(({ text }) => text.includes("no effect"));
+  const [explanation] = explainOddities(timeline).filter(({ text }) => text.includes("no effect"));
   assertEquals(
-    told.text,
+    explanation.text,
     "9 proposed entries have no effect, because others are committed in their places: 2/1 (known in step 31), " +
       "3/1 (known in step 41), 4/1 (known in step 41), 5/1 (known in step 41), 6/1 (known in step 41) and 4 more. " +
       "Use --index for details.",
   );
-  assertEquals(told.steps.length, 5);
+  assertEquals(explanation.steps.length, 5);
 });
 
 Deno.test("a delayed entry is not reported as overwritten", async () => {

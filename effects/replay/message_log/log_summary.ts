@@ -20,7 +20,7 @@ import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./message.ts";
 
 /** A notable event and its line. */
-export interface LogNews {
+export interface NotableEvent {
   readonly line: number;
   readonly node: NodeId;
   /** A verb phrase: `becomes leader in term 1, …`. */
@@ -28,36 +28,36 @@ export interface LogNews {
 }
 
 /** The beginning and end of a list of events, and its full length. */
-export interface Told {
-  readonly first: readonly LogNews[];
-  readonly last: readonly LogNews[];
+export interface EventSample {
+  readonly first: readonly NotableEvent[];
+  readonly last: readonly NotableEvent[];
   readonly count: number;
 }
 
 /** The number of events kept at each end of a list. */
-const MOST = 25;
+const MAX_EVENTS_PER_END = 25;
 
-export class LogStory {
+export class LogSummary {
   readonly summary: RunSummary = emptySummary();
-  readonly #events = new News();
-  readonly #objections = new News();
-  readonly #ignored = new News();
+  readonly #events = new EventSampler();
+  readonly #objections = new EventSampler();
+  readonly #ignored = new EventSampler();
   /** Each node's commits since the last reported event, merged into one range of indexes and lines. */
   readonly #commits = new Map<NodeId, { readonly line: number; readonly first: number; last: number; until: number }>();
 
   /** Elections and commits, in order. */
-  get events(): Told {
-    this.#tellCommits();
+  get events(): EventSample {
+    this.#flushCommits();
     return this.#events;
   }
 
   /** The `Refused` and `Fault` effects. */
-  get objections(): Told {
+  get objections(): EventSample {
     return this.#objections;
   }
 
   /** Messages that had no effect, with the reason. */
-  get ignored(): Told {
+  get ignored(): EventSample {
     return this.#ignored;
   }
 
@@ -72,7 +72,7 @@ export class LogStory {
     countStep(this.summary, before, message, after, outbox);
     for (const effect of outbox) {
       // In an illustration, an objection only shows that the inferred state is wrong.
-      if (isExact || effect.type === "RoleChanged") this.#tell(effect, message, { line, node: after.id });
+      if (isExact || effect.type === "RoleChanged") this.#noteEffect(effect, message, { line, node: after.id });
     }
     const why = isExact && outbox.length === 0 ? whyIgnored(before, message, after) : null;
     if (why !== null) this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
@@ -83,13 +83,13 @@ export class LogStory {
     else Object.assign(commit, { last, until: line });
   }
 
-  #tell(effect: Effect, message: Message, where: Omit<LogNews, "text">): void {
+  #noteEffect(effect: Effect, message: Message, where: Omit<NotableEvent, "text">): void {
     switch (effect.type) {
       case "RoleChanged":
-        this.#tellCommits();
+        this.#flushCommits();
         return this.#events.add({ ...where, text: describeRoleChange(effect) });
       case "Rejected":
-        this.#tellCommits();
+        this.#flushCommits();
         return this.#events.add({ ...where, text: `rejects ${message.type}: ${describeRejection(effect.reason)}` });
       case "Refused": {
         const text = `refuses ${describeMessage(message)}: ${describeObjection(effect.reason)}`;
@@ -102,7 +102,7 @@ export class LogStory {
     }
   }
 
-  #tellCommits(): void {
+  #flushCommits(): void {
     for (const [node, { first, last, line, until }] of this.#commits) {
       const text = first === last ? `commits index ${first}` : `commits the indexes ${first} to ${last}`;
       this.#events.add({ line, node, text: until === line ? text : `${text}, the last one in line ${until}` });
@@ -126,13 +126,13 @@ function whyIgnored(before: Node, message: Message, after: Node): string | null 
   return isRoutine || before !== after ? null : `it is a ${roleInWords(role)} in term ${term}`;
 }
 
-class News implements Told {
-  readonly first: LogNews[] = [];
-  readonly last: LogNews[] = [];
+class EventSampler implements EventSample {
+  readonly first: NotableEvent[] = [];
+  readonly last: NotableEvent[] = [];
   count = 0;
 
-  add(one: LogNews): void {
-    if (++this.count <= MOST) this.first.push(one);
-    else if (this.last.push(one) > MOST) this.last.shift();
+  add(one: NotableEvent): void {
+    if (++this.count <= MAX_EVENTS_PER_END) this.first.push(one);
+    else if (this.last.push(one) > MAX_EVENTS_PER_END) this.last.shift();
   }
 }

@@ -39,28 +39,28 @@ import { World } from "../../core/properties/world.ts";
 import { right } from "../../either.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 
-export interface LifeStep {
+export interface NodeRunStep {
   readonly message: Message;
   readonly after: Node;
   readonly outbox: Outbox;
 }
 
 /** One run of a node, with the outcome of every step. */
-export interface Life {
+export interface NodeRun {
   readonly id: NodeId;
   readonly first: Node;
   readonly outbox: Outbox;
-  readonly steps: LifeStep[];
+  readonly steps: NodeRunStep[];
 }
 
 /** The runs of all nodes in a cluster that performs `actions`. */
-export function livesOf(setup: Setup, actions: readonly Action[]): readonly Life[] {
-  const lives: Life[] = [];
-  const current = new Map<NodeId, Life>();
+export function nodeRunsOf(setup: Setup, actions: readonly Action[]): readonly NodeRun[] {
+  const lives: NodeRun[] = [];
+  const current = new Map<NodeId, NodeRun>();
   const watch: Check = {
     name: "lives",
     started({ id }, first, outbox) {
-      const life: Life = { id, first, outbox, steps: [] };
+      const life: NodeRun = { id, first, outbox, steps: [] };
       lives.push(life);
       current.set(id, life);
     },
@@ -72,9 +72,9 @@ export function livesOf(setup: Setup, actions: readonly Action[]): readonly Life
 }
 
 /** The node runs of `count` seeded random clusters, grouped by cluster. */
-export function randomLives(count: number, length = 80, seed = 1): readonly (readonly Life[])[] {
+export function randomNodeRuns(count: number, length = 80, seed = 1): readonly (readonly NodeRun[])[] {
   return fc.sample(fc.tuple(setups, anySchedule(length)), { seed, numRuns: count })
-    .map(([setup, actions]) => livesOf(setup, actions));
+    .map(([setup, actions]) => nodeRunsOf(setup, actions));
 }
 
 export interface RecordOptions extends Partial<Omit<FileRecorderOptions, "clock" | "disk">> {
@@ -85,14 +85,14 @@ export interface RecordOptions extends Partial<Omit<FileRecorderOptions, "clock"
 }
 
 /** Records consecutive runs of one node on a memory disk. */
-export async function record(lives: readonly Life[], options: RecordOptions = {}): Promise<MemoryDisk> {
+export async function record(lives: readonly NodeRun[], options: RecordOptions = {}): Promise<MemoryDisk> {
   const disk = memoryDisk();
   await recordOn(disk, lives, options);
   return disk;
 }
 
 /** Like {@linkcode record}, on the given disk. */
-export async function recordOn(disk: Disk, lives: readonly Life[], options: RecordOptions = {}): Promise<void> {
+export async function recordOn(disk: Disk, lives: readonly NodeRun[], options: RecordOptions = {}): Promise<void> {
   const { msPerStep = 1, crash = false, ...settings } = options;
   for (const [i, life] of lives.entries()) {
     const clock = new SimulatedClock();
@@ -115,7 +115,7 @@ export async function recordsOn(disk: MemoryDisk, folder = ""): Promise<readonly
 }
 
 /** The workload of a single-node cluster. */
-export interface LoneLife {
+export interface SingleNodeWorkload {
   readonly commands: number;
   /** The size of each command. Default: 20. */
   readonly bytes?: number;
@@ -126,8 +126,10 @@ export interface LoneLife {
 }
 
 /** A node that is alone in its cluster and applies one command after the other. */
-export function loneLife({ commands, bytes = 20, compactEvery = Infinity, first = newNode() }: LoneLife): Life {
-  const steps: LifeStep[] = [];
+export function singleNodeRun(
+  { commands, bytes = 20, compactEvery = Infinity, first = newNode() }: SingleNodeWorkload,
+): NodeRun {
+  const steps: NodeRunStep[] = [];
   let node = first;
   const tell = (message: Message): void => {
     const [after, outbox] = step(node, message);
@@ -161,7 +163,7 @@ function newNode(): Node {
 }
 
 /** Serializes each state and outbox for comparison. */
-export function seen(lives: readonly Life[]): readonly string[] {
+export function seen(lives: readonly NodeRun[]): readonly string[] {
   return lives.flatMap(({ steps }) => steps.map(({ after, outbox }) => `${observable(after)} ${canonical(outbox)}`));
 }
 

@@ -18,12 +18,12 @@ import { right } from "../../either.ts";
 import { timelineOf } from "./chaos.ts";
 
 /** Runs the node on the given messages. Disk writes and applies complete immediately. */
-export function lonelyRun(told: readonly Message[]): Run {
+export function singleNodeRun(inputs: readonly Message[]): Run {
   const first = right(bootstrap({ id: 1, options }, [1]));
   let node: Node = first;
   const messages: Message[] = [];
   const waiting: Message[] = [];
-  for (const message of told) {
+  for (const message of inputs) {
     waiting.push(message);
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const [after, outbox] = step(node, next);
@@ -40,13 +40,13 @@ export function lonelyRun(told: readonly Message[]): Run {
   return runOf(first, messages);
 }
 
-export function lonelyTimeline(told: readonly Message[]): Promise<Timeline> {
-  return timelineOf(new Map([[1, [lonelyRun(told)]]]));
+export function singleNodeTimeline(inputs: readonly Message[]): Promise<Timeline> {
+  return timelineOf(new Map([[1, [singleNodeRun(inputs)]]]));
 }
 
 /** Elects the node (entry 1) and proposes each of `data`, with tickets from 1. */
-export function lonelyWith(data: readonly Bytes[]): Promise<Timeline> {
-  return lonelyTimeline([
+export function singleNodeWith(data: readonly Bytes[]): Promise<Timeline> {
+  return singleNodeTimeline([
     { type: "Campaign" },
     ...data.map((one, i): Message => ({ type: "Propose", ticket: i + 1, entries: [proposal(one)] })),
   ]);
