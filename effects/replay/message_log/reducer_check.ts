@@ -14,7 +14,7 @@ import type { Node } from "../../../core/node.ts";
 import { type Check, type HostView, Violation } from "../check.ts";
 import { queuesEnd } from "../invariants/bounds.ts";
 import { CommittedEntries } from "../invariants/committed.ts";
-import { leaderCompleteness } from "../invariants/leaders.ts";
+import { demandCommits, LEADER_COMPLETENESS } from "../invariants/leaders.ts";
 import { logMatching } from "../invariants/log_matching.ts";
 import { committedStays } from "../invariants/monotonic.ts";
 import { nobodyObjects } from "../invariants/outboxes.ts";
@@ -67,6 +67,20 @@ function linkKey({ from, to, type }: PeerMessage): string {
   return `${type} ${from} ${to}`;
 }
 
+/** By Log Matching, the latest committed entries imply the others. Checking only these keeps elections cheap. */
+const COMMITS_CHECKED = 1_000;
+
+function newLeadersAreComplete(committed: CommittedEntries): Check {
+  return {
+    name: LEADER_COMPLETENESS,
+    stepped({ after, before }) {
+      if (after.role === "leader" && before.role !== "leader") {
+        demandCommits(after, committed, committed.highest - COMMITS_CHECKED);
+      }
+    },
+  };
+}
+
 export interface ReducerCheckOptions {
   readonly isComplete: boolean;
   /** Whether a program wrote the log, so that it has every input of the nodes that it covers. */
@@ -96,7 +110,7 @@ export class ReducerCheck {
   constructor(options: ReducerCheckOptions) {
     const committed = new CommittedEntries();
     this.#options = options;
-    this.#clusterChecks = [logMatching(), leaderCompleteness(committed), committedStays(committed)];
+    this.#clusterChecks = [logMatching(), newLeadersAreComplete(committed), committedStays(committed)];
     this.#checks = new Set([...STEP_CHECKS.filter(({ name }) => !EXCLUDED.includes(name)), ...this.#clusterChecks]);
   }
 

@@ -169,7 +169,7 @@ test("an etcd recording requires --run and cannot be mixed with node recordings"
         [["shrink", examples, "--check", `${folder}/check.js`], "Choose one with --run"],
         [
           ["fork", SUITE, "--run", "TestCandidateResetTermMsgApp", "--at", "3", "--out", folder],
-          "was set from outside",
+          "was set directly",
         ],
         [["export", examples], "Choose one with --run"],
         [["export", examples, ours], "this is a recording of a whole cluster"],

@@ -48,3 +48,16 @@ function entryJson({ data, index, term, type }: Proposal & Partial<Entry>): obje
     Data: btoa(String.fromCharCode(...data)),
   };
 }
+
+/** The same in the syntax of `String()`, after a timestamp. Payloads stay base64. */
+export function etcdText(to: NodeId, message: Message): readonly string[] {
+  return etcdJson(to, message).map((line) => `2026/01/31 12:00:00 ${textOf(JSON.parse(line))}`);
+}
+
+function textOf(fields: object): string {
+  return Object.entries(fields).flatMap(([name, values]) =>
+    [values].flat().filter(Boolean).map((value) =>
+      `${name}:${typeof value === "object" ? `<${textOf(value)}>` : JSON.stringify(value)} `
+    )
+  ).join("");
+}

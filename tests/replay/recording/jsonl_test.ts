@@ -170,7 +170,7 @@ Deno.test("skippable lines and new fields of a newer minor version are ignored",
     ]);
     assertEquals((await read(lines)).length, (await read(LINES)).length);
     await assertFails(lines.with(4, '{"weather":"bad"}'), /^run.jsonl:5: unknown kind of line/);
-    await assertFails(lines.with(4, lines[4].replace("fine", "hail")), /^run.jsonl:\d+: .*"text" differs$/);
+    await assertFails(lines.with(4, lines[4].replace("fine", "hail")), /^run.jsonl:\d+: .*"text" checksum differs$/);
   }
 });
 
@@ -183,7 +183,7 @@ Deno.test("a checksum mismatch names the affected lines", async () => {
   );
   await assertFails(
     LINES.with(2, LINES[2].replace('"applies":0', '"applies":1')),
-    /^run.jsonl:3: this line is not as /,
+    /^run.jsonl:3: this line is corrupt/,
   );
   const unsealed = LINES[2].replace(/,"text":.*/, "}");
   await assertFails(LINES.with(2, unsealed), /^run.jsonl:3: the line lacks its "text" checksum$/);
@@ -200,7 +200,7 @@ Deno.test("checksums are optional in format 1.0, but verified if present", async
     canonical((await read(LINES)).map(({ record }) => record)),
   );
   await assertFails([first, ...LINES.slice(1)], /^run.jsonl:2: lines 1 to 2 are corrupt/);
-  await assertFails([LINES[0], ...old], /^run.jsonl:2: the line does not end with its check/);
+  await assertFails([LINES[0], ...old], /^run.jsonl:2: the line lacks its "text" checksum/);
 });
 
 Deno.test("omitted payloads are exported as length and hash", async () => {
