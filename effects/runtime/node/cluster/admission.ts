@@ -64,7 +64,13 @@ export function admit(local: LocalView, peer: Peer): Admission {
   if (isRolledBack(known, peer)) {
     return { refusal: { type: "RolledBack", message: rollbackMessage(id) }, metadata: remember({ rolledBack: true }) };
   }
-  const process = { session, starts: startsOf(peer), startToken: profile?.startTokens[0] ?? "" };
+  const process = {
+    session,
+    starts: startsOf(peer),
+    startToken: profile?.startTokens[0] ?? "",
+    version: versionOf(peer),
+    appVersion: profile?.appVersion ?? 0,
+  };
   return {
     refusal: null,
     metadata: remember({ ...process, asOf: Math.max(known.asOf, recordedAt), rolledBack: false }),

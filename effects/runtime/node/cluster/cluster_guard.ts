@@ -225,7 +225,7 @@ export class ClusterGuard {
     const { engine: { node }, identity } = this.#parts;
     return node.configuration.members.flatMap((id) => {
       const known = id === node.id ? identity : this.local.metadata.peers.get(id);
-      return known ? [{ id, incarnation: known.incarnation, version: 0, appVersion: 0, ...this.versionsOf(id) }] : [];
+      return known ? [{ id, version: 0, appVersion: 0, ...known, ...this.versionsOf(id) }] : [];
     });
   }
 

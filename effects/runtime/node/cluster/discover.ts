@@ -20,6 +20,7 @@ import { StartFailure } from "../start_node.ts";
 import { foundersOf, type Placement, planDiscovery, PROBE_ANSWER, type ProbeAnswer } from "./discovery_plan.ts";
 import { knownPeer, loadMetadata, saveMetadata } from "./metadata.ts";
 import { parseJson } from "./record_codec.ts";
+import { RECORD_VERSION } from "./version.ts";
 
 /** Options for {@linkcode discoverCluster}. */
 export interface DiscoveryOptions {
@@ -156,7 +157,9 @@ async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): 
       options,
       noteCluster,
     );
-    const known = new Map([...incarnations].map(([id, incarnation]) => [id, knownPeer(incarnation, 0)]));
+    const known = new Map(
+      [...incarnations].map(([id, incarnation]) => [id, { ...knownPeer(incarnation, 0), version: RECORD_VERSION }]),
+    );
     saveMetadata(storage, { ...stored, incarnation, sawCluster: !members.has(id), peers: known });
     const identity = { cluster: clusterOf(members), id, incarnation, members };
     await storage.identify(identity);

@@ -24,6 +24,10 @@ export interface KnownPeer {
   readonly starts: number;
   /** The start token of that process. Empty for versions without start tokens. */
   readonly startToken: string;
+  /** The cluster version that the process supported, or 0 if there was none. */
+  readonly version: number;
+  /** The application version of that process. */
+  readonly appVersion: number;
   /** The highest index known to be committed and durable on the member. */
   readonly durableIndex: number;
   /** Whether the member was refused for a rollback and has not been admitted since. */
@@ -83,6 +87,8 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.type({
     session: t.string,
     starts: NATURAL,
     startToken: t.string,
+    version: NATURAL,
+    appVersion: NATURAL,
     durableIndex: NATURAL,
     rolledBack: t.boolean,
   })),
@@ -90,7 +96,17 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.type({
 
 /** A member of which only the incarnation is known. */
 export function knownPeer(incarnation: Incarnation, asOf: number): KnownPeer {
-  return { incarnation, asOf, session: "", starts: 0, startToken: "", durableIndex: 0, rolledBack: false };
+  return {
+    incarnation,
+    asOf,
+    session: "",
+    starts: 0,
+    startToken: "",
+    version: 0,
+    appVersion: 0,
+    durableIndex: 0,
+    rolledBack: false,
+  };
 }
 
 /** Reads the metadata, or derives it for a directory that is new or was written by an older version. */

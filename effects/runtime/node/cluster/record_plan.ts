@@ -9,7 +9,7 @@ import type { Incarnation } from "../../storage/storage.ts";
 import type { ClusterRecord, Lineage, RecordUpdate } from "./record.ts";
 import { LOG_TIME_VERSION, RECORD_VERSION } from "./version.ts";
 
-/** A member whose incarnation the leader knows. Its versions are 0 if it has not connected since the leader started. */
+/** A member whose incarnation the leader knows. Its versions are those it last reported to this node, or 0. */
 export interface SeenMember {
   readonly id: NodeId;
   readonly incarnation: Incarnation;

@@ -35,6 +35,17 @@ describe("versions", () => {
     assertEquals(fleet.node(3).status().lead, O.none);
   });
 
+  it("a member that stopped before the first election counts with the versions it reported", async () => {
+    await using fleet = new Fleet(3);
+    for (const id of [1, 2, 3]) await fleet.start(id, { appVersion: 1 });
+    await fleet.clock.advance(300);
+    for (const id of [1, 2, 3]) await fleet.stop(id);
+    for (const id of [2, 3]) await fleet.start(id, { appVersion: 1 });
+    await fleet.add(2, 1);
+    const { appVersion, clusterVersion } = fleet.node(2).status();
+    assertEquals([appVersion, clusterVersion], [1, RECORD_VERSION]);
+  });
+
   it("the application version waits for a member that is down, and then forbids downgrades", async () => {
     await using fleet = await Fleet.running(3, { appVersion: 1 });
     await fleet.stop(3);
