@@ -36,8 +36,17 @@ export interface ProposalParts<Reply> {
 
   /** Whether this leader should keep accumulating proposals for now. */
   readonly holdBack: () => boolean;
+  /** The same for followers' batches. */
+  readonly holdBackFollowers: () => boolean;
 
   readonly tracer?: NodeTracer;
+}
+
+/** One node's share of a leader's batch. */
+interface Submission {
+  readonly entries: readonly Proposal[];
+  readonly term: number;
+  readonly report: (result: AppendResult) => void;
 }
 
 /** The proposals of this node's clients. */
@@ -45,6 +54,8 @@ export class Proposals<Reply> {
   readonly #parts: ProposalParts<Reply>;
   readonly #appended: AppendedProposals<Reply>;
 
+  /** Followers' batches that wait to join this leader's next one. */
+  readonly #received: Submission[] = [];
   /** Proposals rejected for a transient reason, to be retried on the next tick. */
   #retrying: PendingProposal<Reply>[] = [];
   /** Callbacks for batches that the reducer has yet to append or reject. */
@@ -77,31 +88,35 @@ export class Proposals<Reply> {
     return this.#parts.queue.add(entry, options, replyOf);
   }
 
-  /** Appends entries that a follower forwarded to this leader. */
+  /** Appends the runtime's own entries on this leader, bypassing the queue. */
   append(entries: readonly Proposal[]): Promise<AppendResult> {
     return new Promise((resolve) => this.#appendHere(entries, resolve));
   }
 
+  /** Adds entries that a follower forwarded in `term` to this leader's next batch. */
+  receive(entries: readonly Proposal[], term: number): Promise<AppendResult> {
+    if (this.#closed) return Promise.resolve(E.left("SteppedDown"));
+    this.#parts.engine.wake();
+    return new Promise((report) => this.#received.push({ entries, term, report }));
+  }
+
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
-    const { engine: { node }, holdBack, queue } = this.#parts;
-    // Retries go first, to keep each client's writes in order.
-    if (queue.isEmpty || this.#retrying.length > 0) return;
-
-    // Proposals sent to an earlier leader may still need a retry, so wait for their outcome.
-    if (this.#appended.hasUnresolvedBefore(node.term) || this.#forwarded.hasUnresolvedBefore(node.term)) return;
-    if (node.role === "leader") {
-      if (holdBack()) return;
-      const batch = queue.take(node.term);
-      if (batch.length > 0) {
-        this.#appendHere(batch.map((pending) => pending.proposal), (result) => this.#settle(batch, O.some(result)));
-      }
-    } else {
-      const leader = leaderOf(node);
+    const { engine: { node }, holdBack, holdBackFollowers, queue } = this.#parts;
+    if (queue.isEmpty && this.#received.length === 0) return;
+    const submissions = holdBackFollowers() ? [] : this.#received.splice(0);
+    const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
+    if (leader !== null && leader !== node.id) {
       // Only one batch is in flight, so that batches cannot be reordered.
-      if (O.isNone(leader) || leader.value === node.id || this.#forwarded.hasBatchFor(leader.value)) return;
-      void this.#forward(leader.value, queue.take(node.term, MAX_FORWARDED_BYTES));
+      if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, queue.take(node.term, MAX_FORWARDED_BYTES));
+    } else if (leader !== null && node.role === "leader" && !holdBack()) {
+      const batch = queue.take(node.term);
+      const report = (result: AppendResult): void => this.#settle(batch, O.some(result));
+      if (batch.length > 0) {
+        submissions.push({ entries: batch.map(({ proposal }) => proposal), term: node.term, report });
+      }
     }
+    this.#appendTogether(submissions, node.term);
   }
 
   /** Handles the reducer's `Appended` effect. */
@@ -166,9 +181,33 @@ export class Proposals<Reply> {
     this.#closed = true;
     this.requeueRetries();
     this.#parts.queue.close();
+    for (const { report } of this.#received.splice(0)) report(E.left("SteppedDown"));
     for (const { waiter } of this.#forwarded.batches.flat()) waiter.reject({ type: "Unknown", message });
     this.#appended.close(message);
     for (const report of [...this.#appendCallbacks.values()]) report(E.left("Aborted"));
+  }
+
+  /** Retries go first to keep each client's writes in order, and proposals to an earlier leader may still need one. */
+  #maySubmitQueue(term: number): boolean {
+    return !this.#parts.queue.isEmpty && this.#retrying.length === 0 && !this.#appended.hasUnresolvedBefore(term) &&
+      !this.#forwarded.hasUnresolvedBefore(term);
+  }
+
+  #appendTogether(submissions: readonly Submission[], currentTerm: number): void {
+    // A delayed batch must not be appended after writes that its client has since sent to another leader.
+    for (const { report, term } of submissions) if (term !== currentTerm) report(E.left("SteppedDown"));
+    const current = submissions.filter(({ term }) => term === currentTerm);
+    if (current.length === 0) return;
+    this.#appendHere(
+      current.length === 1 ? current[0].entries : current.flatMap(({ entries }) => entries),
+      (result) => {
+        let offset = 0;
+        for (const { entries, report } of current) {
+          report(E.isLeft(result) ? result : E.right({ index: result.right.index + offset, term: result.right.term }));
+          offset += entries.length;
+        }
+      },
+    );
   }
 
   #appendHere(entries: readonly Proposal[], report: (result: AppendResult) => void): void {

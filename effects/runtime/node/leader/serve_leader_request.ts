@@ -24,11 +24,12 @@ export async function serveLeaderRequest<Command, Reply, Query, Answer>(
   const { clock, stateMachine: { codec } } = parts.settings;
   switch (request.type) {
     case "Propose":
-      // A delayed request must not be appended after writes that its client has since sent to another leader.
-      if (request.term !== engine.node.term) return E.left("SteppedDown");
       if (!parts.stamping.knowsTime) return E.left("NoLeader");
       timing.requestForwarded();
-      return await proposals.append(request.proposals.map((entry) => emptyIfUndecodable(codec.command, entry)));
+      return await proposals.receive(
+        request.proposals.map((entry) => emptyIfUndecodable(codec.command, entry)),
+        request.term,
+      );
     case "Read":
       timing.requestForwarded();
       return pipe(

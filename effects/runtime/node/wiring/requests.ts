@@ -20,6 +20,9 @@ import { ReadRounds } from "../leader/read_rounds.ts";
 import type { ProposeError } from "../raft_node.ts";
 import type { BaseParts, LeadershipParts, MachineParts, RequestParts, TimeParts } from "./parts.ts";
 
+/** Followers' writes stop waiting for an fsync of the leader that takes longer, since they can commit without it. */
+const MAX_SHARED_SYNC_MS = 5;
+
 export function requestParts<Command, Reply, Query, Answer>(
   parts:
     & BaseParts<Command, Reply, Query, Answer>
@@ -58,6 +61,7 @@ export function requestParts<Command, Reply, Query, Answer>(
     queue: proposalQueue,
     forward: (leader, proposals) => leaderClient.ask(leader, { type: "Propose", term: engine.node.term, proposals }),
     holdBack: () => persistence.busy || !stamping.knowsTime,
+    holdBackFollowers: () => persistence.busy && persistence.syncingMs < MAX_SHARED_SYNC_MS,
     stamping,
     ticket,
     rejected,
