@@ -1,17 +1,17 @@
 /**
- * Commands of the state machine that nodes of version 0.1 cannot read.
+ * The version gate for the typed commands that need log time.
  *
  * @module
  */
 import type { RaftNode } from "../runtime/node/raft_node.ts";
 import type { KvCommand, KvReply } from "./machine/command.ts";
 
-/** Nodes of which this is known: it stays so. */
+/** Caches positive results, because support is never withdrawn. */
 const UNDERSTOOD = new WeakSet<object>();
 
 /**
- * Whether every member can read them, and every later one. A log without a time is of version 0.1, or has no command yet: one that
- * does nothing brings the time, if everybody reads it.
+ * Whether every member can decode these commands. A log without timestamps either has an old member or no command yet,
+ * so a no-op is proposed to find out which.
  */
 export async function areUnderstood(
   node: Pick<RaftNode<KvCommand, KvReply, never, never>, "propose" | "status">,

@@ -1,5 +1,5 @@
 /**
- * RaftKV: pairs of keys and values in three column families, replicated.
+ * RaftKV: a replicated key-value store with Redis and HTTP interfaces.
  *
  * @module
  */

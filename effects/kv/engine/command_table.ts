@@ -1,5 +1,5 @@
 /**
- * The description of a command, and the table that finds commands by name.
+ * Command metadata, and lookup by name.
  *
  * @module
  */
@@ -11,30 +11,27 @@ import { isWord, toLower } from "./words.ts";
 
 /** An argument, as `COMMAND DOCS` describes it. */
 export interface Argument {
-  /** What it is called. */
   readonly name: string;
-  /** Its type. A `pure-token` is a fixed word; `oneof` and `block` have parts. */
+  /** A `pure-token` is a literal keyword; `oneof` and `block` have nested arguments. */
   readonly type: "key" | "string" | "integer" | "pattern" | "pure-token" | "oneof" | "block";
-  /** The fixed word before it, or the word that it is. */
+  /** The keyword itself, or the keyword that precedes the value. */
   readonly token?: string;
-  /** Whether it may be left out. */
   readonly optional?: boolean;
-  /** Whether there may be several. */
   readonly multiple?: boolean;
   readonly arguments?: readonly Argument[];
 }
 
-/** A command, as `COMMAND` and `COMMAND DOCS` describe it, and what it does. */
+/** The metadata that `COMMAND` and `COMMAND DOCS` report. */
 export interface CommandInfo {
-  /** Its name in lower case; for a subcommand, the part after the bar. */
+  /** Lowercase. For a subcommand, the name without its parent. */
   readonly name: string;
-  /** The number of words of a request, the name included; negative if that is a minimum. */
+  /** The number of words including the name; negative for a minimum. */
   readonly arity: number;
   readonly flags: readonly string[];
-  /** The positions of the first and the last key (negative: from the end) and their distance; all 0 where there are none. */
+  /** The positions of the first and last key, and the step between keys. A negative position counts from the end. */
   readonly keys?: readonly [first: number, last: number, step: number];
   readonly summary: string;
-  /** The version of Redis that had it first, or of this server where Redis does not have it. */
+  /** The version of Redis, or of RaftKV, that introduced the command. */
   readonly since: string;
   readonly group:
     | "string"
@@ -52,25 +49,22 @@ export interface CommandInfo {
     | "server"
     | "cluster"
     | "raft";
-  /** The time complexity. */
   readonly complexity: string;
   readonly arguments?: readonly Argument[];
   readonly subcommands?: readonly CommandInfo[];
 }
 
-/** A command that was found, with its name as Redis writes it: `client|setname`. */
+/** A command and its full name, such as `client|setname`. */
 export interface FoundCommand<Spec extends CommandInfo> {
   readonly spec: Spec;
   readonly fullName: string;
 }
 
-/** Finds commands by name, without regard to case. */
+/** Finds commands by case-insensitive name. */
 export class CommandTable<Spec extends CommandInfo> {
-  /** In the order in which they were given. */
   readonly all: readonly Spec[];
   readonly #byHash: ReadonlyMap<number, readonly FoundCommand<Spec>[]>;
 
-  /** A table of these commands. */
   constructor(specs: readonly Spec[]) {
     this.all = specs;
     const byHash = new Map<number, FoundCommand<Spec>[]>();
@@ -81,7 +75,6 @@ export class CommandTable<Spec extends CommandInfo> {
     this.#byHash = byHash;
   }
 
-  /** The command with this name. */
   find(name: Bytes): Option<FoundCommand<Spec>> {
     const bucket = this.#byHash.get(hashName(name));
     if (bucket === undefined) return O.none;
@@ -96,7 +89,7 @@ export class CommandTable<Spec extends CommandInfo> {
     return findSubcommand(found.value, subname);
   }
 
-  /** The command or subcommand with this name, as in `client|setname`. */
+  /** Finds a command or subcommand by its full name, such as `client|setname`. */
   findFull(fullName: string): Option<FoundCommand<Spec>> {
     const [name, subname] = fullName.toLowerCase().split("|");
     const found = this.find(new TextEncoder().encode(name));
@@ -105,7 +98,6 @@ export class CommandTable<Spec extends CommandInfo> {
   }
 }
 
-/** The subcommand of `found` with this name. */
 export function findSubcommand<Spec extends CommandInfo>(
   { spec, fullName }: FoundCommand<Spec>,
   name: Bytes,
@@ -114,12 +106,11 @@ export function findSubcommand<Spec extends CommandInfo>(
   return sub === undefined ? O.none : O.some({ spec: sub as Spec, fullName: `${fullName}|${sub.name}` });
 }
 
-/** Whether a request with so many words is one of this command. */
 export function fitsArity(spec: CommandInfo, words: number): boolean {
   return spec.arity >= 0 ? words === spec.arity : words >= -spec.arity;
 }
 
-/** The keys that a request of this command names, which has enough words. */
+/** The keys that a request names. Its arity must be valid. */
 export function keysIn({ arguments: args = [], keys }: CommandInfo, request: readonly Bytes[]): readonly Bytes[] {
   if (args.some(({ token }) => token === "STREAMS")) {
     const start = request.findIndex((word) => isWord(word, "streams")) + 1;

@@ -1,5 +1,5 @@
 /**
- * Patterns of keys, as Redis matches them.
+ * Redis glob patterns.
  *
  * @module
  */
@@ -14,15 +14,14 @@ const CARET = 0x5e;
 const DASH = 0x2d;
 
 /**
- * Whether all of `key` matches: `*` is any bytes, `?` is one, `[a-c]` one of these, `[^a]` one that is not, `\` takes the
- * next byte as it is. The time is at most proportional to the product of the lengths. As in Redis, the empty key matches only `*` and
- * the empty pattern.
+ * Whether the whole key matches. Supports `*`, `?`, `[a-c]`, `[^a]` and backslash escapes, in time proportional to the
+ * product of the lengths. As in Redis, the empty key matches only `*` and the empty pattern.
  */
 export function matchesGlob(pattern: Bytes, key: Bytes): boolean {
   if (key.length === 0 && pattern.length > 1) return false;
-  let at = 0; // in the pattern
-  let position = 0; // in the key
-  let star = -1; // the last star passed, and from where in the key it was tried
+  let at = 0; // The position in the pattern.
+  let position = 0; // The position in the key.
+  let star = -1; // The position of the last `*`, whose match ends at `retry`.
   let retry = 0;
   for (;;) {
     if (at < pattern.length && pattern[at] === STAR) {
@@ -36,14 +35,14 @@ export function matchesGlob(pattern: Bytes, key: Bytes): boolean {
     if (next >= 0) {
       at = next;
       position++;
-    } else if (star >= 0) { // only the last star needs another try: an earlier one has taken as little as it could
+    } else if (star >= 0) { // Only the last `*` needs backtracking.
       at = star + 1;
       position = ++retry;
     } else return false;
   }
 }
 
-/** The bytes that every key begins with that matches `pattern`. */
+/** The prefix that all matching keys share. */
 export function literalPrefix(pattern: Bytes): Bytes {
   const prefix: number[] = [];
   for (let at = 0; at < pattern.length; at++) {
@@ -55,7 +54,7 @@ export function literalPrefix(pattern: Bytes): Bytes {
   return Uint8Array.from(prefix);
 }
 
-/** Where the pattern goes on behind the element at `at`, or -1 if `byte` does not match it. */
+/** Returns the position after the pattern element at `at`, or -1 if `byte` does not match it. */
 function matchOne(pattern: Bytes, at: number, byte: number): number {
   switch (pattern[at]) {
     case QUESTION_MARK:
@@ -69,7 +68,7 @@ function matchOne(pattern: Bytes, at: number, byte: number): number {
   return pattern[at] === byte ? at + 1 : -1;
 }
 
-/** As `matchOne`, for a class that begins at `from`. A class that is not closed ends with the pattern. */
+/** Like `matchOne`, for a character class. An unclosed class extends to the end of the pattern. */
 function matchClass(pattern: Bytes, from: number, byte: number): number {
   let at = from;
   const negated = pattern[at] === CARET;

@@ -1,5 +1,5 @@
 /**
- * Decimal numbers as Redis reads them: no plus sign, no leading zeros, no spaces.
+ * Parses integers as Redis does: no plus sign, leading zeros or spaces.
  *
  * @module
  */
@@ -7,9 +7,9 @@ import type { Bytes } from "../../../core/entry.ts";
 
 const MINUS = 0x2d;
 const ZERO = 0x30;
-const SAFE_DIGITS = 15; // every number of so many digits is exact
+const SAFE_DIGITS = 15; // Every 15-digit integer is exact as a double.
 
-/** The decimal number in the bytes from `from` up to `to`; NaN if there is none, or if it has more than 15 digits. */
+/** Parses the bytes in [from, to). Returns NaN if they are not an integer of at most 15 digits. */
 export function parseSafe(bytes: Bytes, from: number, to: number): number {
   const negative = bytes[from] === MINUS;
   const first = negative ? from + 1 : from;

@@ -71,7 +71,7 @@ export interface SwitchReply extends Tagged<"Switch"> {
   /** The new protocol version. */
   readonly protocol?: Protocol;
   /** The number of replies to suppress, including this one. */
-  readonly unwanted?: number;
+  readonly suppressed?: number;
 }
 
 /** A reply. `Nil` and `NoList` are RESP2's null string and null array; `Nothing` writes no bytes. */

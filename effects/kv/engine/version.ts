@@ -1,5 +1,5 @@
 /**
- * The version of Redis that this server claims to be.
+ * The Redis version that RaftKV reports.
  *
  * @module
  */

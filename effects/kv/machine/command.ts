@@ -1,5 +1,5 @@
 /**
- * The commands that change RaftKV, which are replicated, and their replies.
+ * RaftKV's replicated commands and their replies.
  *
  * @module
  */
@@ -12,164 +12,162 @@ import type { ColumnFamily, Pair } from "../store/pair.ts";
 import type { KvEvent, ScriptLog } from "./events.ts";
 import type { Deadlines, Get, GetDeadlines, GetLengths, Lengths, Values } from "./query.ts";
 
-/** What every command has. */
+/** A command for any column family. */
 export interface InFamily {
-  /** The key space. */
+  /** The column family. */
   readonly cf: ColumnFamily;
 }
 
-/** What concerns the family `default` alone. */
+/** A command for the `default` column family only. */
 export interface InDefault {
-  /** The key space. */
+  /** The column family. */
   readonly cf: "default";
 }
 
-/** Stores a value, always or on a condition. Reply: `Written`. */
+/** Sets a value and clears its TTL. Reply: `Written`. */
 export interface Set extends InFamily, Pair, Tagged<"Set"> {
-  /** Whether the key may or must exist. */
+  /** Whether the write depends on the key's existence. */
   readonly condition: "always" | "ifAbsent" | "ifPresent";
   /** Whether the reply contains the old value. */
   readonly returnOld: boolean;
 }
 
-/** Stores many values at once. Reply: `Count`, of the pairs. */
+/** Sets several values atomically. Reply: `Count`, the number of pairs. */
 export interface SetMany extends InFamily, Tagged<"SetMany"> {
-  /** In order; the last one of a key stands. */
+  /** The pairs. For a repeated key, the last value wins. */
   readonly pairs: readonly Pair[];
 }
 
-/** Removes keys. Reply: `Count`, of those that existed. */
+/** Deletes keys. Reply: `Count`, the number that existed. */
 export interface Delete extends InFamily, Tagged<"Delete"> {
   /** The keys. */
   readonly keys: readonly Bytes[];
 }
 
-/** Extends a value, or stores it if the key does not exist. Reply: `Count`, the new length. */
+/** Appends to a value, creating the key if needed. Reply: `Count`, the new length. */
 export interface AppendValue extends InFamily, Pair, Tagged<"AppendValue"> {}
 
-/** Adds to a value that is a decimal 64-bit number, 0 if the key does not exist. Reply: `Integer`, or `Failed`. */
+/** Adds to a 64-bit integer stored in decimal. A missing key counts as 0. Reply: `Integer` or `Failed`. */
 export interface Increment extends InFamily, Tagged<"Increment"> {
   /** The key. */
   readonly key: Bytes;
-  /** What is added; negative to subtract. */
+  /** The increment, which may be negative. */
   readonly by: bigint;
 }
 
-/** Stores `value` if the key's value is `expected` (none: if the key does not exist). Reply: `Written`. */
+/** Sets `value` if the current value equals `expected`. Reply: `Written`. */
 export interface CompareAndSet extends InFamily, Pair, Tagged<"CompareAndSet"> {
-  /** The value that must be there. */
+  /** The required value; none if the key must not exist. */
   readonly expected: Option<Bytes>;
 }
 
-/** Removes a key. Reply: `Written`, with the value that it had. */
+/** Deletes a key. Reply: `Written`, with the old value. */
 export interface Take extends InFamily, Tagged<"Take"> {
   /** The key. */
   readonly key: Bytes;
 }
 
-/** Stores many values at once if none of the keys exists. Reply: `Written`. */
+/** Sets several values atomically if none of the keys exists. Reply: `Written`. */
 export interface SetNew extends InFamily, Tagged<"SetNew"> {
-  /** In order; the last one of a key stands. */
+  /** The pairs. For a repeated key, the last value wins. */
   readonly pairs: readonly Pair[];
 }
 
-/**
- * Overwrites a part of a value, which is extended with zeros as far as it is too short. Reply: `Count`, the length of the value,
- * or `Failed`.
- */
+/** Overwrites part of a value, padding it with zeros if needed. Reply: `Count`, the new length, or `Failed`. */
 export interface SetRange extends InFamily, Pair, Tagged<"SetRange"> {
-  /** Where the part begins. */
+  /** The offset of the first byte to write. */
   readonly offset: number;
 }
 
-/** Sets or clears a bit of a value, which is extended with zeros as far as it is too short. Reply: `Count`, the bit before. */
+/** Sets or clears a bit, padding the value with zeros if needed. Reply: `Count`, the old bit. */
 export interface SetBit extends InFamily, Tagged<"SetBit"> {
   /** The key. */
   readonly key: Bytes;
-  /** Which bit. The first one is the highest of the first byte. */
+  /** The bit offset. Bit 0 is the most significant bit of the first byte. */
   readonly offset: number;
-  /** Whether it is set. */
+  /** True to set the bit, false to clear it. */
   readonly on: boolean;
 }
 
-/** Adds to a value that is a decimal number, 0 if the key does not exist. Reply: `Value`, or `Failed`. */
+/** Adds to a decimal number. A missing key counts as 0. Reply: `Value` or `Failed`. */
 export interface AddDecimal extends InFamily, Tagged<"AddDecimal"> {
   /** The key. */
   readonly key: Bytes;
-  /** What is added, in decimal. */
+  /** The increment, as decimal text. */
   readonly by: Bytes;
 }
 
-/** Copies or moves a value to another key. Reply: `Count`, the length of the value, or `Failed`. */
+/** Copies or renames a key, with its TTL. Reply: `Count`, the length of a string value, or `Failed`. */
 export interface Copy extends InFamily, Tagged<"Copy"> {
-  /** The key that has the value. */
+  /** The source key. */
   readonly key: Bytes;
-  /** The other key. */
+  /** The destination key. */
   readonly to: Bytes;
-  /** Whether `to` may exist. */
+  /** Whether to overwrite an existing destination. */
   readonly replace: boolean;
-  /** Whether `key` is removed. */
+  /** Whether to delete the source. */
   readonly remove: boolean;
 }
 
-/** How long a key lives: as long as before, for ever, for so many milliseconds, or until then (milliseconds since 1970). */
+/**
+ * A TTL: unchanged (`Kept`), none (`Forever`), relative in milliseconds (`For`) or absolute in Unix milliseconds
+ * (`Until`).
+ */
 export type Lifetime =
   | Tagged<"Kept">
   | Tagged<"Forever">
   | (Tagged<"For"> & { readonly ms: number })
   | (Tagged<"Until"> & { readonly time: number });
 
-/** Stores a value with a lifetime. Reply: `Written`. */
+/** Sets a value with a TTL. Reply: `Written`. */
 export interface SetLiving extends InDefault, Omit<Set, "cf" | "type">, Tagged<"SetLiving"> {
-  /** How long it lives. */
+  /** The TTL. */
   readonly lifetime: Lifetime;
 }
 
-/** Gives a key another lifetime. Reply: `Count`, 1 if it has that now. */
+/** Changes a key's TTL. Reply: `Count`, 1 if the key exists and the condition held. */
 export interface Expire extends InDefault, Tagged<"Expire"> {
   /** The key. */
   readonly key: Bytes;
-  /** How long it lives. If that is over, it is removed. */
+  /** The new TTL. If it has already elapsed, the key is deleted. */
   readonly lifetime: Lifetime;
-  /** On which condition: always, or if the key has no deadline, has one, or has an earlier or a later one. None is the latest. */
+  /** The Redis options: `ifForever` is NX, `ifMortal` XX, `ifEarlier` GT, `ifLater` LT and `ifMortalAndLater` XX LT. */
   readonly condition: "always" | "ifForever" | "ifMortal" | "ifEarlier" | "ifLater" | "ifMortalAndLater";
 }
 
-/** What a key of the family `default` has to be for a transaction to be executed. */
+/** A precondition of a transaction, on a key in the `default` column family. */
 export interface Expectation {
   /** The key. */
   readonly key: Bytes;
-  /** Whether it must exist, whatever its value is. */
+  /** Requires the key to exist. */
   readonly exists?: true;
-  /** Its value; none if the key must not exist. If it is not given, any will do. */
+  /** The required value; none if the key must not exist. Default: any. */
   readonly value?: Option<Bytes>;
-  /** When it falls due; none if it must live for ever. If it is not given, any will do. */
+  /** The required expiry time in Unix milliseconds; none if the key must have no TTL. Default: any. */
   readonly deadline?: Option<number>;
 }
 
-/** A part of a transaction: a command, or a query that is answered at once. */
+/** A command or query inside a transaction. */
 export type TransactionStep = Exclude<KvCommand, Transaction | Run> | Get | GetLengths | GetDeadlines;
 
-/**
- * Executes commands and queries, one after the other, with nothing in between. The steps name their families. Reply: `Executed`.
- */
+/** Executes commands and queries in order, in isolation. Each step names its own column family. Reply: `Executed`. */
 export interface Transaction extends InDefault, Tagged<"Transaction"> {
-  /** All of this has to hold, or nothing is executed. */
+  /** If any of these preconditions fails, nothing is executed. */
   readonly expected: readonly Expectation[];
-  /** What is executed. */
+  /** The steps. */
   readonly steps: readonly TransactionStep[];
-  /** Whether nothing has an effect if one of them fails. */
+  /** Whether a failing step rolls back the whole transaction. */
   readonly allOrNothing: boolean;
 }
 
-/** Removes every key of a family. Reply: `Written`, or `Failed` if the store cannot do that. */
+/** Deletes every key of a column family. Reply: `Written`, or `Failed` if the store does not support it. */
 export interface Clear extends InFamily, Tagged<"Clear"> {}
 
-/** Tells everybody who has subscribed to a channel, on every node, and changes nothing. Reply: `Count`, 0. */
+/** Sends a message to a channel's subscribers on every node. Reply: `Count`, always 0. */
 export interface Publish extends InDefault, Tagged<"Publish"> {
   /** The channel. */
   readonly channel: Bytes;
-  /** What they are told. */
+  /** The message. */
   readonly message: Bytes;
 }
 
@@ -180,8 +178,8 @@ export interface Run extends InDefault, Tagged<"Run"> {
 }
 
 /**
- * A command. Nodes of version 0.1 know those up to `CompareAndSet`, and stop at others: propose them when the log has a time
- * (`Status.time`), since no such node is a member then.
+ * A command. A node stops at a command that it cannot decode, so during a rolling upgrade check
+ * `Status.clusterVersion`: the commands after `CompareAndSet` need version 2, and `Run` needs version 3.
  */
 export type KvCommand =
   | Set
@@ -203,11 +201,11 @@ export type KvCommand =
   | Clear
   | Run;
 
-/** Whether the value was stored, and what there was before where that was asked for. */
+/** The result of a write. */
 export interface Written extends Tagged<"Written"> {
   /** Whether the condition held. */
   readonly written: boolean;
-  /** The value before, if `returnOld` asked for it and there was one. */
+  /** The old value, if it was requested and existed. */
   readonly old: Option<Bytes>;
 }
 
@@ -219,21 +217,22 @@ export interface Count extends Tagged<"Count"> {
 
 /** The value after an `Increment`. */
 export interface Integer extends Tagged<"Integer"> {
-  /** A signed 64-bit number. */
+  /** A signed 64-bit integer. */
   readonly value: bigint;
 }
 
 /** The value after an `AddDecimal`. */
 export interface Value extends Tagged<"Value"> {
-  /** A number, in decimal. */
+  /** The number, as decimal text. */
   readonly value: Bytes;
 }
 
 /** The command had no effect. */
 export interface Failed extends Tagged<"Failed"> {
   /**
-   * Why: the value is no integer or no decimal number, the result is no 64-bit number, the value would be longer than 512 MiB, or
-   * the key does not exist, or another one does, or the store keeps no deadlines, or cannot remove all keys at once.
+   * The cause. `TooLong`: the value would exceed 512 MiB, or a transaction read more than 64 MiB. `NoKey` and `Exists`:
+   * the source of a copy is missing, or its destination exists. `NoDeadlines` and `CannotClear`: the store lacks the
+   * feature. `WrongType`: the key holds a collection.
    */
   readonly reason:
     | "NotAnInteger"
@@ -247,13 +246,13 @@ export interface Failed extends Tagged<"Failed"> {
     | "WrongType";
 }
 
-/** What came of a transaction. */
+/** The result of a transaction. */
 export interface Executed extends Tagged<"Executed"> {
-  /** Whether it was executed; otherwise something was not as expected, or a command has failed that must not. */
+  /** False if a precondition failed or the transaction was rolled back. */
   readonly executed: boolean;
-  /** For each step, what it returns by itself: of a transaction that was not executed, up to the one that has failed. */
+  /** One reply per step. After a rollback, the list ends with the step that failed. */
   readonly replies: readonly (Exclude<KvReply, Executed | Ran> | Values | Lengths | Deadlines)[];
-  /** Which expectation was the first that did not hold: its place among them. */
+  /** The index of the first precondition that failed. */
   readonly unexpected?: number;
 }
 

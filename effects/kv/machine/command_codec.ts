@@ -1,5 +1,5 @@
 /**
- * Commands as bytes, as the log contains them.
+ * The binary format of commands in the log.
  *
  * ```text
  * command        first byte · the rest by kind
@@ -22,11 +22,11 @@
  *   SetBit         1 if it is set, 0 if it is cleared (1) · offset · key
  *   Clear          nothing
  *   Run            see `engine/call_codec.ts`
- * lifetime       kind (1) · milliseconds, or until when, if there are any
+ * lifetime       kind (1) · duration or Unix time in milliseconds, if any
  * ```
  *
- * Keys, and values that do not reach to the end, stand behind their length. Equal commands have equal bytes, and nothing else
- * is accepted.
+ * Keys and values are length-prefixed, except for a value that extends to the end. The encoding is canonical, and the decoder
+ * accepts nothing else.
  *
  * @module
  */
@@ -44,10 +44,10 @@ import type { KvCommand, Lifetime, Run, Set, Transaction } from "./command.ts";
 import { readInt64, writeInt64 } from "./int64.ts";
 import { type CommandCodec, readTransaction, writeTransaction } from "./transaction_codec.ts";
 
-/** The longest encoded command, in bytes. The limit of a node is much lower; this one protects the decoder. */
+/** The maximum size of an encoded command, in bytes. It protects the decoder; a node's own limit is much lower. */
 export const MAX_COMMAND_LENGTH = 0x2000_0000;
 
-/** Commands as bytes. `encode` throws where a number has more than 64 bits, a command is too long, or it is none. */
+/** The codec for commands. `encode` throws if a command is malformed or too long, or an integer exceeds 64 bits. */
 export const kvCommandCodec: Codec<KvCommand> = {
   encode: encodeCommand,
   decode: decodeCommand,
@@ -68,19 +68,19 @@ const DEFAULT_ONLY: ReadonlySet<string> = new globalThis.Set(["SetLiving", "Expi
 const KIND_BITS = 15;
 const FAMILY_SHIFT = 4;
 const FAMILY_BITS = 3;
-/** By so much the bits of the family move the high ones of the kind. */
+/** The opcode's high bits are shifted past the two column-family bits. */
 const HIGH_SHIFT = 2;
 const CONDITION_BITS = 3;
 const RETURN_OLD = 4;
 const MAY_EXIST = 1;
 const REMOVE = 2;
 
-/** A larger buffer than this one is not kept for the next command. */
+/** A buffer that grew beyond this size is not reused. */
 const KEPT_CAPACITY = 1 << 20;
 
 let shared = new Writer(4096);
 
-/** Encoded commands stay in the log and decoded ones in the store, and neighbours are freed together. */
+/** Separate slabs, because encoded and decoded commands have different lifetimes. */
 const encoded = new Slab();
 const decoded = new Slab();
 
@@ -94,8 +94,8 @@ function encodeCommand(command: KvCommand): Bytes {
 }
 
 function writeCommand(writer: Writer, command: KvCommand): void {
-  const kind = placeOf(command.type, KINDS);
-  const family = placeOf(command.cf, DEFAULT_ONLY.has(command.type) ? ["default"] : COLUMN_FAMILIES);
+  const kind = codeOf(command.type, KINDS);
+  const family = codeOf(command.cf, DEFAULT_ONLY.has(command.type) ? ["default"] : COLUMN_FAMILIES);
   writer.u8(kind & KIND_BITS | family << FAMILY_SHIFT | (kind & ~KIND_BITS) << HIGH_SHIFT);
   writeRest(writer, command);
 }
@@ -103,7 +103,7 @@ function writeCommand(writer: Writer, command: KvCommand): void {
 function writeRest(writer: Writer, command: KvCommand): void {
   switch (command.type) {
     case "Set":
-      writer.u8(placeOf(command.condition, CONDITIONS) | (command.returnOld ? RETURN_OLD : 0));
+      writer.u8(codeOf(command.condition, CONDITIONS) | (command.returnOld ? RETURN_OLD : 0));
       writer.bytes(checked(command.key));
       return writer.raw(checked(command.value));
     case "SetMany":
@@ -142,12 +142,12 @@ function writeRest(writer: Writer, command: KvCommand): void {
       writer.bytes(checked(command.key));
       return writer.bytes(checked(command.to));
     case "SetLiving":
-      writer.u8(placeOf(command.condition, CONDITIONS) | (command.returnOld ? RETURN_OLD : 0));
+      writer.u8(codeOf(command.condition, CONDITIONS) | (command.returnOld ? RETURN_OLD : 0));
       writeLifetime(writer, command.lifetime);
       writer.bytes(checked(command.key));
       return writer.raw(checked(command.value));
     case "Expire":
-      writer.u8(placeOf(command.condition, EXPIRE_CONDITIONS));
+      writer.u8(codeOf(command.condition, EXPIRE_CONDITIONS));
       writeLifetime(writer, command.lifetime);
       return writer.bytes(checked(command.key));
     case "Transaction":
@@ -167,29 +167,29 @@ function writeRest(writer: Writer, command: KvCommand): void {
 }
 
 function writeLifetime(writer: Writer, lifetime: Lifetime): void {
-  writer.u8(placeOf(lifetime.type, LIFETIMES));
+  writer.u8(codeOf(lifetime.type, LIFETIMES));
   if (lifetime.type === "For") writer.varint(lifetime.ms);
   if (lifetime.type === "Until") writer.varint(lifetime.time);
 }
 
-// What a program without types may pass would be written as something that cannot be read, and is in the log then.
+// Untyped callers can pass anything, and an undecodable command in the log would stop every node.
 
-function placeOf<A>(name: A, list: readonly A[]): number {
+function codeOf<A>(name: A, list: readonly A[]): number {
   const place = list.indexOf(name);
-  if (place < 0) throw new TypeError(`Cannot encode a command: ${name} is none of ${list.join(", ")}.`);
+  if (place < 0) throw new TypeError(`Cannot encode a command: expected one of ${list.join(", ")}, got ${name}.`);
   return place;
 }
 
 function checked(bytes: Bytes): Bytes {
   if (bytes instanceof Uint8Array) return bytes;
-  throw new TypeError("Cannot encode a command: its keys and values are Uint8Arrays.");
+  throw new TypeError("Cannot encode a command: keys and values must be Uint8Arrays.");
 }
 
 function decodeCommand(bytes: Bytes): Either<string, KvCommand> {
   if (bytes.length > MAX_COMMAND_LENGTH) {
     return E.left(`Cannot read a command of ${bytes.length} bytes: it is too long.`);
   }
-  // One copy of everything, since the decoded parts are views, and the caller may reuse `bytes`.
+  // The decoded fields are views, and the caller may reuse `bytes`.
   const command = decode(decoded.copy(bytes), readCommand);
   return E.isLeft(command) ? E.left(command.left.message) : command;
 }
@@ -198,7 +198,7 @@ function readCommand(reader: Reader): KvCommand {
   const first = reader.u8();
   const cf = COLUMN_FAMILIES.at(first >> FAMILY_SHIFT & FAMILY_BITS);
   const type = kindIn(first);
-  if (cf === undefined || type === undefined) throw reader.failure(`${first} is no kind of command`);
+  if (cf === undefined || type === undefined) throw reader.failure(`unknown opcode ${first}`);
   switch (type) {
     case "Set":
       return readSet(reader, cf);
@@ -221,19 +221,19 @@ function readCommand(reader: Reader): KvCommand {
       return { type, cf, key: reader.bytes(), by: reader.remaining() };
     case "Copy": {
       const flags = reader.u8();
-      if (flags > (MAY_EXIST | REMOVE)) throw reader.failure(`${flags} is no way to copy`);
+      if (flags > (MAY_EXIST | REMOVE)) throw reader.failure(`invalid copy flags ${flags}`);
       const [replace, remove] = [(flags & MAY_EXIST) !== 0, (flags & REMOVE) !== 0];
       return { type, cf, key: reader.bytes(), to: reader.bytes(), replace, remove };
     }
     case "SetBit": {
       const bit = reader.u8();
-      if (bit > 1) throw reader.failure(`${bit} is no bit`);
+      if (bit > 1) throw reader.failure(`a bit must be 0 or 1, got ${bit}`);
       return { type, cf, on: bit === 1, offset: reader.varint(), key: reader.bytes() };
     }
     case "Clear":
       return { type, cf };
     default:
-      if (cf !== "default") throw reader.failure(`${type} is only for the family default`);
+      if (cf !== "default") throw reader.failure(`${type} requires the default column family`);
       return readInDefault(reader, type);
   }
 }
@@ -251,7 +251,7 @@ function readCondition(reader: Reader): Pick<Set, "condition" | "returnOld"> {
   const flags = reader.u8();
   const condition = CONDITIONS.at(flags & CONDITION_BITS);
   if (condition === undefined || flags > (RETURN_OLD | CONDITION_BITS)) {
-    throw reader.failure(`${flags} is no condition`);
+    throw reader.failure(`invalid condition ${flags}`);
   }
   return { condition, returnOld: (flags & RETURN_OLD) !== 0 };
 }
@@ -266,7 +266,7 @@ function readInDefault(reader: Reader, type: "SetLiving" | "Expire" | "Transacti
     case "Expire": {
       const code = reader.u8();
       const condition = EXPIRE_CONDITIONS.at(code);
-      if (condition === undefined) throw reader.failure(`${code} is no condition`);
+      if (condition === undefined) throw reader.failure(`invalid condition ${code}`);
       return { type, cf, condition, lifetime: readLifetime(reader), key: reader.bytes() };
     }
     case "Transaction":
@@ -290,17 +290,17 @@ function readLifetime(reader: Reader): Lifetime {
     case "Until":
       return { type, time: reader.varint() };
     case undefined:
-      throw reader.failure(`${code} is no lifetime`);
+      throw reader.failure(`invalid TTL kind ${code}`);
   }
 }
 
 const STEPS: CommandCodec = { write: writeCommand, read: readStep };
 
-/** Looks first, so that bytes of many transactions in each other are not read one in the other. */
+/** Checks the opcode first, so that nested transactions cannot overflow the stack. */
 function readStep(reader: Reader): Exclude<KvCommand, Transaction | Run> {
   const command = kindIn(reader.peek()) === "Transaction" ? null : readCommand(reader);
   if (command === null || command.type === "Transaction" || command.type === "Run") {
-    throw reader.failure("a transaction contains another one");
+    throw reader.failure("transactions cannot be nested");
   }
   return command;
 }

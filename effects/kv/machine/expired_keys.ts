@@ -1,13 +1,13 @@
 /**
- * The last keys that were removed because they had fallen due, for whoever tells others of that.
+ * The most recently expired keys, for the `GetExpired` query.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 import type { Expired } from "./query.ts";
 
-/** At least so many are known, if there were so many. */
-const KNOWN = 10_000;
+/** The minimum number of keys that are kept. */
+const MIN_KEPT = 10_000;
 
 export class ExpiredKeys {
   #keys: Bytes[] = [];
@@ -15,10 +15,10 @@ export class ExpiredKeys {
 
   add(key: Bytes): void {
     this.#count++;
-    if (this.#keys.push(key) >= 2 * KNOWN) this.#keys = this.#keys.slice(KNOWN);
+    if (this.#keys.push(key) >= 2 * MIN_KEPT) this.#keys = this.#keys.slice(MIN_KEPT);
   }
 
-  /** Those that came after the first `count`. */
+  /** The keys that expired after the first `count`. */
   after(count: number): Expired {
     const added = this.#count - count;
     return { type: "Expired", keys: added > 0 ? this.#keys.slice(-added) : [], count: this.#count };

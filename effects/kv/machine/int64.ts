@@ -1,5 +1,5 @@
 /**
- * Signed 64-bit numbers, as values of RaftKV hold them: decimal, in the one form that Redis accepts.
+ * Signed 64-bit integers, in the canonical decimal form that Redis accepts.
  *
  * @module
  */
@@ -13,39 +13,37 @@ import type { Writer } from "../../runtime/wire/writer.ts";
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
 
-/** A sign and 19 digits: no number is longer. */
-const LONGEST = 20;
+/** A sign and 19 digits. */
+const MAX_LENGTH = 20;
 
 /** No leading zeros, no plus sign, no minus zero, no spaces: equal numbers have equal bytes. */
 const DECIMAL = /^(0|-?[1-9][0-9]*)$/;
 
-/** Whether `n` is a signed 64-bit number. */
 export function isInt64(n: bigint): boolean {
   return BigInt.asIntN(64, n) === n;
 }
 
-/** The number that `bytes` are, in decimal; none if they are not one, or one of more than 64 bits. */
+/** Returns none unless `bytes` is a canonical decimal integer that fits in 64 bits. */
 export function parseInt64(bytes: Bytes): Option<bigint> {
-  if (bytes.length > LONGEST) return O.none;
+  if (bytes.length > MAX_LENGTH) return O.none;
   const text = DECODER.decode(bytes);
   if (!DECIMAL.test(text)) return O.none;
   const n = BigInt(text);
   return isInt64(n) ? O.some(n) : O.none;
 }
 
-/** `n` in decimal. */
 export function formatInt64(n: bigint): Bytes {
   return ENCODER.encode(n.toString());
 }
 
-/** Writes eight bytes, the lowest first. Throws {@linkcode WireError} for a larger number. */
+/** Writes eight little-endian bytes. Throws {@linkcode WireError} if `n` does not fit. */
 export function writeInt64(writer: Writer, n: bigint): void {
-  if (!isInt64(n)) throw new WireError(`Cannot write ${n}: it is no signed 64-bit number.`);
+  if (!isInt64(n)) throw new WireError(`Cannot write ${n}: it is not a signed 64-bit integer.`);
   writer.u32(Number(BigInt.asUintN(32, n)));
   writer.u32(Number(BigInt.asUintN(32, n >> 32n)));
 }
 
-/** Reads eight bytes, the lowest first. */
+/** Reads eight little-endian bytes. */
 export function readInt64(reader: Reader): bigint {
   const low = reader.u32();
   return BigInt.asIntN(64, (BigInt(reader.u32()) << 32n) | BigInt(low));

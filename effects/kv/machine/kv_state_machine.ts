@@ -21,7 +21,7 @@ import { KeySpace } from "./key_space.ts";
 import { kvMerging } from "./merging.ts";
 import type { KvAnswer, KvQuery } from "./query.ts";
 import { kvReplyCodec } from "./reply_codec.ts";
-import { SlowReads } from "./slow_reads.ts";
+import { ReadThrottle } from "./read_throttle.ts";
 import { transact } from "./transaction.ts";
 
 /** How often an idle leader appends a timestamp while deleted collections are being reclaimed. */
@@ -35,7 +35,7 @@ export function kvStateMachine(
   const space = new KeySpace(store);
   const engine = new Engine(space);
   const scheduler = new Scheduler(clock);
-  const reads = new SlowReads(clock);
+  const reads = new ReadThrottle(clock);
   const expired = new ExpiredKeys();
   const allPages = [space.elements, space.registries.pages];
   let appliedTime = 0;

@@ -1,5 +1,5 @@
 /**
- * The queries of RaftKV, and their answers.
+ * RaftKV's queries and their answers.
  *
  * @module
  */
@@ -11,65 +11,65 @@ import type { RespReply } from "../engine/reply.ts";
 import type { ColumnFamily, Pairs } from "../store/pair.ts";
 import type { ScriptLog } from "./events.ts";
 
-/** The values of keys. Answer: `Values`. */
+/** Reads values atomically. Answer: `Values`. */
 export interface Get extends Tagged<"Get"> {
-  /** The key space. */
+  /** The column family. */
   readonly cf: ColumnFamily;
   /** The keys. */
   readonly keys: readonly Bytes[];
-  /** The answer may end early: at the latest before the value with which it would have more bytes than this. */
+  /** Stops before the value that would bring the total above this many bytes. Default: no limit. */
   readonly maxBytes?: number;
-  /** Whether to say when the value falls due, if there is one key; false if it is not given. */
+  /** Whether to return the expiry time of a single key. Default: false. */
   readonly withDeadline?: boolean;
 }
 
-/** The lengths of values, which cost the same whatever they are. Answer: `Lengths`. */
+/** Reads the lengths of values without loading them. Answer: `Lengths`. */
 export interface GetLengths extends Tagged<"GetLengths"> {
-  /** The key space. */
+  /** The column family. */
   readonly cf: ColumnFamily;
   /** The keys. */
   readonly keys: readonly Bytes[];
 }
 
-/** When keys fall due. Answer: `Deadlines`. */
+/** Reads expiry times. Answer: `Deadlines`. */
 export interface GetDeadlines extends Tagged<"GetDeadlines"> {
-  /** The key space: keys of the others live for ever. */
+  /** Only the `default` column family has TTLs. */
   readonly cf: "default";
   /** The keys. */
   readonly keys: readonly Bytes[];
 }
 
-/** Several queries that are answered as of one instant. Answer: `Answers`. */
+/** Runs several queries atomically. Answer: `Answers`. */
 export interface AskAll extends Tagged<"AskAll"> {
-  /** The key space: the queries name theirs. */
+  /** Always `default`; each query names its own column family. */
   readonly cf: "default";
   /** The queries. */
   readonly queries: readonly (Get | GetLengths | GetDeadlines)[];
 }
 
-/** Pairs in the order of their keys' bytes. Answer: `Pairs`. */
+/** Lists string keys and their values in byte order. Answer: `Pairs`. */
 export interface Scan extends Tagged<"Scan"> {
-  /** The key space. */
+  /** The column family. */
   readonly cf: ColumnFamily;
-  /** The first key, included. */
+  /** The first key, inclusive. */
   readonly start: Bytes;
-  /** The most pairs to return. */
+  /** The maximum number of pairs. */
   readonly limit: number;
-  /** Whether to say when they fall due; false if it is not given. */
+  /** Whether to return expiry times. Default: false. */
   readonly withDeadlines?: boolean;
 }
 
-/** The number of keys. Answer: `Size`. */
+/** Counts keys. Answer: `Size`. */
 export interface CountKeys extends Tagged<"CountKeys"> {
-  /** The key space. */
+  /** The column family. */
   readonly cf: ColumnFamily;
 }
 
-/** Keys that this node has removed since it was started, because they had fallen due. Answer: `Expired`. */
+/** Lists the keys that have expired on this node since it started. Answer: `Expired`. */
 export interface GetExpired extends Tagged<"GetExpired"> {
-  /** The key space: keys of the others live for ever. */
+  /** Only the `default` column family has TTLs. */
   readonly cf: "default";
-  /** So many are known already; `Infinity` to ask for the number alone. */
+  /** The `count` of the previous answer, or `Infinity` to get only the count. */
   readonly after: number;
 }
 
@@ -88,31 +88,31 @@ export interface Read extends Tagged<"Read"> {
 /** A query. */
 export type KvQuery = Get | GetLengths | GetDeadlines | AskAll | Scan | CountKeys | GetExpired | Read;
 
-/** What was asked for, in the order of the keys. */
+/** Values, in the order of the keys. */
 export interface Values extends Tagged<"Values"> {
-  /** None where a key does not exist. There are fewer than keys only if `maxBytes` was given, and at least one. */
+  /** None for a missing key. With `maxBytes`, the list may be shorter than the keys, but it is never empty. */
   readonly values: readonly Option<Bytes>[];
-  /** When the value falls due, if that was asked for and there is such a time. */
+  /** The expiry time in Unix milliseconds, if it was requested and the key has one. */
   readonly deadline?: number;
   /** Set if one of the keys holds a collection. Its value is none. */
   readonly wrongType?: true;
 }
 
-/** How long the values are, in the order of the keys. */
+/** Value lengths, in the order of the keys. */
 export interface Lengths extends Tagged<"Lengths"> {
-  /** None where a key does not exist. */
+  /** Lengths in bytes; none for a missing key, 0 for a collection. */
   readonly lengths: readonly Option<number>[];
 }
 
-/** When keys fall due, in the order of the keys. */
+/** Expiry times, in the order of the keys. */
 export interface Deadlines extends Tagged<"Deadlines"> {
-  /** Milliseconds since 1970, or `Infinity` for a key that lives for ever; none where a key does not exist. */
+  /** Unix milliseconds; `Infinity` for a key without a TTL, none for a missing key. */
   readonly deadlines: readonly Option<number>[];
 }
 
-/** What several queries were answered, in their order. */
+/** The result of `AskAll`. */
 export interface Answers extends Tagged<"Answers"> {
-  /** One for each query. */
+  /** One answer per query, in order. */
   readonly answers: readonly (Values | Lengths | Deadlines)[];
 }
 
@@ -122,17 +122,17 @@ export interface Size extends Tagged<"Size"> {
   readonly count: number;
 }
 
-/** Pairs, and when they fall due where that was asked for. */
+/** The result of a `Scan`. */
 export interface ScannedPairs extends Pairs {
-  /** For each pair; none if it lives for ever. */
+  /** If requested, each pair's expiry time in Unix milliseconds; none without a TTL. */
   readonly deadlines?: readonly Option<number>[];
 }
 
-/** Keys that were removed because they had fallen due. */
+/** Recently expired keys. */
 export interface Expired extends Tagged<"Expired"> {
-  /** In order; the first ones are missing where there are very many. */
+  /** Oldest first. Only the last 10,000 are guaranteed to be kept. */
   readonly keys: readonly Bytes[];
-  /** How many there were since the node was started. */
+  /** The number of keys that have expired since the node started. */
   readonly count: number;
 }
 

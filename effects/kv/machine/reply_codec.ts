@@ -1,5 +1,5 @@
 /**
- * Replies as bytes: what a leader sends back to the node that forwarded a command, and what a session remembers.
+ * The binary format of replies, which sessions store and leaders return to forwarding nodes.
  *
  * ```text
  * reply     kind (1) · the rest by kind
@@ -8,13 +8,13 @@
  *   Integer   number (8)
  *   Failed    reason (1)
  *   Value     value to the end
- *   Executed  bit 4 of the kind: executed; bit 5: the place of what was not as expected follows · number of replies · each with
+ *   Executed  bit 4 of the kind: executed; bit 5: the index of the failed expectation follows · number of replies · each with
  *             its length
  *   Ran       number of replies · each as in `engine/call_codec.ts`
- * in a transaction also
+ * only inside a transaction
  *   Values    number · for each 1 and the value, or 0
  *   Lengths   number · for each 1 and the length, or 0
- *   Deadlines number · for each 0 (no key), 1 (for ever), or 2 and the deadline
+ *   Deadlines number · for each 0 (no key), 1 (no TTL), or 2 and the deadline
  * ```
  *
  * @module
@@ -35,7 +35,7 @@ import type { Executed, Failed, KvReply } from "./command.ts";
 import { MAX_COMMAND_LENGTH } from "./command_codec.ts";
 import { readInt64, writeInt64 } from "./int64.ts";
 
-/** Replies as bytes. */
+/** The codec for replies. */
 export const kvReplyCodec: Codec<KvReply> = { encode: encodeReply, decode: decodeReply };
 
 const WRITTEN = 0;
@@ -64,11 +64,11 @@ const REASONS = new Enumeration<Failed["reason"]>("reason", {
   WrongType: 8,
 });
 
-/** By far the most frequent replies. */
+/** The most frequent replies, encoded once. */
 const ENCODED_WRITTEN = Uint8Array.of(WRITTEN | CONDITION_HELD);
 const ENCODED_NOT_WRITTEN = Uint8Array.of(WRITTEN);
 
-/** The longest encoded reply: a value, and what stands before it. */
+/** A maximal value plus its type byte. */
 const MAX_REPLY_LENGTH = MAX_COMMAND_LENGTH + 1;
 
 const shared = new Writer(4096);
@@ -148,7 +148,7 @@ function decodeReply(bytes: Bytes): Either<string, KvReply> {
 function readWhole(reader: Reader): KvReply {
   const reply = readReply(reader);
   if (reply.type === "Values" || reply.type === "Lengths" || reply.type === "Deadlines") {
-    throw reader.failure(`${reply.type} is a reply only in a transaction`);
+    throw reader.failure(`${reply.type} is valid only inside a transaction`);
   }
   return reply;
 }
@@ -190,7 +190,7 @@ function readReply(reader: Reader): AnyReply {
     case DEADLINES:
       return { type: "Deadlines", deadlines: readList(reader, readDeadline) };
     default:
-      throw reader.failure(`${first} is no kind of reply`);
+      throw reader.failure(`unknown reply type ${first}`);
   }
 }
 
@@ -198,7 +198,7 @@ function readNested(reader: Reader): Executed["replies"][number] {
   const nested = new Reader(reader.bytes());
   const reply = readReply(nested);
   nested.end();
-  if (reply.type === "Executed" || reply.type === "Ran") throw reader.failure("a transaction contains another one");
+  if (reply.type === "Executed" || reply.type === "Ran") throw reader.failure("transactions cannot be nested");
   return reply;
 }
 
@@ -208,6 +208,6 @@ function readCopy(reader: Reader): Bytes {
 
 function readDeadline(reader: Reader): Option<number> {
   const kind = reader.u8();
-  if (kind > 2) throw reader.failure(`${kind} is no deadline`);
+  if (kind > 2) throw reader.failure(`invalid deadline kind ${kind}`);
   return kind === 0 ? O.none : O.some(kind === 1 ? Infinity : reader.varint());
 }

@@ -1,10 +1,10 @@
 /**
- * The parts of a transaction as bytes.
+ * The binary format of typed transactions.
  *
  * ```text
  * transaction  1 if all or nothing (1) · number of expectations · each of them · number of steps · each with its length
  * expectation  key · whether it exists, and which parts are given (1) · value, if there is one · deadline, if there is one
- * step         a command as it is by itself, or a query
+ * step         an encoded command or a query
  * query        128 and kind and family (1) · number of keys · each key
  * ```
  *
@@ -16,7 +16,7 @@ import { Writer } from "../../runtime/wire/writer.ts";
 import { COLUMN_FAMILIES } from "../store/pair.ts";
 import type { Expectation, KvCommand, Run, Transaction, TransactionStep } from "./command.ts";
 
-/** A command by itself: how a step is written and read. */
+/** Encodes and decodes the commands among the steps. */
 export interface CommandCodec {
   readonly write: (writer: Writer, command: KvCommand) => void;
   readonly read: (reader: Reader) => Exclude<KvCommand, Transaction | Run>;
@@ -27,7 +27,7 @@ const QUERIES = ["Get", "GetLengths", "GetDeadlines"] as const;
 const KIND_BITS = 15;
 const FAMILY_SHIFT = 4;
 
-/** Bits of an expectation. */
+/** The flags of an expectation. */
 const VALUE_GIVEN = 1;
 const HAS_VALUE = 2;
 const DEADLINE_GIVEN = 4;
@@ -80,7 +80,7 @@ function readExpectation(reader: Reader): Expectation {
   const given = reader.u8();
   const isKnown = given <= 31 && (given & (VALUE_GIVEN | HAS_VALUE)) !== HAS_VALUE &&
     (given & (DEADLINE_GIVEN | HAS_DEADLINE)) !== HAS_DEADLINE;
-  if (!isKnown) throw reader.failure(`${given} is nothing that can be expected`);
+  if (!isKnown) throw reader.failure(`invalid expectation flags ${given}`);
   const value = (given & HAS_VALUE) === 0 ? O.none : O.some(reader.bytes());
   const deadline = (given & HAS_DEADLINE) === 0 ? O.none : O.some(reader.varint());
   return {
@@ -93,7 +93,6 @@ function readExpectation(reader: Reader): Expectation {
 
 type Query = Exclude<TransactionStep, KvCommand>;
 
-/** Whether it is a query that can be a part of a transaction. */
 export function isQuery(step: { readonly type: string }): step is Query {
   return step.type === "Get" || step.type === "GetLengths" || step.type === "GetDeadlines";
 }
@@ -111,7 +110,7 @@ function readQuery(reader: Reader): Query {
   const keys = Array.from({ length: reader.count() }, () => reader.bytes());
   if (type === "GetDeadlines" && cf === "default") return { type, cf, keys };
   if (type === undefined || type === "GetDeadlines" || cf === undefined) {
-    throw reader.failure(`${first + QUERY} is no kind of query`);
+    throw reader.failure(`unknown query opcode ${first + QUERY}`);
   }
   return { type, cf, keys };
 }

@@ -1,5 +1,5 @@
 /**
- * Accepts clients, serves them, and knows who is connected.
+ * Accepts connections and tracks the connected clients.
  *
  * @module
  */
@@ -18,7 +18,7 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
 import type { CommandTable } from "../engine/command_table.ts";
-import { announcedBy } from "./address.ts";
+import { advertisedBy } from "./address.ts";
 import { allCommands } from "./all_commands.ts";
 import { Backend } from "./backend.ts";
 import { BlockedClients } from "./blocked_clients.ts";
@@ -28,24 +28,21 @@ import { type CommandSpec, newCounters, type RespCounters, type ServerContext } 
 import { Flusher } from "./flusher.ts";
 import { DEFAULT_RESP_LIMITS } from "./limits.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
-import { closeSoftly, type Socket, writeAll } from "./socket.ts";
+import { closeGracefully, type Socket, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
 import { UnreadReplies } from "./unread_replies.ts";
 
-/** A connection that was accepted: a part of `Deno.TcpConn`. */
+/** The subset of `Deno.TcpConn` that an accepted connection needs. */
 export interface AcceptedSocket extends Socket {
-  /** Who is at the other end. */
   readonly remoteAddr: HostAndPort;
-  /** Whether small writes leave at once. */
   setNoDelay(noDelay: boolean): void;
-  /** Whether the system finds out that the other end is gone. */
   setKeepAlive(keepAlive: boolean): void;
 }
 
-/** What connections are accepted from: a part of `Deno.TcpListener`. */
+/** The subset of `Deno.TcpListener` that the server needs. */
 export interface Listener {
   readonly addr: HostAndPort;
-  /** Resolves when it listens; rejects when it cannot. One that listens from the start leaves it out. */
+  /** Resolves once the port is bound, or rejects. Absent if binding is synchronous. */
   readonly listening?: Promise<unknown>;
   accept(): Promise<AcceptedSocket>;
   /** Stops listening; a waiting `accept` rejects. */
@@ -53,10 +50,9 @@ export interface Listener {
 }
 
 const TOO_MANY = new TextEncoder().encode("-ERR max number of clients reached\r\n");
-const MAX_REJECTING = 100; // that are being told at the same time
-const PAUSE_MS = 20; // after a failed accept: it may be that no more files can be opened
+const MAX_REJECTING = 100; // Concurrent rejections that get an error reply.
+const PAUSE_MS = 20; // Backoff after a failed accept, which often means that file descriptors ran out.
 
-/** Accepts connections and serves each of them. */
 export class Acceptor implements RespServer {
   readonly #listener: Listener;
   readonly #context: ServerContext;
@@ -65,7 +61,7 @@ export class Acceptor implements RespServer {
   readonly #time: Pick<Clock, "now">;
   readonly #unread: UnreadReplies;
   readonly #hasRoom: () => boolean;
-  /** Tells of connections that cannot be accepted: there may be very many. */
+  /** A rate-limited logger for accept failures. */
   readonly #failures: Logger;
   readonly #clients = new Map<number, Client>();
   readonly #connections = new Set<Connection>();
@@ -85,7 +81,7 @@ export class Acceptor implements RespServer {
     this.#time = turnTime(clock);
     this.#unread = new UnreadReplies(limits.maxUnreadBytes);
     this.#hasRoom = options.hasRoom ?? (() => true);
-    const { node, logger = errorLogger, clientAddress = announcedBy(node), random = systemRandom } = options;
+    const { node, logger = errorLogger, clientAddress = advertisedBy(node), random = systemRandom } = options;
     const access = { node, clock, logger, clientAddress };
     const backend = new Backend(access, limits, random);
     this.#failures = limitRepeats(logger, { clock, everyMs: 60_000 });
@@ -105,7 +101,7 @@ export class Acceptor implements RespServer {
       clients: this.#clients,
       counters: newCounters(),
     };
-    // Before anything is accepted, so that a failure ends that, too.
+    // Set up before the accept loop, so that a bind failure also stops the loop.
     this.listening = Promise.resolve(listener.listening).then(() => E.right(this.address), (cause) => {
       this.#stop();
       return cannotListen(options.listen, cause, this.#context.logger);
@@ -117,17 +113,14 @@ export class Acceptor implements RespServer {
     return formatAddress(this.#listener.addr);
   }
 
-  /** How many clients are connected. */
   get connections(): number {
     return this.#connections.size;
   }
 
-  /** What was counted since the start. */
   counters(): Readonly<RespCounters> {
     return { ...this.#context.counters };
   }
 
-  /** Answers the requests that it has, and stops. */
   async close(): Promise<void> {
     this.#stop();
     const { clock, limits } = this.#context;
@@ -146,7 +139,7 @@ export class Acceptor implements RespServer {
     for (const connection of this.#connections) connection.stop();
   }
 
-  /** Not `for await`: that ends for good when a connection is reset before it is accepted. */
+  /** `for await` would end permanently when a connection is reset before it is accepted. */
   async #acceptAll(): Promise<void> {
     while (!this.#closing) {
       try {
@@ -155,7 +148,7 @@ export class Acceptor implements RespServer {
         else this.#serve(socket);
       } catch (cause) {
         if (this.#closing) return;
-        this.#failures.log("error", "A connection could not be accepted.", { cause: String(cause) });
+        this.#failures.log("error", "Cannot accept a connection", { cause: String(cause) });
         await this.#pause();
       }
     }
@@ -183,7 +176,7 @@ export class Acceptor implements RespServer {
     return this.#connections.size >= this.#context.limits.maxConnections || !this.#hasRoom();
   }
 
-  /** Closes the connection that has been idle for the longest, if that is long enough. */
+  /** Closes the connection that has been idle longest, if it has been idle for at least `idleMs`. */
   #closeIdlest(): void {
     const { clock, limits, logger } = this.#context;
     let idlest: Connection | undefined;
@@ -194,7 +187,7 @@ export class Acceptor implements RespServer {
       since = connection.idleSince;
     }
     if (idlest === undefined) return;
-    logger.log("info", "An idle client was disconnected to make room for another one.", { client: idlest.client });
+    logger.log("info", "Disconnected an idle client to admit a new one", { client: idlest.client });
     this.#connections.delete(idlest);
     idlest.close();
   }
@@ -225,14 +218,14 @@ export class Acceptor implements RespServer {
       });
       const shared = { commands: this.#commands, flusher: this.#flusher, unread: this.#unread, time: this.#time };
       return O.some([client, new Connection(socket, { server, client }, shared)]);
-    } catch (cause) { // it was reset meanwhile
-      server.logger.log("debug", "A connection broke as it began.", { cause: String(cause) });
+    } catch (cause) { // The peer has already reset the connection.
+      server.logger.log("debug", "A connection failed during setup", { cause: String(cause) });
       socket.close();
       return O.none;
     }
   }
 
-  /** Tells a client that there are too many connections. If very many are being told, it is closed without a word. */
+  /** Replies that the server is full and closes the socket. Under a flood, the reply is skipped. */
   async #reject(socket: AcceptedSocket): Promise<void> {
     this.#context.counters.connectionsRejected++;
     let closed = false;
@@ -242,7 +235,7 @@ export class Acceptor implements RespServer {
     };
     if (++this.#rejecting <= MAX_REJECTING) {
       await writeAll(socket, TOO_MANY).catch(close);
-      if (!closed) await closeSoftly(socket, this.#context.clock, close);
+      if (!closed) await closeGracefully(socket, this.#context.clock, close);
     }
     close();
     this.#rejecting--;

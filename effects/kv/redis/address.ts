@@ -1,5 +1,5 @@
 /**
- * Addresses of nodes, and their parts.
+ * The addresses at which Redis clients reach nodes.
  *
  * @module
  */
@@ -10,12 +10,12 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
 import type { RespNode } from "./node_access.ts";
 
-/** Where the members say that Redis clients reach them. */
-export function announcedBy(node: Pick<RespNode, "status">): (id: NodeId) => Option<Address> {
+/** Looks up the RESP address that a member advertises. */
+export function advertisedBy(node: Pick<RespNode, "status">): (id: NodeId) => Option<Address> {
   return (id) => O.fromNullable(node.status().members.find((member) => member.id === id)?.clients?.["resp"]);
 }
 
-/** The parts of an address; an IPv6 address stands in brackets. */
+/** Parses `host:port`, with an IPv6 host in brackets. */
 export function splitAddress(address: Address): Option<HostAndPort> {
   return O.fromEither(parseAddress(address));
 }

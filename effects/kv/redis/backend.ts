@@ -17,7 +17,7 @@ import { error, type ErrorReply, type RespReply } from "../engine/reply.ts";
 import type { AppendValue, Expectation, KvReply } from "../machine/command.ts";
 import type { Read } from "../machine/query.ts";
 import { type Action, alone, type Write } from "./action.ts";
-import { BROKEN_READ, BROKEN_WRITE } from "./error_replies.ts";
+import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR } from "./error_replies.ts";
 import { Fallback } from "./fallback.ts";
 import type { RespLimits } from "./limits.ts";
 import { clusterTime, errorOf, type NodeAccess, writeLogs } from "./node_access.ts";
@@ -144,7 +144,7 @@ export class Backend {
     };
     const result = await this.#access.node.read(query, stale ? STALE : LINEARIZABLE);
     if (E.isLeft(result) || result.right.type !== "Replies") {
-      return calls.map(() => E.isLeft(result) ? errorOf(result.left, this.#access, false) : BROKEN_READ);
+      return calls.map(() => E.isLeft(result) ? errorOf(result.left, this.#access, false) : INTERNAL_READ_ERROR);
     }
     const { followUps, logs, replies } = result.right;
     // Another node may have issued the cursor or loaded the script a moment ago.
@@ -164,7 +164,7 @@ export class Backend {
   }
 
   readonly #onlyReply = (reply: KvReply): RespReply => {
-    if (reply.type !== "Ran") return BROKEN_WRITE;
+    if (reply.type !== "Ran") return INTERNAL_WRITE_ERROR;
     writeLogs(this.#access, reply.logs);
     return reply.replies[0];
   };

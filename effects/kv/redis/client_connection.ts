@@ -1,5 +1,5 @@
 /**
- * A client's socket, and the handler of its requests.
+ * Connects a client's socket to its request handler.
  *
  * @module
  */
@@ -10,10 +10,10 @@ import { isSubscribed } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import type { Flusher } from "./flusher.ts";
 import { RequestHandler } from "./request_handler.ts";
-import { closeSoftly, ReadAhead, type Socket, writeAll } from "./socket.ts";
+import { closeGracefully, ReadAhead, type Socket, writeAll } from "./socket.ts";
 import type { UnreadReplies } from "./unread_replies.ts";
 
-/** Reads requests, has them handled, and writes replies, until one side closes the connection. */
+/** Reads requests and writes replies until either side closes the connection. */
 export class Connection {
   readonly #socket: Socket;
   readonly #input: ReadAhead;
@@ -24,11 +24,10 @@ export class Connection {
   readonly #handler: RequestHandler;
   #stopping = false;
   #closed = false;
-  #flushing = false; // waits for its turn to write
+  #flushing = false; // A flush is scheduled.
   #writing = false;
   #wake: () => void = () => {};
 
-  /** A connection that has just been accepted. */
   constructor(socket: Socket, context: CommandContext, { commands, flusher, time, unread }: {
     readonly commands: CommandTable<CommandSpec>;
     readonly flusher: Flusher;
@@ -46,12 +45,12 @@ export class Connection {
     this.#input = new ReadAhead(socket, context.server.limits.maxUnansweredBytes);
   }
 
-  /** Where the client comes from. */
+  /** The client's address. */
   get client(): string {
     return this.#context.client.address;
   }
 
-  /** Serves the client. Resolves when the connection is closed, for whatever reason. */
+  /** Serves the client. Resolves when the connection is closed. */
   async run(): Promise<void> {
     const { client, server: { clock, logger } } = this.#context;
     try {
@@ -59,31 +58,30 @@ export class Connection {
       client.unblock?.(NOTHING);
       while (!this.#closed && !this.#isDone()) await this.#nextProgress();
       if (ending === "closed by the server" && !this.#closed) {
-        await closeSoftly(this.#socket, clock, () => this.close());
+        await closeGracefully(this.#socket, clock, () => this.close());
       }
     } catch (cause) {
       const fields = { client: client.address, cause: String(cause) };
-      if (!this.#closed) logger.log("debug", "The connection of a client broke.", fields);
+      if (!this.#closed) logger.log("debug", "A client connection failed", fields);
     } finally {
       this.close();
     }
   }
 
-  /** Since when nothing has arrived, and nothing is being done for the client; now if something is. */
+  /** When the client last sent data, or the current time if it is subscribed or waiting for a reply. */
   get idleSince(): number {
     const { client, server } = this.#context;
     const isServed = isSubscribed(client) || this.#handler.unanswered > 0 && this.#handler.writer.unsent === 0;
-    return isServed ? server.clock.now() : client.heardAt;
+    return isServed ? server.clock.now() : client.lastInputAt;
   }
 
-  /** Reads nothing more, and closes when every request that was started is answered. */
+  /** Stops reading, and closes once all started requests are answered. */
   stop(): void {
     this.#stopping = true;
     this.#context.client.unblock?.(NOTHING);
     this.#progress();
   }
 
-  /** Closes it at once. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -92,7 +90,6 @@ export class Connection {
     this.#wake();
   }
 
-  /** Writes the replies that there are. */
   flush(): void {
     this.#flushing = false;
     if (!this.#writing && !this.#closed && this.#handler.writer.size > 0) void this.#write();
@@ -107,9 +104,9 @@ export class Connection {
       if (this.#stopping || this.#closed) return "closed by the client";
       if (wants === "bytes") {
         const count = await this.#input.read(this.#handler.room());
-        if (count === null) return "closed by the client"; // its requests are answered nevertheless: it may still read
+        if (count === null) return "closed by the client"; // A half-closed client still gets its replies.
         counters.bytesReceived += count;
-        client.heardAt = this.#time.now();
+        client.lastInputAt = this.#time.now();
         this.#handler.received(count);
       } else {
         // A blocked client that has disconnected must not consume an element.
@@ -127,7 +124,7 @@ export class Connection {
         this.#context.server.counters.bytesSent += writer.size;
         this.#unread.begin(this, writer.size);
         for (const segment of writer.take()) {
-          const written = await this.#socket.write(segment); // mostly all of it
+          const written = await this.#socket.write(segment);
           if (written < segment.length) await writeAll(this.#socket, segment.subarray(written));
         }
         writer.sent();
@@ -135,14 +132,14 @@ export class Connection {
       }
     } catch {
       this.#unread.end(this);
-      this.close(); // nobody is there to take the replies
+      this.close(); // The client has disconnected.
     }
     this.#writing = false;
     if (!this.#closed) this.#handler.resume();
     this.#progress();
   }
 
-  /** Something was answered or written. The loop, or `stop`, may wait for that. */
+  /** Wakes the read loop, or completes `stop`, after a reply was produced or written. */
   #progress(): void {
     this.#requestFlush();
     if (this.#stopping && this.#isDone()) this.close();

@@ -1,5 +1,5 @@
 /**
- * What the server knows of one client.
+ * Per-connection state.
  *
  * @module
  */
@@ -11,52 +11,47 @@ import type { Protocol, RespReply } from "../engine/reply.ts";
 import type { Expectation } from "../machine/command.ts";
 import type { QueuedTransaction } from "./queued_transaction.ts";
 
-/** To what a client can subscribe. Channels of `SSUBSCRIBE` are those of `SUBSCRIBE`, but the client is told in other words. */
+/** The kinds of subscription. Shard channels are ordinary channels whose messages are labeled `smessage`. */
 export type TopicKind = "channel" | "pattern" | "shard";
 
-/** The state of a connection. */
 export interface Client {
-  /** Its number: the first connection has 1. */
+  /** Ids start at 1. */
   readonly id: number;
-  /** Where it comes from: host:port. */
+  /** The remote `host:port`. */
   readonly address: string;
-  /** When it connected, by the server's clock. */
+  /** The connection time, by the server's monotonic clock. */
   readonly since: number;
-  /** When something arrived from it last. */
-  heardAt: number;
-  /** Whether it has given the password, or needed none when it connected. */
+  /** When data last arrived. */
+  lastInputAt: number;
+  /** True after `AUTH`, or if no password was set when the client connected. */
   authenticated: boolean;
-  /** The version of the protocol in which it is answered. */
   protocol: Protocol;
-  /** Whether it may say which keys it caches, which is refused: see `CLIENT TRACKING`. */
+  /** Whether `CLIENT TRACKING` is on. */
   tracking: boolean;
-  /** Whether it reads what this node has applied, rather than the newest state. */
+  /** Whether reads may be stale (`READONLY`). */
   readOnly: boolean;
-  /** The transaction that it has begun. */
+  /** The open `MULTI` transaction. */
   transaction: Option<QueuedTransaction>;
-  /** What it watches: the keys as they were. */
+  /** Watched keys: tokens, or observed values during a rolling upgrade. */
   watched: readonly (WatchedKey | Expectation)[];
-  /** The names to which it has subscribed; in the keys, each character is a byte. Only `Subscriptions` changes them. */
+  /** Subscribed names, keyed by their Latin-1 form. Only `Subscriptions` modifies them. */
   readonly topics: Readonly<Record<TopicKind, Map<string, Bytes>>>;
-  /** Sends it a message for which it has not asked. */
+  /** Sends an out-of-band message. */
   push: (message: RespReply) => void;
   /** Closes the connection at once. */
   disconnect: () => void;
   /** Set during a blocking command: ends the wait with this reply. */
   unblock: ((reply: RespReply) => void) | undefined;
-  /** When it asked for a database that does not exist, and has chosen no other since. */
+  /** When a `SELECT` was rejected, unless `SELECT 0` has followed. */
   databaseRefusedAt: Option<number>;
   /** The name from `CLIENT SETNAME`, or empty. */
   name: string;
-  /** The library that it uses, if it says so. */
+  /** The library name from `CLIENT SETINFO`. */
   library: string;
-  /** The version of the library. */
   libraryVersion: string;
-  /** The command that it has sent last. */
   lastCommand: string;
 }
 
-/** A client that has just connected. */
 export function newClient(
   { id, address, since, authenticated, readOnly }: Pick<
     Client,
@@ -67,7 +62,7 @@ export function newClient(
     id,
     address,
     since,
-    heardAt: since,
+    lastInputAt: since,
     authenticated,
     protocol: 2,
     tracking: false,
@@ -86,7 +81,6 @@ export function newClient(
   };
 }
 
-/** Whether it has subscribed to anything. */
 export function isSubscribed({ topics: { channel, pattern, shard } }: Client): boolean {
   return channel.size > 0 || pattern.size > 0 || shard.size > 0;
 }

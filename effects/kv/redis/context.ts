@@ -1,5 +1,5 @@
 /**
- * What a command can use: the server, and the client that sent it.
+ * The server and client state that connection-level commands use.
  *
  * @module
  */
@@ -19,14 +19,14 @@ import type { RespNode } from "./node_access.ts";
 import type { RespRequest } from "./request_parser.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 
-/** Sections of `INFO` by name, each with its fields by name. */
+/** `INFO` fields by section name and field name. */
 export type InfoSections = Readonly<Record<string, Readonly<Record<string, string | number>>>>;
 
-/** Counters that begin with the server. */
+/** Counters since the server started. */
 export interface RespCounters {
-  /** Connections that were accepted. */
+  /** Accepted connections. */
   connectionsReceived: number;
-  /** Connections that were rejected because there were too many. */
+  /** Connections rejected at the connection limit. */
   connectionsRejected: number;
   /** Connections that were closed because of a protocol error. */
   protocolErrors: number;
@@ -34,31 +34,29 @@ export interface RespCounters {
   authenticationFailures: number;
   /** Complete requests, unknown commands included. */
   requests: number;
-  /** Replies that are errors. */
+  /** Error replies sent. */
   errorReplies: number;
-  /** Bytes that were read. */
+  /** Bytes received from clients. */
   bytesReceived: number;
-  /** Bytes that were written. */
+  /** Bytes sent to clients. */
   bytesSent: number;
 }
 
-/** A server, as its commands see it. */
 export interface ServerContext {
   readonly node: RespNode;
   readonly limits: RespLimits;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** When the server started, by its clock. */
+  /** The start time, by the monotonic clock. */
   readonly startedAt: number;
-  /** The port that it listens on. */
   readonly port: number;
-  /** The password, if clients need one. It can change, so it is never kept. */
+  /** The current password, if any. It can change, so callers must not cache it. */
   readonly password: () => Option<string>;
   /** Whether connections begin in `READONLY` mode. */
   readonly readOnlyDefault: boolean;
   /** The address of a node for clients, if it is known. */
   readonly clientAddress: (id: NodeId) => Option<Address>;
-  /** More sections of `INFO`. */
+  /** Additional `INFO` sections. */
   readonly info: () => InfoSections;
   readonly backend: Backend;
   readonly blocked: BlockedClients;
@@ -67,11 +65,10 @@ export interface ServerContext {
   readonly counters: RespCounters;
 }
 
-/** The server, and the client that sent the request. */
 export interface CommandContext {
   readonly server: ServerContext;
   readonly client: Client;
-  /** Whether the request is a part of a transaction, where nothing waits; false if it is not given. */
+  /** True inside `EXEC`, where a command must not block. */
   readonly isInTransaction?: boolean;
 }
 

@@ -1,19 +1,6 @@
 /**
- * Error replies. Their first word tells a client what it may do:
- *
- * | first word     | the request …                                                                | so                                    |
- * | -------------- | ---------------------------------------------------------------------------- | ------------------------------------- |
- * | `ERR`, `NOAUTH`, `WRONGPASS`, `NOPROTO` | is wrong: it was not executed                       | repair it                             |
- * | `EXECABORT`    | is the end of a transaction with a wrong request: nothing was executed        | repair that                           |
- * | `NOTLEADER`    | was not executed: this node does not forward; `id host:port` follows          | ask that node                         |
- * | `REJECTED`     | was not executed; the reason follows                                          | try again, if the reason may pass     |
- * | `TRYAGAIN`     | was not executed: others keep changing the same keys                          | try again later                       |
- * | `OVERLOADED`   | was not executed: too many wait already                                       | try again later                       |
- * | `UNKNOWN`      | of a write: perhaps executed, and nobody will learn it                        | read, or make the write idempotent    |
- * | `TIMEOUT`      | of a write: perhaps executed, now or later                                    | read, or make the write idempotent    |
- *
- * Reads have no effect, whatever their errors. Where the request is not to blame, the end says where the cause can be looked for:
- * `(node 2, index 812, 2026-12-23T00:46:18.412Z)`.
+ * Turns failures of the node into error replies. The error code says whether a write was executed: `NOTLEADER`,
+ * `REJECTED` and `OVERLOADED` mean no; `UNKNOWN` and `TIMEOUT` mean perhaps. See docs/reference/redis.md.
  *
  * @module
  */
@@ -27,19 +14,18 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import { error, type ErrorReply, failure } from "../engine/reply.ts";
 
 /** Replies to requests that hit a defect. */
-export const BROKEN_READ: ErrorReply = failure("ERR an internal error");
-export const BROKEN_WRITE: ErrorReply = failure("UNKNOWN perhaps executed: an internal error");
+export const INTERNAL_READ_ERROR: ErrorReply = failure("ERR an internal error");
+export const INTERNAL_WRITE_ERROR: ErrorReply = failure("UNKNOWN perhaps executed: an internal error");
 
-/** The client has to give the password first. */
 export const NO_AUTH: ErrorReply = error("NOAUTH Authentication required.");
 
-/** Where clients reach a node, if that is known. */
+/** Returns a node's client address, if it is known. */
 export type ClientAddress = (id: NodeId) => Option<Address>;
 
-/** Reasons that do not apply to another node. */
-const NOT_HERE: ReadonlySet<WhyRejected> = new Set(["ForwardingDisabled", "NoLeader"]);
+/** Rejections that the client can avoid by asking the leader. */
+const REDIRECTABLE: ReadonlySet<WhyRejected> = new Set(["ForwardingDisabled", "NoLeader"]);
 
-/** The error for a request that the node did not answer. `isWrite` says whether it could have an effect. */
+/** The reply for a request that the node failed. `isWrite` says whether it may have had an effect. */
 export function proposeError(cause: ProposeError, isWrite: boolean, clientAddress: ClientAddress): ErrorReply {
   switch (cause.type) {
     case "Rejected":
@@ -54,7 +40,7 @@ export function proposeError(cause: ProposeError, isWrite: boolean, clientAddres
   }
 }
 
-/** An error as the client gets it, from `node` at the time of `clock`. */
+/** Appends the node id, log index and time to a cluster failure, for `explain --client-error`. */
 export function withClue(
   reply: ErrorReply,
   { clock, node }: { readonly clock: Pick<Clock, "now" | "date">; readonly node: { readonly id: NodeId } },
@@ -65,7 +51,7 @@ export function withClue(
 
 function rejected({ reason, leader, message }: ProposalRejected, clientAddress: ClientAddress): ErrorReply {
   if (reason === "Overloaded") return failure("OVERLOADED not executed: too many requests are pending");
-  if (!NOT_HERE.has(reason) || O.isNone(leader)) {
+  if (!REDIRECTABLE.has(reason) || O.isNone(leader)) {
     return failure(
       message === undefined ? `REJECTED ${reason}` : `REJECTED ${reason} ${message.replaceAll(/\s+/g, " ")}`,
     );

@@ -25,7 +25,7 @@ import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { Registries } from "../machine/registries.ts";
 import type { Pairs, StoredFamily } from "../store/pair.ts";
 import { PairsInMemory } from "../store/pairs_in_memory.ts";
-import { BROKEN_READ, BROKEN_WRITE } from "./error_replies.ts";
+import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR } from "./error_replies.ts";
 import { clusterTime, errorOf, type NodeAccess, writeLogs } from "./node_access.ts";
 
 const cf = "default";
@@ -76,7 +76,7 @@ export class Fallback {
         access.node.propose({ type: "Transaction", cf, expected, steps: writes, allOrNothing: true }),
       );
       if (E.isLeft(result)) return errorOf(result.left, access, writes.length > 0);
-      if (result.right.type !== "Executed") return BROKEN_WRITE;
+      if (result.right.type !== "Executed") return INTERNAL_WRITE_ERROR;
       const { executed, replies, unexpected } = result.right;
       if (unexpected !== undefined && unexpected >= watched.length) continue;
       writeLogs(access, logs);
@@ -99,7 +99,7 @@ export async function observe(
     queries: [{ type: "Get", cf, keys }, { type: "GetDeadlines", cf, keys }],
   }, options);
   const [values, deadlines] = found.type === "Answers" ? found.answers : [];
-  if (values?.type !== "Values" || deadlines?.type !== "Deadlines") fail(BROKEN_READ);
+  if (values?.type !== "Values" || deadlines?.type !== "Deadlines") fail(INTERNAL_READ_ERROR);
   return keys.map((key, i) => ({
     key,
     value: values.values[i],

@@ -1,5 +1,5 @@
 /**
- * Inline commands: words on a line, quoted as in a shell, for people with a terminal.
+ * Parses inline commands: one line of words with shell-like quoting, as typed in a terminal.
  *
  * @module
  */
@@ -19,12 +19,12 @@ const ESCAPES: ReadonlyMap<number, number> = new Map(
 );
 
 /**
- * The words of a line; none if a quote is not closed, or is followed by anything but a space. In double quotes `\xHH`,
- * `\n`, `\r`, `\t`, `\b` and `\a` stand for bytes and `\` takes any other byte as it is; in single quotes only `\'` does.
+ * Splits a line into words. Returns none if a quote is unclosed or is not followed by a space. Double quotes allow
+ * `\xHH` and the C escapes; single quotes allow only `\'`.
  */
 export function splitInline(line: Bytes): Option<readonly Bytes[]> {
   const words: Bytes[] = [];
-  const word = new Uint8Array(line.length); // a word is never longer than what spells it
+  const word = new Uint8Array(line.length); // Unescaping never makes a word longer.
   let at = 0;
   for (;;) {
     while (at < line.length && isSpace(line[at])) at++;
@@ -56,7 +56,7 @@ export function splitInline(line: Bytes): Option<readonly Bytes[]> {
   }
 }
 
-/** Whether the backslash at `at` begins an escape, rather than being a byte like others. */
+/** Whether the backslash at `at` starts an escape sequence. */
 function isEscaped(line: Bytes, at: number, quote: number): boolean {
   if (at + 1 >= line.length) return false;
   return quote === DOUBLE || line[at + 1] === SINGLE;
@@ -80,7 +80,7 @@ function hexDigit(byte: number | undefined): number {
   return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
-/** Redis ends a word at fewer kinds of space than it skips between words. */
+/** Redis skips vertical tabs and form feeds between words, but they do not end a word. */
 function endsWord(byte: number): boolean {
   return isSpace(byte) && byte !== 0x0b && byte !== 0x0c;
 }

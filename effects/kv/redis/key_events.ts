@@ -1,5 +1,5 @@
 /**
- * What happens to keys, as messages: `__keyspace@0__:KEY` has the name of the event, and `__keyevent@0__:EVENT` the key.
+ * Keyspace notifications: `__keyspace@0__:KEY` receives the event name, and `__keyevent@0__:EVENT` receives the key.
  *
  * @module
  */
@@ -15,7 +15,7 @@ const ASCII = new TextEncoder();
 const PREFIX = "__key";
 const KEYSPACE = ASCII.encode("__keyspace@0__:");
 
-/** Whether the messages that come there may be such. */
+/** Whether a subscription can match a keyspace notification. */
 export function matchesKeyEvents(kind: TopicKind, name: Bytes): boolean {
   const prefix = asLatin1(kind === "pattern" ? literalPrefix(name) : name, PREFIX.length);
   return kind === "pattern" ? PREFIX.startsWith(prefix) : prefix === PREFIX;
@@ -23,13 +23,13 @@ export function matchesKeyEvents(kind: TopicKind, name: Bytes): boolean {
 
 type Message = Pick<Publish, "channel" | "message">;
 
-/** The messages that say what has happened to a key of Redis clients. As in Redis, there are none where all are removed at once. */
+/** The notifications for a change. As in Redis, `FLUSHDB` produces none. */
 export function keyEvents(change: KeyChange | AllDeleted): readonly Message[] {
   if (change.type === "AllDeleted") return [];
   return change.cf === "default" ? namesOf(change).flatMap((event) => keyEvent(change.key, event)) : [];
 }
 
-/** The messages that say that `event` has happened to a key. */
+/** The keyspace and keyevent messages for one event. */
 export function keyEvent(key: Bytes, event: string): readonly Message[] {
   return [
     { channel: concatBytes([KEYSPACE, key]), message: ASCII.encode(event) },

@@ -5,47 +5,44 @@
  */
 import { type CallLimits, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
 
-/** Bounds on requests, replies and connections. */
+/** Limits on requests, replies and connections. */
 export interface RespLimits extends CallLimits {
-  /** Connections at a time. A further one takes the place of an idle one, or gets an error and is closed. */
+  /** The maximum number of connections. A further one replaces an idle one or is rejected. Default: 4,000. */
   readonly maxConnections: number;
-  /** Milliseconds without a request after which a connection is closed if its place is needed. */
+  /** How long a connection must be idle before a new one may replace it, in milliseconds. Default: 300,000. */
   readonly idleMs: number;
-  /** Words of one request. */
+  /** The maximum number of words in a request. Default: 1,048,576. */
   readonly maxArguments: number;
-  /** Bytes of one word (`proto-max-bulk-len` in Redis). */
+  /** The maximum size of one word, in bytes (`proto-max-bulk-len` in Redis). Default: 8 MiB. */
   readonly maxBulkBytes: number;
-  /** Bytes of an inline command, and of the line that announces an array or a word. */
+  /** The maximum size of an inline command or a header line, in bytes. Default: 64 KiB. */
   readonly maxInlineBytes: number;
-  /** Bytes of all the words of one request. */
+  /** The maximum size of a request or a queued transaction, in bytes. Default: 16 MiB. */
   readonly maxRequestBytes: number;
-  /** Unanswered requests of a connection. While there are more, nothing is read from it. */
+  /** The number of unanswered requests at which a connection is no longer read. Default: 4,096. */
   readonly maxUnanswered: number;
-  /** Bytes of those requests. A larger request runs alone. */
+  /** The same limit in bytes. A larger request runs alone. Default: 1 MiB. */
   readonly maxUnansweredBytes: number;
-  /** Bytes of replies that a client has not read yet. While there are more, none of its requests is started. */
+  /** The bytes of unsent replies at which a connection's requests are paused. Default: 1 MiB. */
   readonly maxUnwrittenBytes: number;
-  /**
-   * Bytes of large replies that all clients together have not read yet. Beyond, those that have left them for the longest are
-   * disconnected.
-   */
+  /** The total bytes of large unsent replies above which the slowest clients are disconnected. Default: 512 MiB. */
   readonly maxUnreadBytes: number;
-  /** Bytes of what a connection has subscribed to; each name counts for 64 more. */
+  /** The maximum size of a connection's subscriptions, in bytes, counting 64 extra per name. Default: 1 MiB. */
   readonly maxSubscriptionBytes: number;
-  /** Milliseconds until connections with unanswered requests are closed when the server stops. */
+  /** How long `close` waits for unanswered requests, in milliseconds. Default: 2,000. */
   readonly closeTimeoutMs: number;
 }
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The defaults. */
+/** The default limits. */
 export const DEFAULT_RESP_LIMITS: RespLimits = {
   ...DEFAULT_CALL_LIMITS,
-  maxConnections: 4_000, // each takes a file descriptor, of which the log needs some
-  idleMs: 300_000, // clients that are gone would keep their places for hours; pools may keep connections for as long as there is room
+  maxConnections: 4_000, // Leaves file descriptors for the log.
+  idleMs: 300_000, // Without this, dead peers would hold their slots for hours.
   maxArguments: 1_048_576,
-  maxBulkBytes: 8 * MIB, // a longer one could not be stored
+  maxBulkBytes: 8 * MIB, // The maximum size of a log entry.
   maxInlineBytes: 64 * KIB,
   maxRequestBytes: 16 * MIB,
   maxUnanswered: 4_096,

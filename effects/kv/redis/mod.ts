@@ -1,5 +1,5 @@
 /**
- * The Redis protocol in front of a node: a server that Redis clients can talk to.
+ * A Redis protocol (RESP) server for a RaftKV node.
  *
  * @module
  */

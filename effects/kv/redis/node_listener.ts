@@ -1,5 +1,5 @@
 /**
- * What `Deno.listen` does, for Node and Bun.
+ * The equivalent of `Deno.listen` for Node and Bun.
  *
  * @module
  */
@@ -9,10 +9,9 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { HostAndPort } from "../../runtime/transport/address.ts";
 import type { AcceptedSocket, Listener } from "./acceptor.ts";
 
-/** Accepts connections as soon as it is `listening`. */
 export class NodeListener implements Listener {
   readonly #at: HostAndPort;
-  // Whoever has said everything may still want the replies.
+  // A client that has closed its sending side still expects its replies.
   readonly #server = createServer({ allowHalfOpen: true });
   readonly #closing = new AbortController();
   #connections = this.#next();
@@ -41,10 +40,10 @@ export class NodeListener implements Listener {
 
   close(): void {
     this.#closing.abort();
-    this.listening.then(() => this.#server.close(), () => {}); // one that is closed earlier would listen all the same
+    this.listening.then(() => this.#server.close(), () => {}); // Closing before the port is bound has no effect.
   }
 
-  /** The connections from now on, until one fails. */
+  /** Iterates over new connections until an accept fails. */
   #next(): AsyncIterator<NetSocket[]> {
     return on(this.#server, "connection", { signal: this.#closing.signal });
   }

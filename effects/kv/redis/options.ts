@@ -1,5 +1,5 @@
 /**
- * The options of a server, and its interface.
+ * The public interface of the Redis server.
  *
  * @module
  */
@@ -15,48 +15,51 @@ import type { InfoSections, RespCounters } from "./context.ts";
 import type { RespLimits } from "./limits.ts";
 import type { RespNode } from "./node_access.ts";
 
-/** How a server is started. */
+/** Options of `respServer`. */
 export interface RespServerOptions {
-  /** Where to listen: host:port; port 0 takes a free one. */
+  /** The `host:port` to listen on. Port 0 picks a free port. */
   readonly listen: Address;
-  /** The node that carries out the commands. */
+  /** The node that executes the commands. */
   readonly node: RespNode;
-  /** The password, if clients need one. It is read for each `AUTH`; clients that are authenticated stay so when it changes. */
+  /**
+   * Returns the password, if any. It is called for each `AUTH`; a change does not affect authenticated clients.
+   * Default: none.
+   */
   readonly password?: () => Option<string>;
-  /** Whether connections begin in `READONLY` mode, in which reads may be stale. False if it is not given. */
+  /** Whether connections start in `READONLY` mode, in which reads may be stale. Default: false. */
   readonly readOnlyDefault?: boolean;
   /**
-   * Where clients reach a node; if it is not given, what the nodes tell each other (`clients.resp` in the status). `ROLE` and
-   * `INFO` leave out a node of which that is not known; `NOTLEADER` names its address for peers then.
+   * Returns a node's client address. If it is unknown, `ROLE` and `INFO` omit the node and `NOTLEADER` gives its peer
+   * address. Default: the address that the member advertises (`clients.resp` in the status).
    */
   readonly clientAddress?: (id: NodeId) => Option<Address>;
-  /** More sections for `INFO`. */
+  /** Returns additional `INFO` sections. Default: none. */
   readonly info?: () => InfoSections;
-  /** Bounds, where they differ from the default ones. */
+  /** Overrides individual default limits. */
   readonly limits?: Partial<RespLimits>;
-  /** Whether the process can serve one more client, besides what `limits` say. */
+  /** Returns whether the process can take another client, in addition to `limits`. Default: always true. */
   readonly hasRoom?: () => boolean;
-  /** Where events go; errors go to standard error if it is not given. */
+  /** Receives log events. Default: errors go to standard error. */
   readonly logger?: Logger;
-  /** Time; by default the machine's. */
+  /** The source of time and timers. Default: the system clock. */
   readonly clock?: Clock;
-  /** From where the cursors of `SCAN` come; by default the machine's. */
+  /** The source of the idempotency keys for blocking pops. Default: system randomness. */
   readonly random?: Random;
 }
 
-/** A server that listens. */
+/** A running Redis server. */
 export interface RespServer {
-  /** Where it listens, with the real port if 0 was asked for; in Node and Bun that is known when it is `listening`. */
+  /** The bound address. In Node and Bun, a port that the system picks is known only after `listening` resolves. */
   readonly address: Address;
   /**
-   * Resolves to its address when it listens; on the left why it cannot, and then it is closed. In Deno it listens from the
-   * start: if it cannot, there is no server.
+   * Resolves to the bound address, or to the error that closed the server. In Deno, `respServer` itself returns bind
+   * errors.
    */
   readonly listening: Promise<Either<Problem, Address>>;
-  /** How many clients are connected. */
+  /** The number of connected clients. */
   readonly connections: number;
-  /** What was counted since the start. */
+  /** Returns the counters since the server started. */
   counters(): Readonly<RespCounters>;
-  /** Stops listening, answers the requests that it has, and closes every connection. */
+  /** Stops listening, answers the requests in flight and closes every connection. */
   close(): Promise<void>;
 }

@@ -1,12 +1,12 @@
 /**
- * Comparing passwords.
+ * Password comparison.
  *
  * @module
  */
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Bytes } from "../../../core/entry.ts";
 
-/** Whether `given` is `password`, in constant time. Not even the length of the password can be measured. */
+/** Compares in constant time. Hashing both sides also hides the password's length. */
 export function isPassword(given: Bytes, password: string): boolean {
   return timingSafeEqual(digest(given), digest(new TextEncoder().encode(password)));
 }

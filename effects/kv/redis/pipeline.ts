@@ -13,7 +13,7 @@ import type { KvCommand } from "../machine/command.ts";
 import { kvMerging } from "../machine/merging.ts";
 import type { Action, Put, ReadAction } from "./action.ts";
 import type { ServerContext } from "./context.ts";
-import { BROKEN_READ, BROKEN_WRITE } from "./error_replies.ts";
+import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR } from "./error_replies.ts";
 import { ReplyOrder, type Slot } from "./reply_order.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
@@ -146,12 +146,12 @@ export class Pipeline {
     this.#queries++;
     this.#server.backend.read(actions.map(({ call }) => call), actions[0].stale).then(finish, (cause) => {
       this.#logFailure(cause);
-      finish(slots.map(() => BROKEN_READ));
+      finish(slots.map(() => INTERNAL_READ_ERROR));
     });
   }
 
   async #write(slots: readonly Slot[], work: () => Promise<RespReply>, isLarge: boolean): Promise<void> {
-    let reply: RespReply = BROKEN_WRITE;
+    let reply: RespReply = INTERNAL_WRITE_ERROR;
     if (isLarge) this.#large++;
     try {
       reply = await work();
@@ -170,7 +170,7 @@ export class Pipeline {
   #replied(count: number): void {
     this.#inFlight -= count;
     if (this.#inFlight === 0) this.#kind = "nothing";
-    this.#replies.writeKnown();
+    this.#replies.writeCompleted();
     if (this.#reads.length > 0) this.resume();
     this.#progress();
   }

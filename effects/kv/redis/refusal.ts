@@ -1,6 +1,6 @@
 /**
- * What is refused along with an earlier request: many clients do not look at the reply to `SELECT`, and what follows relies on it.
- * So where it is refused, what relies on it is refused too, rather than being done in another database.
+ * Rejects requests that the connection's state does not allow. Many clients ignore the reply to `SELECT`, so after a
+ * rejected `SELECT`, data commands are rejected too. Otherwise they would write to the wrong database.
  *
  * @module
  */
@@ -12,16 +12,16 @@ import { type Client, isSubscribed } from "./client_state.ts";
 import type { CommandSpec } from "./context.ts";
 
 /**
- * A client that has read the refusal may give the connection back to its pool, and then somebody else gets it, whose requests are
- * refused. After so many milliseconds the connection is closed, and the pool opens another.
+ * A pool may pass a connection with a rejected `SELECT` to another user. After this long it is closed, so that the pool
+ * replaces it.
  */
-const LONGEST_MS = 10_000;
+const CLOSE_AFTER_MS = 10_000;
 
-const IN_DATABASE = error(
-  "ERR DB index is out of range: SELECT was refused, and this is meant for another database than 0; SELECT 0 ends that",
+const WRONG_DATABASE = error(
+  "ERR DB index is out of range: an earlier SELECT was rejected and only database 0 exists; send SELECT 0 to continue",
 );
 
-/** In RESP2, replies to others could not be told from messages. */
+/** In RESP2, the replies to other commands would be indistinguishable from messages. */
 const WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
   ...["subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"],
   ...["ping", "quit", "reset"],
@@ -33,15 +33,15 @@ function notWhileSubscribed({ name }: CommandSpec): ErrorReply {
   );
 }
 
-/** The refusal of a request of `client`, if it relies on one that was refused. */
+/** The action that rejects this command, if the connection's state forbids it. */
 export function refusalOf(spec: CommandSpec, client: Client, now: () => number): Option<Action> {
   if (client.protocol === 2 && isSubscribed(client) && !WHILE_SUBSCRIBED.has(spec.name)) {
     return O.some(answer(notWhileSubscribed(spec)));
   }
   const { databaseRefusedAt } = client;
   if (O.isNone(databaseRefusedAt) || !usesKeys(spec)) return O.none;
-  const isOver = now() - databaseRefusedAt.value > LONGEST_MS;
-  return O.some(isOver ? { type: "Close", reply: O.some(IN_DATABASE) } : answer(IN_DATABASE));
+  const isOver = now() - databaseRefusedAt.value > CLOSE_AFTER_MS;
+  return O.some(isOver ? { type: "Close", reply: O.some(WRONG_DATABASE) } : answer(WRONG_DATABASE));
 }
 
 function usesKeys({ data, group }: CommandSpec): boolean {

@@ -1,5 +1,5 @@
 /**
- * Brings replies into the order of the requests, whenever they are known.
+ * Writes replies in request order, whatever order they complete in.
  *
  * @module
  */
@@ -8,41 +8,37 @@ import type { ServerContext } from "./context.ts";
 import { withClue } from "./error_replies.ts";
 import type { ReplyWriter } from "./reply_writer.ts";
 
-/** The place of a reply in the order. */
+/** A placeholder for one reply. */
 export interface Slot {
-  /** Null until it is known. */
+  /** Null until the request completes. */
   reply: RespReply | null;
-  /** Bytes of the request. */
+  /** The size of the request, in bytes. */
   readonly size: number;
 }
 
-const MOST_WRITTEN = 1_024; // slots that are kept although their replies are written
+const MAX_WRITTEN_SLOTS = 1_024; // Written slots are dropped in batches of this size.
 
-/** The replies of one connection. */
 export class ReplyOrder {
   readonly #writer: ReplyWriter;
   readonly #server: Pick<ServerContext, "clock" | "counters" | "node">;
   #slots: Slot[] = [];
-  #written = 0; // slots whose replies are written
+  #written = 0; // The number of leading slots that are already written.
   #unansweredBytes = 0;
 
-  /** Replies of `server` go to `writer`, and errors among them are counted. */
   constructor(writer: ReplyWriter, server: Pick<ServerContext, "clock" | "counters" | "node">) {
     this.#writer = writer;
     this.#server = server;
   }
 
-  /** Requests that have no reply yet. */
   get unanswered(): number {
     return this.#slots.length - this.#written;
   }
 
-  /** Bytes of those requests. */
   get unansweredBytes(): number {
     return this.#unansweredBytes;
   }
 
-  /** The next place, for a request of `size` bytes whose reply comes later. */
+  /** Reserves the next slot for a request of `size` bytes. */
   open(size: number): Slot {
     const slot: Slot = { reply: null, size };
     this.#slots.push(slot);
@@ -50,14 +46,14 @@ export class ReplyOrder {
     return slot;
   }
 
-  /** Takes the next place for a reply that is known; it waits for earlier ones. */
+  /** Adds a completed reply. It is written after all earlier ones. */
   add(reply: RespReply): void {
     if (this.unanswered === 0) this.#write(reply);
     else this.#slots.push({ reply, size: 0 });
   }
 
-  /** Writes every reply that waits for no earlier one. */
-  writeKnown(): void {
+  /** Writes the completed replies up to the first pending one. */
+  writeCompleted(): void {
     const slots = this.#slots;
     while (this.#written < slots.length) {
       const { reply, size } = slots[this.#written];
@@ -66,7 +62,7 @@ export class ReplyOrder {
       this.#unansweredBytes -= size;
       this.#write(reply);
     }
-    if (this.#written === slots.length || this.#written >= MOST_WRITTEN) {
+    if (this.#written === slots.length || this.#written >= MAX_WRITTEN_SLOTS) {
       this.#slots = slots.slice(this.#written);
       this.#written = 0;
     }

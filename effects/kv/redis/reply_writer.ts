@@ -1,14 +1,14 @@
 /**
- * Encodes replies into one buffer, so that replies of the same moment are sent together.
+ * Encodes replies into one buffer, so that they can be sent with one write.
  *
  * @module
  */
 import type { Bytes } from "../../../core/entry.ts";
 import { forProtocol, type Protocol, type RespReply, type SwitchReply } from "../engine/reply.ts";
 
-const FIRST_SIZE = 1_024;
-const LARGEST_KEPT = 262_144; // a buffer that had to grow beyond this is not kept for later
-const LARGE = 32_768; // bytes of a value that is not worth copying
+const INITIAL_SIZE = 1_024;
+const MAX_REUSED_BYTES = 262_144; // Larger buffers are not reused.
+const LARGE = 32_768; // Values of this size are sent without being copied.
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -27,41 +27,41 @@ const EQUALS = 0x3d;
 const UNDERSCORE = 0x5f;
 const TEXT_FORMAT = new TextEncoder().encode("txt:");
 
-/** Collects replies. Two buffers take turns: one is filled while the other is written. */
+/** Uses two buffers: one is filled while the other is being sent. */
 export class ReplyWriter {
-  #buffer = new Uint8Array(FIRST_SIZE);
+  #buffer = new Uint8Array(INITIAL_SIZE);
   #other = new Uint8Array(0);
-  /** Where what is not in a segment yet begins, and where it ends. */
+  /** The range of the buffer that is not yet in a segment. */
   #from = 0;
   #to = 0;
   #segments: Bytes[] = [];
   #inSegments = 0;
   #taken = 0;
   #protocol: Protocol = 2;
-  /** So many replies the client does not want. */
-  #unwanted = 0;
+  /** The number of replies to suppress (`CLIENT REPLY`). */
+  #suppressed = 0;
 
   /** Bytes that `take` has not returned yet. */
   get size(): number {
     return this.#inSegments + this.#to - this.#from;
   }
 
-  /** Bytes that are not known to be sent. */
+  /** The bytes that are buffered or still being sent. */
   get unsent(): number {
     return this.#taken + this.size;
   }
 
-  /** Adds the reply to a request, unless the client does not want it. */
+  /** Adds a reply, unless replies are suppressed. */
   write(reply: RespReply): void {
     if (reply.type === "Switch") {
       this.#switch(reply);
       return this.write(reply.reply);
     }
-    if (this.#unwanted > 0) this.#unwanted--;
+    if (this.#suppressed > 0) this.#suppressed--;
     else this.#encode(reply);
   }
 
-  /** Adds a message for which the client has not asked: it gets that also where it wants no replies. */
+  /** Adds an out-of-band message, even if replies are suppressed. */
   push(message: RespReply): void {
     this.#encode(message);
   }
@@ -107,9 +107,9 @@ export class ReplyWriter {
     }
   }
 
-  #switch({ protocol = this.#protocol, unwanted = this.#unwanted }: SwitchReply): void {
+  #switch({ protocol = this.#protocol, suppressed = this.#suppressed }: SwitchReply): void {
     this.#protocol = protocol;
-    this.#unwanted = unwanted === 0 ? 0 : Math.max(unwanted, this.#unwanted);
+    this.#suppressed = suppressed === 0 ? 0 : Math.max(suppressed, this.#suppressed);
   }
 
   #items(kind: number, count: number, items: readonly RespReply[]): void {
@@ -134,18 +134,18 @@ export class ReplyWriter {
     this.#segments = [];
     this.#inSegments = 0;
     const written = this.#buffer;
-    this.#buffer = this.#other.length === 0 ? new Uint8Array(FIRST_SIZE) : this.#other;
-    this.#other = written.length > LARGEST_KEPT ? new Uint8Array(0) : written;
+    this.#buffer = this.#other.length === 0 ? new Uint8Array(INITIAL_SIZE) : this.#other;
+    this.#other = written.length > MAX_REUSED_BYTES ? new Uint8Array(0) : written;
     this.#from = this.#to = 0;
     return segments;
   }
 
-  /** The replies that were taken last are sent. */
+  /** Call when the result of `take` has been sent. */
   sent(): void {
     this.#taken = 0;
   }
 
-  /** A line, one byte a character; what would break the line, or is no byte, is replaced. */
+  /** Writes one byte per character, replacing line breaks and characters above U+00FF. */
   #line(kind: number, text: string): void {
     this.#reserve(text.length + 3);
     const buffer = this.#buffer;
@@ -182,7 +182,7 @@ export class ReplyWriter {
     this.#rest(bytes);
   }
 
-  /** The bytes of a string, and the end of its line. */
+  /** Writes a payload and its CRLF. */
   #rest(bytes: Bytes): void {
     if (bytes.length < LARGE) {
       this.#reserve(bytes.length + 2);
@@ -205,7 +205,7 @@ export class ReplyWriter {
     this.#from = this.#to;
   }
 
-  /** Makes room for `count` more bytes. A buffer that segments lie in stays as it is; only what lies behind them moves. */
+  /** Makes room for `count` more bytes. Existing segments keep pointing into the old buffer. */
   #reserve(count: number): void {
     if (this.#to + count <= this.#buffer.length) return;
     const held = this.#to - this.#from;

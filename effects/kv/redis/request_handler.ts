@@ -1,5 +1,5 @@
 /**
- * The requests of one client, from received bytes to bytes to send. It knows nothing of sockets.
+ * Turns one client's input bytes into output bytes, without touching a socket.
  *
  * @module
  */
@@ -21,10 +21,10 @@ import { refusalOf } from "./refusal.ts";
 import { ReplyWriter } from "./reply_writer.ts";
 import { RequestParser, type RespRequest } from "./request_parser.ts";
 
-/** What a handler waits for: more bytes, progress with its unanswered requests, or nothing, because it has ended. */
+/** What the handler needs next: more input, a completed request, or nothing because the connection is closing. */
 export type Waiting = "bytes" | "progress" | "nothing";
 
-/** A request that waits until it may start. */
+/** A request that the pipeline does not accept yet. */
 interface Held {
   readonly action: Action;
   readonly size: number;
@@ -38,7 +38,7 @@ export class RequestHandler {
   readonly #parser: RequestParser;
   readonly #pipeline: Pipeline;
   #held: Option<Held> = O.none;
-  #over = false;
+  #isClosing = false;
 
   /** Calls `progress` when replies arrive outside of `advance`. */
   constructor(context: CommandContext, commands: CommandTable<CommandSpec>, progress: () => void) {
@@ -48,27 +48,26 @@ export class RequestHandler {
     this.#pipeline = new Pipeline(context.server, this.writer, progress);
   }
 
-  /** Where to put the bytes that arrive next. */
+  /** The buffer to read input into. */
   room(): Bytes {
     return this.#parser.room();
   }
 
-  /** So many bytes were put there. */
+  /** Call after reading `count` bytes into `room()`. */
   received(count: number): void {
     this.#parser.received(count);
   }
 
-  /** Requests without a reply. */
   get unanswered(): number {
     return this.#pipeline.unanswered;
   }
 
-  /** The client has taken replies: reads may have waited for that. */
+  /** Call after replies were sent, to resume paused reads. */
   resume(): void {
     this.#pipeline.resume();
   }
 
-  /** Starts every request that may start, and says what it waits for. */
+  /** Starts as many requests as the limits allow. */
   advance(): Waiting {
     const waiting = this.#startAll();
     this.#pipeline.startCollected();
@@ -77,7 +76,7 @@ export class RequestHandler {
 
   #startAll(): Waiting {
     for (;;) {
-      if (this.#over) return "nothing";
+      if (this.#isClosing) return "nothing";
       if (!this.#mayStart()) return "progress";
       const next = O.isSome(this.#held) ? this.#held : this.#next();
       if (O.isNone(next)) return "bytes";
@@ -88,7 +87,7 @@ export class RequestHandler {
       }
       this.#held = O.none;
       this.#pipeline.start(action, size);
-      if (action.type === "Close") this.#over = true;
+      if (action.type === "Close") this.#isClosing = true;
     }
   }
 
@@ -110,11 +109,11 @@ export class RequestHandler {
     const { failure } = this.#parser;
     if (O.isNone(failure)) return O.none;
     server.counters.protocolErrors++;
-    server.logger.log("debug", "A client does not speak the protocol.", { client: client.address });
+    server.logger.log("debug", "Protocol error from a client", { client: client.address });
     return O.some({ action: { type: "Close", reply: O.some(error(`ERR ${failure.value}`)) }, size: 0 });
   }
 
-  /** What a request asks for. In a transaction, it waits for `EXEC`, which executes nothing if one of them was refused. */
+  /** Inside a transaction, a valid request is queued and an invalid one aborts it. */
   #interpret(request: RespRequest): Action {
     const { client, server } = this.#context;
     const { transaction } = client;
@@ -129,7 +128,7 @@ export class RequestHandler {
     return answer(transaction.value.add(request, server.limits.maxRequestBytes));
   }
 
-  /** Checks a request in the order of Redis: the command exists, the number of words fits, the client is authenticated. */
+  /** Validates in the same order as Redis: command name, arity, authentication. */
   #find(request: RespRequest): Either<Action, FoundCommand<CommandSpec>> {
     const { client, server } = this.#context;
     let found = this.#commands.find(request[0]);

@@ -10,72 +10,67 @@ import { parseSafe } from "../engine/integer.ts";
 import { splitInline } from "./inline.ts";
 import type { RespLimits } from "./limits.ts";
 
-/**
- * The words of a request: the command's name and its arguments, at least one. They are views of a larger buffer, which is
- * never written again, so they do not change. Copy one to keep it for long, since it keeps the whole buffer in memory.
- */
+/** A command name and its arguments. The words are immutable views of a larger buffer; copy one to keep it for long. */
 export type RespRequest = readonly Bytes[];
 
-/** The bounds that a parser keeps. */
 export type ParserLimits = Pick<RespLimits, "maxArguments" | "maxBulkBytes" | "maxInlineBytes" | "maxRequestBytes">;
 
 const LF = 0x0a;
 const CR = 0x0d;
 const DOLLAR = 0x24;
 const STAR = 0x2a;
-const LEAST_ROOM = 1_024;
-const LEAST_BUFFER = 4_096;
-const LARGEST_BUFFER = 65_536;
-const LARGE = 16_384; // a word of this size is not collected in the buffer, but read into a place of its own
-const LARGEST_LEAP = 1_048_576; // what is set aside at most for a bulk of which nothing has arrived
-const UNAUTHENTICATED_ARGUMENTS = 10; // as in Redis: without the password, nobody can make the server use much memory
+const MIN_READ_BYTES = 1_024;
+const MIN_BUFFER = 4_096;
+const MAX_BUFFER = 65_536;
+const LARGE = 16_384; // Words of this size get their own buffer.
+const MAX_PREALLOCATION = 1_048_576; // The most that is allocated for a word before its bytes arrive.
+const UNAUTHENTICATED_ARGUMENTS = 10; // As in Redis, this bounds the memory of unauthenticated clients.
 const UNAUTHENTICATED_BULK_BYTES = 16_384;
 const NONE = -1;
 
 /**
- * Takes bytes as they arrive, in pieces of any size, and gives complete requests. Bytes are read straight into it: into
- * its buffer, or directly into a large value. After an error, which has the text of Redis, it parses nothing more.
+ * An incremental parser. The socket reads directly into its buffer, or into a large value. It stops at the first
+ * protocol error, whose text matches Redis.
  */
 export class RequestParser {
   readonly #limits: ParserLimits;
   #failure: Option<string> = O.none;
-  /** What has arrived and was not consumed is in `#buffer` from `#from` up to `#to`. What is consumed stays as it is. */
-  #buffer: Bytes = new Uint8Array(LEAST_BUFFER);
+  /** Unconsumed input lies between `#from` and `#to`. Consumed bytes are never overwritten. */
+  #buffer: Bytes = new Uint8Array(MIN_BUFFER);
   #from = 0;
   #to = 0;
   /** No line ends before this position. */
   #searched = 0;
-  /** Where the line began that was consumed last. */
+  /** The start of the last consumed line. */
   #lineFrom = 0;
   #largestRead = 0;
-  /** The request under way, and how many words it lacks; 0 between requests. */
+  /** The words of the current request so far. `#missing` is 0 between requests. */
   #words: Bytes[] = [];
   #missing = 0;
   #size = 0;
-  /** The length of the word that comes next, once it is announced. */
+  /** The length of the next word, once its header has been read. */
   #announced = NONE;
-  /** A large word of which not everything had arrived, and how much of it is there. */
+  /** A partially received large word. */
   #large: Bytes | null = null;
   #largeFilled = 0;
 
-  /** A parser with these bounds. */
   constructor(limits: ParserLimits) {
     this.#limits = limits;
   }
 
-  /** The protocol error after which nothing is parsed, without `ERR`. */
+  /** The protocol error that stopped the parser, without the `ERR` prefix. */
   get failure(): Option<string> {
     return this.#failure;
   }
 
-  /** Where to put what arrives next; never empty. */
+  /** The buffer to read input into. It is never empty. */
   room(): Bytes {
     if (this.#large !== null && this.#largeFilled < this.#announced) return this.#roomInLarge(this.#large);
-    if (this.#buffer.length - this.#to < LEAST_ROOM) this.#renewBuffer();
+    if (this.#buffer.length - this.#to < MIN_READ_BYTES) this.#renewBuffer();
     return this.#buffer.subarray(this.#to);
   }
 
-  /** So many bytes were put there. */
+  /** Call after reading `count` bytes into `room()`. */
   received(count: number): void {
     if (this.#large !== null && this.#largeFilled < this.#announced) {
       this.#largeFilled += count;
@@ -108,7 +103,7 @@ export class RequestParser {
     return words;
   }
 
-  /** Whether the header was there; an array without elements is passed over. */
+  /** Returns false if the header is incomplete or invalid. Empty arrays are skipped. */
   #readArrayHeader(authenticated: boolean): boolean {
     const count = this.#readNumber("too big mbulk count string");
     if (count === null) return false;
@@ -146,7 +141,7 @@ export class RequestParser {
     return true;
   }
 
-  /** The announced word, where all of it lies in the buffer. */
+  /** Returns the next word, or null if it is not completely buffered. */
   #readWord(): Bytes | null {
     const from = this.#from;
     const end = from + this.#announced;
@@ -163,10 +158,10 @@ export class RequestParser {
     return large;
   }
 
-  /** Moves what there is of the announced word into a buffer of its own, into which the rest will be read. */
+  /** Moves the start of a large word into its own buffer, which then receives the rest. */
   #beginLarge(): void {
     const there = this.#to - this.#from;
-    const large = new Uint8Array(Math.min(this.#announced, Math.max(LARGEST_LEAP, 2 * there)));
+    const large = new Uint8Array(Math.min(this.#announced, Math.max(MAX_PREALLOCATION, 2 * there)));
     large.set(this.#buffer.subarray(this.#from, this.#to));
     this.#from = this.#to;
     this.#large = large;
@@ -182,16 +177,16 @@ export class RequestParser {
     return larger.subarray(this.#largeFilled);
   }
 
-  /** Whether a line ends at `at`, behind a word; if so, everything up to there is consumed. */
+  /** Consumes the input up to a CRLF at `at`. Returns false if the CRLF is incomplete or missing. */
   #readLineEnd(at: number): boolean {
-    if (at < this.#to && this.#buffer[at] !== CR) return this.#failed("expected CRLF behind a bulk string");
+    if (at < this.#to && this.#buffer[at] !== CR) return this.#failed("expected CRLF after a bulk string");
     if (at + 2 > this.#to) return false;
-    if (this.#buffer[at + 1] !== LF) return this.#failed("expected CRLF behind a bulk string");
+    if (this.#buffer[at + 1] !== LF) return this.#failed("expected CRLF after a bulk string");
     this.#from = this.#searched = at + 2;
     return true;
   }
 
-  /** The number behind the first byte of a line, which it consumes; null if the line is not complete, or far too long. */
+  /** Consumes a header line and returns its number, or null if the line is incomplete or too long. */
   #readNumber(tooLong: string): number | null {
     const end = this.#readLineOr(tooLong);
     if (end === NONE) return null;
@@ -203,7 +198,7 @@ export class RequestParser {
     return end === NONE ? null : this.#buffer.subarray(this.#lineFrom, end);
   }
 
-  /** Where the line that it consumes ends, its end not included; it began at `#lineFrom`. */
+  /** Consumes a line and returns the end of its content. Its start is left in `#lineFrom`. */
   #readLineOr(tooLong: string): number {
     const from = this.#from;
     let at = Math.max(this.#searched, from);
@@ -221,7 +216,7 @@ export class RequestParser {
 
   #renewBuffer(): void {
     const kept = this.#to - this.#from;
-    const wanted = Math.max(LEAST_BUFFER, Math.min(LARGEST_BUFFER, 4 * this.#largestRead), 2 * kept + LEAST_ROOM);
+    const wanted = Math.max(MIN_BUFFER, Math.min(MAX_BUFFER, 4 * this.#largestRead), 2 * kept + MIN_READ_BYTES);
     const buffer = new Uint8Array(wanted);
     buffer.set(this.#buffer.subarray(this.#from, this.#to));
     this.#searched = Math.max(0, this.#searched - this.#from);

@@ -1,5 +1,5 @@
 /**
- * A server that Redis clients can talk to, in front of a node.
+ * Starts the Redis server.
  *
  * @module
  */
@@ -13,10 +13,8 @@ import { NodeListener } from "./node_listener.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
 
 /**
- * Starts a server.
- *
- * Every request is answered in order, and sees the effects of the earlier ones of its connection. What the first word of
- * an error means is said in `error_replies.ts`.
+ * Starts a Redis protocol server for a node. The requests of a connection are answered in order, and each sees the
+ * effects of earlier ones.
  */
 export function respServer(options: RespServerOptions): Either<Problem, RespServer> {
   const { listen } = options;

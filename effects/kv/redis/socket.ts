@@ -1,5 +1,5 @@
 /**
- * Sockets, as far as a server needs them.
+ * Socket helpers.
  *
  * @module
  */
@@ -7,37 +7,36 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { concatBytes } from "../../runtime/bytes.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 
-/** A connection: a part of `Deno.TcpConn`. */
+/** The subset of `Deno.TcpConn` that the server needs. */
 export interface Socket {
-  /** Reads what there is, at least one byte; null at the end. */
+  /** Reads at least one byte, or returns null at the end of the stream. */
   read(into: Bytes): Promise<number | null>;
-  /** Writes some of the bytes. */
+  /** Returns the number of bytes written, which may be fewer than given. */
   write(bytes: Bytes): Promise<number>;
-  /** Says that nothing more will be written. */
+  /** Closes the sending side. */
   closeWrite(): Promise<void>;
   close(): void;
 }
 
 const LINGER_MS = 500;
 
-/** Writes all of the bytes. */
 export async function writeAll(socket: Socket, bytes: Bytes): Promise<void> {
   let written = await socket.write(bytes);
   while (written < bytes.length) written += await socket.write(bytes.subarray(written));
 }
 
 /**
- * Ends a connection so that the other side gets what was written last: closing a socket that holds bytes nobody has read
- * would reset the connection, and the reset may overtake the last reply. `close` closes it, and may be called twice.
+ * Drains the input before closing. Closing a socket with unread data sends a reset, which can overtake the last reply.
+ * `close` must be idempotent.
  */
-export async function closeSoftly(socket: Socket, clock: Clock, close: () => void): Promise<void> {
+export async function closeGracefully(socket: Socket, clock: Clock, close: () => void): Promise<void> {
   const cancel = clock.after(LINGER_MS, close);
   try {
     await socket.closeWrite();
     const rest = new Uint8Array(4_096);
     while (await socket.read(rest) !== null);
   } catch {
-    // It is gone already, or the time is over.
+    // The peer has disconnected, or the linger time has elapsed.
   } finally {
     cancel();
     close();

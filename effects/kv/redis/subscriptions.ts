@@ -1,6 +1,6 @@
 /**
- * Which clients of this node hear what. Messages are in the log: every node whose clients have subscribed to something follows it, and
- * tells its own clients.
+ * The subscriptions of this node's clients. Messages travel through the log, which a node follows while it has
+ * subscribers.
  *
  * @module
  */
@@ -17,10 +17,9 @@ import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { Client, TopicKind } from "./client_state.ts";
 import { keyEvent, keyEvents, matchesKeyEvents } from "./key_events.ts";
 
-/** The part of a node that is followed. */
 type WatchedNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "watch">;
 
-/** A channel or a pattern to which somebody has subscribed. */
+/** A channel or pattern and its subscribers. */
 interface Topic {
   readonly name: Bytes;
   readonly clients: Set<Client>;
@@ -34,9 +33,9 @@ export class Subscriptions {
     pattern: new Map(),
     shard: new Map(),
   };
-  /** Those that may be about changes of keys: only for them, these are looked at. */
+  /** Key events are derived only while this set is not empty. */
   readonly #keyEventTopics = new Set<Topic>();
-  /** Ends the watch; null while nobody has subscribed to anything. */
+  /** Aborts the log watch. Null while there are no subscriptions. */
   #watch: AbortController | null = null;
 
   constructor(node: WatchedNode, logger: Logger) {
@@ -44,7 +43,6 @@ export class Subscriptions {
     this.#logger = logger;
   }
 
-  /** From now on, the client is told what is published there. */
   subscribe(client: Client, kind: TopicKind, name: Bytes): void {
     const key = asLatin1(name);
     const topic = this.#topics[kind].get(key) ?? { name: name.slice(), clients: new Set() };
@@ -67,24 +65,24 @@ export class Subscriptions {
     this.#watch = null;
   }
 
-  /** The client is gone, or begins anew. */
+  /** Removes all subscriptions of a client. */
   release(client: Client): void {
     for (const kind of ["channel", "pattern", "shard"] as const) {
       for (const name of client.topics[kind].values()) this.unsubscribe(client, kind, name);
     }
   }
 
-  /** What clients of this node have subscribed to. */
+  /** The channels or patterns that have subscribers. */
   names(kind: TopicKind): readonly Bytes[] {
     return Array.from(this.#topics[kind].values(), ({ name }) => name);
   }
 
-  /** How many clients of this node have subscribed to exactly that. */
+  /** The number of subscribers to exactly this name. */
   countOf(kind: TopicKind, name: Bytes): number {
     return this.#topics[kind].get(asLatin1(name))?.clients.size ?? 0;
   }
 
-  /** How often clients of this node are told what is published in `channel`. */
+  /** The number of deliveries on this node for a message to `channel`. */
   receiversOf(channel: Bytes): number {
     const matching = this.#matching(channel).reduce((sum, { clients }) => sum + clients.size, 0);
     return this.countOf("channel", channel) + this.countOf("shard", channel) + matching;

@@ -1,37 +1,34 @@
 /**
- * Replies that clients do not take stay in memory. Each connection has a limit for that, but a single value may be larger, and
- * there may be thousands of connections.
+ * Bounds the total memory of replies that clients have not read. The per-connection limit is not enough: one value can
+ * exceed it, and there can be thousands of connections.
  *
  * @module
  */
 
-/** A connection on which something is being written. */
 export interface Receiver {
-  /** Closes it at once. */
   close(): void;
 }
 
-/** Fewer bytes are not counted: that many for every connection do no harm. */
+/** Writes up to this size are not tracked. */
 const SMALL = 65_536;
 
-/** What is being written on all connections together. */
 export class UnreadReplies {
-  readonly #most: number;
-  /** By connection, the one that has been writing for the longest first. */
+  readonly #max: number;
+  /** Pending bytes per connection, oldest write first. */
   readonly #bytes = new Map<Receiver, number>();
   #total = 0;
 
-  /** With more than `most` bytes, those that have been writing for the longest are closed. */
-  constructor(most: number) {
-    this.#most = most;
+  /** Above `max` bytes, the connections with the oldest writes are closed. */
+  constructor(max: number) {
+    this.#max = max;
   }
 
-  /** A write of so many bytes begins. */
+  /** Call when a write starts. */
   begin(receiver: Receiver, bytes: number): void {
     this.#hold(receiver, bytes, false);
   }
 
-  /** While something is being written, more has come that it has not asked for: now so many bytes wait. It may be closed itself. */
+  /** Call when pushed messages pile up during a write. This may close `receiver` itself. */
   grow(receiver: Receiver, bytes: number): void {
     this.#hold(receiver, bytes, true);
   }
@@ -41,15 +38,15 @@ export class UnreadReplies {
     this.#total += bytes - (this.#bytes.get(receiver) ?? 0);
     this.#bytes.set(receiver, bytes);
     for (const longest of this.#bytes.keys()) {
-      if (this.#total <= this.#most || longest === receiver && !mayClose) return;
+      if (this.#total <= this.#max || longest === receiver && !mayClose) return;
       this.end(longest);
       longest.close();
     }
   }
 
-  /** The write is done, or the connection closed. */
+  /** Call when the write completes or the connection closes. */
   end(receiver: Receiver): void {
-    if (this.#bytes.size === 0) return; // as nearly always
+    if (this.#bytes.size === 0) return;
     this.#total -= this.#bytes.get(receiver) ?? 0;
     this.#bytes.delete(receiver);
   }

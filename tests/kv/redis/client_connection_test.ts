@@ -186,7 +186,7 @@ Deno.test("a connection that breaks while it is read is forgotten", async () => 
   const setup = new Setup();
   const socket = await setup.connect(new Broken());
   assertEquals([socket.closed, setup.server.connections], [true, 0]);
-  assertEquals(setup.journal.lines, ["debug: The connection of a client broke."]);
+  assertEquals(setup.journal.lines, ["debug: A client connection failed"]);
   await setup.server.close();
 });
 
@@ -196,7 +196,7 @@ Deno.test("a connection that was reset before it could be set up is dropped", as
   socket.reset = true;
   await setup.connect(socket);
   assertEquals([socket.closed, setup.server.connections], [true, 0]);
-  assertEquals(setup.journal.lines, ["debug: A connection broke as it began."]);
+  assertEquals(setup.journal.lines, ["debug: A connection failed during setup"]);
   await setup.server.close();
 });
 
@@ -275,7 +275,7 @@ Deno.test("an accept that fails is tried again after a pause", async () => {
   const setup = new Setup();
   setup.listener.give(new Deno.errors.NotConnected("reset before it was accepted"));
   await settle();
-  assertEquals(setup.journal.lines, ["error: A connection could not be accepted."]);
+  assertEquals(setup.journal.lines, ["error: Cannot accept a connection"]);
   const socket = await setup.connect();
   socket.give("PING\r\n");
   await settle();

@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { announcedBy } from "../../../effects/kv/redis/address.ts";
+import { advertisedBy } from "../../../effects/kv/redis/address.ts";
 import type { MemberStatus, ProposeError, WhyRejected } from "../../../effects/runtime/node/raft_node.ts";
 import { FakeNode, rejection } from "./fake_node.ts";
 import { CLUE, TestClient } from "./test_client.ts";
@@ -133,5 +133,5 @@ Deno.test("client addresses come from the member list", () => {
   node.about = {
     members: [{ ...member, clients: { resp: "a.example:6379", http: "a.example:80" } }, { ...member, id: 3 }],
   };
-  assertEquals([1, 2, 3].map(announcedBy(node)), [O.none, O.some("a.example:6379"), O.none]);
+  assertEquals([1, 2, 3].map(advertisedBy(node)), [O.none, O.some("a.example:6379"), O.none]);
 });

@@ -10,7 +10,7 @@ Deno.test("what is meant for a database that does not exist is not done in anoth
   const redis = new TestClient();
   redis.send("SELECT 1\r\nSET a 1\r\nGET a\r\nSCAN 0\r\nPING\r\nSELECT 0\r\nGET a\r\n");
   const refused =
-    "-ERR DB index is out of range: SELECT was refused, and this is meant for another database than 0; SELECT 0 ends that\r\n";
+    "-ERR DB index is out of range: an earlier SELECT was rejected and only database 0 exists; send SELECT 0 to continue\r\n";
   assertEquals(
     await redis.replies(),
     `-ERR DB index is out of range\r\n${refused.repeat(3)}+PONG\r\n+OK\r\n$-1\r\n`,

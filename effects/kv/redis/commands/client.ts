@@ -1,6 +1,5 @@
 /**
- * Who is connected, and how it wants to be answered: CLIENT ID GETNAME SETNAME SETINFO INFO LIST NO-EVICT NO-TOUCH REPLY
- * TRACKING CACHING.
+ * The CLIENT command.
  *
  * @module
  */
@@ -16,7 +15,7 @@ import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container, optional, token } from "./container.ts";
 
-/** A name has a character that would break a line of `CLIENT LIST`. */
+/** Such characters would break the output of `CLIENT LIST`. */
 export const WRONG_NAME: RespReply = error("ERR Client names cannot contain spaces, newlines or special characters.");
 
 const NO_TRACKING = error("ERR RaftKV does not track keys: CLIENT TRACKING accepts only ON OPTIN and OFF");
@@ -25,20 +24,19 @@ const CACHING_WITHOUT_TRACKING = error(
   "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled",
 );
 
-/** What `CLIENT REPLY` answers, and how many replies are left out from then on. */
+/** The modes of `CLIENT REPLY`, and how many replies each suppresses. */
 const REPLIES: readonly (readonly [word: string, reply: RespReply])[] = [
-  ["on", { type: "Switch", reply: OK, unwanted: 0 }],
-  ["off", { type: "Switch", reply: OK, unwanted: Infinity }],
-  ["skip", { type: "Switch", reply: OK, unwanted: 2 }], // its own, and the next one
+  ["on", { type: "Switch", reply: OK, suppressed: 0 }],
+  ["off", { type: "Switch", reply: OK, suppressed: Infinity }],
+  ["skip", { type: "Switch", reply: OK, suppressed: 2 }], // This reply and the next one.
 ];
 
 const ON_OR_OFF: Argument = { name: "enabled", type: "oneof", arguments: [token("ON"), token("OFF")] };
 
-/** `CLIENT …`. */
 export const CLIENT: CommandSpec = container(
-  { name: "client", summary: "Knows who is connected", since: "2.4.0", group: "connection" },
+  { name: "client", summary: "Inspects and configures connections", since: "2.4.0", group: "connection" },
   [
-    sub("id", 2, "Returns the number of this connection", [], (_, { client }) => integer(client.id)),
+    sub("id", 2, "Returns the id of this connection", [], (_, { client }) => integer(client.id)),
     sub(
       "getname",
       2,
@@ -47,7 +45,7 @@ export const CLIENT: CommandSpec = container(
       (_, { client }) => client.name === "" ? NIL : text(client.name),
     ),
     sub("setname", 3, "Names this connection", [{ name: "connection-name", type: "string" }], setName),
-    sub("setinfo", 4, "Says what library the client uses", [
+    sub("setinfo", 4, "Records the client's library", [
       {
         name: "attr",
         type: "oneof",
@@ -71,21 +69,27 @@ export const CLIENT: CommandSpec = container(
     ], unblock),
     sub("no-evict", 3, "Has no effect", [ON_OR_OFF], onOrOff),
     sub("no-touch", 3, "Has no effect", [ON_OR_OFF], onOrOff),
-    sub("reply", 3, "Says which replies the client wants", [
+    sub("reply", 3, "Enables or suppresses replies", [
       { name: "action", type: "oneof", arguments: [token("ON"), token("OFF"), token("SKIP")] },
     ], (request) => REPLIES.find(([word]) => isWord(request[2], word))?.[1] ?? SYNTAX_ERROR),
     sub(
       "tracking",
       -3,
-      "Agrees that the client says which keys it caches",
+      "Accepts opt-in tracking, without tracking keys",
       [ON_OR_OFF, optional(token("OPTIN"))],
       track,
     ),
-    sub("caching", 3, "Is refused", [{ name: "mode", type: "oneof", arguments: [token("YES"), token("NO")] }], cache),
+    sub(
+      "caching",
+      3,
+      "Is not supported",
+      [{ name: "mode", type: "oneof", arguments: [token("YES"), token("NO")] }],
+      cache,
+    ),
   ],
 );
 
-/** Whether `name` may be a client's name: what can be printed, and no spaces. */
+/** A name must be printable ASCII without spaces. */
 export function isClientName(name: Bytes): boolean {
   return name.every((byte) => byte > 0x20 && byte < 0x7f);
 }
@@ -130,8 +134,8 @@ function onOrOff(request: RespRequest): RespReply {
 }
 
 /**
- * Nobody is told here that a key has changed. Clients that ask for that when they connect (rueidis) ask for `OPTIN`: only
- * what follows a `CLIENT CACHING YES` is tracked, and that is refused.
+ * RaftKV sends no invalidations. rueidis enables `OPTIN` tracking when it connects, which is safe to accept: it only
+ * tracks reads after `CLIENT CACHING YES`, and that command is rejected.
  */
 function track(request: RespRequest, { client }: CommandContext): RespReply {
   const isOn = isWord(request[2], "on");

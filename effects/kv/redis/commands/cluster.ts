@@ -1,11 +1,11 @@
 /**
- * How clients for Redis Cluster learn of every node from one of them: CLUSTER SLOTS SHARDS INFO.
+ * The CLUSTER command, which lets Redis Cluster clients discover all nodes and fail over between them.
  *
- * To them, this is a cluster of one shard: its master is the leader. When a node goes, they ask another one again. Any node takes
- * any key, so nobody is ever sent elsewhere, and where no leader is known the node that is asked stands for it.
+ * RaftKV appears as one shard whose master is the leader, or the queried node if no leader is known. Every node serves
+ * every key, so there are no redirects.
  *
- * There is no CLUSTER NODES: StackExchange.Redis always asks for it, and who gets an answer may no longer name keys of several
- * slots in one command.
+ * CLUSTER NODES is omitted on purpose. StackExchange.Redis always sends it, and refuses cross-slot commands if it
+ * succeeds.
  *
  * @module
  */
@@ -17,25 +17,24 @@ import { integer, list, map, type RespReply, text, verbatim } from "../../engine
 import { type Action, answer } from "../action.ts";
 import type { CommandSpec, ServerContext } from "../context.ts";
 import { container } from "./container.ts";
-import { whereIs } from "./role.ts";
+import { clientAddressOf } from "./role.ts";
 
 const SLOTS = 16_384;
 
-/** `CLUSTER …`. */
 export const CLUSTER: CommandSpec = container(
-  { name: "cluster", summary: "Tells clients for Redis Cluster where the nodes are", since: "3.0.0", group: "cluster" },
+  { name: "cluster", summary: "Describes the nodes to Redis Cluster clients", since: "3.0.0", group: "cluster" },
   [
-    sub("slots", "Returns the leader and the others, for all slots", (nodes) =>
+    sub("slots", "Returns one slot range with all nodes", (nodes) =>
       list([list([
         ...[integer(0), integer(SLOTS - 1)],
         ...nodes.map(({ hostname, name, port }) => list([text(hostname), integer(port), text(name), list([])])),
       ])])),
-    sub("shards", "Returns the same in the form of Redis 7", (nodes, { commit }) =>
+    sub("shards", "Returns one shard with all nodes", (nodes, { commit }) =>
       list([map([
         ...[text("slots"), list([integer(0), integer(SLOTS - 1)])],
         ...[text("nodes"), list(nodes.map((node) => shardNode(node, commit)))],
       ])])),
-    sub("info", "Says that every slot is served", (nodes) =>
+    sub("info", "Returns the cluster state", (nodes) =>
       verbatim(
         `cluster_state:ok\r\ncluster_slots_assigned:${SLOTS}\r\ncluster_slots_ok:${SLOTS}\r\n` +
           `cluster_known_nodes:${nodes.length}\r\ncluster_size:1\r\n`,
@@ -43,10 +42,9 @@ export const CLUSTER: CommandSpec = container(
   ],
 );
 
-/** A node, as its clients know it. */
 interface ClusterNode extends HostAndPort {
   readonly id: NodeId;
-  /** Its name: 40 hexadecimal digits. */
+  /** A Redis Cluster node id: 40 hexadecimal digits. */
   readonly name: string;
   readonly isMaster: boolean;
   readonly isConnected: boolean;
@@ -56,10 +54,10 @@ interface ClusterNode extends HostAndPort {
 function nodesOf(server: ServerContext, status: Status): readonly ClusterNode[] {
   const { id: self, lead, members } = status;
   const known = members.flatMap(({ connected, id }) => {
-    // Clients take an empty name for that of the host that they have asked.
+    // An empty host name tells the client to reuse the address it connected to.
     const at = id === self
-      ? O.alt(() => O.some({ hostname: "", port: server.port }))(whereIs(id, server))
-      : whereIs(id, server);
+      ? O.alt(() => O.some({ hostname: "", port: server.port }))(clientAddressOf(id, server))
+      : clientAddressOf(id, server);
     return O.isSome(at) ? [{ id, ...at.value, isConnected: connected || id === self }] : [];
   });
   const master = known.find(({ id }) => O.isSome(lead) && id === lead.value)?.id ?? self;

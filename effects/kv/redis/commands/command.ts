@@ -1,5 +1,5 @@
 /**
- * What commands there are: COMMAND COUNT LIST INFO DOCS GETKEYS.
+ * The COMMAND command.
  *
  * @module
  */
@@ -17,7 +17,7 @@ const NO_KEYS = error("ERR The command has no key arguments");
 const WRONG_COUNT = error("ERR Invalid number of arguments specified for command");
 const NAMES: Argument = { name: "command-name", type: "string", optional: true, multiple: true };
 
-/** `COMMAND …`, which describes what `table` holds. */
+/** `table` is a function because the table also contains this command. */
 export function commandCommand(table: () => CommandTable<CommandSpec>): CommandSpec {
   const everyInfo = (): RespReply => list(table().all.map((spec) => info({ spec, fullName: spec.name })));
   return container(
@@ -32,11 +32,11 @@ export function commandCommand(table: () => CommandTable<CommandSpec>): CommandS
     [
       sub("count", 2, "Returns the number of commands", [], () => integer(table().all.length)),
       sub("list", 2, "Returns the names of commands", [], () => list(table().all.map(({ name }) => text(name)))),
-      sub("info", -2, "Describes commands to programs", [NAMES], (request) => {
+      sub("info", -2, "Returns arities, flags and key positions", [NAMES], (request) => {
         if (request.length === 2) return everyInfo();
         return list(named(table(), request).map((found) => O.isSome(found) ? info(found.value) : NIL));
       }),
-      sub("docs", -2, "Describes commands to people", [NAMES], (request) => {
+      sub("docs", -2, "Returns summaries and arguments", [NAMES], (request) => {
         const all = table().all.map((spec): FoundCommand<CommandSpec> => ({ spec, fullName: spec.name }));
         const found = request.length === 2
           ? all

@@ -1,5 +1,5 @@
 /**
- * Settings, as far as clients ask for them: CONFIG GET. They are changed where the server is started.
+ * CONFIG GET. Settings cannot be changed at runtime.
  *
  * @module
  */
@@ -12,7 +12,6 @@ import { container } from "./container.ts";
 
 const ASCII = new TextEncoder();
 
-/** `CONFIG GET pattern [pattern …]`. */
 export const CONFIG: CommandSpec = container(
   { name: "config", summary: "Shows settings", since: "2.0.0", group: "server" },
   [{
@@ -34,7 +33,7 @@ export const CONFIG: CommandSpec = container(
   }],
 );
 
-/** The values are true, under the names of Redis: everything is in a log on disk, and nothing is evicted. */
+/** RaftKV's behavior, expressed as Redis settings: every write is fsynced and nothing is evicted. */
 function settings({ limits, port }: ServerContext): Record<string, string> {
   return {
     appendonly: "yes",
@@ -47,7 +46,7 @@ function settings({ limits, port }: ServerContext): Record<string, string> {
     "notify-keyspace-events": "AKE",
     port: String(port),
     "proto-max-bulk-len": String(limits.maxBulkBytes),
-    "replica-read-only": "no", // every node takes writes; some clients send none to a replica unless this says so
+    "replica-read-only": "no", // Otherwise some clients refuse to send writes to a follower.
     save: "",
     "slave-read-only": "no",
     timeout: "0",

@@ -1,5 +1,5 @@
 /**
- * The connection itself: PING ECHO AUTH HELLO SELECT READONLY READWRITE RESET QUIT.
+ * Commands that manage the connection.
  *
  * @module
  */
@@ -34,21 +34,19 @@ const BEFORE_AUTH = [...FLAGS, "no_auth"];
 const USERNAME: Argument = { name: "username", type: "string" };
 const PASSWORD: Argument = { name: "password", type: "string" };
 
-/** `PING [message]`. */
-export const PING: CommandSpec = connectionCommand("ping", -1, "Answers", {
+export const PING: CommandSpec = connectionCommand("ping", -1, "Replies with PONG or the message", {
   since: "1.0.0",
   flags: ["fast"],
   arguments: [{ name: "message", type: "string", optional: true }],
   interpret(request, { client }) {
     if (request.length > 2) return answer(wrongArity("ping"));
     if (client.protocol === 2 && isSubscribed(client)) {
-      return answer(list([text("pong"), bulk(request[1] ?? NO_BYTES)])); // it has the form of a message
+      return answer(list([text("pong"), bulk(request[1] ?? NO_BYTES)])); // RESP2 subscribers expect an array.
     }
     return answer(pong(request.slice(1)));
   },
 });
 
-/** `ECHO message`. */
 export const ECHO: CommandSpec = connectionCommand("echo", 2, "Returns the message", {
   since: "1.0.0",
   flags: ["fast"],
@@ -56,8 +54,8 @@ export const ECHO: CommandSpec = connectionCommand("echo", 2, "Returns the messa
   interpret: (request) => answer(bulk(request[1])),
 });
 
-/** `AUTH [username] password`; the only user is `default`. */
-export const AUTH: CommandSpec = connectionCommand("auth", -2, "Gives the password", {
+/** The only user is `default`. */
+export const AUTH: CommandSpec = connectionCommand("auth", -2, "Authenticates the connection", {
   since: "1.0.0",
   flags: BEFORE_AUTH,
   arguments: [{ ...USERNAME, optional: true }, PASSWORD],
@@ -70,8 +68,7 @@ export const AUTH: CommandSpec = connectionCommand("auth", -2, "Gives the passwo
   },
 });
 
-/** `HELLO [2 | 3 [AUTH username password] [SETNAME name]]`. */
-export const HELLO: CommandSpec = connectionCommand("hello", -1, "Agrees on the version of the protocol", {
+export const HELLO: CommandSpec = connectionCommand("hello", -1, "Negotiates the protocol version", {
   since: "6.0.0",
   flags: BEFORE_AUTH,
   arguments: [
@@ -82,25 +79,23 @@ export const HELLO: CommandSpec = connectionCommand("hello", -1, "Agrees on the 
   interpret: (request, context) => answer(hello(request, context)),
 });
 
-/** So many databases a redis-server has if it is not configured. */
-const DATABASES_OF_REDIS = 16;
+/** The default number of databases in Redis. */
+const REDIS_DATABASES = 16;
 
-/** `SELECT 0`. */
-export const SELECT: CommandSpec = connectionCommand("select", 2, "Chooses the database, of which there is one", {
+export const SELECT: CommandSpec = connectionCommand("select", 2, "Selects database 0, the only one", {
   since: "1.0.0",
   flags: ["loading", "stale", "fast"],
   arguments: [{ name: "index", type: "integer" }],
   interpret([, word], { server, client }) {
     const index = parseSafe(word, 0, word.length);
     if (Number.isNaN(index)) return answer(NOT_AN_INTEGER);
-    // Redis refuses the others as well, and then goes on with the database from before.
-    const isElsewhere = index > 0 && index < DATABASES_OF_REDIS;
+    // Redis also rejects higher indexes and keeps the current database, so clients expect that.
+    const isElsewhere = index > 0 && index < REDIS_DATABASES;
     if (index === 0 || isElsewhere) client.databaseRefusedAt = isElsewhere ? O.some(server.clock.now()) : O.none;
     return answer(index === 0 ? OK : NO_SUCH_DATABASE);
   },
 });
 
-/** `READONLY`: from now on, reads are answered by this node at once, from what it has applied. */
 export const READONLY: CommandSpec = connectionCommand("readonly", 1, "Allows stale reads on this connection", {
   since: "3.0.0",
   flags: ["loading", "stale", "fast"],
@@ -110,7 +105,6 @@ export const READONLY: CommandSpec = connectionCommand("readonly", 1, "Allows st
   },
 });
 
-/** `READWRITE`: from now on, reads are linearizable. */
 export const READWRITE: CommandSpec = connectionCommand("readwrite", 1, "Makes reads linearizable on this connection", {
   since: "3.0.0",
   flags: ["loading", "stale", "fast"],
@@ -120,8 +114,7 @@ export const READWRITE: CommandSpec = connectionCommand("readwrite", 1, "Makes r
   },
 });
 
-/** `RESET`. */
-export const RESET: CommandSpec = connectionCommand("reset", 1, "Makes the connection what it was when it began", {
+export const RESET: CommandSpec = connectionCommand("reset", 1, "Resets the connection state", {
   since: "6.2.0",
   flags: BEFORE_AUTH,
   interpret(_, { server, client }) {
@@ -133,11 +126,10 @@ export const RESET: CommandSpec = connectionCommand("reset", 1, "Makes the conne
     client.name = "";
     client.protocol = 2;
     client.tracking = false;
-    return answer({ type: "Switch", reply: line("RESET"), protocol: 2, unwanted: 0 });
+    return answer({ type: "Switch", reply: line("RESET"), protocol: 2, suppressed: 0 });
   },
 });
 
-/** `QUIT`. */
 export const QUIT: CommandSpec = connectionCommand("quit", -1, "Ends the connection", {
   since: "1.0.0",
   flags: BEFORE_AUTH,
@@ -177,7 +169,7 @@ function hello(request: RespRequest, context: CommandContext): RespReply {
   return { type: "Switch", reply: facts, protocol };
 }
 
-/** Where no password is set, anybody is the default user with whatever password, as in Redis. */
+/** As in Redis, any password is accepted for the default user if none is configured. */
 function authenticate(username: O.Option<Bytes>, given: Bytes, { server, client }: CommandContext): RespReply {
   const password = server.password();
   const isUser = O.isNone(username) || asLatin1(username.value) === "default";
@@ -187,7 +179,7 @@ function authenticate(username: O.Option<Bytes>, given: Bytes, { server, client 
     return OK;
   }
   server.counters.authenticationFailures++;
-  server.logger.log("warn", "A client has given a wrong password.", { client: client.address });
+  server.logger.log("warn", "Authentication failed: wrong password", { client: client.address });
   return WRONG_PASSWORD;
 }
 

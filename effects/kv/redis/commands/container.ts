@@ -1,5 +1,5 @@
 /**
- * Commands that only hold subcommands.
+ * Helpers for defining commands with subcommands.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { line, list } from "../../engine/reply.ts";
 import { answer } from "../action.ts";
 import type { CommandSpec } from "../context.ts";
 
-/** A command whose second word says what it does. It has a `HELP` besides. */
+/** Defines a command with subcommands and adds a `HELP` subcommand. */
 export function container(
   spec: Pick<CommandSpec, "name" | "summary" | "since" | "group"> & Partial<Pick<CommandSpec, "arity" | "interpret">>,
   subcommands: readonly CommandSpec[],
@@ -27,7 +27,7 @@ export function container(
 function help(name: string, group: CommandSpec["group"], subcommands: readonly CommandSpec[]): CommandSpec {
   const heading = `${name.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`;
   const lines = subcommands.flatMap((sub) => [
-    [sub.name.toUpperCase(), ...(sub.arguments ?? []).map(spell)].join(" "),
+    [sub.name.toUpperCase(), ...(sub.arguments ?? []).map(formatArgument)].join(" "),
     `    ${sub.summary}.`,
   ]);
   const reply = list([heading, ...lines, "HELP", "    Prints this help."].map(line));
@@ -35,7 +35,7 @@ function help(name: string, group: CommandSpec["group"], subcommands: readonly C
     name: "help",
     arity: 2,
     flags: ["loading", "stale"],
-    summary: "Shows what there is",
+    summary: "Lists the subcommands",
     since: "5.0.0",
     group,
     complexity: "O(1)",
@@ -43,20 +43,19 @@ function help(name: string, group: CommandSpec["group"], subcommands: readonly C
   };
 }
 
-/** An argument as people write it. */
-function spell({ name, type, token, optional, multiple, arguments: parts = [] }: Argument): string {
-  const inner = type === "oneof" ? parts.map(spell).join("|") : parts.map(spell).join(" ");
+/** Formats an argument for `HELP`. */
+function formatArgument({ name, type, token, optional, multiple, arguments: parts = [] }: Argument): string {
+  const inner = type === "oneof" ? parts.map(formatArgument).join("|") : parts.map(formatArgument).join(" ");
   const plain = type === "pure-token" ? token ?? name : [token ?? "", inner || `<${name}>`].join(" ").trim();
   const repeated = multiple ? `${plain} [${plain} ...]` : plain;
   return optional ? `[${repeated}]` : repeated;
 }
 
-/** A fixed word. */
+/** A literal keyword. */
 export function token(name: string): Argument {
   return { name: name.toLowerCase(), type: "pure-token", token: name };
 }
 
-/** The same, if given. */
 export function optional(argument: Argument): Argument {
   return { ...argument, optional: true };
 }

@@ -1,5 +1,5 @@
 /**
- * Facts about the server: INFO.
+ * INFO and TIME.
  *
  * @module
  */
@@ -13,17 +13,16 @@ import { asLatin1 } from "../../engine/words.ts";
 import { answer } from "../action.ts";
 import type { CommandSpec, InfoSections, ServerContext } from "../context.ts";
 import { clusterTime } from "../node_access.ts";
-import { replicas, whereIs, whereLeaderIs } from "./role.ts";
+import { clientAddressOf, leaderAddress, replicas } from "./role.ts";
 
 const ALL = ["all", "default", "everything"];
 const KEYSPACE = "keyspace";
 
-/** `INFO [section [section …]]`. */
 export const INFO: CommandSpec = {
   name: "info",
   arity: -1,
   flags: ["loading", "stale"],
-  summary: "Describes the server, its clients, and its part in the cluster",
+  summary: "Describes the server, its clients, and its role in the cluster",
   since: "1.0.0",
   group: "server",
   complexity: "O(1)",
@@ -107,7 +106,7 @@ function statsSection({ counters }: ServerContext): Record<string, number> {
 function replicationSection(server: ServerContext, status: Status): Record<string, string | number> {
   if (status.role === "leader") {
     const others = replicas(status).flatMap(({ id, match, connected }) => {
-      const at = whereIs(id, server);
+      const at = clientAddressOf(id, server);
       if (O.isNone(at)) return [];
       const { hostname, port } = at.value;
       const offset = O.isSome(match) ? match.value : 0;
@@ -121,7 +120,7 @@ function replicationSection(server: ServerContext, status: Status): Record<strin
     };
   }
   const known = O.isSome(status.lead);
-  const leader = whereLeaderIs(status, server);
+  const leader = leaderAddress(status, server);
   return {
     role: "slave",
     master_host: leader.hostname,
@@ -150,14 +149,14 @@ function raftSection(status: Status): Record<string, string | number> {
   };
 }
 
-/** By how much the clocks of members are ahead of this node's: `2=15,3=-4`. */
+/** Each member's clock offset from this node, in milliseconds: `2=15,3=-4`. */
 function clocksAhead({ members }: Status): string {
   return members.flatMap(({ clockAheadMs, id }) => clockAheadMs === undefined ? [] : [`${id}=${clockAheadMs}`]).join(
     ",",
   );
 }
 
-/** A stale read is enough: the size is not worth a quorum round. */
+/** Uses a stale read, so that `INFO` works without a quorum. */
 async function keyspace({ node }: ServerContext): Promise<Record<string, string>> {
   const size = await node.read({ type: "CountKeys", cf: "default" }, { consistency: "stale" });
   if (E.isLeft(size) || size.right.type !== "Size" || size.right.count === 0) return {};

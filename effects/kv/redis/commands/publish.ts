@@ -1,7 +1,5 @@
 /**
- * Publish and subscribe: SUBSCRIBE UNSUBSCRIBE PSUBSCRIBE PUNSUBSCRIBE SSUBSCRIBE SUNSUBSCRIBE PUBLISH SPUBLISH PUBSUB.
- *
- * There are no shards: `SPUBLISH` reaches the same clients as `PUBLISH`.
+ * Subscription commands and PUBSUB. There are no shards, so `SPUBLISH` and `PUBLISH` reach the same clients.
  *
  * @module
  */
@@ -25,32 +23,32 @@ export const UNSUBSCRIBE: CommandSpec = unsubscribing("unsubscribe", "channel");
 export const PUNSUBSCRIBE: CommandSpec = unsubscribing("punsubscribe", "pattern");
 export const SUNSUBSCRIBE: CommandSpec = unsubscribing("sunsubscribe", "shard");
 
-/** `PUBSUB …`: about the clients of this node. */
+/** Reports only the clients of this node. */
 export const PUBSUB: CommandSpec = container(
-  { name: "pubsub", summary: "Says who has subscribed to what", since: "2.8.0", group: "pubsub" },
+  { name: "pubsub", summary: "Inspects the subscriptions on this node", since: "2.8.0", group: "pubsub" },
   [
-    about("channels", "Returns the channels that have subscribers", [PATTERN], channelsOf("channel")),
-    about("numsub", "Returns how many subscribers channels have", [CHANNEL], countsOf("channel")),
-    about(
+    subcommand("channels", "Returns the channels that have subscribers", [PATTERN], channelsOf("channel")),
+    subcommand("numsub", "Returns how many subscribers channels have", [CHANNEL], countsOf("channel")),
+    subcommand(
       "numpat",
       "Returns how many patterns have subscribers",
       [],
       (_, { server }) => integer(server.subscriptions.names("pattern").length),
     ),
-    about("shardchannels", "Returns the channels of SSUBSCRIBE", [PATTERN], channelsOf("shard")),
-    about("shardnumsub", "Returns how many subscribers channels have by SSUBSCRIBE", [CHANNEL], countsOf("shard")),
+    subcommand("shardchannels", "Returns the shard channels that have subscribers", [PATTERN], channelsOf("shard")),
+    subcommand("shardnumsub", "Returns how many subscribers shard channels have", [CHANNEL], countsOf("shard")),
   ],
 );
 
-/** Beside its name, a subscription counts as so many bytes. */
-const BYTES_BESIDE_NAME = 64;
+/** The bytes charged per subscription in addition to its name. */
+const SUBSCRIPTION_OVERHEAD = 64;
 
 function subscribing(name: string, kind: TopicKind): CommandSpec {
-  return subscriptionCommand(name, kind, "Is told what is published there from now on", (names, { client, server }) => {
-    const { maxSubscriptionBytes: most } = server.limits;
+  return subscriptionCommand(name, kind, "Subscribes to channels or patterns", (names, { client, server }) => {
+    const { maxSubscriptionBytes: max } = server.limits;
     const all = [...Object.values(client.topics).flatMap((topics) => [...topics.values()]), ...names];
-    if (all.reduce((sum, { length }) => sum + length + BYTES_BESIDE_NAME, 0) > most) {
-      return error(`ERR the subscriptions of a connection have no more than ${most} bytes`);
+    if (all.reduce((sum, { length }) => sum + length + SUBSCRIPTION_OVERHEAD, 0) > max) {
+      return error(`ERR the subscriptions of a connection must total at most ${max} bytes`);
     }
     for (const topic of names) {
       server.subscriptions.subscribe(client, kind, topic);
@@ -61,7 +59,7 @@ function subscribing(name: string, kind: TopicKind): CommandSpec {
 }
 
 function unsubscribing(name: string, kind: TopicKind): CommandSpec {
-  return subscriptionCommand(name, kind, "Is told no more of that, or of nothing", (names, { client, server }) => {
+  return subscriptionCommand(name, kind, "Ends the given subscriptions, or all", (names, { client, server }) => {
     const topics = names.length > 0 ? names : [...client.topics[kind].values()];
     for (const topic of topics) {
       server.subscriptions.unsubscribe(client, kind, topic);
@@ -72,7 +70,7 @@ function unsubscribing(name: string, kind: TopicKind): CommandSpec {
   });
 }
 
-/** Confirmations are messages, too: no message of a channel can overtake the one that says that it was subscribed to. */
+/** Confirmations are pushed like messages, so that no message can overtake the confirmation of its channel. */
 function confirm({ push, topics }: Client, name: string, kind: TopicKind, topic: RespReply): void {
   const count = kind === "shard" ? topics.shard.size : topics.channel.size + topics.pattern.size;
   push({ type: "Push", items: [text(name), topic, integer(count)] });
@@ -113,7 +111,7 @@ function countsOf(kind: TopicKind): Reply {
     list(names.flatMap((name) => [bulk(name), integer(server.subscriptions.countOf(kind, name))]));
 }
 
-function about(name: string, summary: string, args: readonly Argument[], reply: Reply): CommandSpec {
+function subcommand(name: string, summary: string, args: readonly Argument[], reply: Reply): CommandSpec {
   const isList = args.includes(CHANNEL);
   return {
     name,

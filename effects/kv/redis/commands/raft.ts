@@ -1,5 +1,5 @@
 /**
- * The cluster: RAFT STATUS TRANSFER MEMBER SNAPSHOT.
+ * The RAFT command, for cluster administration.
  *
  * @module
  */
@@ -25,25 +25,24 @@ const NOT_AN_ADDRESS = error("ERR an address must have the form host:port");
 const NODE: Argument = { name: "id", type: "integer" };
 const ADDRESS: Argument = { name: "host:port", type: "string" };
 
-/** `RAFT …`. */
 export const RAFT: CommandSpec = container(
   { name: "raft", summary: "Shows and changes the cluster", since: "0.1.0", group: "raft" },
   [
     sub(
       "status",
       2,
-      "Returns what this node knows now: names and values",
+      "Returns this node's status",
       [],
       (_, { server }) => answer(status(server.node.status())),
     ),
     sub(
       "transfer",
       -2,
-      "Hands the leadership over, and returns the new leader",
+      "Transfers leadership and returns the new leader",
       [{ ...NODE, optional: true }],
       transfer,
     ),
-    sub("member", -4, "Adds a voter, makes a learner, promotes a learner, or removes a node; returns the members", [{
+    sub("member", -4, "Adds a voter or learner, promotes a learner, or removes a node; returns the members", [{
       name: "change",
       type: "oneof",
       arguments: [
@@ -53,7 +52,7 @@ export const RAFT: CommandSpec = container(
         { ...NODE, token: "REMOVE" },
       ],
     }, { name: "force", type: "pure-token", token: "FORCE", optional: true }], member),
-    sub("snapshot", 2, "Makes a snapshot, shortens the log, and returns the snapshot's index", [], (_, { server }) => ({
+    sub("snapshot", 2, "Takes a snapshot, compacts the log, and returns the snapshot's index", [], (_, { server }) => ({
       type: "RunAlone",
       run: async () => integer(await server.node.compact()),
     })),

@@ -1,5 +1,5 @@
 /**
- * Who leads, in Redis' words: ROLE.
+ * The ROLE command, which presents the leader as the master.
  *
  * @module
  */
@@ -14,29 +14,28 @@ import { answer } from "../action.ts";
 import { splitAddress } from "../address.ts";
 import type { CommandSpec, ServerContext } from "../context.ts";
 
-/** `ROLE`. */
 export const ROLE: CommandSpec = {
   name: "role",
   arity: 1,
   flags: ["noscript", "loading", "stale", "fast"],
-  summary: "Says whether this node leads, and who the others are",
+  summary: "Returns this node's role and its leader or replicas",
   since: "2.8.12",
   group: "server",
   complexity: "O(N)",
   interpret: (_, { server }) => answer(role(server)),
 };
 
-/** Where clients reach a node. Its address for peers is none of theirs: who tries it there waits for a timeout. */
-export function whereIs(id: NodeId, { clientAddress }: ServerContext): Option<HostAndPort> {
+/** A node's client address. The peer address is no substitute: a Redis client would hang on it. */
+export function clientAddressOf(id: NodeId, { clientAddress }: ServerContext): Option<HostAndPort> {
   return pipe(clientAddress(id), O.flatMap(splitAddress));
 }
 
-/** Where clients reach the leader; nowhere if that is not known. */
-export function whereLeaderIs({ lead }: Status, server: ServerContext): HostAndPort {
-  return pipe(lead, O.flatMap((id) => whereIs(id, server)), O.getOrElse(() => NOWHERE));
+/** The leader's client address, or an empty address if it is unknown. */
+export function leaderAddress({ lead }: Status, server: ServerContext): HostAndPort {
+  return pipe(lead, O.flatMap((id) => clientAddressOf(id, server)), O.getOrElse(() => UNKNOWN_ADDRESS));
 }
 
-const NOWHERE: HostAndPort = { hostname: "", port: 0 };
+const UNKNOWN_ADDRESS: HostAndPort = { hostname: "", port: 0 };
 
 /** The members that a leader replicates to. */
 export function replicas({ members, id }: Status): readonly MemberStatus[] {
@@ -47,14 +46,14 @@ function role(server: ServerContext): RespReply {
   const status = server.node.status();
   if (status.role === "leader") {
     const others = replicas(status).flatMap(({ id, match }) => {
-      const at = whereIs(id, server);
+      const at = clientAddressOf(id, server);
       if (O.isNone(at)) return [];
       const { hostname, port } = at.value;
       return [list([text(hostname), text(String(port)), text(String(O.isSome(match) ? match.value : 0))])];
     });
     return list([text("master"), integer(status.commit), list(others)]);
   }
-  const leader = whereLeaderIs(status, server);
+  const leader = leaderAddress(status, server);
   const link = O.isSome(status.lead) ? "connected" : "connect";
   return list([text("slave"), text(leader.hostname), integer(leader.port), text(link), integer(status.applied)]);
 }

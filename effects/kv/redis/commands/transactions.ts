@@ -14,7 +14,7 @@ import type { Expectation } from "../../machine/command.ts";
 import { type Action, alone, answer } from "../action.ts";
 import type { Client } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
-import { BROKEN_READ } from "../error_replies.ts";
+import { INTERNAL_READ_ERROR } from "../error_replies.ts";
 import { observe } from "../fallback.ts";
 import { QueuedTransaction } from "../queued_transaction.ts";
 import type { RespRequest } from "../request_parser.ts";
@@ -119,7 +119,11 @@ function exec(
       }
       const action = spec.interpret(requests[i], { client, server, isInTransaction: true });
       replies.push(
-        action.type === "RunAlone" ? await action.run() : action.type === "Respond" ? action.reply : BROKEN_READ,
+        action.type === "RunAlone"
+          ? await action.run()
+          : action.type === "Respond"
+          ? action.reply
+          : INTERNAL_READ_ERROR,
       );
     }
     return list(replies);
@@ -135,7 +139,7 @@ async function watch(request: RespRequest, { client, server }: CommandContext): 
   const watched = [...client.watched];
   if (backend.hasEngine) {
     const reply = await backend.run(backend.callOf([request]));
-    if (reply.type !== "List") fail(reply.type === "Error" ? reply : BROKEN_READ);
+    if (reply.type !== "List") fail(reply.type === "Error" ? reply : INTERNAL_READ_ERROR);
     watched.push(
       ...reply.items.map((item, i) => ({ key: keys[i], token: item.type === "Integer" ? Number(item.value) : 0 })),
     );

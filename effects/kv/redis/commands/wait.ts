@@ -1,5 +1,5 @@
 /**
- * How many nodes have what was written: WAIT.
+ * The WAIT command.
  *
  * @module
  */
@@ -16,18 +16,17 @@ import { replicas } from "./role.ts";
 const NO_TIMEOUT = error("ERR timeout is not an integer or out of range");
 const NEGATIVE_TIMEOUT = error("ERR timeout is negative");
 
-/** Nobody waits for longer, whatever the request says. */
-const LONGEST_MS = 60_000;
+/** Caps the timeout, including the timeout 0. */
+const MAX_WAIT_MS = 60_000;
 
-/** Milliseconds between two looks at the replicas. */
-const PAUSE_MS = 10;
+/** The polling interval. */
+const POLL_MS = 10;
 
-/** `WAIT numreplicas timeout`. */
 export const WAIT: CommandSpec = {
   name: "wait",
   arity: 3,
   flags: ["noscript"],
-  summary: "Waits until some replicas have what was written, and returns how many have it",
+  summary: "Waits until earlier writes reach a number of replicas",
   since: "3.0.0",
   group: "generic",
   complexity: "O(1)",
@@ -41,22 +40,22 @@ export const WAIT: CommandSpec = {
       const status = server.node.status();
       return answer(integer(replicasWith(status.commit, status)));
     }
-    return { type: "RunAlone", run: () => waitFor(wanted, ms === 0 ? LONGEST_MS : Math.min(ms, LONGEST_MS), server) };
+    return { type: "RunAlone", run: () => waitFor(wanted, ms === 0 ? MAX_WAIT_MS : Math.min(ms, MAX_WAIT_MS), server) };
   },
 };
 
 async function waitFor(wanted: number, ms: number, { clock, node }: ServerContext): Promise<RespReply> {
-  const { commit } = node.status(); // what this connection has written is not behind it
+  const { commit } = node.status(); // Covers all earlier writes of this connection.
   const end = clock.now() + ms;
   for (;;) {
     const count = replicasWith(commit, node.status());
     if (count >= wanted || clock.now() >= end) return integer(count);
-    await wait(PAUSE_MS, clock);
+    await wait(POLL_MS, clock);
   }
 }
 
-/** How many other nodes have the entry. Only the leader knows of each; it is committed, so a majority has it anyway. */
+/** The number of other nodes that have a committed entry. Only the leader can report more than a majority. */
 function replicasWith(index: number, status: Status): number {
-  const sure = Math.floor(status.configuration.voters.length / 2);
-  return Math.max(sure, replicas(status).filter(({ match }) => O.isSome(match) && match.value >= index).length);
+  const guaranteed = Math.floor(status.configuration.voters.length / 2);
+  return Math.max(guaranteed, replicas(status).filter(({ match }) => O.isSome(match) && match.value >= index).length);
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals, assertRejects } from "@std/assert";
-import { SlowReads } from "../../../effects/kv/machine/slow_reads.ts";
+import { ReadThrottle } from "../../../effects/kv/machine/read_throttle.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 
 /** A clock whose time and turns a test moves. */
@@ -25,7 +25,7 @@ class Turns implements Clock {
 
 Deno.test("reads that come at once are spread over turns, in their order; those with pauses between them are not", async () => {
   const clock = new Turns();
-  const reads = new SlowReads(clock);
+  const reads = new ReadThrottle(clock);
   const done: number[] = [];
   const read = (i: number, ms: number): number | Promise<number> =>
     reads.run(() => {
@@ -50,7 +50,7 @@ Deno.test("reads that come at once are spread over turns, in their order; those 
 
 Deno.test("a read that fails in a later turn fails for whoever asked, and lets the next one go on", async () => {
   const clock = new Turns();
-  const reads = new SlowReads(clock);
+  const reads = new ReadThrottle(clock);
   reads.run(() => clock.time += 5);
   const failing = reads.run(() => {
     throw new Error("broken");
