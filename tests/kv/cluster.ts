@@ -14,7 +14,6 @@ import { systemRandom } from "../../effects/runtime/random/random.ts";
 import { memoryStorage } from "../../effects/runtime/storage/memory_storage.ts";
 import { memoryNetwork } from "../../effects/runtime/transport/memory/memory_network.ts";
 
-/** Starts them. */
 export function startThree(): Promise<readonly RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>[]> {
   const network = memoryNetwork(systemClock, systemRandom);
   const cluster = { 1: "one", 2: "two", 3: "three" };

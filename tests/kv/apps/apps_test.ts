@@ -1,26 +1,24 @@
-/**
- * Applications keep their promises on RaftKV with the libraries that they have, while its leader is killed and started again.
- */
+/** Sessions, caches, locks and rate limits stay correct while the leader is killed and restarted. */
 import { assertEquals, assertNotEquals } from "@std/assert";
 import { isThorough, longTest } from "../../long.ts";
 import { isGranted } from "../../permissions.ts";
 import * as js from "./libraries.ts";
 import { type Store, withRaftKv, withRedis } from "./outages.ts";
 import { isInstalled } from "../redis/real_clients.ts";
-import { exceededLimits, locksHeldTwice, lostValues } from "./promises.ts";
+import { exceededLimits, locksHeldTwice, lostValues } from "./guarantees.ts";
 import * as python from "./python.ts";
 
-// The names of the tests say who takes part.
+// The test names list the libraries that are installed.
 const hasPython = isThorough && isGranted("run") && await python.hasPython();
-const keepers = { ...js.keepers, ...hasPython ? python.keepers : {} };
+const valueStores = { ...js.valueStores, ...hasPython ? python.valueStores : {} };
 const lockers = { ...js.lockers, ...hasPython ? python.lockers : {} };
 const limiters = { ...js.limiters, ...hasPython ? python.limiters : {} };
 
 const hasRedis = isThorough && isGranted("run") && await isInstalled("redis-server");
 
-longTest(`nothing is lost or old in ${Object.keys(keepers).join(", ")}`, () =>
+longTest(`no value is lost or stale in ${Object.keys(valueStores).join(", ")}`, () =>
   withRaftKv(async (store) => {
-    assertEquals(await lostValues(keepers, store), []);
+    assertEquals(await lostValues(valueStores, store), []);
   }));
 
 longTest(`no lock is held twice by ${Object.keys(lockers).join(", ")}`, () =>
@@ -33,12 +31,12 @@ longTest(`no limit is exceeded by ${Object.keys(limiters).join(", ")}`, () =>
     assertEquals(await exceededLimits(limiters, store), []);
   }));
 
-// These also show that the tests above would see it.
+// Controls: they show that the tests above can detect these failures.
 for (
   const [what, broken] of Object.entries({
-    "sessions and newer values": (store: Store) => lostValues(keepers, store),
+    "sessions and newer values": (store: Store) => lostValues(valueStores, store),
     "locks": (store: Store) => locksHeldTwice(lockers, store),
-    "what was used of a limit": (store: Store) => exceededLimits(limiters, store),
+    "rate limit counts": (store: Store) => exceededLimits(limiters, store),
   })
 ) {
   (hasRedis ? longTest : Deno.test.ignore)(

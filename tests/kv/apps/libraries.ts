@@ -1,39 +1,39 @@
 /**
- * Libraries for Redis in their default configuration, reduced to what can be judged.
+ * Redis libraries in their default configuration, behind minimal interfaces.
  *
  * @module
  */
 import type { Redis } from "ioredis";
 
 /** Keeps sessions or cached values. */
-export interface Keeper {
+export interface ValueStore {
   save(key: string, value: number): Promise<unknown>;
   load(key: string): Promise<unknown>;
 }
 
-/** Gives a lock to one at a time. */
+/** A distributed lock. */
 export interface Locker {
-  /** Resolves when this client has the lock, for `ms` milliseconds at most, with what gives it back. */
+  /** Acquires the lock for at most `ms` milliseconds, and returns a function that releases it. */
   lock(name: string, ms: number): Promise<() => Promise<unknown>>;
 }
 
-/** Lets everybody do something five times an hour. */
+/** A rate limiter. */
 export interface Limiter {
   allows(who: string): Promise<boolean>;
 }
 
-/** How often a `Limiter` says yes. */
+/** The number of requests that a `Limiter` allows per user and hour. */
 export const LIMIT = 5;
 
 const HOUR_MS = 3_600_000;
 
-/** Connects a library to a port of this machine,, until the end of `scope`. */
+/** Connects a library to a loopback port until `scope` ends. */
 export type Library<A> = (port: number, scope: AsyncDisposableStack) => Promise<A>;
 
 async function nodeRedis(port: number, scope: AsyncDisposableStack) {
   const { createClient } = await import("redis");
   const client = createClient({ url: `redis://127.0.0.1:${port}` });
-  client.on("error", () => {}); // it connects again by itself
+  client.on("error", () => {}); // The client reconnects by itself.
   await client.connect();
   scope.defer(() => client.close());
   return client;
@@ -42,12 +42,12 @@ async function nodeRedis(port: number, scope: AsyncDisposableStack) {
 async function ioredis(port: number, scope: AsyncDisposableStack): Promise<Redis> {
   const { Redis } = await import("ioredis");
   const client = new Redis(port);
-  client.on("error", () => {}); // it connects again by itself
+  client.on("error", () => {}); // The client reconnects by itself.
   scope.defer(async () => void await client.quit());
   return client;
 }
 
-const connectRedis: Library<Keeper> = async (port, scope) => {
+const connectRedis: Library<ValueStore> = async (port, scope) => {
   const { RedisStore } = await import("connect-redis");
   const store = new RedisStore({ client: await nodeRedis(port, scope) });
   return {
@@ -56,7 +56,7 @@ const connectRedis: Library<Keeper> = async (port, scope) => {
   };
 };
 
-/** A cache, and what throws where the cache only tells of an error, and goes on. */
+/** Opens a cache. Keyv only emits its errors, so `orThrow` turns them into exceptions. */
 async function openKeyv(port: number, scope: AsyncDisposableStack) {
   const { Keyv } = await import("keyv");
   const { default: KeyvRedis } = await import("@keyv/redis");
@@ -73,7 +73,7 @@ async function openKeyv(port: number, scope: AsyncDisposableStack) {
   return { cache, orThrow };
 }
 
-const keyv: Library<Keeper> = async (port, scope) => {
+const keyv: Library<ValueStore> = async (port, scope) => {
   const { cache, orThrow } = await openKeyv(port, scope);
   return {
     save: (key, value) => orThrow(() => cache.set(key, value, HOUR_MS)),
@@ -81,7 +81,7 @@ const keyv: Library<Keeper> = async (port, scope) => {
   };
 };
 
-const cacheManager: Library<Keeper> = async (port, scope) => {
+const cacheManager: Library<ValueStore> = async (port, scope) => {
   const { createCache } = await import("cache-manager");
   const { cache: store, orThrow } = await openKeyv(port, scope);
   const cache = createCache({ stores: [store as never], ttl: HOUR_MS }); // its types are those of an older Keyv
@@ -114,6 +114,6 @@ const rateLimiterFlexible: Library<Limiter> = async (port, scope) => {
   };
 };
 
-export const keepers = { "connect-redis": connectRedis, keyv, "cache-manager": cacheManager };
+export const valueStores = { "connect-redis": connectRedis, keyv, "cache-manager": cacheManager };
 export const lockers = { redlock };
 export const limiters = { "rate-limiter-flexible": rateLimiterFlexible };

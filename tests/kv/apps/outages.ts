@@ -1,5 +1,5 @@
 /**
- * Applications at work while what they keep their data in fails.
+ * Runs a workload through failovers of RaftKV or Redis.
  *
  * @module
  */
@@ -13,52 +13,52 @@ import { right, some } from "../../either.ts";
 import { inFolder } from "../../testing/processes/fake.ts";
 import { run } from "../redis/real_clients.ts";
 
-/** What an application does again and again. */
+/** One iteration of a workload. */
 export type Step = () => Promise<void>;
 
-/** What applications use: where they reach it, and how it fails and comes back. */
+/** A replicated store under test. `fail` kills its leader and restarts it. */
 export interface Store {
-  /** The ports that they are given. Each of them may take another one. */
+  /** The client ports of its nodes. */
   readonly ports: readonly number[];
   readonly fail: () => Promise<void>;
 }
 
 const OUTAGES = 3;
-/** Between two outages, everybody succeeds so often. */
+/** The number of times each step must succeed between two outages. */
 const STEPS = 10;
 const PAUSE_MS = 10;
 const LONG_MS = 60_000;
-/** From one machine to another. */
+/** The one-way network delay. */
 const DELAY_MS = 5;
-/** A replica of Redis is behind, the more the busier its machine is: here by enough that a failover certainly loses something. */
-const BEHIND_MS = 100;
+/** The Redis replication lag, long enough that a failover always loses writes. */
+const LAG_MS = 100;
 
-/** Repeats all `steps` at the same time, also after errors, while the store fails and comes back. */
+/** Repeats all `steps` concurrently, ignoring errors, through three failovers. */
 export async function duringOutages(steps: readonly Step[], { fail }: Store): Promise<void> {
-  for (const step of steps) await step(); // what does not work at all, says why
+  for (const step of steps) await step(); // A step that never works fails here with its error.
   const done = steps.map(() => 0);
-  let goesOn = true;
+  let isRunning = true;
   const workers = steps.map(async (step, i) => {
-    while (goesOn) {
+    while (isRunning) {
       const succeeds = await step().then(() => true, () => false);
       if (succeeds) done[i]++;
       else await wait(PAUSE_MS, systemClock);
     }
   });
-  const allGoOn = async (): Promise<void> => {
+  const allProgress = async (): Promise<void> => {
     const goal = done.map((count) => count + STEPS);
     while (done.some((count, i) => count < goal[i])) await wait(PAUSE_MS, systemClock);
   };
-  await allGoOn();
+  await allProgress();
   for (let i = 0; i < OUTAGES; i++) {
     await fail();
-    await allGoOn();
+    await allProgress();
   }
-  goesOn = false;
+  isRunning = false;
   await Promise.all(workers);
 }
 
-/** Three processes, whose leader is killed and started again. */
+/** Runs `work` on three RaftKV processes. */
 export function withRaftKv(work: (store: Store) => Promise<void>): Promise<void> {
   return inFolder(async (folder) => {
     const cluster = new ProcessCluster({ nodes: 3, folder, electionMs: 500, heartbeatMs: 50, proxied: true });
@@ -82,16 +82,16 @@ export function withRaftKv(work: (store: Store) => Promise<void>): Promise<void>
   });
 }
 
-/** The number of the address that clients know. */
+/** The proxy id of the address that clients use. */
 const CLIENTS = 3;
 
-/** A redis-server and its replica, which is made the master when the first one was killed. */
+/** Runs `work` on a redis-server with a replica, which is promoted when the master is killed. */
 export function withRedis(work: (store: Store) => Promise<void>): Promise<void> {
   return inFolder(async (folder) => {
     const [first, second] = freeAddresses(2);
     const targets = new Map([[1, first], [2, second], [CLIENTS, first]]);
     const network = new ProxiedNetwork({ targets, clock: systemClock, identify: () => CLIENTS });
-    network.links.begin((from, to) => to === CLIENTS && from !== CLIENTS ? { delayMs: BEHIND_MS } : {});
+    network.links.begin((from, to) => to === CLIENTS && from !== CLIENTS ? { delayMs: LAG_MS } : {});
     const servers = new Map<number, NodeProcess>();
     const start = async (id: number, master?: number): Promise<void> => {
       const args = ["--bind", "127.0.0.1", "--port", portOf(targets.get(id)), "--dir", folder, "--save", ""];
@@ -115,7 +115,7 @@ export function withRedis(work: (store: Store) => Promise<void>): Promise<void> 
         async fail() {
           const failed = master;
           master = 3 - failed;
-          // What is under way to the replica is lost, as when a machine or its network fails.
+          // Drops the writes in flight to the replica, as a machine or network failure does.
           const heal = network.links.begin((from) => from === failed ? { isCut: true } : {});
           await servers.get(failed)?.kill();
           await ask(master, "REPLICAOF", "NO", "ONE");

@@ -6,7 +6,7 @@
 import { fileURLToPath } from "node:url";
 import { TextLineStream } from "../../../effects/testing/processes/lines.ts";
 import { run } from "../redis/real_clients.ts";
-import type { Keeper, Library, Limiter, Locker } from "./libraries.ts";
+import type { Library, Limiter, Locker, ValueStore } from "./libraries.ts";
 
 /** Whether the libraries are installed. */
 export async function hasPython(): Promise<boolean> {
@@ -14,7 +14,7 @@ export async function hasPython(): Promise<boolean> {
   return await run("python3", ["-c", script]).then(({ code }) => code === 0, () => false);
 }
 
-const keeper = (name: string): Library<Keeper> => (port, scope) => {
+const valueStore = (name: string): Library<ValueStore> => (port, scope) => {
   const ask = start(name, port, scope);
   return Promise.resolve({ save: (key, value) => ask("save", key, value), load: (key) => ask("load", key) });
 };
@@ -34,13 +34,13 @@ const redisPy: Library<Locker> = (port, scope) => {
   });
 };
 
-export const keepers = { "Django": keeper("Django"), "Flask-Caching": keeper("Flask-Caching") };
+export const valueStores = { "Django": valueStore("Django"), "Flask-Caching": valueStore("Flask-Caching") };
 export const lockers = { "redis-py": redisPy };
 export const limiters = { limits };
 
 type Ask = (what: string, ...args: readonly (string | number)[]) => Promise<unknown>;
 
-/** Starts a library in a process of its own, which does one thing at a time. */
+/** Starts a library in its own process, which handles one request at a time. */
 function start(name: string, port: number, scope: AsyncDisposableStack): Ask {
   const program = fileURLToPath(new URL("libraries.py", import.meta.url));
   const child = new Deno.Command("python3", { args: [program, name, `${port}`], stdin: "piped", stdout: "piped" })

@@ -4,18 +4,18 @@ import { wait } from "../../../effects/runtime/clock/wait.ts";
 import { longTest } from "../../long.ts";
 import { duringOutages, withRaftKv } from "./outages.ts";
 
-longTest("servers of Socket.IO hear each other, also after an outage", () =>
+longTest("Socket.IO servers reach each other after a failover", () =>
   withRaftKv(async (store) => {
     await using scope = new AsyncDisposableStack();
-    scope.defer(() => wait(2_000, systemClock)); // closed clients of ioredis have timers that ring within a second
+    scope.defer(() => wait(2_000, systemClock)); // Closed ioredis clients leave timers of up to a second.
     const servers = await Promise.all([1, 2, 3].map(() => start(store.ports, scope)));
     const steps = servers.map((server, from) => {
       let said = 0;
       return async () => {
         const message = `${from}: ${++said}`;
-        // As with Redis, what is published in an outage may reach nobody.
+        // A subscriber misses the messages published while it reconnects.
         while (servers.some(({ heard }) => heard !== server.heard && !heard.has(message))) {
-          server.tell(message);
+          server.emit(message);
           await wait(10, systemClock);
         }
       };
@@ -39,5 +39,5 @@ async function start(ports: readonly number[], scope: AsyncDisposableStack) {
   scope.defer(async () => void await server.of("/").adapter.close()); // it has no HTTP server to close
   const heard = new Set<string>();
   server.on("news", (message: string) => void heard.add(message));
-  return { heard, tell: (message: string) => void server.serverSideEmit("news", message) };
+  return { heard, emit: (message: string) => void server.serverSideEmit("news", message) };
 }

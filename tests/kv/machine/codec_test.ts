@@ -1,5 +1,5 @@
 /**
- * Commands and replies as bytes.
+ * The command and reply codecs.
  *
  * @module
  */
@@ -42,7 +42,7 @@ const anyReply: fc.Arbitrary<KvReply> = fc.oneof(
   }),
 );
 
-/** The bytes as they are in the first version of the format: they must stay readable for ever. */
+/** Golden bytes from the first release, which must always stay readable. */
 const GOLDEN_COMMANDS: readonly (readonly [string, KvCommand])[] = [
   ["0000016b76", set("k", "v")],
   ["1000016b", set("k", "", "lock")],
@@ -104,9 +104,9 @@ const GOLDEN_REPLIES: readonly (readonly [string, KvReply])[] = [
 ];
 
 Deno.test("the codec of commands", async (t) => {
-  await t.step("reads what it wrote", () => assertRoundTrip(kvCommandCodec, anyCommand));
+  await t.step("round-trips", () => assertRoundTrip(kvCommandCodec, anyCommand));
 
-  await t.step("writes the bytes of the first version", () => assertGolden(kvCommandCodec, GOLDEN_COMMANDS));
+  await t.step("matches the golden bytes", () => assertGolden(kvCommandCodec, GOLDEN_COMMANDS));
 
   await t.step("adds 3 bytes to the key and the value of a SET", () => {
     assertEquals(kvCommandCodec.encode(set("k".repeat(16), "v".repeat(64))).length, 83);
@@ -118,14 +118,14 @@ Deno.test("the codec of commands", async (t) => {
     }
   });
 
-  await t.step("keeps nothing of the bytes that it reads", () => {
+  await t.step("does not alias its input", () => {
     const source = kvCommandCodec.encode(set("key", "value")).slice();
     const command = kvCommandCodec.decode(source);
     source.fill(0);
     assertEquals(command, E.right(set("key", "value")));
   });
 
-  await t.step("refuses whatever is cut short, where the rest is not the value itself", () => {
+  await t.step("rejects truncated input, except within a trailing value", () => {
     for (const [hex, command] of GOLDEN_COMMANDS) {
       const valueLength = "value" in command ? command.value.length : 0;
       const all = Uint8Array.fromHex(hex);
@@ -133,7 +133,7 @@ Deno.test("the codec of commands", async (t) => {
     }
   });
 
-  await t.step("refuses unknown kinds, families and conditions, and what is left over", () => {
+  await t.step("rejects unknown opcodes, families and conditions, and trailing bytes", () => {
     for (const hex of ["0b016b76", "0f016b76", "0a0401610162", "3000016b76", "f000016b76"]) {
       assertRefused(Uint8Array.fromHex(hex));
     }
@@ -142,7 +142,7 @@ Deno.test("the codec of commands", async (t) => {
   });
 
   await t.step(
-    "refuses lengths and numbers of elements for which there are no bytes, and numbers in a longer form",
+    "rejects lengths beyond the input and non-canonical varints",
     () => {
       for (const hex of ["0000026b", "0000ffffffffffffff0f6b", "01ffffff7f", "02ffffff7f"]) {
         assertRefused(Uint8Array.fromHex(hex));
@@ -156,8 +156,8 @@ Deno.test("the codec of commands", async (t) => {
     for (const by of [2n ** 63n, -(2n ** 63n) - 1n]) assertThrows(() => kvCommandCodec.encode(increment(by)));
   });
 
-  // So nodes need not read commands back before they propose them.
-  await t.step("writes nothing that it could not read, whatever it is given", () => {
+  // This lets nodes skip decoding a command before they propose it.
+  await t.step("never encodes a malformed command as undecodable bytes", () => {
     const members = ["type", "cf", "key", "value", "condition", "returnOld", "pairs", "keys", "by", "expected"];
     const odd = fc.oneof(fc.anything({ withBigInt: true }), fc.array(fc.anything()), fc.constant(O.some("text")));
     const wrong = fc.tuple(anyCommand, fc.constantFrom(...members), odd).map(([command, member, value]) => {
@@ -173,31 +173,31 @@ Deno.test("the codec of commands", async (t) => {
   });
 
   await t.step(
-    "answers random bytes, and accepts only those that it would write itself",
+    "never throws on random bytes and accepts only canonical encodings",
     () => assertFuzzed(kvCommandCodec),
   );
 });
 
 Deno.test("the codec of replies", async (t) => {
-  await t.step("reads what it wrote", () => assertRoundTrip(kvReplyCodec, anyReply));
+  await t.step("round-trips", () => assertRoundTrip(kvReplyCodec, anyReply));
 
-  await t.step("writes the bytes of the first version", () => assertGolden(kvReplyCodec, GOLDEN_REPLIES));
+  await t.step("matches the golden bytes", () => assertGolden(kvReplyCodec, GOLDEN_REPLIES));
 
-  await t.step("keeps nothing of the bytes that it reads", () => {
+  await t.step("does not alias its input", () => {
     const source = Uint8Array.fromHex("206f6c64");
     const reply = kvReplyCodec.decode(source);
     source.fill(0);
     assertEquals(reply, E.right({ type: "Written", written: false, old: O.some(bytes("old")) }));
   });
 
-  await t.step("refuses what is no reply", () => {
+  await t.step("rejects invalid replies", () => {
     for (const hex of ["", "05", "40", "0309", "0100ff", "1000", "01", "0200", "03"]) {
       assert(E.isLeft(kvReplyCodec.decode(Uint8Array.fromHex(hex))), hex);
     }
   });
 
   await t.step(
-    "answers random bytes, and accepts only those that it would write itself",
+    "never throws on random bytes and accepts only canonical encodings",
     () => assertFuzzed(kvReplyCodec),
   );
 });
@@ -207,7 +207,7 @@ function assertRoundTrip<A>(codec: Codec<A>, any: fc.Arbitrary<A>): void {
     fc.property(any, (value) => {
       const encoded = codec.encode(value);
       assertEquals(codec.decode(encoded), E.right(value));
-      // What was encoded earlier is not written over by what comes later.
+      // Later encodings must not overwrite earlier ones.
       const copy = encoded.slice();
       codec.encode(value);
       assertEquals(encoded, copy);

@@ -33,7 +33,7 @@ Deno.test("decimal numbers are added exactly", () => {
   for (const [a, b, expected] of sums) assertEquals(sum(a, b), expected, `${a} + ${b}`);
 });
 
-Deno.test("what is no decimal number is refused, and what would take long to add", () => {
+Deno.test("invalid and oversized decimals are rejected", () => {
   for (const text of ["", ".", "+", " 1", "1 ", "1\0", "0x1", "inf", "nan", "1e", "1e999", "1".repeat(401)]) {
     assertEquals(parseDecimal(bytes(text)), O.none, text);
   }

@@ -1,5 +1,5 @@
 /**
- * Numbers as Redis takes them.
+ * Parsing and formatting of 64-bit integers.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { bytes } from "../../bytes.ts";
 import { text } from "../store/kv_support.ts";
 
 Deno.test("parseInt64()", async (t) => {
-  await t.step("reads every signed 64-bit number, in one spelling only", () => {
+  await t.step("accepts only the canonical form of each integer", () => {
     const most = 2n ** 63n - 1n;
     fc.assert(
       fc.property(fc.bigInt(-(2n ** 63n), most), (value) => {

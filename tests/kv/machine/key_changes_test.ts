@@ -1,4 +1,4 @@
-/** Whoever follows the changes of keys has the same pairs as the store. */
+/** The key changes that watchers see. */
 import { assertEquals } from "@std/assert";
 import { type KvCommand, kvStateMachine, memoryStore } from "../../../effects/kv/mod.ts";
 import type { Copy, Lifetime, Transaction, TransactionStep } from "../../../effects/kv/machine/command.ts";
@@ -104,7 +104,7 @@ const CASES: readonly (readonly [command: KvCommand, changes: string])[] = [
   [transaction([{ type: "Clear", cf: "default" }, set("v", "1")]), "-* v=1"],
 ];
 
-Deno.test("the changes of keys are what commands have done, and nothing else", async () => {
+Deno.test("key changes describe exactly the effects of each command", async () => {
   const machine = kvStateMachine(memoryStore());
   for (const [i, [command, expected]] of CASES.entries()) {
     const [reply] = await apply(machine, i + 1, [command]);

@@ -1,5 +1,5 @@
 /**
- * What RaftKV's commands do.
+ * The semantics of typed commands and queries.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { bytes } from "../../bytes.ts";
 import { apply, cas, countOf, del, type KvMachine, pairsOf, set, valuesOf } from "../store/kv_support.ts";
 
 Deno.test("SET", async (t) => {
-  await t.step("stores a value, in place of another one", async () => {
+  await t.step("overwrites an existing value", async () => {
     const machine = kvStateMachine(memoryStore());
     assertEquals(await apply(machine, 1, [set("k", "1"), set("k", "2")]), [written(true), written(true)]);
     assertEquals(await valuesOf(machine, ["k", "other"]), ["2", null]);
@@ -26,7 +26,7 @@ Deno.test("SET", async (t) => {
     assertEquals(await countOf(machine), 2);
   });
 
-  await t.step("stores only where there is nothing (NX), or only where there is something (XX)", async () => {
+  await t.step("honors the NX and XX conditions", async () => {
     const machine = kvStateMachine(memoryStore());
     const commands = [
       setIf("ifPresent", "1"),
@@ -38,7 +38,7 @@ Deno.test("SET", async (t) => {
     assertEquals(await valuesOf(machine, ["k"]), ["4"]);
   });
 
-  await t.step("tells the value before where that is asked for, also if the condition did not hold", async () => {
+  await t.step("returns the old value on request, even if the condition fails", async () => {
     const machine = kvStateMachine(memoryStore());
     const replies = await apply(machine, 1, [
       setIf("always", "1", true),
@@ -58,7 +58,7 @@ Deno.test("SET", async (t) => {
 });
 
 Deno.test("SetMany", async (t) => {
-  await t.step("stores all pairs; of a key that comes twice, the last value", async () => {
+  await t.step("stores all pairs, and the last value of a repeated key", async () => {
     const machine = kvStateMachine(memoryStore());
     const pairs = [["a", "1"], ["b", "2"], ["a", "3"]].map(([key, value]) => ({
       key: bytes(key),
@@ -83,7 +83,7 @@ Deno.test("Delete", async (t) => {
 });
 
 Deno.test("AppendValue", async (t) => {
-  await t.step("extends a value, and stores the first part", async () => {
+  await t.step("appends to a value or creates it", async () => {
     const machine = kvStateMachine(memoryStore());
     const append = (value: string): KvCommand => ({
       type: "AppendValue",
@@ -102,7 +102,7 @@ Deno.test("AppendValue", async (t) => {
   });
 
   await t.step("refuses to make a value longer than 512 MiB", async () => {
-    // A store that has such a value, without the half gigabyte.
+    // Fakes the value to avoid allocating 512 MiB.
     const long = Object.defineProperty(new Uint8Array(0), "length", { value: 512 * 1024 * 1024 });
     const store: KvStore = { ...storeOf(memoryStore()), get: () => O.some(long) };
     const command: KvCommand = { type: "AppendValue", cf: "default", key: bytes("k"), value: bytes("x") };
@@ -111,13 +111,13 @@ Deno.test("AppendValue", async (t) => {
 });
 
 Deno.test("Increment", async (t) => {
-  await t.step("counts from 0 where there is no value, up and down", async () => {
+  await t.step("increments and decrements, starting from 0", async () => {
     const machine = kvStateMachine(memoryStore());
     assertEquals(await apply(machine, 1, [increment(5n), increment(-7n)]), [integer(5n), integer(-2n)]);
     assertEquals(await valuesOf(machine, ["k"]), ["-2"]);
   });
 
-  await t.step("fails where the value is no integer, and leaves it as it is", async () => {
+  await t.step("fails on a non-integer value and leaves it unchanged", async () => {
     const machine = kvStateMachine(memoryStore());
     for (const value of ["", "x", "1.5", " 1", "01", "9223372036854775808"]) {
       const replies = await apply(machine, 1, [set("k", value), increment(1n)]);
@@ -141,7 +141,7 @@ Deno.test("Increment", async (t) => {
 });
 
 Deno.test("CompareAndSet", async (t) => {
-  await t.step("stores only where the value is the expected one, none being a missing key", async () => {
+  await t.step("writes only if the value matches, where none matches a missing key", async () => {
     const machine = kvStateMachine(memoryStore());
     const commands = [
       cas("k", "1", "a"),
@@ -159,7 +159,7 @@ Deno.test("CompareAndSet", async (t) => {
 });
 
 Deno.test("Scan", async (t) => {
-  await t.step("returns pairs from the start on, in the order of their bytes, and the next key", async () => {
+  await t.step("returns pairs in byte order from the start key, and the next key", async () => {
     const machine = kvStateMachine(memoryStore());
     await apply(machine, 1, ["b", "a", "ab", "é", "c", "\0"].map((key) => set(key, key)));
     const scan = (start: string, limit: number) =>
@@ -192,7 +192,7 @@ Deno.test("the state machine", async (t) => {
     assertEquals(await pairsOf(machine, "write"), [["k", "3"]]);
   });
 
-  await t.step("answers a batch without commands, which moves the index alone", async () => {
+  await t.step("advances the index for a batch without commands", async () => {
     const store = memoryStore({ durable: true });
     const machine = kvStateMachine(store);
     assertEquals(await apply(machine, 7, []), []);
@@ -212,7 +212,7 @@ Deno.test("the state machine", async (t) => {
     }
   });
 
-  await t.step("does not read the values that it removes, or of which only the existence matters", async () => {
+  await t.step("does not load values to delete them or test their existence", async () => {
     const store = memoryStore();
     await apply(kvStateMachine(store), 1, [set("k", "v")]);
     const get = (): never => {
@@ -230,7 +230,7 @@ Deno.test("the state machine", async (t) => {
     ]);
   });
 
-  await t.step("lets other work go on while very many values are read, all as of one instant", async () => {
+  await t.step("yields during a large read, which stays atomic", async () => {
     const machine = kvStateMachine(memoryStore());
     const keys = Array.from({ length: 100_000 }, (_, i) => bytes(`key ${i}`));
     await apply(machine, 1, [{ type: "SetMany", cf: "default", pairs: keys.map((key) => ({ key, value: key })) }]);
@@ -245,7 +245,7 @@ Deno.test("the state machine", async (t) => {
     assertEquals(await removed, [{ type: "Count", count: 2 }]);
   });
 
-  await t.step("lets other work go on during a command with very many keys, and shows no half of it", async () => {
+  await t.step("yields during a large write, which is never seen half applied", async () => {
     const machine = kvStateMachine(memoryStore({ durable: true }));
     const keys = Array.from({ length: 50_000 }, (_, i) => bytes(`key ${i}`));
     const ends = { type: "Get", cf: "default", keys: [keys[0], keys[keys.length - 1]] } as const;
@@ -271,7 +271,7 @@ Deno.test("the state machine", async (t) => {
     }
   });
 
-  await t.step("answers for values and deadlines of the same keys as for each by itself", async () => {
+  await t.step("answers combined queries the same as separate ones", async () => {
     const machine = kvStateMachine(memoryStore());
     const lifetime = { type: "Until", time: 5 } as const;
     const mortal = { type: "SetLiving", cf: "default", key: bytes("mortal"), value: bytes("1"), lifetime } as const;
@@ -291,7 +291,7 @@ Deno.test("the state machine", async (t) => {
     assertEquals(answer.type === "Answers" ? answer.answers[1] : answer, { type: "Deadlines", deadlines });
   });
 
-  await t.step("lets other work go on during a long transaction, and while it answers very many queries", async () => {
+  await t.step("yields during a long transaction and a long list of queries", async () => {
     const machine = kvStateMachine(memoryStore());
     const keys = Array.from({ length: 50_000 }, (_, i) => bytes(`key ${i}`));
     const last = { type: "Get", cf: "default", keys: keys.slice(-1) } as const;
@@ -343,7 +343,7 @@ function integer(value: bigint): KvReply {
   return { type: "Integer", value };
 }
 
-/** A store of which single methods can be replaced. */
+/** A store with some methods overridden. */
 function storeOf(store: KvStore): KvStore {
   return {
     get: (cf, key) => store.get(cf, key),

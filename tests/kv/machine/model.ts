@@ -1,5 +1,5 @@
 /**
- * RaftKV as plain maps: what its commands should do, written down a second time and in the simplest way.
+ * A reference model of the typed commands, on plain maps.
  *
  * @module
  */
@@ -14,10 +14,10 @@ const characters = (bytes: Bytes): string => new TextDecoder("latin1").decode(by
 /** Keys and values of all families, in hexadecimal. */
 export class Model {
   #families = new Map(COLUMN_FAMILIES.map((cf) => [cf, new Map<string, string>()]));
-  /** When keys of the family `default` fall due. */
+  /** The expiry times of keys in the `default` family. */
   #deadlines = new Map<string, number>();
 
-  /** The log has come to this time. */
+  /** Advances the log time. */
   timeIs(time: number): void {
     const values = this.#families.get("default");
     for (const [key, deadline] of this.#deadlines) {
@@ -27,7 +27,7 @@ export class Model {
     }
   }
 
-  /** Applies a command at a time of the log. */
+  /** Applies a command at a log time. */
   apply(command: KvCommand, time = 0): KvReply {
     if (command.type === "Run") throw new Error("the model covers only typed commands");
     this.timeIs(time);

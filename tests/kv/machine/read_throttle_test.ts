@@ -1,5 +1,5 @@
 /**
- * Reads that take long, turn by turn.
+ * The throttling of read bursts.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ReadThrottle } from "../../../effects/kv/machine/read_throttle.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 
-/** A clock whose time and turns a test moves. */
+/** A clock whose time and timers the test controls. */
 class Turns implements Clock {
   time = 0;
   #next: (() => void)[] = [];
@@ -19,11 +19,11 @@ class Turns implements Clock {
   soon = (callback: () => void): void => void this.#next.push(callback);
   async turn(): Promise<void> {
     for (const callback of this.#next.splice(0)) callback();
-    for (let i = 0; i < 50; i++) await Promise.resolve(); // until nothing happens any more by itself
+    for (let i = 0; i < 50; i++) await Promise.resolve(); // Drains the microtasks.
   }
 }
 
-Deno.test("reads that come at once are spread over turns, in their order; those with pauses between them are not", async () => {
+Deno.test("a burst of reads is spread over turns in order, but spaced reads are not delayed", async () => {
   const clock = new Turns();
   const reads = new ReadThrottle(clock);
   const done: number[] = [];
@@ -44,11 +44,11 @@ Deno.test("reads that come at once are spread over turns, in their order; those 
   }
   assertEquals(await Promise.all(all), [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   clock.time += 1;
-  read(10, 100); // one read is never too long
+  read(10, 100); // A single read always runs.
   assertEquals(done.length, 11);
 });
 
-Deno.test("a read that fails in a later turn fails for whoever asked, and lets the next one go on", async () => {
+Deno.test("a deferred read that fails rejects its caller and does not block the next", async () => {
   const clock = new Turns();
   const reads = new ReadThrottle(clock);
   reads.run(() => clock.time += 5);

@@ -1,5 +1,5 @@
 /**
- * Connections without a network: how they are read, written, bounded and ended.
+ * Reading, writing, backpressure and shutdown of connections, on fake sockets.
  *
  * @module
  */
@@ -9,7 +9,7 @@ import { FakeSocket } from "./fake_socket.ts";
 import { settle, Setup } from "./setup.ts";
 import { request } from "./test_client.ts";
 
-Deno.test("a connection is answered, and what is answered in one turn is written at once", async () => {
+Deno.test("the replies of one event-loop turn are sent in one write", async () => {
   const setup = new Setup();
   const socket = await setup.connect();
   socket.give("SET a 1\r\nGET a\r\nINCR a\r\nPING\r\n".repeat(3));
@@ -24,7 +24,7 @@ Deno.test("a connection is answered, and what is answered in one turn is written
   assertEquals([socket.closed, setup.listener.closed], [true, true]);
 });
 
-Deno.test("what is answered while a write is under way is written together behind it", async () => {
+Deno.test("replies produced during a write are sent together after it", async () => {
   const setup = new Setup();
   const socket = await setup.connect();
   socket.stuck = true;
@@ -38,7 +38,7 @@ Deno.test("what is answered while a write is under way is written together behin
   await setup.server.close();
 });
 
-Deno.test("a write that takes only a part is continued", async () => {
+Deno.test("a partial write is continued", async () => {
   const setup = new Setup();
   const socket = await setup.connect();
   socket.takes = 3;
@@ -50,7 +50,7 @@ Deno.test("a write that takes only a part is continued", async () => {
   await setup.server.close();
 });
 
-Deno.test("a client that does not take its replies is not read any more, until it does", async () => {
+Deno.test("reading pauses while a client does not consume its replies", async () => {
   const setup = new Setup({ limits: { maxUnwrittenBytes: 10_000 } });
   const socket = await setup.connect();
   socket.stuck = true;
@@ -67,7 +67,7 @@ Deno.test("a client that does not take its replies is not read any more, until i
   await setup.server.close();
 });
 
-Deno.test("where clients leave too much unread together, those that have for the longest are disconnected", async () => {
+Deno.test("the slowest clients are disconnected when unread replies exceed the total limit", async () => {
   const setup = new Setup({ limits: { maxUnreadBytes: 250_000 } });
   const writer = await setup.connect();
   writer.give(`SET large ${"x".repeat(60_000)}\r\nAPPEND large ${"x".repeat(40_000)}\r\n`);
@@ -85,7 +85,7 @@ Deno.test("where clients leave too much unread together, those that have for the
   await setup.server.close();
 });
 
-Deno.test("a client whose requests wait is not read any more, until they are answered", async () => {
+Deno.test("reading pauses while too many requests are unanswered", async () => {
   const setup = new Setup({ limits: { maxUnanswered: 10 } });
   const socket = await setup.connect();
   setup.node.held = true;
@@ -101,7 +101,7 @@ Deno.test("a client whose requests wait is not read any more, until they are ans
   await setup.server.close();
 });
 
-Deno.test("a client that waits holds up no other", async () => {
+Deno.test("a waiting client does not delay others", async () => {
   const setup = new Setup();
   const [slow, fast] = [await setup.connect(), await setup.connect()];
   setup.node.held = true;
@@ -115,7 +115,7 @@ Deno.test("a client that waits holds up no other", async () => {
   await setup.server.close();
 });
 
-Deno.test("a client that says nothing more is still answered, and then closed", async () => {
+Deno.test("a half-closed client gets its replies before the connection closes", async () => {
   const setup = new Setup();
   const socket = await setup.connect();
   setup.node.held = true;
@@ -137,7 +137,7 @@ for (
     ["a protocol error", "*x\r\nPING\r\n", "-ERR Protocol error: invalid multibulk length\r\n"],
   ]
 ) {
-  Deno.test(`behind ${name}, the connection is closed so that the last reply arrives`, async () => {
+  Deno.test(`after ${name}, the connection closes without losing the last reply`, async () => {
     const setup = new Setup();
     const socket = await setup.connect();
     socket.give(input);
@@ -151,7 +151,7 @@ for (
   });
 }
 
-Deno.test("a client that does not leave after its last reply is not waited for", async () => {
+Deno.test("a client that stays after its last reply is closed after the linger time", async () => {
   const setup = new Setup();
   const socket = await setup.connect();
   socket.give("QUIT\r\n");
@@ -163,7 +163,7 @@ Deno.test("a client that does not leave after its last reply is not waited for",
   await setup.server.close();
 });
 
-Deno.test("a client to which nothing can be written is closed, whatever it waits for", async () => {
+Deno.test("a write error closes the connection, even with pending requests", async () => {
   const setup = new Setup();
   const socket = await setup.connect();
   socket.refuses = true;
@@ -177,7 +177,7 @@ Deno.test("a client to which nothing can be written is closed, whatever it waits
   await setup.server.close();
 });
 
-Deno.test("a connection that breaks while it is read is forgotten", async () => {
+Deno.test("a read error removes the connection", async () => {
   class Broken extends FakeSocket {
     override read(): Promise<number | null> {
       return Promise.reject(new Deno.errors.ConnectionReset("reset"));
@@ -200,7 +200,7 @@ Deno.test("a connection that was reset before it could be set up is dropped", as
   await setup.server.close();
 });
 
-Deno.test("connections beyond the limit are told so and closed, until there is room again", async () => {
+Deno.test("connections above the limit get an error until a slot is free", async () => {
   const setup = new Setup({ limits: { maxConnections: 2 } });
   const [first, , third] = [await setup.connect(), await setup.connect(), await setup.connect()];
   assertEquals([third.written, third.halfClosed], ["-ERR max number of clients reached\r\n", true]);
@@ -219,7 +219,7 @@ Deno.test("connections beyond the limit are told so and closed, until there is r
   await setup.server.close();
 });
 
-Deno.test("a client is refused where the process has no room for it", async () => {
+Deno.test("a client is rejected when hasRoom returns false", async () => {
   let hasRoom = true;
   const setup = new Setup({ hasRoom: () => hasRoom });
   await setup.connect();
@@ -230,7 +230,7 @@ Deno.test("a client is refused where the process has no room for it", async () =
   await setup.server.close();
 });
 
-Deno.test("where there is no room, a client that has been idle for long loses its place, and no other", async () => {
+Deno.test("at the limit, only a long-idle client is evicted", async () => {
   const setup = new Setup({ limits: { maxConnections: 3, idleMs: 1_000 } });
   const [busy, idle, silent] = [await setup.connect(), await setup.connect(), await setup.connect()];
   setup.clock.time = 500;
@@ -265,7 +265,7 @@ Deno.test("when very many connections are rejected, they are closed without a me
   await settle();
   assertEquals(sockets.filter(({ closed }) => !closed).length, 0);
   const gone = new FakeSocket();
-  gone.refuses = true; // it did not wait to be told
+  gone.refuses = true; // This client has already disconnected.
   await setup.connect(gone);
   assert(gone.closed, "still open");
   await setup.server.close();
@@ -285,10 +285,10 @@ Deno.test("an accept that fails is tried again after a pause", async () => {
   assertEquals(socket.written, "+PONG\r\n");
   setup.listener.give(new Error("again"));
   await settle();
-  await setup.server.close(); // also in a pause
+  await setup.server.close(); // Closing interrupts the backoff.
 });
 
-Deno.test("close() answers what was asked, asks nothing more, and closes", async () => {
+Deno.test("close() answers started requests and starts no new ones", async () => {
   const setup = new Setup();
   const [idle, busy] = [await setup.connect(), await setup.connect()];
   setup.node.held = true;
@@ -304,10 +304,10 @@ Deno.test("close() answers what was asked, asks nothing more, and closes", async
   assertEquals([busy.written, busy.closed], [":1\r\n", true]);
   assertEquals(setup.node.asked.length, 1);
   assertEquals(setup.clock.timers.size, 0);
-  await setup.server.close(); // twice is as good as once
+  await setup.server.close(); // Closing is idempotent.
 });
 
-Deno.test("close() waits only so long for what is never answered or never taken", async () => {
+Deno.test("close() times out on unanswered requests and unread replies", async () => {
   const setup = new Setup();
   const [unanswered, stuck] = [await setup.connect(), await setup.connect()];
   stuck.stuck = true;
@@ -327,7 +327,7 @@ Deno.test("close() waits only so long for what is never answered or never taken"
   assertEquals(unanswered.written, "");
 });
 
-Deno.test("a connection that comes while the server closes is closed", async () => {
+Deno.test("a connection accepted during shutdown is closed", async () => {
   const setup = new Setup();
   const socket = new FakeSocket();
   const closing = setup.server.close();

@@ -1,5 +1,5 @@
 /**
- * Clients that people use: redis-cli, redis-benchmark, and npm's ioredis and redis.
+ * Real clients: redis-cli, redis-benchmark, ioredis and node-redis.
  *
  * @module
  */
@@ -118,7 +118,7 @@ for (const [depth, clients] of [[1, 20], [16, 20]]) {
   );
 }
 
-test("npm's ioredis connects and carries out commands", () =>
+test("ioredis connects and runs commands", () =>
   withServer(async (port, node) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({ port, password: PASSWORD, connectionName: "me", db: 0, maxRetriesPerRequest: 0 });
@@ -143,7 +143,7 @@ test("npm's ioredis connects and carries out commands", () =>
     assertEquals(await client.quit(), "OK");
   }));
 
-test("npm's ioredis sends a script again that the node does not know", () =>
+test("ioredis resends a script after NOSCRIPT", () =>
   withServer(async (port) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({ port, password: PASSWORD });
@@ -155,7 +155,7 @@ test("npm's ioredis sends a script again that the node does not know", () =>
     assertEquals(await client.quit(), "OK");
   }));
 
-test("npm's ioredis and redis learn of the nodes as of those of a Redis Cluster", async () => {
+test("ioredis and node-redis discover the nodes in cluster mode", async () => {
   const { Cluster } = await import("ioredis");
   const { createCluster } = await import("redis");
   const server: RespServer = right(respServer({
@@ -175,7 +175,7 @@ test("npm's ioredis and redis learn of the nodes as of those of a Redis Cluster"
   await server.close();
 });
 
-test("npm's ioredis learns that the password is wrong", () =>
+test("ioredis reports a wrong password", () =>
   withServer(async (port) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({
@@ -194,7 +194,7 @@ test("npm's ioredis learns that the password is wrong", () =>
     assert(errors.some((message) => message.startsWith("WRONGPASS")), errors.join());
   }));
 
-test("npm's redis connects and carries out commands", () =>
+test("node-redis connects and runs commands", () =>
   withServer(async (port, node) => {
     const { createClient } = await import("redis");
     const client = createClient({ socket: { port, host: "127.0.0.1" }, password: PASSWORD, name: "me" });
@@ -223,7 +223,7 @@ test("npm's redis connects and carries out commands", () =>
     assertEquals(errors, []);
   }));
 
-test("npm's ioredis and redis execute transactions, and hear when a watched key has changed", () =>
+test("ioredis and node-redis run transactions and detect changes to watched keys", () =>
   withServer(async (port, node) => {
     const { Redis } = await import("ioredis");
     const { createClient } = await import("redis");
@@ -247,13 +247,13 @@ test("npm's ioredis and redis execute transactions, and hear when a watched key 
     await other.close();
   }));
 
-test("npm's ioredis and redis hear what is published, and which keys expire", () =>
+test("ioredis and node-redis receive messages and expiry events", () =>
   withServer(async (port, node) => {
     const { Redis } = await import("ioredis");
     const { createClient } = await import("redis");
     const io = new Redis({ port, password: PASSWORD });
     const subscriber = io.duplicate();
-    await new Promise((resolve) => subscriber.once("ready", resolve)); // else it subscribes first, and asks for INFO then
+    await new Promise((resolve) => subscriber.once("ready", resolve)); // Otherwise it sends INFO after subscribing.
     const [old, newer] = ([2, 3] as const).map((RESP) =>
       createClient({ socket: { port, host: "127.0.0.1" }, password: PASSWORD, RESP })
     );
@@ -274,7 +274,7 @@ test("npm's ioredis and redis hear what is published, and which keys expire", ()
     await newer.pSubscribe("n*", hear("newer"));
     assertEquals(await io.publish("news", "1"), 3);
     assertEquals(await until(3), ["io news 1", "newer news 1", "old news 1"]);
-    assertEquals(await newer.publish("news", "2"), 3); // in RESP3 the same connection does both
+    assertEquals(await newer.publish("news", "2"), 3); // A RESP3 subscriber can also publish.
     assertEquals(await until(3), ["io news 2", "newer news 2", "old news 2"]);
     await io.set("k", "v", "PX", 10);
     node.time = 10;
@@ -285,7 +285,7 @@ test("npm's ioredis and redis hear what is published, and which keys expire", ()
     await Promise.all([io.quit(), subscriber.quit(), old.close(), newer.close()]);
   }));
 
-test("npm's ioredis does not write into database 0 what is meant for another one", () =>
+test("ioredis configured for another database does not write to database 0", () =>
   withServer(async (port, node) => {
     const { Redis } = await import("ioredis");
     const client = new Redis({ port, password: PASSWORD, db: 1, maxRetriesPerRequest: 0 });

@@ -1,5 +1,5 @@
 /**
- * A node for tests: a state machine in memory, which applies every command at once, and fails as a test says.
+ * A fake node: a real state machine without Raft, with injectable delays and failures.
  *
  * @module
  */
@@ -26,35 +26,33 @@ import type {
 } from "../../../effects/runtime/node/raft_node.ts";
 import type { WatchEvent, WatchOptions } from "../../../effects/runtime/node/watch/watch_event.ts";
 
-/** A rejection, by a node that knows a leader or does not. */
 export function rejection(reason: WhyRejected, leader: ProposalRejected["leader"] = O.none): ProposalRejected {
   return { type: "Rejected", reason, leader };
 }
 
-/** What takes turns gets them at once. */
+/** A clock that never asks work to pause. */
 const IMMEDIATE: Clock = {
   now: () => 0,
   soon: queueMicrotask,
   after: () => () => {},
 };
 
-/** Records what it was asked, and answers when the test lets it. */
+/** Records its proposals and queries. */
 export class FakeNode implements RespNode {
   readonly #store = memoryStore({ clock: IMMEDIATE });
   readonly #machine = kvStateMachine(this.#store);
   readonly id = 1;
   #applied = 0;
-  /** The time of the log. */
   time = 0;
   /** Everything that was proposed and read, in order. */
   readonly asked: (KvCommand | KvQuery)[] = [];
   /** The consistency of each read. */
   readonly consistencies: string[] = [];
-  /** Changes of the membership that were asked for. */
+  /** The requested membership changes. */
   readonly changes: MemberChanges[] = [];
   /** Targets of transfers. */
   readonly transfers: (NodeId | undefined)[] = [];
-  /** Fails every request while it is some. */
+  /** If set, every request fails with this error. */
   failure: Option<ProposeError> = O.none;
   /** Throws from every request while it is true. */
   broken = false;
@@ -64,17 +62,16 @@ export class FakeNode implements RespNode {
   held = false;
   #waiting: (() => void)[] = [];
 
-  /** How many requests wait. */
   get waiting(): number {
     return this.#waiting.length;
   }
 
-  /** Lets the oldest `count` requests go on, or all. */
+  /** Releases the oldest `count` held requests, or all of them. */
   release(count: number = this.#waiting.length): void {
     for (const go of this.#waiting.splice(0, count)) go();
   }
 
-  /** Lets the newest request go on. */
+  /** Releases the newest held request. */
   releaseLast(): void {
     this.#waiting.pop()?.();
   }
@@ -148,7 +145,7 @@ export class FakeNode implements RespNode {
     if (this.broken) throw new Error("broken");
   }
 
-  /** How many watch it. */
+  /** The number of active watches. */
   watchers = 0;
   readonly #events: WatchEvent<KvCommand, KvReply>[] = [];
   readonly #sleeping: (() => void)[] = [];

@@ -1,5 +1,5 @@
 /**
- * Sockets and listeners that a test holds in its hand.
+ * Fake sockets and listeners.
  *
  * @module
  */
@@ -7,47 +7,45 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { AcceptedSocket, Listener } from "../../../effects/kv/redis/acceptor.ts";
 import { bytes, characters } from "./test_client.ts";
 
-/** One end of a connection: a test gives what arrives, and sees what is written. */
+/** The server's end of a connection. A test supplies its input and inspects its output. */
 export class FakeSocket implements AcceptedSocket {
   readonly remoteAddr = { hostname: "10.0.0.9", port: 5_000 };
   /** Every write, in order. */
   readonly writes: string[] = [];
-  /** How often something was read. */
+  /** The number of reads. */
   reads = 0;
-  /** The most bytes that a write takes. */
+  /** The maximum number of bytes that one write accepts. */
   takes = Infinity;
-  /** While it is true, writes do not end. */
+  /** While true, writes do not complete. */
   stuck = false;
-  /** What the other end does when a write comes. */
+  /** Whether writes fail. */
   refuses = false;
-  /** Whether it was closed, and whether only one direction was before. */
   closed = false;
   halfClosed = false;
-  /** Makes what is done to a new socket fail, as if the other end had reset it. */
+  /** Makes socket setup fail, as after a reset by the peer. */
   reset = false;
   readonly #arrived: Bytes[] = [];
   #ended = false;
   #wake: () => void = () => {};
   #unstick: () => void = () => {};
 
-  /** Everything that was written. */
   get written(): string {
     return this.writes.join("");
   }
 
-  /** Bytes arrive. */
+  /** Supplies input. */
   give(text: string): void {
     this.#arrived.push(bytes(text));
     this.#wake();
   }
 
-  /** The other end writes nothing more. */
+  /** Ends the input. */
   end(): void {
     this.#ended = true;
     this.#wake();
   }
 
-  /** Lets writes that are stuck go on. */
+  /** Completes the stalled writes. */
   unstick(): void {
     this.stuck = false;
     this.#unstick();
@@ -96,21 +94,20 @@ export class FakeSocket implements AcceptedSocket {
   setKeepAlive(): void {}
 }
 
-/** Accepts what a test gives to it. */
+/** Accepts the connections that a test supplies. */
 export class FakeListener implements Listener {
   readonly addr = { hostname: "10.0.0.1", port: 6_379 };
-  /** Whether it was closed. */
   closed = false;
   readonly #queue: (FakeSocket | Error)[] = [];
   #wake: () => void = () => {};
 
-  /** A connection comes, or fails to. */
+  /** Supplies a connection or an accept error. */
   give(next: FakeSocket | Error): void {
     this.#queue.push(next);
     this.#wake();
   }
 
-  /** Whether everything was accepted. */
+  /** Whether the accept queue is empty. */
   get isIdle(): boolean {
     return this.#queue.length === 0;
   }

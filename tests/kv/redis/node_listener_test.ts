@@ -1,4 +1,4 @@
-/** The listener for Node and Bun: Deno has what it stands on, too. */
+/** The listener for Node and Bun, run on Deno's `node:net`. */
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Acceptor } from "../../../effects/kv/redis/acceptor.ts";
 import { NodeListener } from "../../../effects/kv/redis/node_listener.ts";
@@ -35,7 +35,7 @@ testsThatNeed("net")(
   },
 );
 
-testsThatNeed("net")("a server on a NodeListener says whether it listens, and is closed if it does not", async () => {
+testsThatNeed("net")("a server on a NodeListener reports a bind failure and closes", async () => {
   const logger = new MemoryLogger();
   const start = (port: number): Acceptor => {
     const at = { hostname: "127.0.0.1", port };

@@ -1,5 +1,5 @@
 /**
- * Programs that are not part of this project, where they are installed (Debian packages redis-tools and redis-server).
+ * Runs redis-server and its tools (Debian packages redis-server and redis-tools).
  *
  * @module
  */
@@ -10,13 +10,12 @@ import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { FakeNode } from "./fake_node.ts";
 import { bytes, characters, request } from "./test_client.ts";
 
-/** What a program has written, and its exit code. */
 export interface ProgramResult {
   readonly code: number;
   readonly out: string;
 }
 
-/** A test that needs a program. Where the program is not installed, or may not be run, the test is listed as ignored. */
+/** Defines a test that is ignored unless `program` is installed and may be run. */
 export async function withProgram(
   program: string,
   name: string,
@@ -26,7 +25,6 @@ export async function withProgram(
   return { name, ignore, fn };
 }
 
-/** Whether a program is there. */
 export async function isInstalled(program: string): Promise<boolean> {
   try {
     await run(program, ["--version"]);
@@ -37,28 +35,27 @@ export async function isInstalled(program: string): Promise<boolean> {
   }
 }
 
-/** Runs a program to its end. */
+/** Runs a program and collects its output. */
 export async function run(program: string, args: readonly string[], input = ""): Promise<ProgramResult> {
   const child = new Deno.Command(program, { args: [...args], stdin: "piped", stdout: "piped", stderr: "piped" })
     .spawn();
   const writer = child.stdin.getWriter();
-  await writer.write(new TextEncoder().encode(input)).catch(() => {}); // it may not want to read
+  await writer.write(new TextEncoder().encode(input)).catch(() => {}); // The program may exit without reading.
   await writer.close().catch(() => {});
   const { code, stdout, stderr } = await child.output();
   return { code, out: new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr) };
 }
 
-/** A Redis that was started for a test. */
+/** A redis-server process and a connection to it. */
 export interface Redis {
   /** Sends a line, and returns the reply. */
   ask(line: string): Promise<string>;
   /** Begins a new connection. */
   reconnect(): Promise<void>;
-  /** Ends it. */
   stop(): Promise<void>;
 }
 
-/** Starts a Redis on this machine, with a new folder. */
+/** Starts redis-server on loopback with a temporary directory. */
 export async function startRedis(): Promise<Redis> {
   const folder = await Deno.makeTempDir({ prefix: "raftfold-redis-" });
   const [hostname, port] = freeAddresses(1)[0].split(":");
@@ -116,14 +113,14 @@ export async function withBothServers(
   }
 }
 
-/** Reads what it says until it says that it is ready. */
+/** Waits for the log line that announces readiness. */
 async function ready(stdout: ReadableStream<Uint8Array>): Promise<void> {
   const reader = stdout.getReader();
-  let said = "";
-  while (!/ready to accept connections/i.test(said)) {
+  let output = "";
+  while (!/ready to accept connections/i.test(output)) {
     const { done, value } = await reader.read();
-    if (done) throw new Error(`redis-server has stopped: ${said}`);
-    said += characters(value);
+    if (done) throw new Error(`redis-server has stopped: ${output}`);
+    output += characters(value);
   }
   reader.releaseLock();
 }
@@ -141,7 +138,7 @@ export async function readReply(connection: { read(into: Uint8Array): Promise<nu
   return text;
 }
 
-/** Where the reply ends that begins at `from`; -1 if it is not complete. */
+/** The end of the reply that starts at `from`, or -1 if it is incomplete. */
 function replyEnd(text: string, from: number): number {
   const lineEnd = text.indexOf("\r\n", from) + 2;
   if (lineEnd < 2) return -1;

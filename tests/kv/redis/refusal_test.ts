@@ -1,12 +1,12 @@
 /**
- * What relies on a refused request is refused with it.
+ * Rejected databases and unsupported commands.
  *
  * @module
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import { TestClient } from "./test_client.ts";
 
-Deno.test("what is meant for a database that does not exist is not done in another one", async () => {
+Deno.test("data commands are rejected after a rejected SELECT", async () => {
   const redis = new TestClient();
   redis.send("SELECT 1\r\nSET a 1\r\nGET a\r\nSCAN 0\r\nPING\r\nSELECT 0\r\nGET a\r\n");
   const refused =
@@ -17,7 +17,7 @@ Deno.test("what is meant for a database that does not exist is not done in anoth
   );
 });
 
-Deno.test("a database that Redis does not have either changes nothing", async () => {
+Deno.test("selecting a database that Redis also lacks keeps database 0", async () => {
   const redis = new TestClient();
   for (const index of ["-1", "16"]) {
     assertEquals(await redis.ask(`SELECT ${index}`), "-ERR DB index is out of range\r\n");
@@ -25,7 +25,7 @@ Deno.test("a database that Redis does not have either changes nothing", async ()
   }
 });
 
-Deno.test("a connection that went back to its pool with a refused database is closed after a while", async () => {
+Deno.test("a connection with a rejected SELECT is eventually closed", async () => {
   const redis = new TestClient();
   await redis.ask("SELECT 1");
   redis.clock.time = 9_000;
@@ -36,7 +36,7 @@ Deno.test("a connection that went back to its pool with a refused database is cl
   assertEquals(redis.waitsFor, "nothing");
 });
 
-Deno.test("a command that Redis has is refused with what is not there", async () => {
+Deno.test("the error for an unsupported command names the missing feature", async () => {
   const redis = new TestClient();
   for (
     const [line, why] of [

@@ -1,5 +1,5 @@
 /**
- * How replies are written.
+ * RESP encoding.
  *
  * @module
  */
@@ -33,7 +33,7 @@ Deno.test("ReplyWriter writes every type of reply", () => {
   assertEquals(write(list([integer(1), list([OK, NIL])])), "*2\r\n:1\r\n*2\r\n+OK\r\n$-1\r\n");
 });
 
-Deno.test("ReplyWriter writes numbers as they are", () => {
+Deno.test("ReplyWriter encodes integers exactly", () => {
   const numbers = [0, 9, 10, 99, 100, 999_999_999, 1e9, 2 ** 53 - 1, -1, -10, 2n ** 63n - 1n, -(2n ** 63n)];
   for (const number of numbers) assertEquals(write(integer(number)), `:${number}\r\n`);
   fc.assert(fc.property(fc.maxSafeInteger(), (number) => assertEquals(write(integer(number)), `:${number}\r\n`)), {
@@ -45,7 +45,7 @@ Deno.test("ReplyWriter keeps errors on one line, and writes a byte for each char
   assertEquals(write(error("ERR a\r\nb\nc\xff€")), "-ERR a  b c\xff?\r\n");
 });
 
-Deno.test("ReplyWriter grows, and joins what was written to one piece", () => {
+Deno.test("ReplyWriter grows its buffer and returns one segment", () => {
   const writer = new ReplyWriter();
   for (let i = 0; i < 10_000; i++) writer.write(bulk(bytes(String(i))));
   const segments = writer.take();
@@ -71,7 +71,7 @@ Deno.test("ReplyWriter does not copy large values", () => {
   assertStrictEquals(segments[1], large);
 });
 
-Deno.test("ReplyWriter leaves what was taken alone while it is written", () => {
+Deno.test("ReplyWriter does not modify segments that are being sent", () => {
   const writer = new ReplyWriter();
   writer.write(line("first"));
   const [first] = writer.take();
@@ -87,7 +87,7 @@ Deno.test("ReplyWriter leaves what was taken alone while it is written", () => {
   assertEquals(writer.take().map(characters), ["+third\r\n"]);
 });
 
-Deno.test("ReplyWriter writes whatever replies come, in any number of pieces", () => {
+Deno.test("ReplyWriter encodes random replies across any number of flushes", () => {
   const value = fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.constant(new Uint8Array(40_000)));
   fc.assert(
     fc.property(fc.array(fc.array(value, { maxLength: 5 }), { maxLength: 5 }), (turns) => {

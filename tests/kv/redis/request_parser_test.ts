@@ -1,5 +1,5 @@
 /**
- * The parser of requests: what it understands, in whatever pieces it comes, and what it refuses.
+ * The request parser, with valid and invalid input split at any position.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { times } from "../../long.ts";
 import { bytes, characters, request } from "./test_client.ts";
 
-/** All that a parser makes of some pieces. */
+/** The requests and the error that a parser produces from some chunks. */
 interface Parsed {
   readonly requests: readonly (readonly string[])[];
   readonly failure: string | null;
@@ -50,7 +50,7 @@ function parse(
   };
 }
 
-/** Cut before each of these positions. */
+/** Splits the input at these positions. */
 function cut(text: string, positions: readonly number[]): readonly string[] {
   const ends = [...positions, text.length];
   return ends.map((end, i) => text.slice(i === 0 ? 0 : ends[i - 1], end));
@@ -62,7 +62,7 @@ const UNDERSTOOD: Record<string, readonly [input: string, ...requests: readonly 
   "an array": [request("SET", "a", "1"), ["SET", "a", "1"]],
   "several arrays": [request("GET", "a") + request("GET", "b"), ["GET", "a"], ["GET", "b"]],
   "an inline command": ["SET a 1\r\n", ["SET", "a", "1"]],
-  "an inline command behind a bare line feed": ["PING\nPING\n", ["PING"], ["PING"]],
+  "an inline command that ends in a bare line feed": ["PING\nPING\n", ["PING"], ["PING"]],
   "both": ["PING\r\n" + request("PING") + "PING\r\n", ["PING"], ["PING"], ["PING"]],
   "any byte in a value": [request("SET", "a\r\n", "\0\r\n$\xff*"), ["SET", "a\r\n", "\0\r\n$\xff*"]],
   "an empty word": [request("GET", ""), ["GET", ""]],
@@ -70,12 +70,12 @@ const UNDERSTOOD: Record<string, readonly [input: string, ...requests: readonly 
   "an empty array": ["*0\r\n*-1\r\n*-10\r\nPING\r\n", ["PING"]],
   "quotes": [`SET "a b" 'c d' "\\x41\\n\\"" 'it\\'s' ""\r\n`, ["SET", "a b", "c d", 'A\n"', "it's", ""]],
   "a quote within a word": [`SET a"b"\r\n`, ["SET", "ab"]],
-  "escapes that are none": [`A "\\q\\x4" '\\n' \\n\r\n`, ["A", "qx4", "\\n", "\\n"]],
+  "unknown escapes": [`A "\\q\\x4" '\\n' \\n\r\n`, ["A", "qx4", "\\n", "\\n"]],
   "escapes": [`A "\\r\\t\\b\\a\\\\"\r\n`, ["A", "\r\t\b\x07\\"]],
-  "as many words as are allowed": [request(..."12345678"), [..."12345678"]],
-  "a word as large as is allowed": [request("x".repeat(20)), ["x".repeat(20)]],
-  "a line as long as is allowed": [`${"x".repeat(47)}y\r\n`, [`${"x".repeat(47)}y`]],
-  "requests as large as is allowed": [
+  "the maximum number of words": [request(..."12345678"), [..."12345678"]],
+  "a word of the maximum size": [request("x".repeat(20)), ["x".repeat(20)]],
+  "a line of the maximum length": [`${"x".repeat(47)}y\r\n`, [`${"x".repeat(47)}y`]],
+  "requests of the maximum size": [
     request("x".repeat(20), "y".repeat(20)).repeat(2),
     ["x".repeat(20), "y".repeat(20)],
     ["x".repeat(20), "y".repeat(20)],
@@ -83,17 +83,17 @@ const UNDERSTOOD: Record<string, readonly [input: string, ...requests: readonly 
 };
 
 const REFUSED: Record<string, readonly [input: string, failure: string]> = {
-  "a count that is no number": ["*x\r\n", "invalid multibulk length"],
+  "a non-numeric count": ["*x\r\n", "invalid multibulk length"],
   "a count that is missing": ["*\r\n", "invalid multibulk length"],
   "a count with a leading zero": ["*01\r\n", "invalid multibulk length"],
   "a count with a plus sign": ["*+1\r\n", "invalid multibulk length"],
   "a count with a bare line feed": ["*1\n$4\r\nPING\r\n", "invalid multibulk length"],
   "a count beyond the limit": ["*9\r\n", "invalid multibulk length"],
-  "a count that no number holds": ["*99999999999999999999\r\n", "invalid multibulk length"],
+  "a count that overflows": ["*99999999999999999999\r\n", "invalid multibulk length"],
   "a count that does not end": [`*${"1".repeat(49)}`, "too big mbulk count string"],
   "a word without its length": ["*1\r\nPING\r\n", "expected '$', got 'P'"],
   "a word with another type": ["*2\r\n$3\r\nGET\r\n:1\r\n", "expected '$', got ':'"],
-  "a length that is no number": ["*1\r\n$x\r\n", "invalid bulk length"],
+  "a non-numeric length": ["*1\r\n$x\r\n", "invalid bulk length"],
   "a length below zero": ["*1\r\n$-1\r\n", "invalid bulk length"],
   "a length beyond the limit": ["*1\r\n$21\r\n", "invalid bulk length"],
   "a length that does not end": [`*1\r\n$${"1".repeat(49)}`, "too big bulk count string"],
@@ -104,36 +104,36 @@ const REFUSED: Record<string, readonly [input: string, failure: string]> = {
   "a line that does not end": ["x".repeat(50), "too big inline request"],
   "quotes that are not closed": [`GET "a\r\n`, "unbalanced quotes in request"],
   "single quotes that are not closed": [`GET 'a\\'\r\n`, "unbalanced quotes in request"],
-  "a quote in the midst of a word": [`GET "a"b\r\n`, "unbalanced quotes in request"],
+  "text after a closing quote": [`GET "a"b\r\n`, "unbalanced quotes in request"],
 };
 
 for (const [name, [input, ...requests]] of Object.entries(UNDERSTOOD)) {
-  Deno.test(`RequestParser understands ${name}, wherever it is cut`, () => {
+  Deno.test(`RequestParser parses ${name}, however it is split`, () => {
     assertHowever(input, { requests, failure: null });
   });
 }
 
 for (const [name, [input, failure]] of Object.entries(REFUSED)) {
-  Deno.test(`RequestParser refuses ${name}, wherever it is cut, behind what came before`, () => {
+  Deno.test(`RequestParser rejects ${name} after earlier requests, however it is split`, () => {
     assertHowever(request("PING") + input, { requests: [["PING"]], failure: `Protocol error: ${failure}` });
   });
 }
 
-/** At once, byte by byte, and in two pieces with every cut. */
+/** The input whole, byte by byte, and split in two at every position. */
 function assertHowever(input: string, expected: Parsed): void {
   assertEquals(parse([input], KEPT), expected);
   assertEquals(parse([...input], KEPT), expected);
   for (let at = 1; at < input.length; at++) assertEquals(parse(cut(input, [at]), KEPT), expected);
 }
 
-Deno.test("RequestParser understands nothing any more behind an error", () => {
+Deno.test("RequestParser stops after an error", () => {
   assertEquals(parse(["*x\r\n", request("PING")]), {
     requests: [],
     failure: "Protocol error: invalid multibulk length",
   });
 });
 
-Deno.test("RequestParser keeps strangers short, as Redis does", () => {
+Deno.test("RequestParser applies lower limits before authentication", () => {
   const unauthenticatedClient = { authenticated: false };
   const unauthenticated = (what: string) => `Protocol error: unauthenticated ${what} length`;
   assertEquals(parse([request(..."0123456789")], unauthenticatedClient).failure, null);
@@ -142,7 +142,7 @@ Deno.test("RequestParser keeps strangers short, as Redis does", () => {
   assertEquals(parse([request("x".repeat(16_385))], unauthenticatedClient).failure, unauthenticated("bulk"));
 });
 
-Deno.test("RequestParser gives words that stay as they are, whatever comes later", () => {
+Deno.test("RequestParser never modifies words that it has returned", () => {
   const parser = new RequestParser(DEFAULT_RESP_LIMITS);
   const random = seededRandom(7);
   const given: [RespRequest, readonly string[]][] = [];
@@ -154,7 +154,7 @@ Deno.test("RequestParser gives words that stay as they are, whatever comes later
   for (const [words, texts] of given) assertEquals(words.map(characters), texts);
 });
 
-Deno.test("RequestParser reads a large word into a place of its own, without copying it afterwards", () => {
+Deno.test("RequestParser reads a large word directly into its own buffer", () => {
   const parser = new RequestParser(DEFAULT_RESP_LIMITS);
   give(parser, bytes("*2\r\n$3\r\nSET\r\n$100000\r\n"));
   const value = seededRandom(1).bytes(100_000);
@@ -169,7 +169,7 @@ Deno.test("RequestParser reads a large word into a place of its own, without cop
   assertStrictEquals(words[1].buffer, room.buffer);
 });
 
-Deno.test("RequestParser sets memory aside for what has arrived, not for what was announced", () => {
+Deno.test("RequestParser allocates for received bytes, not for the announced length", () => {
   const parser = new RequestParser(DEFAULT_RESP_LIMITS);
   give(parser, bytes(`*1\r\n$${64 * 1024 * 1024}\r\nx`));
   assertLessOrEqual(parser.room().buffer.byteLength, 1024 * 1024);
@@ -178,7 +178,7 @@ Deno.test("RequestParser sets memory aside for what has arrived, not for what wa
   assertLessOrEqual(parser.room().buffer.byteLength, 2 * (piece.length + 1));
 });
 
-Deno.test("RequestParser puts a large word together from pieces of any size", () => {
+Deno.test("RequestParser assembles a large word from chunks of any size", () => {
   const value = seededRandom(2).bytes(1_500_000);
   const input = new Uint8Array([
     ...bytes(`*2\r\n$3\r\nGET\r\n$${value.length}\r\n`),
@@ -194,7 +194,7 @@ Deno.test("RequestParser puts a large word together from pieces of any size", ()
   }
 });
 
-Deno.test("RequestParser gives back whatever requests were written, however they are cut", () => {
+Deno.test("RequestParser round-trips random requests, however they are split", () => {
   const words = fc.array(
     fc.oneof(fc.string({ unit: "binary-ascii" }), fc.uint8Array({ maxLength: 40 }).map(characters)),
     { minLength: 1, maxLength: 6 },
@@ -209,7 +209,7 @@ Deno.test("RequestParser gives back whatever requests were written, however they
   );
 });
 
-Deno.test("RequestParser makes the same of damaged inputs, however they are cut, and never throws", () => {
+Deno.test("RequestParser handles corrupt input the same however it is split, and never throws", () => {
   const random = seededRandom(2024);
   const below = (n: number): number => Math.floor(random.next() * n);
   const pieces = [

@@ -45,7 +45,7 @@ async function readAll(connection: Deno.TcpConn): Promise<string> {
   return text;
 }
 
-test("respServer() listens on a free port, answers, and ends", async () => {
+test("respServer() listens on a free port, replies and closes", async () => {
   const server = start();
   assertMatch(server.address, /^127\.0\.0\.1:[1-9]\d*$/);
   const connection = await connect(server);
@@ -88,7 +88,7 @@ test("a client that closes its side gets all of its answers", async () => {
   await server.close();
 });
 
-test("a client gets the error, although it had more to say", async () => {
+test("a client receives a protocol error even if it sent more data", async () => {
   const server = start();
   const connection = await connect(server);
   await send(connection, `*x\r\n${"PING\r\n".repeat(50_000)}`);
@@ -97,7 +97,7 @@ test("a client gets the error, although it had more to say", async () => {
   await server.close();
 });
 
-test("large values go both ways", async () => {
+test("large values round-trip", async () => {
   const server = start();
   const connection = await connect(server);
   const value = "0123456789abcdef".repeat(80_000);
@@ -108,7 +108,7 @@ test("large values go both ways", async () => {
   await server.close();
 });
 
-test("a client that never reads does not make the server hold more than the limit", async () => {
+test("a client that never reads cannot make the server buffer more than the limit", async () => {
   const server = start({ limits: { maxUnwrittenBytes: 100_000 } });
   const connection = await connect(server);
   const value = "x".repeat(50_000);
@@ -118,7 +118,7 @@ test("a client that never reads does not make the server hold more than the limi
     for (let i = 0; i < total; i++) await send(connection, ping);
     await connection.closeWrite();
   })();
-  // What it has read and not written fits into its limit and one read; the rest is in the sockets' buffers or unsent.
+  // The server holds at most its limit plus one read. The rest is in socket buffers or unsent.
   const answer = readAllOf(connection, total * (value.length + "$50000\r\n\r\n".length));
   let most = 0;
   while (server.counters().requests < total) {
@@ -133,7 +133,7 @@ test("a client that never reads does not make the server hold more than the limi
   await server.close();
 });
 
-/** Reads so many bytes and throws them away. */
+/** Reads and discards a number of bytes. */
 async function readAllOf(connection: Deno.TcpConn, total: number): Promise<boolean> {
   const buffer = new Uint8Array(65_536);
   for (let got = 0; got < total;) {
@@ -144,7 +144,7 @@ async function readAllOf(connection: Deno.TcpConn, total: number): Promise<boole
   return true;
 }
 
-test("the server goes on when clients come and go at once, in the midst of what they say", async () => {
+test("the server survives clients that disconnect mid-request", async () => {
   const server = start({ limits: { maxConnections: 20 } });
   for (let round = 0; round < 10; round++) {
     const connections = await Promise.all(Array.from({ length: 30 }, () => connect(server)));
@@ -155,7 +155,7 @@ test("the server goes on when clients come and go at once, in the midst of what 
   }
   let connection = await connect(server);
   await send(connection, "PING\r\n");
-  while (await readReply(connection) !== "+PONG\r\n") { // the others have not gone yet
+  while (await readReply(connection) !== "+PONG\r\n") { // Earlier clients still occupy the slots.
     connection.close();
     connection = await connect(server);
     await send(connection, "PING\r\n");

@@ -1,5 +1,5 @@
 /**
- * A server on sockets that a test holds in its hand.
+ * A server on fake sockets.
  *
  * @module
  */
@@ -26,13 +26,12 @@ class TimerClock implements Clock {
   soon(callback: () => void): void {
     void turn().then(callback);
   }
-  /** The time of every timer has come. */
+  /** Fires every pending timer. */
   fire(): void {
     for (const timer of [...this.timers]) timer();
   }
 }
 
-/** A server on a listener that is none. */
 export class Setup {
   readonly node = new FakeNode();
   readonly clock = new TimerClock();
@@ -45,7 +44,6 @@ export class Setup {
     this.server = new Acceptor(this.listener, { listen: "", node, clock, logger, ...options });
   }
 
-  /** A client that has connected. */
   async connect(socket = new FakeSocket()): Promise<FakeSocket> {
     this.listener.give(socket);
     await settle();
@@ -53,7 +51,7 @@ export class Setup {
   }
 }
 
-/** Until nothing happens any more by itself. */
+/** Waits until pending callbacks have run. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await turn();
 }

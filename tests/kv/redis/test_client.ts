@@ -1,5 +1,5 @@
 /**
- * A Redis client and its part of the server, without a socket.
+ * A client wired directly to a request handler, without a socket.
  *
  * @module
  */
@@ -20,10 +20,9 @@ import { type LogFields, type Logger, silentLogger } from "../../../effects/runt
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { FakeNode } from "./fake_node.ts";
 
-/** The end of an error for which the request is not to blame. */
+/** The suffix of an error that the cluster caused. */
 export const CLUE = " (node 1, 1970-01-01T00:00:00.000Z)";
 
-/** What a test can set. */
 export interface TestClientOptions {
   readonly node?: FakeNode;
   readonly password?: () => Option<string>;
@@ -34,9 +33,8 @@ export interface TestClientOptions {
   readonly logger?: Logger;
 }
 
-/** A clock that a test moves. */
+/** A clock whose time the test sets. */
 export class SettableClock implements Clock {
-  /** The time. */
   time = 0;
   now = (): number => this.time;
   after(): never {
@@ -53,7 +51,6 @@ export class TestClient {
   readonly clock = new SettableClock();
   readonly client: Client;
   readonly server: ServerContext;
-  /** What the handler waits for. */
   waitsFor: Waiting = "bytes";
   readonly handler: RequestHandler;
 
@@ -94,7 +91,7 @@ export class TestClient {
     });
   }
 
-  /** Sends bytes, as they are. */
+  /** Sends raw bytes. */
   send(input: string | Bytes): void {
     let rest = typeof input === "string" ? bytes(input) : input;
     while (rest.length > 0) {
@@ -107,12 +104,11 @@ export class TestClient {
     }
   }
 
-  /** Goes on as far as possible. */
   advance(): void {
     this.waitsFor = this.handler.advance();
   }
 
-  /** The replies since the last call, when nothing is under way any more. */
+  /** Returns the replies since the last call, once the handler stops making progress. */
   async replies(): Promise<string> {
     await turn();
     const received = this.handler.writer.take().map((segment) => characters(segment)).join("");
@@ -125,7 +121,7 @@ export class TestClient {
     return received;
   }
 
-  /** Sends a line as an inline command, and returns what is answered. */
+  /** Sends an inline command and returns its reply. */
   ask(line: string): Promise<string> {
     this.send(`${line}\r\n`);
     return this.replies();
@@ -137,26 +133,26 @@ export function turn(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }
 
-/** A request as clients send it. */
+/** Encodes a request as a RESP array. */
 export function request(...words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
 }
 
-/** Bytes, one for each character. */
+/** Encodes Latin-1. */
 export function bytes(text: string): Bytes {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-/** Characters, one for each byte. */
+/** Decodes Latin-1. */
 export function characters(bytes: Bytes): string {
   let text = "";
   for (let i = 0; i < bytes.length; i++) text += String.fromCharCode(bytes[i]);
   return text;
 }
 
-/** A logger that remembers. */
+/** A logger that records its messages. */
 export class MemoryLogger implements Logger {
-  /** Sentences with their levels. */
+  /** Entries of the form `level: message`. */
   readonly lines: string[] = [];
   log(level: string, message: string, _fields?: LogFields): void {
     this.lines.push(`${level}: ${message}`);

@@ -1,20 +1,20 @@
 /**
- * What applications rely on, and how it was broken.
+ * Checks the guarantees that applications rely on, and returns the violations.
  *
  * @module
  */
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
 import { wait } from "../../../effects/runtime/clock/wait.ts";
-import { type Keeper, type Library, LIMIT, type Limiter, type Locker } from "./libraries.ts";
+import { type Library, LIMIT, type Limiter, type Locker, type ValueStore } from "./libraries.ts";
 import { duringOutages, type Step, type Store } from "./outages.ts";
 
 type Libraries<A> = Readonly<Record<string, Library<A>>>;
 
-/** Saves values at one node and loads them at another one; says which were lost, or old. */
-export async function lostValues(libraries: Libraries<Keeper>, store: Store): Promise<readonly string[]> {
+/** Writes on one node and reads on another. Returns the lost or stale values. */
+export async function lostValues(libraries: Libraries<ValueStore>, store: Store): Promise<readonly string[]> {
   await using scope = new AsyncDisposableStack();
   const lost: string[] = [];
-  const saved: { readonly key: string; readonly load: Keeper["load"]; value: number }[] = [];
+  const saved: { readonly key: string; readonly load: ValueStore["load"]; value: number }[] = [];
   const check = async ({ key, load, value }: typeof saved[number], when: string): Promise<void> => {
     const found = await load(key);
     if (!(Number(found) >= value)) lost.push(`${key} was ${value}, and ${when} ${found}`);
@@ -32,7 +32,7 @@ export async function lostValues(libraries: Libraries<Keeper>, store: Store): Pr
         current.value = next;
         await check(current, "then");
       } catch (cause) {
-        current = begin(); // what has failed may still be written, after the next one
+        current = begin(); // A failed write may still be applied later, so switch to a new key.
         throw cause;
       }
     };
@@ -42,11 +42,11 @@ export async function lostValues(libraries: Libraries<Keeper>, store: Store): Pr
   return lost;
 }
 
-/** Takes a lock with two clients of each library; says who had it while somebody else did. Whoever has it in an outage keeps it. */
+/** Contends for a lock with two clients per library, holding it through outages. Returns the overlaps. */
 export async function locksHeldTwice(libraries: Libraries<Locker>, store: Store): Promise<readonly string[]> {
   await using scope = new AsyncDisposableStack();
   const twice: string[] = [];
-  const ms = 5_000; // a lock that nobody gives back, because its holder has heard nothing, is free again then
+  const ms = 5_000; // The TTL frees a lock whose acquisition was never acknowledged.
   const nobody = { by: "nobody", until: 0 };
   let held = nobody;
   let isOut = false;
@@ -60,12 +60,12 @@ export async function locksHeldTwice(libraries: Libraries<Locker>, store: Store)
       do await wait(1, systemClock); while (isOut && systemClock.now() < until);
       if (held === mine) held = nobody;
       await release();
-      await wait(100, systemClock); // the others ask again only now and then
+      await wait(100, systemClock); // Gives the polling clients a chance.
     })
   );
   const fail = async (): Promise<void> => {
     isOut = true;
-    while (held === nobody) await wait(1, systemClock); // just taken is when it can be lost
+    while (held === nobody) await wait(1, systemClock); // A lock that was just acquired is the most likely to be lost.
     await store.fail();
     isOut = false;
   };
@@ -73,7 +73,7 @@ export async function locksHeldTwice(libraries: Libraries<Locker>, store: Store)
   return twice;
 }
 
-/** Asks for many people with two clients of each library; says who was allowed too much. */
+/** Consumes rate limits with two clients per library. Returns the users that exceeded theirs. */
 export async function exceededLimits(libraries: Libraries<Limiter>, store: Store): Promise<readonly string[]> {
   await using scope = new AsyncDisposableStack();
   const allowed = new Map<string, number>();
@@ -93,11 +93,11 @@ export async function exceededLimits(libraries: Libraries<Limiter>, store: Store
     });
   });
   await duringOutages((await Promise.all(steps)).flat(), store);
-  for (const one of asks) await ask(one); // who was refused once, still is
+  for (const one of asks) await ask(one); // An exhausted limit must stay exhausted.
   return [...allowed].filter(([, times]) => times > LIMIT).map(([who, times]) => `${who}: ${times} times`);
 }
 
-/** Clients of a library, each at another node. */
+/** Connects `count` clients, each to a different node. */
 function clients<A>(
   count: number,
   open: Library<A>,

@@ -1,10 +1,10 @@
 /**
- * What Redis answers: every reply here is one of redis-server 7.0.15, in the order of the requests, from an empty database.
+ * Replies recorded from redis-server 7.0.15. Each scenario starts with an empty database.
  *
  * @module
  */
 
-/** Inline commands, and the reply to each: bytes as characters, its last line break left out, and `\n` for the others. */
+/** Inline commands and their replies, in Latin-1, with CRLF shortened to LF and the final one omitted. */
 export interface Scenario {
   readonly name: string;
   readonly steps: readonly (readonly [line: string, reply: string])[];
@@ -13,8 +13,7 @@ export interface Scenario {
 const GREETING = "$6\nserver\n$5\nredis\n$7\nversion\n$6\n7.0.15\n$5\nproto\n:VERSION\n$2\nid\n:7\n$4\nmode\n" +
   "$10\nstandalone\n$4\nrole\n$6\nmaster\n$7\nmodules\n*0";
 
-/** What has to be answered as Redis does. */
-export const AS_REDIS: readonly Scenario[] = [
+export const SCENARIOS: readonly Scenario[] = [
   {
     name: "PING and ECHO",
     steps: [
@@ -195,7 +194,7 @@ export const AS_REDIS: readonly Scenario[] = [
     ],
   },
   {
-    name: "a key without characters, and cursors of any form",
+    name: "the empty key and unusual cursors",
     steps: [
       ['SET "" v', "+OK"],
       ["KEYS *", "*1\n$0\n"],
@@ -262,7 +261,7 @@ export const AS_REDIS: readonly Scenario[] = [
     ],
   },
   {
-    name: "lifetimes and bits in a transaction",
+    name: "TTLs and bits in a transaction",
     steps: [
       ["MULTI", "+OK"],
       ["SET k v EX 10", "+QUEUED"],
@@ -487,7 +486,7 @@ export const AS_REDIS: readonly Scenario[] = [
     ],
   },
   {
-    name: "SET with a lifetime",
+    name: "SET with a TTL",
     steps: [
       ["SET k v EX 10", "+OK"],
       ["TTL k", ":10"],
