@@ -101,9 +101,14 @@ export function withPortablePow<A>(work: () => A): A {
 async function withoutConfiguration<A>(work: () => Promise<A>): Promise<A> {
   const { default: process } = await import("node:process");
   const { env } = process;
-  process.env = new Proxy(env, {
+  // With `env` as the target, the proxy's invariant checks would still read the variable.
+  process.env = new Proxy({}, {
     get: (_, name) => name === "FENGARICONF" ? undefined : Reflect.get(env, name),
     set: (_, name, value) => Reflect.set(env, name, value),
+    has: (_, name) => name in env,
+    ownKeys: () => Reflect.ownKeys(env),
+    deleteProperty: (_, name) => Reflect.deleteProperty(env, name),
+    getOwnPropertyDescriptor: (_, name) => Reflect.getOwnPropertyDescriptor(env, name),
   });
   try {
     return await work();

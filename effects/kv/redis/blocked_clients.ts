@@ -19,6 +19,8 @@ import type { RespRequest } from "./request_parser.ts";
 const MAX_IDLE_EVENTS = 1_000;
 /** Longer timers overflow. */
 const MAX_TIMER_MS = 0x7fff_ffff;
+/** One woken client can wake another, and on a busy queue that never ends. */
+const MAX_CHAINED_WAKEUPS = 4;
 const EXISTS = fromLatin1("exists");
 
 class Waiter {
@@ -42,6 +44,7 @@ export class BlockedClients {
   readonly #access: NodeAccess;
   readonly #backend: Backend;
   readonly #byKey = new Map<string, Set<Waiter>>();
+  readonly #retries = new Set<Promise<unknown>>();
   #watch: AbortController | undefined;
 
   constructor(access: NodeAccess, backend: Backend) {
@@ -81,6 +84,19 @@ export class BlockedClients {
     }
   }
 
+  /** Whether woken clients are being served. */
+  get isServing(): boolean {
+    return this.#retries.size > 0;
+  }
+
+  /** Redis serves blocked clients before the next command. A request that would notice the difference waits here. */
+  async served(): Promise<void> {
+    for (let i = 0; i < MAX_CHAINED_WAKEUPS && this.isServing; i++) {
+      await Promise.allSettled(this.#retries);
+      await new Promise<void>((resolve) => this.#access.clock.soon(resolve));
+    }
+  }
+
   /** Stops following the log. */
   close(): void {
     this.#watch?.abort();
@@ -103,17 +119,26 @@ export class BlockedClients {
           await new Promise<void>((resolve) => waiter.wake = resolve);
         }
         waiter.isSignaled = false;
-        // A local read is much cheaper than a pop that finds nothing.
-        const [existing] = waiter.result ? [] : await this.#backend.read([{ requests: [[EXISTS, ...keys]] }], true);
-        if (waiter.result !== undefined) return waiter.result;
-        if (existing.type === "Integer" && existing.value === 0) continue;
-        const reply = await retry();
-        if (reply.type !== "Blocked") return reply;
+        const retrying = this.#retry(waiter, keys, retry);
+        this.#retries.add(retrying);
+        const reply = await retrying.finally(() => this.#retries.delete(retrying));
+        if (reply !== undefined && reply.type !== "Blocked") return reply;
       }
     } finally {
       this.count--;
       cancel?.();
     }
+  }
+
+  async #retry(
+    waiter: Waiter,
+    keys: readonly Bytes[],
+    retry: () => Promise<RespReply>,
+  ): Promise<RespReply | undefined> {
+    if (waiter.result !== undefined) return waiter.result;
+    // A local read is much cheaper than a pop that finds nothing.
+    const [existing] = await this.#backend.read([{ requests: [[EXISTS, ...keys]] }], true);
+    return waiter.result ?? (existing.type === "Integer" && existing.value === 0 ? undefined : await retry());
   }
 
   /** Wakes every reader of a key, and the first client that pops each type. */

@@ -58,8 +58,8 @@ export async function duringOutages(steps: readonly Step[], { fail }: Store): Pr
   await Promise.all(workers);
 }
 
-/** Runs `work` on three RaftKV processes. */
-export function withRaftKv(work: (store: Store) => Promise<void>): Promise<void> {
+/** Runs `work` on three RaftKV processes. The `spared` node transfers its leadership instead of being killed. */
+export function withRaftKv(work: (store: Store) => Promise<void>, { spared = 0 } = {}): Promise<void> {
   return inFolder(async (folder) => {
     const cluster = new ProcessCluster({ nodes: 3, folder, electionMs: 500, heartbeatMs: 50, proxied: true });
     cluster.links.begin(() => ({ delayMs: DELAY_MS }));
@@ -70,7 +70,10 @@ export function withRaftKv(work: (store: Store) => Promise<void>): Promise<void>
       await work({
         ports: cluster.ids.map((id) => Number(portOf(cluster.place(id).resp))),
         async fail() {
-          const id = await leader();
+          let id = await leader();
+          for (; id === spared; id = await leader()) {
+            await run("redis-cli", ["-p", portOf(cluster.place(id).resp), "RAFT", "TRANSFER"]);
+          }
           await cluster.kill(id);
           await leader();
           right(await cluster.start(id));

@@ -3,7 +3,6 @@
  *
  * @module
  */
-import { assert } from "@std/assert";
 import type { Call } from "../../../effects/kv/engine/call.ts";
 import { forProtocol, type RespReply } from "../../../effects/kv/engine/reply.ts";
 import { asLatin1, fromLatin1 } from "../../../effects/kv/engine/words.ts";
@@ -36,7 +35,7 @@ export class Replica {
 
   async call(...calls: readonly Call[]): Promise<readonly RespReply[]> {
     const [reply] = await this.apply({ type: "Run", cf: "default", calls });
-    assert(reply.type === "Ran", reply.type);
+    if (reply.type !== "Ran") throw new Error(`unexpected reply ${reply.type}`);
     return reply.replies;
   }
 

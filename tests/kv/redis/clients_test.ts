@@ -42,7 +42,7 @@ function cli(port: number, args: readonly string[], input = ""): Promise<Program
 }
 
 Deno.test(
-  await testWith("redis-cli", "carries out commands", async (port) => {
+  await testWith("redis-cli", "runs commands", async (port) => {
     const expected: readonly (readonly [args: readonly string[], out: string])[] = [
       [["SET", "k", "v"], "OK"],
       [["GET", "k"], "v"],
@@ -64,7 +64,7 @@ Deno.test(
 );
 
 Deno.test(
-  await testWith("redis-cli", "goes on line by line, and knows the commands", async (port) => {
+  await testWith("redis-cli", "reads commands from its input and shows their docs", async (port) => {
     const { out } = await cli(port, [], 'SET "a b" "c\\x00d"\nGET "a b"\nQUIT\n');
     assertEquals(out, "OK\nc\0d\n");
     assertMatch(
@@ -75,14 +75,14 @@ Deno.test(
 );
 
 Deno.test(
-  await testWith("redis-cli", "does not get in without the password", async (port) => {
+  await testWith("redis-cli", "is rejected without the password", async (port) => {
     const { out } = await run("redis-cli", ["-p", String(port), "--no-raw", "GET", "k"]);
     assertEquals(out.trimEnd(), "(error) NOAUTH Authentication required.");
   }),
 );
 
 Deno.test(
-  await testWith("redis-cli", "inserts a mass of keys through a pipe, and finds them", async (port) => {
+  await testWith("redis-cli", "bulk-loads keys with --pipe", async (port) => {
     const lines = Array.from({ length: 3_000 }, (_, i) => `SET key:${i} ${i}\r\n`).join("");
     assertMatch((await cli(port, ["--pipe"], lines)).out, /errors: 0, replies: 3000/);
     assertEquals((await cli(port, ["DBSIZE"])).out, "3000\n");

@@ -10,22 +10,9 @@ import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { startThree } from "../cluster.ts";
 import { rejection } from "./fake_node.ts";
-import type { FakeSocket } from "./fake_socket.ts";
 import { readReply } from "./real_clients.ts";
-import { settle, Setup } from "./setup.ts";
+import { ask, settle, Setup, take } from "./setup.ts";
 import { bytes, request, TestClient } from "./test_client.ts";
-
-/** Sends `input` and returns the replies. */
-async function ask(socket: FakeSocket, input: string): Promise<string> {
-  socket.writes.length = 0;
-  socket.give(input.replaceAll("\n", "\r\n"));
-  await settle();
-  return take(socket);
-}
-
-function take(socket: FakeSocket): string {
-  return socket.writes.splice(0).join("").replaceAll("\r\n", " ").trimEnd();
-}
 
 Deno.test("channel and pattern subscribers receive messages", async () => {
   const setup = new Setup();

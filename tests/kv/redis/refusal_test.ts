@@ -29,10 +29,10 @@ Deno.test("a connection with a rejected SELECT is eventually closed", async () =
   const redis = new TestClient();
   await redis.ask("SELECT 1");
   redis.clock.time = 9_000;
-  assertMatch(await redis.ask("GET a"), /SELECT was refused/);
+  assertMatch(await redis.ask("GET a"), /SELECT was rejected/);
   assertEquals(redis.waitsFor, "bytes");
   redis.clock.time = 11_000;
-  assertMatch(await redis.ask("GET a"), /SELECT was refused/);
+  assertMatch(await redis.ask("GET a"), /SELECT was rejected/);
   assertEquals(redis.waitsFor, "nothing");
 });
 

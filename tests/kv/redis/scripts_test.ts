@@ -84,6 +84,7 @@ const FAILURES: Readonly<Record<string, RegExp>> = {
   "error('no')": /^-ERR user_script:1: no script/,
   "error({err = 'NO way'})": /^-NO way script/,
 
+  "return loadstring(string.dump(function() end))()": /attempt to call a nil value/,
   "return cjson.encode({f = redis.call})": /Cannot serialise function/,
   "#!js\nreturn 1": /^-ERR Unexpected engine in script shebang: #!js$/,
   "#!lua flags=x\nreturn 1": /^-ERR Unexpected flag in script shebang: x$/,
@@ -92,7 +93,6 @@ const FAILURES: Readonly<Record<string, RegExp>> = {
 /** Errors that only RaftKV gives. */
 const OTHER_FAILURES: Readonly<Record<string, RegExp>> = {
   "redis.call('pfadd', 'a', 'b')": /^-ERR unknown command 'pfadd'.*does not support HyperLogLog/,
-  "return string.dump(function() end)": /string.dump is not supported/,
   "return 1 // 2": /unexpected symbol near '\/\/'/,
   "_ENV = nil": /unexpected symbol near '_ENV'/,
   "return (function(...) return arg.n end)()": /nonexistent global variable 'arg'/,

@@ -55,3 +55,15 @@ export class Setup {
 export async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await turn();
 }
+
+/** Sends `input` and returns the replies. */
+export async function ask(socket: FakeSocket, input: string): Promise<string> {
+  socket.writes.length = 0;
+  socket.give(input.replaceAll("\n", "\r\n"));
+  await settle();
+  return take(socket);
+}
+
+export function take(socket: FakeSocket): string {
+  return socket.writes.splice(0).join("").replaceAll("\r\n", " ").trimEnd();
+}

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Bytes } from "../../../../core/entry.ts";
-import { concatBytes } from "../../../runtime/bytes.ts";
+import { compareBytes, concatBytes } from "../../../runtime/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
 import { command } from "../../engine/definition.ts";
 import { parseDouble } from "../../engine/doubles.ts";
@@ -13,7 +13,7 @@ import { integer } from "../../engine/reply.ts";
 import { asLatin1 } from "../../engine/words.ts";
 import type { Tree } from "../../machine/tree.ts";
 import { int, parseOptions, type Ranks, ranksOf } from "../parse.ts";
-import { decodeScore, orderKey, orderKeyAfter, readRanks, scoredReply, storeScored, takeRanks } from "./scores.ts";
+import { orderKey, orderKeyAfter, readRanks, SCORE_BYTES, scoredReply, storeScored, takeRanks } from "./scores.ts";
 
 type RangeKind = "rank" | "score" | "lex";
 
@@ -141,11 +141,19 @@ function scoreBound(word: Bytes, isUpper: boolean): (order: Tree) => number {
   return (order) => order.rank(isExclusive === isUpper ? orderKey(score) : orderKeyAfter(score));
 }
 
-/** As in Redis, the result is only defined if all members have the same score. */
+/** As in Redis, the result is only defined if the order by score is also lexicographic. */
 function lexBound(word: Bytes, isUpper: boolean): (order: Tree) => number {
   const marker = asLatin1(word, 1);
   if (word.length === 1 && "+-".includes(marker)) return ({ size }) => marker === "+" ? size : 0;
   if (marker !== "(" && marker !== "[") fail("min or max not valid string range item");
   const member = concatBytes([word.subarray(1), new Uint8Array((marker === "(") === isUpper ? 0 : 1)]);
-  return (order) => order.rank(orderKey(decodeScore(order.at(0).key), member));
+  return (order) => {
+    let low = 0;
+    for (let high = order.size; low < high;) {
+      const middle = Math.floor((low + high) / 2);
+      if (compareBytes(order.at(middle).key.subarray(SCORE_BYTES), member) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
 }

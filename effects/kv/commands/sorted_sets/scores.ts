@@ -15,7 +15,7 @@ export interface Scored {
   readonly score: number;
 }
 
-const SCORE_BYTES = 8;
+export const SCORE_BYTES = 8;
 const DOUBLE = new DataView(new ArrayBuffer(SCORE_BYTES));
 
 /** Encodes a score so that byte order is numeric order, followed by `member`. */

@@ -23,7 +23,6 @@ import {
 import type { Interpreter } from "../interpreter.ts";
 import { meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
-import { unsupported } from "./base.ts";
 import { Matcher } from "./pattern.ts";
 
 export function stringLibrary<State>(lua: Interpreter<State>): Library {
@@ -71,7 +70,8 @@ export function stringLibrary<State>(lua: Interpreter<State>): Library {
     gfind: gmatch,
     gsub: (args) => substitute(args, index),
     format,
-    dump: unsupported("string.dump"),
+    // Only the signature of a binary chunk. As in Redis, it cannot be loaded.
+    dump: (args) => args.function(1) && "\x1bLuaQ",
   };
 }
 

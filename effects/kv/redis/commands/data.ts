@@ -37,6 +37,9 @@ export function dataCommand(command: DataCommand): CommandSpec {
         }
       }
       const call = backend.callOf([request]);
+      if (!isWrite && (group === "list" || group === "sorted-set") && server.blocked.isServing) {
+        return alone(() => server.blocked.served().then(async () => (await backend.read([call], client.readOnly))[0]));
+      }
       return isWrite || group === "scripting" && !backend.hasEngine
         ? backend.callAction(call)
         : { type: "Read", call, stale: client.readOnly };

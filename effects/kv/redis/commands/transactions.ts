@@ -103,10 +103,11 @@ function exec(
     ...tokens.length > 0 ? { watched: tokens } : {},
   };
   const usesLog = expected.length > 0 || commands.some(({ isWrite, group }) => isWrite || group === "scripting");
-  if (expected.length === 0 && found.every(({ spec }) => spec.data !== undefined && spec.group !== "pubsub")) {
+  if (watched.length === 0 && found.every(({ spec }) => spec.data !== undefined && spec.group !== "pubsub")) {
     return usesLog ? backend.callAction(call) : { type: "Read", call, stale: false };
   }
   return alone(async () => {
+    if (watched.length > 0) await server.blocked.served();
     const [result] = usesLog ? [await backend.run(call, expected)] : await backend.read([call], false);
     if (result.type !== "List") return result;
     const replies: RespReply[] = [];

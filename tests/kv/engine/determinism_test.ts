@@ -1,0 +1,66 @@
+/**
+ * Replicas reach byte-identical states.
+ *
+ * @module
+ */
+import { assertEquals, assertMatch } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import { fileURLToPath } from "node:url";
+import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
+import { kvMerging } from "../../../effects/kv/machine/merging.ts";
+import { kvReplyCodec } from "../../../effects/kv/machine/reply_codec.ts";
+import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
+import type { KvStore } from "../../../effects/kv/store/store.ts";
+import { longTest, times } from "../../long.ts";
+import { isGranted } from "../../permissions.ts";
+import { isInstalled, run } from "../redis/real_clients.ts";
+import { withSqlite } from "../store/sqlite_support.ts";
+import { callOf, Replica } from "./replica.ts";
+import { workload } from "./workload.ts";
+import { right } from "../../either.ts";
+
+/** One replica merges its commands. The other decodes them, applies them singly, serves reads, restarts and is restored. */
+async function assertSameState(store: KvStore): Promise<void> {
+  const [one, other] = [new Replica(), new Replica(store)];
+  for (const [round, commands] of workload(2, times(2_000, 120)).entries()) {
+    other.time = one.time += 10;
+    const replies = kvMerging.split((await one.apply(kvMerging.merge(commands)))[0], commands);
+    for (const [i, command] of commands.entries()) {
+      const [reply] = await other.apply(right(kvCommandCodec.decode(kvCommandCodec.encode(command))));
+      assertEquals(
+        kvReplyCodec.encode(right(kvReplyCodec.decode(kvReplyCodec.encode(reply)))),
+        kvReplyCodec.encode(replies[i]),
+      );
+      if ((round + i) % 7 === 0) other.restart();
+    }
+    await other.machine.query({ type: "Read", cf: "default", calls: [callOf(["randomkey"], ["scan", 0, "count", 1])] });
+    if (round % 40 === 39) assertEquals(await other.machine.digest?.(), await one.machine.digest?.());
+    if (round === 79) await other.machine.restore(one.machine.snapshot(), { index: 400, records: [] });
+  }
+}
+
+describe("batch boundaries, reads, restarts and snapshots do not affect the state", () => {
+  it("in memory", () => assertSameState(memoryStore()));
+  it("in SQLite", { ignore: !isGranted("read", "write") }, () => withSqlite({ layerBytes: 50_000 }, assertSameState));
+});
+
+longTest("Deno, Node and Bun reach the same digest", async (t) => {
+  const [source, bundle] = [
+    fileURLToPath(new URL("print_digest.ts", import.meta.url)),
+    await Deno.makeTempFile({ suffix: ".mjs" }),
+  ];
+  try {
+    const expected = await run(Deno.execPath(), ["run", "--quiet", source]);
+    assertMatch(expected.out, /^\d{4,} \S+\n$/);
+    assertEquals((await run(Deno.execPath(), ["bundle", "--quiet", "--output", bundle, source])).code, 0);
+    for (const name of ["node", "bun"]) {
+      await t.step({
+        name,
+        ignore: !await isInstalled(name),
+        fn: async () => assertEquals(await run(name, [bundle]), expected),
+      });
+    }
+  } finally {
+    await Deno.remove(bundle);
+  }
+});

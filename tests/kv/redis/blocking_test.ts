@@ -1,0 +1,88 @@
+/**
+ * Blocking pops and reads.
+ *
+ * @module
+ */
+import { assertEquals, assertMatch } from "@std/assert";
+import { describe, it } from "@std/testing/bdd";
+import * as E from "fp-ts/lib/Either.js";
+import type { RequestOptions } from "../../../effects/runtime/node/raft_node.ts";
+import type { FakeSocket } from "./fake_socket.ts";
+import { ask, settle, Setup, take } from "./setup.ts";
+
+function withClients(name: string, test: (setup: Setup, ...clients: FakeSocket[]) => Promise<void>): void {
+  it(name, async () => {
+    const setup = new Setup();
+    await test(setup, await setup.connect(), await setup.connect(), await setup.connect());
+    await setup.server.close();
+  });
+}
+
+describe("a blocked client", () => {
+  withClients("is served in arrival order, before its later requests", async (_, first, second, writer) => {
+    assertEquals([
+      await ask(first, "BLPOP x l 0\n"),
+      await ask(second, "BLMOVE l m LEFT LEFT 0\n"),
+      await ask(first, "PING\n"),
+    ], ["", "", ""]);
+    assertMatch(await ask(writer, "INFO clients\n"), /blocked_clients:2/);
+    await ask(writer, "RPUSH l a b c\n");
+    assertEquals([take(first), take(second)], ["*2 $1 l $1 a +PONG", "$1 b"]);
+  });
+
+  withClients("is served before a later read of the list on its node", async ({ node }, client, writer) => {
+    await ask(client, "BLPOP l 0\n");
+    node.held = true;
+    await ask(writer, "RPUSH l a\n");
+    node.release();
+    await settle();
+    node.held = false;
+    assertEquals(await ask(writer, "LLEN l\n"), "");
+    node.release();
+    await settle();
+    assertEquals(take(writer), ":0");
+  });
+
+  withClients("gets nil after its timeout or CLIENT UNBLOCK", async ({ clock }, first, second, other) => {
+    await ask(first, "BZPOPMIN z 0\n");
+    await ask(second, "BRPOP l 0.5\n");
+    clock.fire();
+    assertEquals([await ask(other, "CLIENT UNBLOCK 1\n"), take(first), take(second)], [":1", "*-1", "*-1"]);
+  });
+
+  withClients("consumes nothing after it disconnects", async (_, client, writer) => {
+    await ask(client, "BLPOP l 0\n");
+    client.end();
+    await settle();
+    assertEquals([await ask(writer, "RPUSH l a\n"), await ask(writer, "LLEN l\n"), client.closed], [":1", ":1", true]);
+  });
+
+  withClients("keeps waiting while the key has another type, and wakes on RENAME", async (_, client, writer) => {
+    await ask(client, "BLPOP l 0\n");
+    await ask(writer, "SADD l a\n");
+    await ask(writer, "RPUSH m b\nRENAME m l\n");
+    assertEquals(take(client), "*2 $1 l $1 b");
+  });
+
+  withClients("reads only the stream entries added after XREAD $", async (_, first, second, writer) => {
+    await ask(writer, "XADD s 1 a 1\n");
+    for (const client of [first, second]) await ask(client, "XREAD BLOCK 0 STREAMS s $\n");
+    await ask(writer, "XADD s 2 b 2\n");
+    assertEquals([take(first), take(second)], Array(2).fill("*1 *2 $1 s *1 *2 $3 2-0 *2 $1 b $1 2"));
+  });
+
+  withClients("does not delay the server's shutdown", async ({ server }, client) => {
+    await ask(client, "BLPOP l 0\n");
+    await server.close();
+    assertEquals([client.closed, take(client)], [true, ""]);
+  });
+
+  withClients("has a pop with an unknown outcome retried under the same idempotency key", async ({ node }, client) => {
+    await ask(client, "RPUSH l a\n");
+    const [{ propose }, keys] = [node, [] as unknown[]];
+    node.about = { role: "follower" };
+    node.propose = async (command, options?: RequestOptions) =>
+      keys.push(options?.idempotencyKey) === 1 ? E.left({ type: "Timeout" }) : await propose.call(node, command);
+    assertEquals([await ask(client, "BLPOP l 0\n"), typeof keys[0], keys[1]], ["*2 $1 l $1 a", "string", keys[0]]);
+  });
+});
