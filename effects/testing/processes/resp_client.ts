@@ -5,6 +5,7 @@
  */
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
+import type { Socket } from "../../kv/redis/socket.ts";
 import type { Cancel, Clock } from "../../runtime/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
@@ -25,14 +26,14 @@ interface Waiting {
 
 /** A connection to a server. */
 export class RespClient {
-  readonly #connection: Deno.TcpConn;
+  readonly #connection: Socket;
   readonly #clock: Clock;
   readonly #waiting: Waiting[] = [];
   readonly #reading: Promise<void>;
   #writing: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  private constructor(connection: Deno.TcpConn, clock: Clock) {
+  constructor(connection: Socket, clock: Clock) {
     this.#connection = connection;
     this.#clock = clock;
     this.#reading = this.#read();

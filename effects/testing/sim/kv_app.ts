@@ -6,7 +6,7 @@
  */
 import type { Clock } from "../../runtime/clock/clock.ts";
 import { checkLinearizable } from "../history/linearizable.ts";
-import type { OperationRequest } from "../history/operation.ts";
+import type { Operation, OperationRequest } from "../history/operation.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../kv/mod.ts";
 import { type MemoryStore, memoryStore } from "../../kv/store/memory_store.ts";
 import { kvStateMachine } from "../../kv/machine/kv_state_machine.ts";
@@ -47,12 +47,13 @@ export function kvApp({ durable = false, stepLimit = STEP_LIMIT }: KvAppOptions 
     },
     command: (random) => inAnyForm(anyWrite(random)),
     query: (random) => queryOf(anyKey(random)),
-    judge: (operations) => judge(operations, stepLimit),
+    judge: (operations) => linearizabilityFailure(kvHistory(operations), stepLimit),
   };
 }
 
-function judge(operations: Parameters<NonNullable<KvApp["judge"]>>[0], stepLimit: number): string | null {
-  const verdict = checkLinearizable(kvHistory(operations), { stepLimit });
+/** Describes why a history is not known to be linearizable, or returns null. */
+export function linearizabilityFailure(history: readonly Operation[], stepLimit = STEP_LIMIT): string | null {
+  const verdict = checkLinearizable(history, { stepLimit });
   switch (verdict.type) {
     case "Linearizable":
       return null;

@@ -3,6 +3,7 @@
  *
  * @module
  */
+import { redisSubject } from "../../../effects/testing/sim/batch/kv_subject.ts";
 import { clientWorkload } from "../../../effects/testing/sim/clients/workload.ts";
 import { kvApp } from "../../../effects/testing/sim/kv_app.ts";
 import { makePlan } from "../../../effects/testing/sim/plan/make_plan.ts";
@@ -16,9 +17,10 @@ const nobody = { start: () => {}, settle: () => Promise.resolve(), conclude: () 
 
 /** Runs consecutive seeds until a check fails. */
 export async function runDetector(simulation: Simulation): Promise<Found> {
-  const { compaction, durable, events, faults, idle, limit, plan, profile, twice } = simulation;
+  const { compaction, durable, events, faults, idle, limit, plan, profile, scripts, twice } = simulation;
   const workload = idle === true ? () => nobody : clientWorkload;
-  const run = (plan: Plan): Promise<RunOutcome> => runPlan(kvApp({ durable }), plan, { workload });
+  const run = async (plan: Plan): Promise<RunOutcome> =>
+    scripts ? (await redisSubject.run(plan)).outcome : await runPlan(kvApp({ durable }), plan, { workload });
   for (let seed = 1; seed <= limit; seed++) {
     const drawn = makePlan(seed, { ...plan, faults: { ...PROFILES[profile], ...faults } });
     const made = { ...drawn, compaction: compaction ?? drawn.compaction, events: events ?? drawn.events };

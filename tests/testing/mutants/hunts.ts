@@ -7,6 +7,9 @@ import type { SourceCopy } from "./copy.ts";
 import type { Detector, Found } from "./detector.ts";
 import { type Mutant, patchesOf } from "./mutant.ts";
 
+/** A mutant can make the code under test loop forever. */
+const TIMEOUT_MS = 300_000;
+
 /** Runs the mutant's detector with the mutant applied. */
 export function detectMutant(mutant: Mutant, copy: SourceCopy): Promise<Found> {
   return copy.whilePatched(patchesOf(mutant), () => runDetector(mutant.detector, copy));
@@ -32,10 +35,11 @@ async function runDetector(detector: Detector, copy: SourceCopy): Promise<Found>
       JSON.stringify(detector),
     ],
     cwd: copy.folder,
+    signal: AbortSignal.timeout(TIMEOUT_MS),
     env: { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" },
   }).output();
   const text = new TextDecoder();
   const last = text.decode(stdout).trimEnd().split("\n").at(-1) ?? "";
   if (success && last.startsWith("{")) return JSON.parse(last);
-  throw new Error(`A hunt has failed (${signal ?? code}):\n${text.decode(stderr)}`);
+  throw new Error(`The detector crashed or timed out (${signal ?? code}):\n${text.decode(stderr)}`);
 }

@@ -28,18 +28,16 @@ export interface Subject {
 export interface SubjectOptions<Command, Reply, Query, Answer> {
   /** Formats the client history as JSON Lines. Default: no output. */
   readonly toLines?: (operations: readonly ClientOperation<Command, Reply, Query, Answer>[]) => string;
-  /** Chooses the workload of a run. Default: `clientWorkload`. */
-  readonly clients?: (plan: Plan) => typeof clientWorkload<Command, Reply, Query, Answer>;
 }
 
 export function subjectOf<Command, Reply, Query, Answer>(
   app: (plan: Plan) => App<Command, Reply, Query, Answer>,
-  { toLines = () => "", clients: clientsOf = () => clientWorkload }: SubjectOptions<Command, Reply, Query, Answer> = {},
+  { toLines = () => "" }: SubjectOptions<Command, Reply, Query, Answer> = {},
 ): Subject {
   return {
     async run(plan, recording) {
       let clients: ClientWorkload<Command, Reply, Query, Answer> | null = null;
-      const workload = (world: SimWorld<Command, Reply, Query, Answer>) => clients = clientsOf(plan)(world);
+      const workload = (world: SimWorld<Command, Reply, Query, Answer>) => clients = clientWorkload(world);
       const outcome = await runPlan(app(plan), plan, recording?.hooks(workload) ?? { workload });
       return { outcome, history: () => toLines(clients?.operations ?? []) };
     },

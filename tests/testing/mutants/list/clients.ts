@@ -4,7 +4,7 @@
  * @module
  */
 import type { Mutant } from "../mutant.ts";
-import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
+import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
 
 /** Mutants of client handling. */
 export const CLIENTS: readonly Mutant[] = [
@@ -140,19 +140,19 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "deadline-by-the-own-clock",
     area: "shell",
-    file: "effects/kv/machine/lifetimes.ts",
-    find: "      return O.some(space.time + lifetime.ms);",
-    replace: "      return O.some(Math.floor(space.time + performance.now() * 1_000 % lifetime.ms));",
+    file: "effects/kv/machine/key_changes.ts",
+    find: "return time + lifetime.ms;",
+    replace: "return Math.floor(time + performance.now() * 1_000 % lifetime.ms);",
     description: "The deadline of a key depends on the clock of the node that applies the command.",
     detector: NETWORK,
-    expected: ["Equal Replicas", "Same as One Machine"],
+    expected: ["Integrity checks pass", "Equal Replicas", "Same as One Machine"],
   },
   {
     name: "transaction-without-conditions",
     area: "shell",
     file: "effects/kv/machine/transaction.ts",
-    find: "  if (unexpected >= 0) return",
-    replace: "  if (unexpected >= 0 && transaction.steps.length === 0) return",
+    find: "if (!holds(space, expectation)) return",
+    replace: "if (unexpected < 0) return",
     description: "A transaction is executed although a watched key has changed.",
     detector: NETWORK,
     expected: ["Application"],
@@ -173,5 +173,25 @@ export const CLIENTS: readonly Mutant[] = [
       "lead already.",
     detector: SLOW_LEADERS,
     expected: ["Leader Work", "Real-Time Order"],
+  },
+  {
+    name: "watch-misses-overwrites",
+    area: "shell",
+    file: "effects/kv/machine/key_space.ts",
+    find: "if (this.registries.watches.size > 0) this.registries.watches.delete(key);",
+    replace: "void key;",
+    description: "WATCH notices only whether a key exists, not that it was written.",
+    detector: SCRIPTS,
+    expected: ["Application"],
+  },
+  {
+    name: "redis-reads-locally",
+    area: "shell",
+    file: "effects/kv/redis/backend.ts",
+    find: "stale ? STALE : LINEARIZABLE",
+    replace: "STALE",
+    description: "Redis reads are answered from the local replica without confirming the leader.",
+    detector: SCRIPTS,
+    expected: ["Application"],
   },
 ];

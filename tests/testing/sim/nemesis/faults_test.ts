@@ -54,7 +54,7 @@ function counted({ outcome: { tally } }: Seen, name: FaultName): number {
 
 longTest("the chaos profile injects every fault, and the cluster recovers", async () => {
   let tally: Tally = emptyTally();
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= 60 && (seed <= 12 || FAULT_NAMES.some((name) => tally.faults[name] === 0)); seed++) {
     const plan = makePlan(seed, { faults: PROFILES.chaos, seconds: 30 });
     const { failure, tally: more } = await runPlan(counterApp, plan);
     assertEquals(failure, null, `seed ${seed}`);

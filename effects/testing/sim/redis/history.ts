@@ -1,0 +1,90 @@
+/**
+ * The history of Redis clients and its checks: linearizability, WATCH isolation and FIFO delivery.
+ *
+ * @module
+ */
+import type { Clock } from "../../../runtime/clock/clock.ts";
+import { isReadOnly } from "../../history/model.ts";
+import {
+  isDone,
+  isOpen,
+  type Operation,
+  type OperationOutcome,
+  type OperationRequest,
+} from "../../history/operation.ts";
+import { strictlyIncreasingTime } from "../../history/operation_log.ts";
+import { linearizabilityFailure } from "../kv_app.ts";
+
+export const STRINGS: readonly string[] = ["a", "b"];
+export const COUNTER = "n";
+export const LIST = "list";
+/** A list of unique jobs, which clients only push and pop. */
+export const QUEUE = "queue";
+
+export class RedisHistory {
+  readonly operations: Operation[] = [];
+  /** For each committed transaction, the time from the reply to WATCH until EXEC was sent. */
+  readonly committedWatches: { readonly key: string; readonly from: number; readonly to: number }[] = [];
+  readonly now: () => number;
+
+  constructor(clock: Clock) {
+    this.now = strictlyIncreasingTime(clock);
+  }
+
+  get size(): number {
+    return this.operations.length;
+  }
+
+  /** Records an invocation and returns the function that records its outcome. */
+  call(client: number, request: OperationRequest): (outcome: OperationOutcome) => void {
+    const open: Operation = { ...request, client, call: this.now(), return: null, ok: null, output: null };
+    const position = this.operations.push(open) - 1;
+    return (outcome) => {
+      if (outcome.ok !== null) this.operations[position] = { ...open, ...outcome, return: this.now() };
+    };
+  }
+
+  /** Describes the first violation, or returns null. */
+  failure(): string | null {
+    return linearizabilityFailure(this.operations.filter(({ key }) => key !== QUEUE)) ?? this.#missedWrite() ??
+      queueFailure(this.operations.filter(({ key }) => key === QUEUE));
+  }
+
+  // Linearizability alone cannot see a write that restores the watched value.
+  #missedWrite(): string | null {
+    const writes = this.operations.filter((one) =>
+      isDone(one) && !isReadOnly(one) && (one.op !== "cas" || one.value !== null || one.expect !== null)
+    );
+    for (const { from, key, to } of this.committedWatches) {
+      const write = writes.find((one) => one.key === key && one.call > from && endOf(one) < to);
+      if (write !== undefined) {
+        return `a transaction committed although client ${write.client} wrote its watched key ${key}`;
+      }
+    }
+    return null;
+  }
+}
+
+/** Each job is popped at most once and never skipped, except that a pop with an unknown outcome may have taken one. */
+function queueFailure(operations: readonly Operation[]): string | null {
+  const pushes = operations.filter(({ ok, op }) => op === "append" && ok !== false);
+  const pops = operations.filter(({ op }) => op === "get");
+  for (const pop of pops.filter(isDone)) {
+    const job = pop.output;
+    const source = pushes.find(({ call, value }) => value === job && call < endOf(pop));
+    if (job !== null && source === undefined) return `${job} was popped but not pushed`;
+    if (job !== null && pops.some((other) => other !== pop && other.output === job)) return `${job} was popped twice`;
+    const earlierPops = pops.filter(({ call }) => call < endOf(pop));
+    const popped = new Set(earlierPops.map(({ output }) => output));
+    const skipped = pushes.filter((push) => endOf(push) < (source ?? pop).call && !popped.has(push.value));
+    const poppedLater = skipped.some(({ value }) => pops.some(({ output }) => output === value));
+    if (poppedLater || skipped.length > earlierPops.filter(isOpen).length) {
+      return `a pop returned ${job} although ${skipped.map(({ value }) => value).join(", ")} came first`;
+    }
+  }
+  return null;
+}
+
+function endOf(operation: Operation): number {
+  return operation.return ?? Infinity;
+}

@@ -1,0 +1,107 @@
+/**
+ * Redis clients that use scripts, WATCH and lists on all nodes, through the production RESP server.
+ *
+ * @module
+ */
+import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../kv/mod.ts";
+import type { Random } from "../../../runtime/random/random.ts";
+import { eventually } from "../checks/eventually.ts";
+import type { Tally } from "../observe/outcome.ts";
+import type { SimWorld, Workload } from "../workload.ts";
+import { RedisClient } from "./client.ts";
+import { COUNTER, LIST, RedisHistory, STRINGS } from "./history.ts";
+import { MemoryServer } from "./memory_server.ts";
+
+export type KvWorld = SimWorld<KvCommand, KvReply, KvQuery, KvAnswer>;
+
+/** The longest pause between two requests of a client. */
+const MAX_PAUSE_MS = 300;
+/** The number of actions after which a client moves to another node. */
+const ACTIONS_PER_CONNECTION = 10;
+/** A client's timeout in election timeouts. It exceeds the nodes' own, so that clients see their errors. */
+const CLIENT_TIMEOUTS = 10;
+
+/** Call `loadLua` before the run: an import during it would take real time. */
+export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAnswer> {
+  readonly history: RedisHistory;
+  readonly #world: KvWorld;
+  readonly #servers = new Map<KvWorld["running"][number], MemoryServer>();
+  #clients: Promise<unknown> = Promise.resolve();
+  #isOver = false;
+
+  constructor(world: KvWorld) {
+    this.#world = world;
+    this.history = new RedisHistory(world.clock);
+  }
+
+  start(): void {
+    this.#clients = Promise.all(Array.from({ length: this.#world.plan.clients }, (_, i) => this.#runClient(i + 1)));
+    this.#world.watch(this.#clients);
+  }
+
+  async settle(): Promise<void> {
+    this.#isOver = true;
+    await this.#clients;
+  }
+
+  /** Reads every key and drains the queue on every node, which also reveals lost writes. */
+  async checkLiveness(): Promise<void> {
+    const world = this.#world;
+    const random = world.chance("final reads");
+    for (const host of world.hosts) {
+      const isServed = await eventually(world, async () => {
+        if (host.raft === null) return host.gone;
+        const client = this.#connect(0, host.raft, random);
+        for (const key of [...STRINGS, COUNTER, LIST]) if (!(await client.read(key)).ok) return false;
+        let popped = await client.pop(false);
+        while (popped.output !== null) popped = await client.pop(false);
+        return popped.ok === true;
+      });
+      if (!isServed) world.fail("Recovery", `node ${host.id} does not serve Redis clients after healing`);
+    }
+  }
+
+  conclude(): Promise<void> {
+    const failure = this.history.failure();
+    if (failure !== null) this.#world.fail("Application", failure);
+    return Promise.resolve();
+  }
+
+  told(): Tally["requests"] {
+    const count = (outcome: boolean | null) => this.history.operations.filter(({ ok }) => ok === outcome).length;
+    return { answered: count(true), rejected: count(false), unknown: count(null) };
+  }
+
+  async #runClient(id: number): Promise<void> {
+    const world = this.#world;
+    const random = world.chance(`redis client ${id}`);
+    // Cubing makes most pauses short, so that requests overlap.
+    const pause = () => world.sleep(1 + random.next() ** 3 * MAX_PAUSE_MS);
+    while (!this.#isOver && !world.failed) {
+      await pause();
+      const node = world.running.at(Math.floor(random.next() * world.running.length));
+      if (node === undefined) continue;
+      const client = this.#connect(id, node, random);
+      for (let i = 0; i < ACTIONS_PER_CONNECTION && !client.connection.isClosed && !this.#isOver; i++) {
+        await client.act(pause);
+        await pause();
+      }
+      await client.connection.close();
+    }
+  }
+
+  #connect(id: number, node: KvWorld["running"][number], random: Random): RedisClient {
+    const timeoutMs = CLIENT_TIMEOUTS * this.#world.plan.electionMs;
+    const server = this.#servers.get(node) ?? this.#startServer(node);
+    return new RedisClient(id, server.connect(), { history: this.history, random, timeoutMs });
+  }
+
+  #startServer(node: KvWorld["running"][number]): MemoryServer {
+    const world = this.#world;
+    const random = world.chance(`redis server ${this.#servers.size}`);
+    const server = new MemoryServer({ node, clock: world.clock, random }, () => world.hosts[node.id - 1].raft === node);
+    this.#servers.set(node, server);
+    world.watch(node.stopped.then(() => server.close()));
+    return server;
+  }
+}
