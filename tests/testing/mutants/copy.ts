@@ -13,6 +13,8 @@ const COPIED = [
   "effects",
   "mod.ts",
   "deno.json",
+  "deno.lock",
+  "package.json",
   "import_map.json",
   "tests/guard.ts",
   "tests/std",

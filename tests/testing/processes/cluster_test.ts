@@ -89,7 +89,7 @@ test("a startup failure names the log file", () =>
   withCluster({ nodes: 1, flags: ["--fails", "always"] }, async (cluster) => {
     const started = left(await cluster.startAll());
     assertEquals(started, `Cannot start a node: it ended with code 3. Its output is in ${cluster.place(1).log}.`);
-    assertStringIncludes(await Deno.readTextFile(cluster.place(1).log), "it was told to fail");
+    assertStringIncludes(await Deno.readTextFile(cluster.place(1).log), "injected failure");
   }));
 
 test("output that only resembles the ready line is ignored", () =>

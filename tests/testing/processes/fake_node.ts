@@ -14,7 +14,7 @@ const argument = (name: string): string => args.get(name) ?? "";
 
 const data = argument("data");
 if (argument("fails") === "always" || (argument("fails") === "again" && exists(data))) {
-  console.error("Cannot start: it was told to fail.");
+  console.error("Cannot start: injected failure.");
   Deno.exit(3);
 }
 Deno.mkdirSync(data, { recursive: true });

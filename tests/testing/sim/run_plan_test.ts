@@ -171,9 +171,9 @@ Deno.test("a workload that throws, reports a violation or never settles is a fai
   });
   assertEquals(sentenceOf(conclude), "Judge: it is wrong");
   const fails = await run({
-    workload: (world) => ({ ...proposals(world), start: () => world.fail("Client", "it was told a lie") }),
+    workload: (world) => ({ ...proposals(world), start: () => world.fail("Client", "wrong reply") }),
   });
-  assertEquals(sentenceOf(fails), "Client: it was told a lie");
+  assertEquals(sentenceOf(fails), "Client: wrong reply");
   const never = await run({
     workload: (world) => ({ ...proposals(world), settle: () => new Promise(() => {}) }),
   });

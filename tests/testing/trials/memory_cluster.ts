@@ -74,7 +74,7 @@ export class MemoryCluster implements OwnedCluster {
     if (node.isUp) return Promise.resolve(E.right(undefined));
     const fails = this.#mistake === "nodes do not start" ||
       (this.#mistake === "nodes do not start again" && node.starts > 0);
-    if (fails) return Promise.resolve(E.left("Cannot start a node: it was told to fail."));
+    if (fails) return Promise.resolve(E.left("Cannot start a node: injected failure."));
     Object.assign(node, { isUp: true, isPaused: false, hasExited: false, store: new Store(), applied: 0 });
     node.starts++;
     return Promise.resolve(E.right(undefined));

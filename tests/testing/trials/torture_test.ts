@@ -67,7 +67,7 @@ for (const [mistake, sentence] of FOUND) {
 
 test("nodes that do not start are a failure, not an empty success", () =>
   inFolder(async (data) => {
-    assertStringIncludes(await broken({ data }, "nodes do not start"), "Cannot start a node: it was told to fail.");
+    assertStringIncludes(await broken({ data }, "nodes do not start"), "Cannot start a node: injected failure.");
   }));
 
 for (const faults of ["all", "none"]) {
@@ -80,7 +80,7 @@ for (const faults of ["all", "none"]) {
 test("a node that does not start again after it was killed is a failure", () =>
   inFolder(async (data) => {
     const text = await broken({ data, faults: "kill-all", recoveryMs: "100" }, "nodes do not start again");
-    assertMatch(text, /Node \d did not start again: Cannot start a node: it was told to fail\./);
+    assertMatch(text, /Node \d did not start again: Cannot start a node: injected failure\./);
     assertStringIncludes(text, "There was no leader 100 ms after the last fault.");
   }));
 

@@ -133,7 +133,7 @@ export const CLIENTS: readonly Mutant[] = [
       find: "Math.max(date, previous + elapsedMs * SLEW_RATE)",
       replace: "date",
     }],
-    description: "The time of the log is the clock of whoever leads: it goes back with that clock.",
+    description: "Log time goes back when the clocks do.",
     detector: PARTITIONS,
     expected: ["Equal Replicas"],
   },

@@ -180,7 +180,7 @@ export const REPLICATION: readonly Mutant[] = [
       `  if (held === entries.length) return [after, [{ type: "Send", message: accepted(follower, from, last) }]];
   return ackWhenDurable(after, accepted(follower, from, last));`,
     description: "An Append that repeats known entries is acknowledged although these entries are not durable yet. " +
-      "Whoever writes in the background has to rule it out.",
+      "Any implementation with asynchronous writes must prevent this.",
     detector: DELAYED_WRITES,
     expected: ["Promises are durable"],
   },

@@ -132,7 +132,7 @@ test("an unreachable (message, role) pair fails even a single run", async () => 
 });
 
 longTest(
-  "a failure that is not reproducible is told without a line that repeats it and without a schedule",
+  "a failure that is not reproducible is reported without a repeat command or schedule",
   () =>
     inFolder(async (folder) => {
       const overrides = { subject: new URL("./random_subject.ts", import.meta.url).href };
