@@ -76,7 +76,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "        const position = this.#commands.unshift(decoded.right) - 1;",
     description: "Commands of one batch are applied in another order than in the log: replicas differ.",
     detector: PARTITIONS,
-    expected: ["Equal Replicas"],
+    expected: ["Complete Watches", "Equal Replicas"],
   },
   {
     name: "request-carried-out-twice",
