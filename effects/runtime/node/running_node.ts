@@ -114,7 +114,16 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
 
   barrier(options: Omit<ReadOptions, "consistency"> = {}): Promise<Either<ReadError, number>> {
     const { applier, reads } = this.#parts;
-    return this.#answered(pipe(() => reads.ready(options), TE.map(() => applier.index)));
+    return this.#answered(
+      pipe(
+        () => reads.ready(options),
+        TE.filterOrElseW(
+          () => applier.corruption === null,
+          (): ReadError => ({ type: "Unknown", message: "This node's state is corrupt and awaits repair." }),
+        ),
+        TE.map(() => applier.index),
+      ),
+    );
   }
 
   openSession(options: RequestOptions = {}): Promise<Either<ProposeError, Session<Command, Reply>>> {
@@ -164,8 +173,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements RaftNode<Comm
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<WatchEvent<Command, Reply>> {
-    const { cluster, history, reads, settings: { clock }, snapshots, stopping } = this.#parts;
-    const parts = { history, snapshots, reads, clock, cluster, stopping: stopping.signal };
+    const { cluster, history, reads, settings: { clock, logger }, snapshots, stopping } = this.#parts;
+    const parts = { history, snapshots, reads, clock, cluster, logger, stopping: stopping.signal };
     return watch(parts, options);
   }
 
