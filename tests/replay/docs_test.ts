@@ -13,8 +13,8 @@ for (const [, command, shown] of PAGE.matchAll(/^```console\n\$ deno task (.*)\n
         part === "other" ? `${folder}/other` : part.replace(/^tests\//, `${ROOT}/tests/`)
       );
       const { code, err, out } = await run(...args);
-      assertEquals([code, err], [0, ""]);
-      assertShows(shown.trimEnd().split("\n"), out.replaceAll(`${folder}/`, "").split("\n"));
+      assertEquals([code, err], [shown.includes("violation of Raft") ? 1 : 0, ""]);
+      assertShows(shown.trimEnd().split("\n"), out.replaceAll(`${ROOT}/`, "").replaceAll(`${folder}/`, "").split("\n"));
     } finally {
       await Deno.remove(folder, { recursive: true });
     }
