@@ -6,6 +6,11 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import type { NodeId } from "../../../core/entry.ts";
+import { type DifferentStep, stepDiffers } from "../../replay/diff/first_difference.ts";
+import type { Place } from "../../replay/recording/record.ts";
+import type { Reducer } from "../../replay/run/run.ts";
+import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import { type OpenCluster, openEveryRun, type OpenRecording, sizeOf } from "../../replay/open/open_recordings.ts";
 import { buildTimeline } from "../../replay/timeline/build_timeline.ts";
@@ -15,7 +20,6 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { type Compared, compareNodes, type Found, inOrder, type Pair, pairsOf, type Version } from "./diff_nodes.ts";
-import { firstStepThatDiffers } from "./diff_versions.ts";
 import { clusterToJson, describeCluster, describeFound, foundToJson } from "./diff_report.ts";
 import { loadReducer } from "./load_module.ts";
 import { countingOn, openNodes } from "./open_nodes.ts";
@@ -156,4 +160,21 @@ function verdictOnCluster(names: Names, compared: readonly Compared[]): Verdict 
     lines: describeCluster(names, compared),
     json: clusterToJson(names, compared),
   };
+}
+
+/** A step on which another reducer diverges. */
+interface FoundStep {
+  readonly node: NodeId;
+  readonly difference: DifferentStep;
+  readonly place: Place;
+}
+
+function firstStepThatDiffers(timeline: Timeline, other: Reducer): FoundStep | null {
+  for (let number = 1; number <= timeline.length; number++) {
+    const { message, node, outbox, place, step } = timeline.step(number);
+    const [before, after] = [timeline.before(number), timeline.after(number)];
+    const difference = stepDiffers({ number: step, ms: 0, before, message, after, outbox }, other);
+    if (difference !== null) return { node, difference, place };
+  }
+  return null;
 }

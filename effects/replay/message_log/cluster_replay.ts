@@ -17,7 +17,7 @@ import { addressed } from "../timeline/describe.ts";
 import type { LogEvent } from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { LogOutline } from "./outline.ts";
-import { LatestSends, ReducerCheck } from "./reducer_check.ts";
+import { contradiction, LatestSends, ReducerCheck } from "./reducer_check.ts";
 import type { LogReport, LogViolation } from "./report.ts";
 
 /** Checking stops after this many violations. */
@@ -40,6 +40,7 @@ export interface Results {
 
 export class ClusterReplay {
   readonly #survey: Survey;
+  readonly #recordingEnds: LogOutline["recordingEnds"];
   readonly #results: Results;
   readonly #hooks: ReplayHooks;
   readonly #fold: LogFold;
@@ -47,6 +48,7 @@ export class ClusterReplay {
   /** Null if the reducer only illustrates the log. */
   readonly #reducerCheck: ReducerCheck | null;
   readonly #reported = new Set<string>();
+  #unexplained: { readonly message: PeerMessage; readonly line: number } | null = null;
   #evidence: Evidence;
   /** The peer message that is being checked. */
   #current: PeerMessage | null = null;
@@ -64,12 +66,13 @@ export class ClusterReplay {
       });
     }
     this.#survey = survey;
+    this.#recordingEnds = outline.recordingEnds;
     this.#results = results;
     this.#hooks = hooks;
     this.#evidence = survey.evidence(gap === null, format === "raftfold" || format === "etcd-trace", voters);
     this.#fold = new LogFold(disk, hooks.step);
     this.#reducerCheck = isIllustration ? null : new ReducerCheck({
-      isComplete: gap === null,
+      isComplete: () => this.#evidence.assumptions.complete,
       isRecorded,
       receivers: survey.receivers,
       sends: this.#sends,
@@ -103,6 +106,14 @@ export class ClusterReplay {
     this.#check(happened.message, line);
   }
 
+  /** Call after the last event. */
+  finish(): void {
+    if (this.#unexplained === null || this.#reducerCheck?.hasWrongStart !== false) return;
+    const { line, message } = this.#unexplained;
+    if (this.#reducerCheck.isUnsent(message)) this.#report(contradiction(message, line));
+    this.#results.violations.sort((a, b) => a.line - b.line);
+  }
+
   #apply(event: LogEvent): void {
     const steps = this.#fold.take(event);
     for (const step of steps) {
@@ -114,6 +125,7 @@ export class ClusterReplay {
 
   #check(message: Message, line: number): void {
     if (this.#results.violations.length >= MAX_VIOLATIONS) return;
+    if (isFromPeer(message)) this.#checkMerge(message, line);
     const before = this.#evidence;
     const [after, violations] = checkMessage(before, message, line);
     this.#evidence = after;
@@ -126,6 +138,20 @@ export class ClusterReplay {
     for (const violation of violations) this.#report(violation);
     this.#reducerCheck?.delivered(message, this.nodes.get(from), line);
     this.#current = null;
+  }
+
+  /**
+   * A log that was merged from per-node recordings is complete only until a recording ends, or until a message precedes
+   * its send, which inexact clocks can cause. Whether that message is ever sent is decided by {@linkcode finish}.
+   */
+  #checkMerge(message: PeerMessage, line: number): void {
+    const { assumptions } = this.#evidence;
+    const end = this.#recordingEnds.get(message.from);
+    if (!assumptions.complete || end === undefined || (line <= end && !this.#reducerCheck?.isUnsent(message))) return;
+    if (line <= end) this.#unexplained = { message, line };
+    this.#evidence = { ...this.#evidence, assumptions: { ...assumptions, complete: false } };
+    const reason = `inputs of node ${message.from} may be missing or out of order from line ${line} on`;
+    this.#results.skippedRules.push({ rules: COMPLETE_LOG_RULES, reason });
   }
 
   #report(violation: SafetyViolation): void {

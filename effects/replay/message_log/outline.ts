@@ -28,6 +28,11 @@ export interface LogOutline {
   readonly disk: Disk;
   /** The initial voters, if the log states them. */
   readonly voters: readonly NodeId[] | undefined;
+  /**
+   * For a log that may be merged from per-node recordings: the line of the last input of each node's first run. A killed
+   * process loses its unflushed steps, so what it sends after that line can have causes that the log lacks.
+   */
+  readonly recordingEnds: ReadonlyMap<NodeId, number>;
   /** One survey per cluster. The output of `go test -v` has a cluster for each test. */
   readonly surveys: readonly Survey[];
   readonly notes: readonly string[];
@@ -116,6 +121,7 @@ export function* outlineLog(file: string): Generator<Pass, LogOutline> {
     isRecorded: declared === "logged",
     disk,
     voters: isIllustration ? undefined : outliner.voters,
+    recordingEnds: format === "raftfold" && types.has("Persisted") ? outliner.lastTimedInputs : new Map(),
     surveys,
     notes,
   };
@@ -124,15 +130,17 @@ export function* outlineLog(file: string): Generator<Pass, LogOutline> {
 class Outliner {
   readonly surveys = [new Survey()];
   readonly types = new Set<string>();
+  readonly lastTimedInputs = new Map<NodeId, number>();
   voters: readonly NodeId[] | undefined;
   readonly #started = new Set<NodeId>();
   #unreadableLine: number | null = null;
 
-  take({ happened, line, node }: LogEvent): void {
+  take({ at, happened, line, node }: LogEvent): void {
     const survey = this.surveys[this.surveys.length - 1];
     if ("message" in happened) {
       // An unreadable last line is only a truncated file, which hides nothing that came before.
       if (this.#unreadableLine !== null) survey.markPartial(`line ${this.#unreadableLine} is unreadable`);
+      if (at !== null && !survey.restarted.has(node)) this.lastTimedInputs.set(node, line);
       this.types.add(happened.message.type);
       survey.add(node, happened.message, line);
     } else if ("state" in happened) {

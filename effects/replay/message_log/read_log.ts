@@ -124,6 +124,7 @@ function* passesOver(file: string, hooks: ReplayHooks): Generator<Pass, Replayed
       hasMessages = false;
     }
   });
+  cluster.finish();
   const { messages, skippedLines } = reader;
   if (cluster.nodes.size + results.violations.length === 0) throw noMessagesIn(file);
   if (results.violations.length === MAX_VIOLATIONS) {

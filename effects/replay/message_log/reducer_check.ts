@@ -63,6 +63,14 @@ export class LatestSends {
   }
 }
 
+/** The violation for a message that its sender's reducer never produced. */
+export function contradiction(logged: PeerMessage, line: number, inputLine = 0): SafetyViolation {
+  const proof = { line: inputLine, note: `the input of node ${logged.from} that the reducer answers differently` };
+  return violation("contradicts-reducer", line, `the reducer of node ${logged.from} never sent ${addressed(logged)}`, [
+    proof,
+  ]);
+}
+
 function linkKey({ from, to, type }: PeerMessage): string {
   return `${type} ${from} ${to}`;
 }
@@ -82,7 +90,8 @@ function newLeadersAreComplete(committed: CommittedEntries): Check {
 }
 
 export interface ReducerCheckOptions {
-  readonly isComplete: boolean;
+  /** Whether the log is complete up to the current line. */
+  readonly isComplete: () => boolean;
   /** Whether a program wrote the log, so that it has every input of the nodes that it covers. */
   readonly isRecorded: boolean;
   /** The nodes whose inputs the log covers. */
@@ -129,11 +138,16 @@ export class ReducerCheck {
     this.#run(line, (check) => check.stepped?.(step, cluster));
   }
 
+  /** Whether the sender's reducer should have produced `logged` by now, and has not. */
+  isUnsent(logged: PeerMessage): boolean {
+    return COMPARED.has(logged.type) && !this.#wasSent[this.#keys.of(logged, logged.to)];
+  }
+
   /** Call before the receiver's step. */
   delivered(logged: PeerMessage, sender: Node | undefined, line: number): void {
     if (this.hasWrongStart || !COMPARED.has(logged.type)) return;
     const { isRecorded, note, receivers, report, sends } = this.#options;
-    if (this.#wasSent[this.#keys.of(logged, logged.to)]) {
+    if (!this.isUnsent(logged)) {
       this.#hasMatched = true;
       return;
     }
@@ -142,18 +156,7 @@ export class ReducerCheck {
       this.hasWrongStart = isRecorded && !this.#hasMatched;
       const sent = sends.counterpart(logged);
       if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
-        const proof = [{
-          line: sent?.line ?? 0,
-          note: `the input of node ${sender.id} that the reducer answers differently`,
-        }];
-        report(
-          violation(
-            "contradicts-reducer",
-            line,
-            `the reducer of node ${sender.id} never sent ${addressed(logged)}`,
-            proof,
-          ),
-        );
+        report(contradiction(logged, line, sent?.line));
       } else if (!this.#hasNoted) {
         note(
           `Line ${line} is the first to differ from the reducer, in which ${
@@ -169,7 +172,7 @@ export class ReducerCheck {
 
   #isContradiction(logged: PeerMessage, sender: Node, sent: PeerMessage | undefined): boolean {
     const { isComplete, isRecorded } = this.#options;
-    const isExact = isComplete && this.#isInSync;
+    const isExact = isComplete() && this.#isInSync;
     if (isRecorded && isExact) return true;
     if (logged.type === "RequestVoteResponse" && sent?.type === logged.type && sent.term === logged.term) {
       // An omitted input can explain a refusal, but hardly a vote.

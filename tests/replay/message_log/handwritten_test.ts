@@ -75,6 +75,29 @@ describe("the comparison with the reducer", () => {
     assertEquals(violations(header, campaign(1)), ["1 invariant"]);
   });
 
+  it("does not blame a leader whose own recording lacks its last steps", () => {
+    const elected = createCluster(3).elect(1);
+    const flushed = elected.messageLog().split("\n").length - 2;
+    const [header, ...lines] = elected.propose("a").tick(3).messageLog().trim().split("\n");
+    const merged = lines.map((line, at) => ({ ...JSON.parse(line), at })).filter(({ at, node }) =>
+      node !== 1 || at < flushed
+    );
+    const report = right(checkLog([header, ...merged.map((line) => JSON.stringify(line))]));
+    assertEquals(report.violations, []);
+    assertStringIncludes(report.skippedRules[0].reason, "inputs of node 1 may be missing");
+  });
+
+  it("accepts a merged log in which a message precedes its send, but not one that is never sent", () => {
+    const [header, ...untimed] = createCluster(3).elect(1).propose("a").tick(3).messageLog().trim().split("\n");
+    const lines = untimed.map((line) => line.replace("{", '{"at":0,'));
+    const [sent, received] = ['"Propose"', '"Append"'].map((type) =>
+      lines.findIndex((line) => line.includes(type) && line.includes('"a"'))
+    );
+    assertEquals(violations(header, ...lines.toSpliced(received, 1).toSpliced(sent, 0, lines[received])), []);
+    const edited = lines.with(received, lines[received].replace('"commit":1', '"commit":0'));
+    assertEquals(violations(header, ...edited), [`${received + 2} contradicts-reducer`]);
+  });
+
   it("reports an edited line of a recorded log, but not a missing beginning", () => {
     const lines = createCluster(3).elect(1).propose("a").tick(3).messageLog().split("\n");
     const at = lines.findLastIndex((line) => line.includes('"Heartbeat"'));
