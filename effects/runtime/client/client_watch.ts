@@ -5,6 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import { formatEventId } from "../http/event_id.ts";
+import type { Logger } from "../logging/logger.ts";
 import { abortable } from "../node/watch/abortable.ts";
 import type { WatchEvent, WatchOptions } from "../node/watch/watch_event.ts";
 import { openEventStream } from "./attempt.ts";
@@ -15,7 +16,7 @@ import { backOff, type SenderParts } from "./retrying_sender.ts";
 import { readEvents } from "./read_events.ts";
 import { positionOf, WatchDecoder } from "./watch_codec.ts";
 
-/** An event from a client's `watch`. `Rejected` reports a permanent error and ends the watch. */
+/** An event from a client's `watch`. `Rejected` reports an error and ends the watch. */
 export type ClientWatchEvent<Command, Reply> = WatchEvent<Command, Reply> | ClientRejected;
 
 export interface ClientWatchParts<Command, Reply> extends SenderParts {
@@ -24,6 +25,7 @@ export interface ClientWatchParts<Command, Reply> extends SenderParts {
   /** Called for each connection, because the token may be rotated. */
   readonly headers: () => Headers;
   readonly closed: AbortSignal;
+  readonly logger: Logger;
 }
 
 /** A connection without events or keep-alives for this long is dead. Older nodes can be quiet for 30 seconds. */
@@ -34,6 +36,12 @@ const CONNECT_TIMEOUT_MS = 3_000;
 
 /** If failed connections delay the start for longer than this, the watch begins with a gap event. */
 const MAX_START_DELAY_MS = 1_000;
+
+/** A watch that has found no healthy node for this long is stalled. */
+const STALL_MS = 30_000;
+
+/** A node without a quorum accepts a watch but ends it within 10 seconds, so only a later keep-alive proves health. */
+const HEALTHY_AFTER_MS = 12_000;
 
 /** An event, or null for a keep-alive, with the id to resume from. */
 interface Received<Command, Reply> {
@@ -50,6 +58,8 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
   readonly #selector: NodeSelector;
   readonly #cancelStart = new AbortController();
   #startId: string | undefined;
+  /** The stall that ended the watch before it had a start position. */
+  #startFailure: ClientRejected | undefined;
   #hasFailed = false;
   #isLate = false;
 
@@ -79,7 +89,8 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
     const { clock, closed } = this.#parts;
     const calledAt = clock.now();
     const signals = [closed, this.#options.signal, this.#cancelStart.signal];
-    for await (const { id } of abortable((signal) => this.#receive(signal), signals)) {
+    for await (const { event, id } of abortable((signal) => this.#receive(signal), signals)) {
+      if (event?.type === "Rejected" && event.reason === "Unreachable") this.#startFailure = event;
       this.#startId = id;
       if (id !== undefined) break;
     }
@@ -88,21 +99,26 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
 
   async *#events(signal: AbortSignal): AsyncGenerator<ClientWatchEvent<Command, Reply>, void, void> {
     await this.started;
+    if (this.#startFailure !== undefined) return yield this.#startFailure;
     if (this.#isLate && this.#startId !== undefined) yield { type: "Missed", ...positionOf(this.#startId) };
     for await (const { event } of this.#receive(signal)) if (event !== null) yield event;
   }
 
   /** Reconnects until the signal aborts or an error is permanent. */
   async *#receive(signal: AbortSignal): AsyncGenerator<Received<Command, Reply>, void, void> {
+    const { clock, logger, urls } = this.#parts;
     let lastId = this.#startId;
+    let outage: { readonly since: number; attempts: number; isLogged: boolean } | undefined;
     for (let failures = 0; !signal.aborted;) {
       const url = this.#selector.current;
-      const round = Math.floor(failures / this.#parts.urls.all.length);
+      const round = Math.floor(failures / urls.all.length);
+      const connectedAt = clock.now();
       try {
         for await (const received of this.#connect(url, lastId, round, signal)) {
           if (signal.aborted) return;
           lastId = received.id ?? lastId;
           if (received.event !== null) failures = 0;
+          if (received.event !== null || clock.now() - connectedAt > HEALTHY_AFTER_MS) outage = undefined;
           yield received;
           if (received.event?.type === "Rejected") return;
         }
@@ -111,7 +127,16 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
       }
       this.#hasFailed = true;
       this.#selector.markFailed(url);
-      if (++failures % this.#parts.urls.all.length === 0) await backOff(this.#parts, round, signal);
+      outage ??= { since: clock.now(), attempts: 0, isLogged: false };
+      const isStalled = ++outage.attempts >= urls.all.length && clock.now() - outage.since >= STALL_MS;
+      if (isStalled && !outage.isLogged && !signal.aborted) {
+        const message = `A watch is stalled: no node has served it for ${STALL_MS / 1_000} seconds. ` +
+          "Check that the nodes are reachable and have a quorum.";
+        if (this.#options.failOnStall) return yield { event: { type: "Rejected", reason: "Unreachable", message } };
+        logger.log("error", message);
+        outage.isLogged = true;
+      }
+      if (++failures % urls.all.length === 0) await backOff(this.#parts, round, signal);
     }
   }
 

@@ -11,6 +11,8 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { Clock } from "../clock/clock.ts";
 import { after, now } from "../clock/timer.ts";
 import { bearer } from "../http/bearer.ts";
+import { errorLogger } from "../logging/error_logger.ts";
+import type { Logger } from "../logging/logger.ts";
 import { wrongOptions } from "../node/clients/waiter.ts";
 import type { ReadOptions, RequestOptions } from "../node/raft_node.ts";
 import type { Codec } from "../node/state_machine.ts";
@@ -41,6 +43,8 @@ export interface ClientOptions<Command, Reply, Query = never, Answer = never> {
    * is retried for at most 40 seconds, because nodes eventually forget its idempotency key.
    */
   readonly timeoutMs?: number;
+  /** Receives an error when a watch stalls. Default: errors are written to the console. */
+  readonly logger?: Logger;
   /** Replaces the global `fetch`, for example to call handlers directly in tests. */
   readonly fetch?: Fetch;
   /** The clock for timeouts and backoff. Default: the system clock. */
@@ -120,11 +124,12 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<ClientWatchEvent<Command, Reply>> {
-    const { codec } = this.#options;
+    const { codec, logger = errorLogger } = this.#options;
     const parts = {
       ...this.#parts,
       urls: this.#urls,
       codec,
+      logger,
       headers: () => this.#headers({}),
       closed: this.#sender.closed,
     };

@@ -24,6 +24,7 @@ export type { ClientError, ClientRejected, ClientTimeout, ClientUnknown, WhyNotS
 export { type Client, type ClientOptions, connect } from "./connect.ts";
 export type { ClientWatchEvent } from "./client_watch.ts";
 export type { Cancel, Clock } from "../clock/clock.ts";
+export type { LogFields, Logger, LogLevel } from "../logging/logger.ts";
 export { jsonCodec } from "../node/json_codec.ts";
 export type { ReadOptions, RequestOptions, WhyRejected } from "../node/raft_node.ts";
 export type { Codec } from "../node/state_machine.ts";

@@ -9,6 +9,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../clock/clock.ts";
 import { TimeSlice } from "../../clock/time_slice.ts";
 import { wait } from "../../clock/wait.ts";
+import { Problem } from "../../problem.ts";
 import { LogTime } from "../../session/log_time.ts";
 import type { SnapshotFile } from "../../storage/storage.ts";
 import type { Reads } from "../clients/reads.ts";
@@ -16,9 +17,10 @@ import type { MachineSnapshots } from "../machine/machine_snapshots.ts";
 import { readRecords } from "../machine/snapshot_stream.ts";
 import { abortable } from "./abortable.ts";
 import type { ChangeHistory } from "./change_history.ts";
+import { StallMonitor, type StallMonitorParts } from "./stall_monitor.ts";
 import type { WatchEvent, WatchOptions } from "./watch_event.ts";
 
-export interface WatchParts<Command, Reply, Query, Answer> {
+export interface WatchParts<Command, Reply, Query, Answer> extends StallMonitorParts {
   readonly history: ChangeHistory<Command, Reply>;
   readonly snapshots: Pick<MachineSnapshots<Command, Reply, Query, Answer>, "fileWith">;
   /** Provides the read barrier that distinguishes a lagging node from an unknown index. */
@@ -32,17 +34,33 @@ export interface WatchParts<Command, Reply, Query, Answer> {
 /** The delay before a failed read barrier is retried. */
 const RETRY_MS = 100;
 
+/** Each node's monitor, keyed by its history and created by its first watch. */
+const MONITORS = new WeakMap<object, StallMonitor>();
+
 /** Streams the changes after `after` until the node stops, the signal aborts or the consumer returns. */
 export function watch<Command, Reply, Query, Answer>(
   parts: WatchParts<Command, Reply, Query, Answer>,
-  { after = parts.history.last, epoch, snapshot = true, signal }: WatchOptions,
+  { after = parts.history.last, epoch, failOnStall = false, snapshot = true, signal }: WatchOptions,
 ): AsyncIterable<WatchEvent<Command, Reply>> {
   if (!Number.isSafeInteger(after) || after < 0) {
     throw new RangeError(`after must be a non-negative integer, got ${after}.`);
   }
-  return abortable((signal) => {
-    signal.addEventListener("abort", () => parts.history.wake(), { once: true });
-    return new Watcher(parts, snapshot, signal).eventsAfter(after, after === 0 ? undefined : epoch);
+  const monitor = MONITORS.get(parts.history) ?? new StallMonitor(parts);
+  MONITORS.set(parts.history, monitor);
+  return abortable(async function* (cancelled) {
+    const stalled = new AbortController();
+    const ended = AbortSignal.any([cancelled, stalled.signal]);
+    const unsubscribe = monitor.subscribe((message) => failOnStall && stalled.abort(new Problem(message)));
+    ended.addEventListener("abort", () => {
+      unsubscribe(); // The consumer may never resume the generator.
+      parts.history.wake();
+    }, { once: true });
+    try {
+      yield* new Watcher(parts, snapshot, ended).eventsAfter(after, after === 0 ? undefined : epoch);
+      if (!cancelled.aborted) stalled.signal.throwIfAborted();
+    } finally {
+      unsubscribe();
+    }
   }, [parts.stopping, signal]);
 }
 

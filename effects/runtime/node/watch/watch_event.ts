@@ -71,6 +71,12 @@ export interface WatchOptions {
   readonly epoch?: number;
   /** Whether to fill a gap with a `Snapshot` event instead of reporting `Missed`. Default: true. */
   readonly snapshot?: boolean;
+  /**
+   * Whether to fail when the watch loses contact with the cluster: a node's watch throws within 20 seconds, and a
+   * client's ends with a `Rejected` event after 30 seconds of failed reconnects. Default: false, which logs an error
+   * and keeps waiting.
+   */
+  readonly failOnStall?: boolean;
   /** Ends the watch when it aborts. */
   readonly signal?: AbortSignal;
 }
