@@ -55,6 +55,22 @@ export const KEY_COMMANDS: readonly DataCommand[] = [
       return oneIf((yield* context.apply({ type: "Copy", cf, key, to, replace, remove: false })).type !== "Failed");
     },
   ),
+  parent("memory", "Reports the size of keys", [
+    command(
+      "MEMORY|USAGE key [SAMPLES count]",
+      "4.0.0 O(1) readonly",
+      "Estimates the bytes of a key from one element",
+      (context, [, key, ...words]) => {
+        parseOptions(words, { samples: (count) => int(count) });
+        const type = context.space.describe(key)?.type;
+        if (type === undefined) return NIL;
+        if (type === "string") return integer(key.length + (O.toUndefined(context.space.lengthOf(cf, key)) ?? 0));
+        const { size, tree } = context.find(key, type);
+        const [first] = tree.items();
+        return integer(key.length + (size && size * (first.key.length + first.value.length)));
+      },
+    ),
+  ]),
   parent("object", "Reports how Redis would store a key", [
     command(
       "OBJECT|ENCODING key",

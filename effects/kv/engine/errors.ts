@@ -57,7 +57,7 @@ const UNSUPPORTED: readonly (readonly [RegExp, string])[] = [
   [/^(dump|restore|migrate)$/i, "the RDB format"],
   [/^asking$/i, "sharding: every node serves every key"],
   [/^bitfield(_ro)?$/i, "bit fields: use SETBIT"],
-  [/^(acl|debug|latency|memory|module|monitor|shutdown|slowlog)$/i, "this administration command: see RAFT HELP"],
+  [/^(acl|debug|latency|module|monitor|shutdown|slowlog)$/i, "this administration command: see RAFT HELP"],
   [
     /^(bgrewriteaof|(bg|last)?save|failover|p?sync|replconf|replicaof|slaveof)$/i,
     "Redis persistence and replication: see RAFT HELP",

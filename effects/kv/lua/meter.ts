@@ -47,11 +47,15 @@ export class Meter {
     }
   }
 
-  /** Returns true about once per millisecond of work. */
+  /** Becomes true after about a millisecond of work. */
+  get isPauseDue(): boolean {
+    return this.#instructions + this.#bytes / BYTES_PER_INSTRUCTION >= this.#pausedAt + PAUSE_INTERVAL;
+  }
+
+  /** Like `isPauseDue`, and starts the next interval. */
   shouldPause(): boolean {
-    const work = this.#instructions + this.#bytes / BYTES_PER_INSTRUCTION;
-    if (work < this.#pausedAt + PAUSE_INTERVAL) return false;
-    this.#pausedAt = work;
+    if (!this.isPauseDue) return false;
+    this.#pausedAt = this.#instructions + this.#bytes / BYTES_PER_INSTRUCTION;
     return true;
   }
 }

@@ -1,9 +1,10 @@
 """Celery and RQ in their default configuration, for queues_test.ts.
 
 queues.py NAME work PORT FILE: runs a worker that appends the number of each job to FILE.
-queues.py NAME add PORT FILE: enqueues the number on each line of its input, and answers "ok" or "failed".
+queues.py NAME add PORT FILE: enqueues the number on each line of its input, and answers "ok" or the error.
 """
 
+import os
 import sys
 
 NAME, ROLE, PORT, FILE = sys.argv[1:5]
@@ -37,6 +38,7 @@ if __name__ == "__main__":
     for line in sys.stdin:
         try:
             add(int(line))
-            print("ok", flush=True)
+            answer = "ok"
         except Exception as error:
-            print("failed", repr(error), flush=True)
+            answer = repr(error)
+        os.write(1, f"{answer}\n".encode())

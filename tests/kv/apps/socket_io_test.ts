@@ -8,6 +8,12 @@ longTest("Socket.IO servers reach each other after a failover", () =>
   withRaftKv(async (store) => {
     await using scope = new AsyncDisposableStack();
     scope.defer(() => wait(2_000, systemClock)); // Closed ioredis clients leave timers of up to a second.
+    // The adapter does not catch the error of a PUBLISH that is in flight when the leader dies.
+    const ignoreFailedPublish = (event: PromiseRejectionEvent): void => {
+      if (event.reason?.command?.name === "publish") event.preventDefault();
+    };
+    addEventListener("unhandledrejection", ignoreFailedPublish);
+    scope.defer(() => removeEventListener("unhandledrejection", ignoreFailedPublish));
     const servers = await Promise.all([1, 2, 3].map(() => start(store.ports, scope)));
     const steps = servers.map((server, from) => {
       let said = 0;

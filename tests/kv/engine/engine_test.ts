@@ -158,6 +158,14 @@ describe("a script", () => {
 });
 
 describe("the engine", () => {
+  it("estimates the size of keys", async () => {
+    const usage = (key: string): Words => ["memory", "usage", key];
+    const [reply] = await new Replica().call(
+      callOf(["set", "s", "abc"], ["rpush", "l", 10, 20], ...["s", "l", "x"].map(usage)),
+    );
+    assertEquals(plain(reply), ["OK", 2, 4, 5, null]);
+  });
+
   it("refuses a write in a query", async () => {
     const answer = await new Replica().machine.query({ type: "Read", cf: "default", calls: [callOf(["set", "k", 1])] });
     assertMatch(JSON.stringify(answer), /'set' is a write/);

@@ -5,7 +5,16 @@
  */
 import { formatDouble, parseDouble } from "../../engine/doubles.ts";
 import { asLatin1 } from "../../engine/words.ts";
-import { BadArgument, type Library, LuaError, type Native, TextBuilder, toText, typeOf } from "../arguments.ts";
+import {
+  BadArgument,
+  type Library,
+  LuaError,
+  type Native,
+  type Task,
+  TextBuilder,
+  toText,
+  typeOf,
+} from "../arguments.ts";
 import { JSON_NULL } from "../fengari.ts";
 import { meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
@@ -13,7 +22,7 @@ import { unsupported } from "./base.ts";
 
 /** Also the highest setting: deeper recursion could overflow the stack on some replicas only. */
 const MAX_DEPTH = 1_000;
-const VALUE_COST = 15;
+const VALUE_COST = 6;
 
 const DEFAULTS = {
   encodeDepth: MAX_DEPTH,
@@ -39,10 +48,10 @@ export const CJSON: Library<JsonState> = {
   _NAME: "cjson",
   _VERSION: "2.1.0",
   new: unsupported("cjson.new"),
-  encode(args, { json = DEFAULTS }) {
+  *encode(args, { json = DEFAULTS }): Task {
     if (args.count !== 1) throw new BadArgument(1, "expected 1 argument");
     const result = new TextBuilder();
-    encode(args.any(1), result, json, 1);
+    yield* encode(args.any(1), result, json, 1);
     return result.text;
   },
   decode(args, { json = DEFAULTS }) {
@@ -74,8 +83,9 @@ function setting(names: readonly (keyof Options)[], min = 0, max = 0x7fff_ffff):
     });
 }
 
-function encode(value: Value, out: TextBuilder, options: Options, depth: number): void {
+function* encode(value: Value, out: TextBuilder, options: Options, depth: number): Task<void> {
   meter.execute(VALUE_COST);
+  if (meter.isPauseDue) yield;
   if (value === undefined || value === JSON_NULL) return out.add("null");
   if (typeof value === "boolean") return out.add(`${value}`);
   if (typeof value === "string") return out.add(quote(value));
@@ -92,7 +102,7 @@ function encode(value: Value, out: TextBuilder, options: Options, depth: number)
   for (let i = 0; i < (length || entries.length); i++) {
     if (i > 0) out.add(",");
     if (length === 0) out.add(`${quote(fieldName(entries[i][0]))}:`);
-    encode(length > 0 ? value.get(i + 1) : entries[i][1], out, options, depth + 1);
+    yield* encode(length > 0 ? value.get(i + 1) : entries[i][1], out, options, depth + 1);
   }
   out.add(length > 0 ? "]" : "}");
 }
@@ -143,14 +153,15 @@ class Parser {
 
   constructor(readonly text: string, readonly options: Options) {}
 
-  document(): Value {
+  *document(): Task<Value> {
     this.#next();
-    const value = this.#value(1);
+    const value = yield* this.#value(1);
     return this.#next() === "T_END" ? value : this.#fail("the end");
   }
 
-  #value(depth: number): Value {
+  *#value(depth: number): Task<Value> {
     meter.execute(VALUE_COST);
+    if (meter.isPauseDue) yield;
     const isObject = this.#token === "T_OBJ_BEGIN";
     if (!isObject && this.#token !== "T_ARR_BEGIN") return this.#scalar ?? this.#fail("value");
     if (depth > this.options.decodeDepth) {
@@ -159,7 +170,7 @@ class Parser {
     const [table, end] = [new Table(), isObject ? "T_OBJ_END" : "T_ARR_END"];
     if (this.#next() === end) return table;
     for (let i = 1;; i++, this.#next()) {
-      table.set(isObject ? this.#key() : i, this.#value(depth + 1));
+      table.set(isObject ? this.#key() : i, yield* this.#value(depth + 1));
       const token = this.#next();
       if (token === end) return table;
       if (token !== "T_COMMA") this.#fail(`comma or ${isObject ? "object" : "array"} end`);

@@ -3,7 +3,16 @@
  *
  * @module
  */
-import { BadArgument, keyError, type Library, LuaError, MAX_RESULTS, TextBuilder, toLong } from "../arguments.ts";
+import {
+  BadArgument,
+  keyError,
+  type Library,
+  LuaError,
+  MAX_RESULTS,
+  type Task,
+  TextBuilder,
+  toLong,
+} from "../arguments.ts";
 import { meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
 import { packFloat, packInteger, unpackFloat, unpackInteger } from "./struct.ts";
@@ -11,14 +20,14 @@ import { packFloat, packInteger, unpackFloat, unpackInteger } from "./struct.ts"
 /** Deeper tables are packed as nil, because a table may contain itself. */
 const MAX_PACK_DEPTH = 16;
 const MAX_UNPACK_DEPTH = 1_000;
-const VALUE_COST = 15;
+const VALUE_COST = 6;
 const byte = String.fromCharCode;
 
 export const CMSGPACK: Library = {
-  pack({ values }) {
+  *pack({ values }): Task {
     if (values.length === 0) throw new BadArgument(0, "MessagePack pack needs input.");
     const out = new TextBuilder();
-    for (const value of values) pack(value, out, 0);
+    for (const value of values) yield* pack(value, out, 0);
     return out.text;
   },
   unpack: (args) => unpack(args.string(1), 0, 0),
@@ -26,8 +35,9 @@ export const CMSGPACK: Library = {
   unpack_limit: (args) => unpack(args.string(1), args.int(2), args.int(3, 0)),
 };
 
-function pack(value: Value, out: TextBuilder, depth: number): void {
+function* pack(value: Value, out: TextBuilder, depth: number): Task<void> {
   meter.execute(VALUE_COST);
+  if (meter.isPauseDue) yield;
   if (typeof value === "boolean") return out.add(value ? "\xc3" : "\xc2");
   if (typeof value === "number") return out.add(packNumber(value));
   if (typeof value === "string") {
@@ -43,7 +53,9 @@ function pack(value: Value, out: TextBuilder, depth: number): void {
     typeof key === "number" && Number.isInteger(key) && key > 0 && key <= length
   );
   out.add(length < 16 ? byte((isArray ? 0x90 : 0x80) | length) : header(isArray ? 0xdc : 0xde, length));
-  for (const item of isArray ? entries.map((_, i) => value.get(i + 1)) : entries.flat()) pack(item, out, depth + 1);
+  for (const item of isArray ? entries.map((_, i) => value.get(i + 1)) : entries.flat()) {
+    yield* pack(item, out, depth + 1);
+  }
 }
 
 function packNumber(value: number): string {
@@ -60,14 +72,14 @@ function header(marker: number, length: number): string {
 }
 
 /** With a limit or an offset, the first result is the offset of the next value, or -1 at the end. */
-function unpack(data: string, limit: number, offset: number): Value[] {
+function* unpack(data: string, limit: number, offset: number): Task {
   if (offset < 0 || limit < 0) {
     throw new LuaError(`Invalid request to unpack with offset of ${offset} and limit of ${data.length}.`);
   }
   if (offset > data.length) throw new LuaError(`Start offset ${offset} greater than input length ${data.length}.`);
   const [reader, isWhole, values] = [new Reader(data, offset), limit === 0 && offset === 0, [] as Value[]];
   while (reader.at < data.length && (isWhole || values.length < limit)) {
-    if (values.push(reader.value(0)) > MAX_RESULTS) {
+    if (values.push(yield* reader.value(0)) > MAX_RESULTS) {
       throw new LuaError("stack overflow (too many return values at once)");
     }
   }
@@ -77,11 +89,12 @@ function unpack(data: string, limit: number, offset: number): Value[] {
 class Reader {
   constructor(readonly data: string, public at: number) {}
 
-  value(depth: number): Value {
+  *value(depth: number): Task<Value> {
     meter.execute(VALUE_COST);
+    if (meter.isPauseDue) yield;
     const marker = this.#take(1).charCodeAt(0);
     if (marker < 0x80 || marker >= 0xe0) return marker << 24 >> 24;
-    if (marker < 0xa0) return this.#table(marker & 0x0f, marker < 0x90, depth);
+    if (marker < 0xa0) return yield* this.#table(marker & 0x0f, marker < 0x90, depth);
     if (marker < 0xc0) return this.#take(marker & 0x1f);
     if (marker === 0xc0) return undefined;
     if (marker === 0xc2 || marker === 0xc3) return marker === 0xc3;
@@ -89,7 +102,7 @@ class Reader {
     if (marker >= 0xcc && marker <= 0xd3) return unpackInteger(this.#take(1 << (marker & 3)), marker >= 0xcf);
     if (marker < 0xd9) throw new LuaError("Bad data format in input.");
     const length = unpackInteger(this.#take(marker < 0xdc ? 1 << marker - 0xd9 : 2 << (marker & 1)), false);
-    return marker < 0xdc ? this.#take(length) : this.#table(length, marker >= 0xde, depth);
+    return marker < 0xdc ? this.#take(length) : yield* this.#table(length, marker >= 0xde, depth);
   }
 
   #take(length: number): string {
@@ -97,15 +110,15 @@ class Reader {
     return this.data.slice(this.at, this.at += length);
   }
 
-  #table(length: number, isMap: boolean, depth: number): Table {
+  *#table(length: number, isMap: boolean, depth: number): Task<Table> {
     if (depth >= MAX_UNPACK_DEPTH) {
       throw new LuaError(`MessagePack input is nested deeper than ${MAX_UNPACK_DEPTH} levels`);
     }
     const table = new Table();
     for (let i = 1; i <= length; i++) {
-      const key = isMap ? this.value(depth + 1) : i;
+      const key = isMap ? yield* this.value(depth + 1) : i;
       if (keyError(key) !== undefined) throw new LuaError(keyError(key), 0);
-      table.set(key, this.value(depth + 1));
+      table.set(key, yield* this.value(depth + 1));
     }
     return table;
   }
