@@ -74,6 +74,7 @@ export class ClusterReplay {
     this.#reducerCheck = isIllustration ? null : new ReducerCheck({
       isComplete: () => this.#evidence.assumptions.complete,
       isRecorded,
+      isStartAssumed: outline.isStartAssumed,
       receivers: survey.receivers,
       sends: this.#sends,
       report: (violation) => this.#report(violation),

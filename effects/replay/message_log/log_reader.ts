@@ -58,6 +58,11 @@ export class LogReader implements EventReader {
     this.#file = file;
   }
 
+  /** Whether the first node's initial state is a guess, because no header or state line gives it. */
+  get isStartAssumed(): boolean {
+    return this.#soleNode !== null;
+  }
+
   take(text: string): readonly LogEvent[] {
     const objects = this.#objects.take(text, ++this.#linesRead);
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));

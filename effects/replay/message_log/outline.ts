@@ -25,6 +25,7 @@ export interface LogOutline {
   readonly isIllustration: boolean;
   /** Whether a program wrote this native log. */
   readonly isRecorded: boolean;
+  readonly isStartAssumed: boolean;
   readonly disk: Disk;
   /** The initial voters, if the log states them. */
   readonly voters: readonly NodeId[] | undefined;
@@ -119,6 +120,7 @@ export function* outlineLog(file: string): Generator<Pass, LogOutline> {
     format,
     isIllustration,
     isRecorded: declared === "logged",
+    isStartAssumed: reader instanceof LogReader && reader.isStartAssumed,
     disk,
     voters: isIllustration ? undefined : outliner.voters,
     recordingEnds: format === "raftfold" && types.has("Persisted") ? outliner.lastTimedInputs : new Map(),

@@ -94,6 +94,8 @@ export interface ReducerCheckOptions {
   readonly isComplete: () => boolean;
   /** Whether a program wrote the log, so that it has every input of the nodes that it covers. */
   readonly isRecorded: boolean;
+  /** Whether an initial state is a guess, so that its log cannot be compared with later states. */
+  readonly isStartAssumed: boolean;
   /** The nodes whose inputs the log covers. */
   readonly receivers: ReadonlySet<NodeId>;
   readonly sends: LatestSends;
@@ -119,7 +121,9 @@ export class ReducerCheck {
   constructor(options: ReducerCheckOptions) {
     const committed = new CommittedEntries();
     this.#options = options;
-    this.#clusterChecks = [logMatching(), newLeadersAreComplete(committed), committedStays(committed)];
+    this.#clusterChecks = options.isStartAssumed
+      ? []
+      : [logMatching(), newLeadersAreComplete(committed), committedStays(committed)];
     this.#checks = new Set([...STEP_CHECKS.filter(({ name }) => !EXCLUDED.includes(name)), ...this.#clusterChecks]);
   }
 
@@ -159,7 +163,7 @@ export class ReducerCheck {
         report(contradiction(logged, line, sent?.line));
       } else if (!this.#hasNoted) {
         note(
-          `Line ${line} is the first to differ from the reducer, in which ${
+          `Line ${line} is the first to differ from the reducer: ${
             sends.describe(logged, sender)
           }. The log may omit inputs of that node.`,
         );

@@ -46,6 +46,7 @@ export type Checked = readonly [Evidence, readonly SafetyViolation[]];
 /** A fact and the line that shows it. */
 export type Seen<A> = A & { readonly line: number };
 
+/** @internal */
 export interface TermFacts {
   /** The first node that acted as leader. */
   readonly leader: Seen<{ readonly node: NodeId }> | null;
@@ -69,7 +70,11 @@ export interface EntryFacts {
   readonly receivers: readonly NodeId[];
 }
 
-/** What one node did in one term. */
+/**
+ * What one node did in one term.
+ *
+ * @internal
+ */
 export interface NodeFacts {
   /** The candidates that the node voted for. */
   readonly votedFor: readonly Seen<{ readonly node: NodeId }>[];
@@ -87,7 +92,11 @@ export interface NodeFacts {
   readonly verified: number;
 }
 
-/** The requests of the two highest terms on a link, highest first. Two suffice to tell if a response is ambiguous. */
+/**
+ * The requests of the two highest terms on a link, highest first. Two suffice to tell if a response is ambiguous.
+ *
+ * @internal
+ */
 export interface LinkFacts {
   readonly voteRequests: readonly Seen<{ readonly term: number; readonly last: EntryId }>[];
   readonly appends: readonly Seen<{ readonly term: number }>[];

@@ -7,7 +7,11 @@
 
 const WIDTH = 16;
 
-/** An immutable map from non-negative safe integers to `A`. */
+/**
+ * An immutable map from non-negative safe integers to `A`.
+ *
+ * @internal
+ */
 export interface IntMap<A> {
   /** The number of keys that each slot covers. Slots hold values if it is 1, and subtrees otherwise. */
   readonly span: number;

@@ -159,7 +159,7 @@ test("view --run is for recordings of etcd's library only", () =>
     await recordDemo(folder);
     const output = new CapturedOutput();
     assertEquals([await main(["view", folder, "--run", "one"], output), output.lines], [2, []]);
-    assertStringIncludes(output.errors.join("\n"), "these are recordings of nodes");
+    assertStringIncludes(output.errors.join("\n"), "not to recordings of nodes");
   }));
 
 test("demo rejects an invalid port before running", async () => {
