@@ -152,7 +152,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
 
   async canDetectWipe(id: NodeId, commit: number): Promise<boolean> {
     for (const member of this.configuration?.members ?? []) {
-      if (member !== id && !await this.hosts[member - 1].remembers(id, commit)) return false;
+      if (member !== id && !await this.hosts[member - 1].audit.remembers(id, commit)) return false;
     }
     return true;
   }

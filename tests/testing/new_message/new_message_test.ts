@@ -15,7 +15,7 @@ const PROGRAM = "tests/testing/new_message/program.ts";
 /** An example message: a departing leader names its successor, and the follower forwards it. */
 const DECLARED: readonly Patch[] = [{
   file: "core/message.ts",
-  find: "/** What nodes tell each other. */\nexport type PeerMessage =\n",
+  find: "export type PeerMessage =\n",
   replace: `/** Leader → follower: \`successor\` is to lead. */
 export interface Farewell extends Header, Tagged<"Farewell"> {
   readonly successor: NodeId;
@@ -23,7 +23,6 @@ export interface Farewell extends Header, Tagged<"Farewell"> {
   readonly entries: readonly Proposal[];
 }
 
-/** What nodes tell each other. */
 export type PeerMessage =
   | Farewell
 `,

@@ -3,23 +3,19 @@
  *
  * @module
  */
-import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { Log } from "../../../../core/log.ts";
+import type { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
 import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../runtime/disk/memory_disk.ts";
-import { loadMetadata } from "../../../runtime/node/cluster/metadata.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/raft_node.ts";
 import { StartFailure } from "../../../runtime/node/start_node.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { Random } from "../../../runtime/random/random.ts";
-import type { Found } from "../../../runtime/storage/storage.ts";
 import { wait } from "../../../runtime/clock/wait.ts";
+import { DiskAudit } from "./disk_audit.ts";
 import { Gate } from "./gate.ts";
 import { ComponentFaults, faultyMachine } from "./component_faults.ts";
-import { KnownMembers } from "./known_members.ts";
 import { haveSameFiles, type Place } from "./damage.ts";
-import { commitOf, inspect } from "./inspect.ts";
 import { HostClock } from "./host_clock.ts";
 import { Process } from "./process.ts";
 import type { HostEnvironment } from "./environment.ts";
@@ -39,6 +35,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   timeScale = 1;
   priority = 0;
   clockErrorMs = 0;
+  readonly audit: DiskAudit;
   readonly faults = new ComponentFaults();
   readonly #environment: HostEnvironment<Command, Reply, Query, Answer>;
   readonly #name: string;
@@ -50,8 +47,6 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   #process: Process<Command, Reply, Query, Answer> | null = null;
   /** Settles when all previous processes have shut down. */
   #over: Promise<unknown> = Promise.resolve();
-  #log: Log = Log.after();
-  readonly #knownMembers = new KnownMembers();
   /** The application's state machine, without the workload's instrumentation. */
   #bare: StateMachine<Command, Reply, Query, Answer> | null = null;
   /** The number of disk operations until a scheduled crash; negative if none is scheduled. */
@@ -68,6 +63,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     const { clock, plan } = environment;
     this.#environment = environment;
     this.#name = name;
+    this.audit = new DiskAudit(this, environment);
     this.#random = environment.chance(name);
     this.#rate = 1 + (2 * this.#random.next() - 1) * plan.faults.clockDrift;
     this.#gate = new Gate(clock, this.#random);
@@ -97,7 +93,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
 
   /** The node's log, or the log on disk while the node is down. */
   log(): Log {
-    return this.node === null ? this.#log : this.node.log;
+    return this.node === null ? this.audit.log : this.node.log;
   }
 
   /** Starts the node on its existing data, unless it is running. */
@@ -140,10 +136,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     const process = this.#process;
     if (process === null) return;
     this.#process = null;
-    if (this.node !== null) {
-      this.#log = this.node.log;
-      this.#knownMembers.processEnded(this.node);
-    }
+    if (this.node !== null) this.audit.processEnded(this.node);
     this.node = null;
     this.diskFaults.delete("failedSyncs");
     this.diskFaults.delete("fullDisks");
@@ -156,7 +149,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#bare = this.#machineAfterCrash();
     this.#gate = gate;
     this.#disk = left;
-    const inspected = this.#audit(left);
+    const inspected = this.audit.run();
     this.#environment.watch(inspected);
     this.#over = Promise.all([this.#over, ended, inspected]);
     this.#environment.observer.crashed(this);
@@ -239,16 +232,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
   async flip({ offset, path }: Place): Promise<void> {
     this.#disk.flip(path, offset, offset & 7);
     this.diskFaults.add("flippedBits");
-    if (!this.up) await this.#audit(this.#disk);
-  }
-
-  /** Whether the node has durably recorded the peer's data directory ID and a commit index of at least `commit`. */
-  async remembers(peer: NodeId, commit: number): Promise<boolean> {
-    const found = await inspect(this.#disk, this.#environment.clock);
-    if (E.isLeft(found)) return false;
-    if (this.node !== null) this.#knownMembers.processEnded(this.node);
-    this.#checkKnownMembers(found.right);
-    return loadMetadata(found.right).peers.has(peer) && commitOf(found.right) >= commit;
+    if (!this.up) await this.audit.run();
   }
 
   /** Shuts the host down permanently. */
@@ -263,31 +247,6 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.heal();
     await process?.close();
     await this.#over;
-  }
-
-  /** Runs the durability checks on the disk that a crash left behind. */
-  async #audit(disk: MemoryDisk): Promise<void> {
-    const found = await inspect(disk, this.#environment.clock);
-    if (E.isRight(found)) {
-      if (this.node === null) this.#log = found.right.log;
-      if (this.gone) return;
-      this.#environment.observer.audited(found.right, this);
-      this.#checkKnownMembers(found.right);
-    } else if (this.diskFaults.has("flippedBits")) {
-      // Detected corruption excuses lost entries. The cluster-wide invariants still apply.
-      this.#environment.observer.wiped(this);
-    } else {
-      this.#environment.fail("A crash damages nothing that was durable", `node ${this.id}: ${found.left.message}`);
-    }
-  }
-
-  #checkKnownMembers(found: Found): void {
-    const [forgotten] = this.#knownMembers.forgotten(loadMetadata(found).peers.keys());
-    if (forgotten === undefined || this.diskFaults.has("flippedBits")) return;
-    this.#environment.fail(
-      "Members are remembered",
-      `node ${this.id} has forgotten the data directory ID of node ${forgotten}`,
-    );
   }
 
   #stopped(reason: StopReason): void {

@@ -121,6 +121,7 @@ export const DURABILITY: readonly Mutant[] = [
       "majorities of the old one.",
     detector: DURABLE_MEMBERS,
     expected: [
+      "Correct nodes accept",
       "The cluster recovers",
       "One configuration",
       "The reducer refuses nothing",

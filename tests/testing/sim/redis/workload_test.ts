@@ -16,7 +16,7 @@ describe("Redis clients on all nodes", () => {
   it("have a linearizable history under all faults", async () => {
     let answered = 0;
     for (let seed = 1; seed <= times(10); seed++) {
-      const { outcome } = await redisSubject.run(shortPlan(seed, PROFILES.chaos, times(30, 8)));
+      const { outcome } = await redisSubject.run({ ...shortPlan(seed, PROFILES.chaos, times(30, 8)), clients: 6 });
       assertEquals(outcome.failure, null, `seed ${seed}`);
       answered += outcome.tally.requests.answered;
     }
