@@ -41,7 +41,7 @@ test("a node that was cut off", async () => {
 });
 
 test("messages that were slow", async () => {
-  const event = { type: "slowLinks", at, node: "leader", delayMs: 600, forMs } as const;
+  const event = { type: "slowLinks", at, node: 2, delayMs: 300, forMs } as const;
   const { cause } = only(await findingsWith([event], { seconds: 4 }));
   assertEquals(cause.type, "SlowMessages");
 });
