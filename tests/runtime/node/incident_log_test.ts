@@ -75,7 +75,7 @@ Deno.test("a hung fsync is logged while it is still pending", async () => {
   const { lines } = await warnings({ syncMs: 100_000 });
   assertMatch(
     `${lines.find((line) => line.includes("disk of"))}`,
-    /^The disk of leader 1 was slow since [\d:]+\.\d: an fsync took up to 60\.\d s\.$/,
+    /^The disk of leader 1 has been slow since [\d:]+\.\d: an fsync took up to 60\.\d s\.$/,
   );
 });
 
