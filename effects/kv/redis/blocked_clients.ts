@@ -7,7 +7,7 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { keysIn } from "../engine/command_table.ts";
 import type { DataCommand } from "../engine/context.ts";
-import { failure, NO_LIST, type RespReply } from "../engine/reply.ts";
+import { NO_LIST, type RespReply } from "../engine/reply.ts";
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
 import { eventsOf } from "../machine/key_changes.ts";
 import type { Backend } from "./backend.ts";
@@ -30,7 +30,7 @@ class Waiter {
   result: RespReply | undefined;
   wake = (): void => {};
 
-  constructor(readonly command: DataCommand) {}
+  constructor(readonly command: DataCommand, readonly client: Client) {}
 
   readonly end = (reply: RespReply): void => {
     this.result ??= reply;
@@ -53,7 +53,7 @@ export class BlockedClients {
   }
 
   async serve(client: Client, command: DataCommand, request: RespRequest): Promise<RespReply> {
-    const [waiter, keys] = [new Waiter(command), keysIn(command, request)];
+    const [waiter, keys] = [new Waiter(command, client), keysIn(command, request)];
     const names = keys.map((key) => asLatin1(key));
     const attempt = async (words: RespRequest, isRetry: boolean): Promise<RespReply> => {
       const call = { ...this.#backend.callOf([words]), isRetry };
@@ -157,7 +157,7 @@ export class BlockedClients {
   async #follow({ signal }: AbortController): Promise<void> {
     let idleEvents = 0;
     try {
-      for await (const event of this.#access.node.watch({ snapshot: false, signal })) {
+      for await (const event of this.#access.node.watch({ snapshot: false, failOnStall: true, signal })) {
         idleEvents = this.#byKey.size > 0 ? 0 : idleEvents + 1;
         if (idleEvents > MAX_IDLE_EVENTS) return this.close();
         if (event.type === "Missed") { for (const name of this.#byKey.keys()) this.#signal(name); }
@@ -169,8 +169,9 @@ export class BlockedClients {
     }
     if (signal.aborted) return;
     this.close();
+    // The node is stopped or cut off. A disconnect makes clients try another one.
     for (const waiters of this.#byKey.values()) {
-      for (const { end } of waiters) end(failure("UNBLOCKED the node has stopped"));
+      for (const { client } of waiters) client.disconnect();
     }
   }
 }

@@ -90,7 +90,7 @@ export class Subscriptions {
 
   async #follow({ signal }: AbortController): Promise<void> {
     try {
-      for await (const event of this.#node.watch({ snapshot: false, signal })) {
+      for await (const event of this.#node.watch({ snapshot: false, failOnStall: true, signal })) {
         if (event.type === "Missed") break;
         if (signal.aborted) return;
         if ("expired" in event) this.#deliverExpired(event.expired);

@@ -71,6 +71,21 @@ describe("a blocked client", () => {
     assertEquals([take(first), take(second)], Array(2).fill("*1 *2 $1 s *1 *2 $3 2-0 *2 $1 b $1 2"));
   });
 
+  withClients(
+    "is disconnected when its node is cut off, and so is a subscriber",
+    async ({ node }, client, subscriber) => {
+      const stalled = Promise.withResolvers<never>();
+      node.watch = async function* ({ failOnStall } = {}) {
+        yield await (failOnStall ? stalled.promise : new Promise<never>(() => {}));
+      };
+      await ask(client, "BLPOP l 0\n");
+      await ask(subscriber, "SUBSCRIBE a\n");
+      stalled.reject(new Error("no contact with a leader"));
+      await settle();
+      assertEquals([client.closed, subscriber.closed], [true, true]);
+    },
+  );
+
   withClients("does not delay the server's shutdown", async ({ server }, client) => {
     await ask(client, "BLPOP l 0\n");
     await server.close();
