@@ -44,7 +44,7 @@ const FAULTS: readonly Fault[] = [
       "2. The election timeout of node 2 fires: it campaigns in term 1.",
       "3. Node 2 crashes and restarts: it is a follower in term 1.",
       "4. The RequestVote of node 1 for term 1 reaches node 2.",
-      "Then A node votes once in a term: in term 1, 2 writes a vote for 1 over its vote for 2.",
+      "Then A node votes once in a term: in term 1, node 2 overwrote its vote for node 2 with a vote for node 1.",
     ],
   },
   {
@@ -74,7 +74,7 @@ const FAULTS: readonly Fault[] = [
       "6. The Append of node 1 in term 1 (nothing after 1, commit 1) reaches node 3: it acknowledges 1 and it commits up to 1/1.",
       "7. Node 1 sends heartbeats.",
       "8. The heartbeat of node 1 in term 1 (commit 1) reaches node 3: its log now ends at 0/0.",
-      "Then What is committed stays: 3 replaces or removes its committed entry 1.",
+      "Then What is committed stays: node 3 replaced or removed its committed entry 1.",
     ],
   },
   {

@@ -30,7 +30,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "Followers do not answer heartbeats: the leader cannot confirm that it still leads. A popular " +
       "solution of the TinyKV course does it.",
     detector: NETWORK_OF_THREE,
-    expected: ["Recovery", "The cluster recovers"],
+    expected: ["Leader Work", "Recovery", "The cluster recovers"],
   },
   {
     name: "leads-without-an-entry-of-its-own",
@@ -48,7 +48,7 @@ export const REPLICATION: readonly Mutant[] = [
     area: "protocol",
     file: "core/propose.ts",
     find: `  const replication = appendProposals(after, entries);`,
-    replace: `  const replication = appendProposals(after, entries.slice(1));`,
+    replace: `  const replication = appendProposals(after, entries.length > 1 ? entries.slice(1) : entries);`,
     description: "The leader does not append the first proposal of a batch. Seen in a solution of the TinyKV course.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "Right Replies", "Lasting Writes", "Timely Answers"],
