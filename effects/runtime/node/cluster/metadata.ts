@@ -111,13 +111,16 @@ export function knownPeer(incarnation: Incarnation, asOf: number): KnownPeer {
 
 /** Reads the metadata, or derives it for a directory that is new or was written by an older version. */
 export function loadMetadata(found: Pick<Found, "hardState" | "identity" | "peers">): NodeMetadata {
+  const legacy = readLegacyMetadata(found.peers, O.toUndefined(found.identity)?.id ?? 0);
   const json = found.peers.get(METADATA_KEY);
   if (json !== undefined) {
     const stored = parseJson(METADATA, json);
     if (stored === undefined) throw new Problem("The node metadata in the data directory is malformed.");
-    return stored;
+    if (legacy.starts <= stored.starts) return stored;
+    // An older release has run since, and peers saw its start count. Peers find tokens by position, hence the padding.
+    const padding = new Array<string>(Math.min(legacy.starts - stored.starts, MAX_RECENT_STARTS)).fill("");
+    return { ...stored, starts: legacy.starts, startTokens: [...padding, ...stored.startTokens] };
   }
-  const legacy = readLegacyMetadata(found.peers, O.toUndefined(found.identity)?.id ?? 0);
   const commit = O.toUndefined(found.hardState)?.commit ?? 0;
   return {
     ...legacy,

@@ -1,7 +1,8 @@
-import { assertEquals, assertGreater } from "@std/assert";
+import { assert, assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { loadMetadata } from "../../../../effects/runtime/node/cluster/metadata.ts";
+import * as O from "fp-ts/lib/Option.js";
+import { loadMetadata, saveMetadata, withPeer } from "../../../../effects/runtime/node/cluster/metadata.ts";
 import { right } from "../../../either.ts";
 import { Fleet } from "./fleet.ts";
 
@@ -83,6 +84,26 @@ describe("an intact data directory", () => {
     await fleet.start(2);
     assertEquals(await fleet.add(2, 1), 2);
     assertEquals([1, 2, 3].map((id) => fleet.refusals(id)), [0, 0, 0]);
+  });
+
+  it("is admitted when it is upgraded again after a downgrade", async () => {
+    await using fleet = await Fleet.running();
+    for (const id of [2, 3]) await fleet.stop(id);
+    // The older release has counted node 3's starts up to 4 in its own row. Only node 2 saw that process.
+    const session = "0000000000040000";
+    const [observer, downgraded] = (await fleet.waitFor(Promise.all([2, 3].map((id) => fleet.storage(id).open())))).map(
+      (opened) => right(opened),
+    );
+    downgraded.rememberPeer(2 ** 40 + 3, O.some(session));
+    const metadata = loadMetadata(observer.found);
+    const known = metadata.peers.get(3);
+    assert(known !== undefined, "node 2 knows node 3");
+    saveMetadata(observer, withPeer(metadata, 3, { ...known, session, starts: 4, startToken: "" }));
+    await fleet.waitFor(Promise.all([observer.close(), downgraded.close()]));
+    for (const id of [2, 3]) await fleet.start(id);
+    await fleet.clock.advance(2_000);
+    assertEquals([1, 2].map((id) => fleet.refusals(id)), [0, 0]);
+    assertEquals(await fleet.add(3, 1), 2);
   });
 
   it("has its start synced before the transport opens", async () => {
