@@ -137,7 +137,15 @@ async function assignIdentity(storage: OpenStorage, options: DiscoveryOptions): 
   await storage.sync();
 
   const founders = foundersOf(peers, expect);
-  const answer = { incarnation, founders, hasId: false, sawCluster: stored.sawCluster, assignedId: null, leader: null };
+  const answer = {
+    incarnation,
+    founders,
+    hasId: false,
+    sawCluster: stored.sawCluster,
+    assignedId: null,
+    incarnations: new Map(),
+    leader: null,
+  };
   const noteCluster = async (): Promise<void> => {
     if (answer.sawCluster) return;
     answer.sawCluster = true;

@@ -32,6 +32,8 @@ export interface ProbeAnswer {
   readonly sawCluster: boolean;
   /** The id under which the answering node knows the prober's incarnation. */
   readonly assignedId: NodeId | null;
+  /** The founders' incarnations. A founder inherits them with its id, so that any founder can assign the other ids. */
+  readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
   /** The leader's address, which need not be listed. */
   readonly leader: Address | null;
 }
@@ -52,6 +54,7 @@ export const PROBE_ANSWER: t.Type<ProbeAnswer, unknown> = t.type({
   hasId: t.boolean,
   sawCluster: t.boolean,
   assignedId: t.union([NATURAL, t.null]),
+  incarnations: byNode(t.string),
   leader: NULLABLE_STRING,
 });
 
@@ -81,8 +84,8 @@ export function planDiscovery(
   answers: ReadonlyMap<Address, ProbeAnswer>,
 ): DiscoveryStep {
   const wait = (reason: string): DiscoveryStep => ({ type: "Wait", reason });
-  for (const { assignedId: id, founders } of answers.values()) {
-    if (id !== null) return { type: "Start", id, founders, incarnations: new Map() };
+  for (const { assignedId: id, founders, incarnations } of answers.values()) {
+    if (id !== null) return { type: "Start", id, founders, incarnations: founders.has(id) ? incarnations : new Map() };
   }
   if ([...answers.values()].some(({ hasId }) => hasId)) {
     return wait(

@@ -52,12 +52,14 @@ export class Joins {
       this.#isBusy = true;
       void this.#join(request).finally(() => this.#isBusy = false);
     }
+    const founders = [...cluster.local.metadata.peers].filter(([id]) => identity.members.has(id));
     return JSON.stringify(PROBE_ANSWER.encode({
       incarnation: identity.incarnation,
       founders: identity.members,
       hasId: true,
       sawCluster: true,
       assignedId: known?.[0] ?? null,
+      incarnations: new Map(founders.map(([id, { incarnation }]) => [id, incarnation])),
       leader: O.isSome(node.lead) ? system.addresses.get(node.lead.value) ?? null : null,
     }));
   }

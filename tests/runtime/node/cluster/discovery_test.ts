@@ -101,6 +101,20 @@ describe("discoverCluster", () => {
     assertEquals(PEERS.map((name) => deployment.node(name).id), [1, 2, 3]);
   });
 
+  it("completes the bootstrap without the only founder that saw all the others", async () => {
+    await using deployment = new Deployment();
+    for (const name of ["b", "c"]) deployment.launch(name);
+    await deployment.clock.advance(100);
+    deployment.launch("a");
+    await deployment.clock.advance(50);
+    assertEquals([...deployment.nodes.keys()], ["a"]);
+    await deployment.stop("c");
+    await deployment.clock.runUntil(() => deployment.nodes.has("b"), 1_000);
+    await deployment.stop("a");
+    deployment.launch("c");
+    assertEquals(await deployment.add("b", 1), 1);
+  });
+
   it("forms one cluster although nodes restart at random during the bootstrap", async () => {
     const peers = [...PEERS, "d", "e"];
     for (let seed = 1; seed <= (isThorough ? 100 : 4); seed++) {
