@@ -85,7 +85,7 @@ export class PeerHandler implements TransportHandler {
     const { engine } = this.#parts;
     const [message, { applied, commit, term }] = [this.#timeoutNow, engine.node];
     if (message?.term !== term || applied >= commit) this.#timeoutNow = null;
-    if (message?.term === term) engine.deliver(message);
+    if (message?.term === term) engine.receive([message], () => {}); // `deliver` would skip the vote guard.
   }
 
   /** Answers a request. A duplicate gets no response. */
