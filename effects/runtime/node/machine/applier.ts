@@ -255,8 +255,9 @@ export class Applier<Command, Reply, Query, Answer> {
     const { clock, machine, observer } = this.#parts;
     if (batch.time !== this.#time) observer.timeAdvancing?.(this.#time, batch.time);
     const began = clock.now();
+    // Even a timestamp that leaves log time unchanged counts: another replica may batch it with the next command.
     const needsEmptyBatch = machine.durability !== undefined ||
-      (machine.due !== undefined && batch.time !== this.#time);
+      (machine.due !== undefined && batch.stamped);
     if (batch.commands.length === 0 && !needsEmptyBatch) {
       this.#applied(batch, [], began);
       return null;
@@ -348,6 +349,8 @@ export class Applier<Command, Reply, Query, Answer> {
     this.corruption = null;
     this.#advance(snapshot.index);
     const { index, term, configuration, data } = snapshot;
+    // The snapshot may end at the batch that failed, which was never reported as applied.
+    if (isRepair && index > engine.node.log.snapshot.index) engine.deliver({ type: "Applied", index });
     engine.deliver({ type: "SnapshotAvailable", index, term, configuration, data });
     observer.restored(snapshot, isRepair);
     observer.appliedUpTo(snapshot.index, 0);

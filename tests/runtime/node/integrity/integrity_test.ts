@@ -106,6 +106,27 @@ describe("integrity of a running cluster", () => {
     });
   }
 
+  it("a node with corrupt state ignores a leadership transfer", async () => {
+    await setUp();
+    cluster.network.set({ snapshotBytesPerMs: 0.01 }, { to: 3 });
+    corrupt(3);
+    await add(1);
+    await cluster.clock.advance(200);
+    const { term } = cluster.node(1).status();
+    left(await cluster.waitFor(cluster.node(1).transferLeadership(3)));
+    assertEquals(cluster.node(3).status().term, term);
+  });
+
+  it("a node that was repaired at a membership change can lead without a further write", async () => {
+    const durability = { index: 0, records: [], durable: () => 0, sync: () => Promise.resolve(0) };
+    await setUp(() => Object.assign(new VerifyingCounter(), { durability }), 3, 0);
+    corrupt(3);
+    right(await cluster.waitFor(cluster.node(1).changeMembers({ learners: new Map([[4, "node-4"]]) })));
+    await cluster.clock.advance(2000);
+    assertMatch(warnings, /state was repaired/);
+    assertEquals(await cluster.waitFor(cluster.node(1).transferLeadership(3)), E.right(3));
+  });
+
   for (const isBusy of [false, true]) {
     it(`a diverged replica in ${isBusy ? "a busy" : "an idle"} cluster is named and durably repaired`, async () => {
       await setUp();
