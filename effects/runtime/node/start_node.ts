@@ -15,7 +15,14 @@ import type { Options } from "../../../core/options.ts";
 import { start, type StartError } from "../../../core/start.ts";
 import type { Step } from "../../../core/step.ts";
 import { orThrow, Problem } from "../problem.ts";
-import type { Found, Identity, OpenStorage, Storage, StorageError } from "../storage/storage.ts";
+import {
+  type Found,
+  type Identity,
+  type OpenStorage,
+  type Storage,
+  type StorageError,
+  StorageFailure,
+} from "../storage/storage.ts";
 import type { LocalNode } from "../transport/transport.ts";
 import type { StartedNode } from "./assemble.ts";
 import { checkSettings } from "./check_settings.ts";
@@ -92,6 +99,11 @@ export async function startNode<Command, Reply, Query, Answer>(
   return orThrow(started);
 }
 
+function asStartFailure(cause: unknown): StartFailure {
+  if (!(cause instanceof StorageFailure)) throw cause;
+  return new StartFailure({ type: "Storage", error: cause.reason, message: cause.message });
+}
+
 function openStorage(
   { stateMachine, storage }: { readonly stateMachine: { readonly durability?: Durability }; readonly storage: Storage },
 ): TaskEither<StartFailure, OpenStorage> {
@@ -129,7 +141,7 @@ function startOn<Command, Reply, Query, Answer>(
     identityOf(storage, settings),
     TE.map((identity) => ({ identity })),
     TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings.appVersion))),
-    TE.bindW("metadata", ({ identity }) => TE.fromTask(() => writeStart(storage, identity, settings))),
+    TE.bindW("metadata", ({ identity }) => TE.tryCatch(() => writeStart(storage, identity, settings), asStartFailure)),
     TE.bindW("applied", ({ identity }) => {
       const voters = [...identity.members.keys()];
       system.setMembers({ ...NO_MEMBERS, voters }, { addresses: identity.members });

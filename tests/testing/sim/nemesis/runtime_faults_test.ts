@@ -47,6 +47,13 @@ describe("a simulated cluster", () => {
     assertEquals(elections, 1);
   });
 
+  it("gets a StartFailure from a node whose disk fills up during startup", async () => {
+    for (let at = 0; at < 12; at++) {
+      const plan = planOf([{ type: "fullDisks", at, node: 1, forMs: 100 }], { nodes: 1, seconds: 0.5 });
+      assertEquals((await runPlan(counterApp, plan)).failure, null, `at ${at} ms`);
+    }
+  });
+
   it("refuses a removal that would lose the quorum", async () => {
     assertEquals((await survive({ type: "unsafeRemovals", at, node: 2 })).voters, "1,2,3");
   });
