@@ -32,7 +32,7 @@ export const NETWORK: Simulation = {
     syncMs: [20, 100],
   },
   plan: { seconds: 10, clients: 10, nodes: 5, electionMs: 500 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Network faults with the Redis workload. */
@@ -56,7 +56,7 @@ export const NETWORK_OF_THREE: Simulation = {
     syncMs: [5, 60],
   },
   plan: { seconds: 10, clients: 10, nodes: 3, electionMs: 500 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Elections all the time: messages take as long as an election timeout. */
@@ -65,7 +65,7 @@ export const ELECTIONS_ALL_THE_TIME: Simulation = {
   profile: "network",
   faults: { loss: 0.1, duplication: 0.3, reordering: 0.3, delayMs: [1, 400], crashes: 20, syncMs: [20, 200] },
   plan: { seconds: 20, clients: 3, nodes: 3, electionMs: 500 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Constant elections on five nodes, where vote requests arrive after others have voted. */
@@ -80,7 +80,7 @@ export const TWO_NODES: Simulation = {
   profile: "network",
   faults: { partitions: 20, blackouts: 10, crashes: 10 },
   plan: { seconds: 20, clients: 5, nodes: 2, electionMs: 500 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Heavy load while leaders are partitioned. */
@@ -89,7 +89,7 @@ export const BUSY: Simulation = {
   profile: "calm",
   faults: { partitions: 30, freezes: 10, transfers: 10, crashes: 10, delayMs: [1, 20] },
   plan: { seconds: 15, clients: 30, leaseReads: true, nodes: 3, electionMs: 1_000 },
-  limit: 40,
+  limit: 120,
 };
 
 /** No clients, so that later writes cannot mask a lost message. */
@@ -99,7 +99,7 @@ export const NO_CLIENTS: Simulation = {
   faults: { loss: 0.3, partitions: 10 },
   plan: { seconds: 10, nodes: 3, electionMs: 500 },
   idle: true,
-  limit: 40,
+  limit: 120,
 };
 
 /** The membership changes all the time. */
@@ -109,7 +109,7 @@ export const MEMBERS: Simulation = {
   faults: { memberChanges: 60, crashes: 15, partitions: 10, transfers: 20, loss: 0.02 },
   plan: { seconds: 15, clients: 10 },
   compaction: { entries: 20, keep: 5 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Membership changes with a durable state machine. */
@@ -121,14 +121,14 @@ export const SLOW_DISKS: Simulation = {
   profile: "crash",
   faults: { crashes: 30, syncMs: [20, 100] },
   plan: { seconds: 10, clients: 20 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Crashes during disk writes that take up to an election timeout. */
 export const SLOWER_DISKS: Simulation = { ...SLOW_DISKS, faults: { crashes: 40, syncMs: [50, 400] } };
 
 /** All faults. */
-export const CHAOS: Simulation = { by: "simulator", profile: "chaos", plan: { seconds: 20 }, limit: 40 };
+export const CHAOS: Simulation = { by: "simulator", profile: "chaos", plan: { seconds: 20 }, limit: 120 };
 
 /** Frequent snapshots with crashes, slow nodes and partitions. */
 export const SNAPSHOTS: Simulation = {
@@ -137,7 +137,7 @@ export const SNAPSHOTS: Simulation = {
   faults: { partitions: 20, crashes: 20, slowNodes: 20, syncMs: [5, 80] },
   plan: { seconds: 15, clients: 40, nodes: 3, electionMs: 500 },
   compaction: { entries: 5, keep: 1 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Crashes while lagging nodes receive snapshots. */
@@ -147,7 +147,7 @@ export const SNAPSHOTS_FOR_OTHERS: Simulation = {
   faults: { partitions: 20, crashes: 80, syncMs: [20, 150] },
   plan: { seconds: 20, clients: 40, nodes: 5, electionMs: 500 },
   compaction: { entries: 60, keep: 0 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Durable state machines with frequent blackouts. */
@@ -158,7 +158,7 @@ export const DURABLE_MACHINES: Simulation = {
   plan: { seconds: 15, clients: 40, nodes: 3, electionMs: 500 },
   compaction: { entries: 5, keep: 0 },
   durable: true,
-  limit: 40,
+  limit: 120,
 };
 
 /** One of three nodes after the other is cut off, for about three election timeouts each. */
@@ -184,7 +184,7 @@ export const PARTITIONS: Simulation = {
   profile: "calm",
   plan: { seconds: 30, clients: 30, nodes: 3, electionMs: 500 },
   events: CUTS,
-  limit: 40,
+  limit: 120,
 };
 
 /** Partitioned leaders with lease reads. */
@@ -203,12 +203,11 @@ export const SLOW_LEADERS: Simulation = {
   ]),
 };
 
-/** Reads while leaders change all the time. */
-export const ELECTIONS_AND_READS: Simulation = {
-  ...ELECTIONS_ALL_THE_TIME,
-  faults: { ...ELECTIONS_ALL_THE_TIME.faults, partitions: 10, crashes: 10, syncMs: [5, 50] },
-  plan: { seconds: 20, clients: 10, nodes: 3, electionMs: 500 },
-  limit: 200,
+/** Two candidates among five nodes, so that one node can learn of the leader without having voted. */
+export const LATE_CANDIDATE: Exploration = {
+  by: "model checker",
+  bounds: { nodes: 5, terms: 1, proposals: 0, timeouts: 2, beats: 1 },
+  limit: 1_000_000,
 };
 
 /** Crashes during writes. */
@@ -217,7 +216,7 @@ export const TORN_WRITES: Simulation = {
   profile: "calm",
   faults: { crashes: 90, syncMs: [50, 200] },
   plan: { seconds: 20, clients: 20, nodes: 5 },
-  limit: 40,
+  limit: 120,
 };
 
 /** The membership and the leaders change all the time, on slow disks. */
@@ -226,7 +225,7 @@ export const MEMBERS_WHILE_LEADERS_CHANGE: Simulation = {
   profile: "members",
   faults: { memberChanges: 120, crashes: 40, transfers: 120, syncMs: [100, 500] },
   plan: { seconds: 20, clients: 5, electionMs: 1_000 },
-  limit: 40,
+  limit: 120,
 };
 
 /** The membership changes all the time, and messages are lost. */
@@ -235,13 +234,13 @@ export const MEMBERS_ON_A_BAD_NETWORK: Simulation = {
   profile: "members",
   faults: { memberChanges: 120, crashes: 60, transfers: 100, syncMs: [50, 300], loss: 0.1, partitions: 20 },
   plan: { seconds: 20, clients: 5, electionMs: 500 },
-  limit: 40,
+  limit: 120,
 };
 
 /** Three nodes with random schedules of only these faults. */
 export function only(faults: Partial<Faults>, more: Partial<Simulation> = {}): Simulation {
   const plan = { seconds: 30, clients: 5, nodes: 3, electionMs: 500 };
-  return { by: "simulator", profile: "calm", faults, plan, limit: 40, ...more };
+  return { by: "simulator", profile: "calm", faults, plan, limit: 120, ...more };
 }
 
 /** Outages that outlast every TTL. */

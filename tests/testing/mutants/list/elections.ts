@@ -6,8 +6,8 @@
 import type { Mutant } from "../mutant.ts";
 import {
   EACH_RUN_TWICE,
-  ELECTIONS_AND_READS,
   ELECTIONS_OF_FIVE,
+  LATE_CANDIDATE,
   MEMBERS,
   NETWORK,
   NETWORK_OF_THREE,
@@ -148,7 +148,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A follower that has not voted in this term grants a vote although it knows the leader of the term. " +
       "Not unsafe by itself, since the leader has a majority already; it disturbs. Seen in a solution " +
       "of the TinyKV course, where leaders are forgotten.",
-    detector: ELECTIONS_AND_READS,
+    detector: LATE_CANDIDATE,
     expected: ["No vote against a known leader"],
   },
   {
