@@ -85,11 +85,13 @@ export function scanOptions(words: Args, allowsType: boolean): { pattern: Bytes;
   return options;
 }
 
-/** Matches a glob. A match cannot pause, so an expensive one is charged by its worst case. */
+/** Matches a glob and charges for a result. Matching cannot pause, so an expensive one is charged by its worst case. */
 export function matches({ space }: Context, pattern: Bytes, name: Bytes): boolean {
   const worstCase = pattern.length * name.length;
   if (worstCase > 1 << 20) space.journal.charge(4 * worstCase);
-  return matchesGlob(pattern, name);
+  const isMatch = matchesGlob(pattern, name);
+  if (isMatch) space.journal.charge(name.length);
+  return isMatch;
 }
 
 /** Visits the live keys with `prefix` from `start` on, until `visit` returns false. */
@@ -107,7 +109,6 @@ function* visitKeys(
       if (commonPrefix(prefix, key) < prefix.length) return;
       yield;
       if (space.isExpired("default", key)) continue;
-      space.journal.charge(key.length);
       if (!visit(key.slice())) return;
     }
     next = page.next;

@@ -4,7 +4,6 @@
  * @module
  */
 import { assertEquals, assertStrictEquals } from "@std/assert";
-import * as O from "fp-ts/lib/Option.js";
 import { bulk, error, integer, line, list, NIL, OK, type RespReply, text } from "../../../effects/kv/engine/reply.ts";
 import { ReplyWriter } from "../../../effects/kv/redis/reply_writer.ts";
 import { bytes, characters } from "./test_client.ts";

@@ -113,7 +113,7 @@ Deno.test("a snapshot is refused", async (t) => {
 
   await t.step(
     "if it has a pair of an unknown family",
-    () => assertRefused(changed(6, 99), "if its pair count is wrong"),
+    () => assertRefused(changed(6, 99), "unknown column family"),
   );
 
   await t.step("if it has another number of pairs than it says", () => {
