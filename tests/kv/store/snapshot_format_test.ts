@@ -116,7 +116,7 @@ Deno.test("a snapshot is refused", async (t) => {
     () => assertRefused(changed(6, 99), "unknown column family"),
   );
 
-  await t.step("if it has another number of pairs than it says", () => {
+  await t.step("if its pair count is wrong", () => {
     assertRefused(changed(Uint8Array.fromHex(GOLDEN).length - 8, 2), "expected 2 pairs, got 3");
   });
 });
