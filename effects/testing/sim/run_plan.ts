@@ -46,7 +46,7 @@ export async function runWorld<Command, Reply, Query, Answer>(
   try {
     let over = false;
     world.watch(work(world).then(() => over = true));
-    await world.clock.runUntil(() => over || world.failed, limitMs);
+    await world.clock.runUntil(() => over || world.failed, limitMs).catch(unhandled); // a timer may throw
     if (!over) world.fail("The run ends", `it is still running after ${limitMs} simulated ms`);
     await closeAll(world);
   } finally {
@@ -142,7 +142,9 @@ async function closeAll<Command, Reply, Query, Answer>(world: World<Command, Rep
     closed = true;
   };
   world.watch(close());
-  await world.clock.runUntil(() => closed, STEP_TIMEOUTS * world.plan.electionMs);
+  await world.clock.runUntil(() => closed, STEP_TIMEOUTS * world.plan.electionMs).catch((error) =>
+    world.failWith(error)
+  );
   if (!closed) world.fail("Every node can be closed", "close() did not resolve");
 }
 

@@ -155,6 +155,13 @@ Deno.test("a node that stops without an injected fault is a failure", async () =
   assertStringIncludes(sentenceOf(outcome), "StateMachineFailed");
 });
 
+Deno.test("an exception in a timer is a failure", async () => {
+  const outcome = await run({
+    workload: (world) => ({ ...proposals(world), start: () => void world.clock.after(1, () => JSON.parse("{")) }),
+  });
+  assertStringIncludes(sentenceOf(outcome), "No unexpected exceptions: SyntaxError");
+});
+
 Deno.test("an unhandled rejection is a failure", async () => {
   const outcome = await run({
     workload: (world) => ({

@@ -102,13 +102,13 @@ test("passing runs exit with 0 and print their counters", async () => {
 });
 
 longTest(
-  "a hundred runs of the usual size that do not show what they have to show are a failure, fewer are not",
+  "missing coverage is a failure only from a hundred default-size runs",
   async () => {
     const overrides = { subject: new URL("./blind_subject.ts", import.meta.url).href };
     const enough = await run({}, overrides);
     assertEquals(enough.code, 1);
     assertMatch(enough.text, /^Not seen: Append at a follower, preCandidate, candidate, leader; AppendResponse at a /m);
-    assertMatch(enough.text, /^This many runs must cover these pairs: something keeps it from happening\.$/m);
+    assertMatch(enough.text, /^This many runs must cover these pairs: something prevents them from occurring\.$/m);
     assertEquals(JSON.parse((await run({ json: true }, overrides)).text).good, false);
     for (const flags of [{ seeds: "1..99" }, { profile: "calm" }, { seconds: "30" }, { nodes: "3" }]) {
       const { code, text } = await run(flags, overrides);
