@@ -20,7 +20,7 @@ import { decodeId, encodeId, formatId, MAX_ID, parseBound, parseId } from "./str
 
 const [LAST_ID, ENTRIES_ADDED, MAX_DELETED_ID] = [0, 1, 2].map((key) => Uint8Array.of(key));
 
-/** `~` trims in multiples of this many entries, the size of a node in Redis. */
+/** `~` trims only whole blocks of this many entries, the size of a node in Redis. */
 const TRIM_UNIT = 100;
 const TRIM = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]";
 
@@ -66,10 +66,10 @@ export const STREAM_COMMANDS: readonly DataCommand[] = [
   ),
   parent("xinfo", "Describes streams", [
     command(
-      "XINFO|STREAM key",
+      "XINFO|STREAM key [FULL [COUNT count]]",
       "5.0.0 O(1) readonly",
       "Describes a stream",
-      (context, [, key]) => describeStream(context.find(key, "stream")),
+      describeStream,
     ),
     command(
       "XINFO|GROUPS key",
@@ -138,7 +138,10 @@ function trim(
   const { size, tree } = stream;
   let count = typeof threshold === "number" ? Math.max(0, size - threshold) : tree.rank(encodeId(threshold));
   if (isApproximate) count = Math.min(count, limit || Infinity);
-  if (isApproximate && count < size) count -= count % TRIM_UNIT;
+  if (isApproximate && count > 0 && count < size) {
+    const removedEarlier = Number(counter(stream, ENTRIES_ADDED)) - size;
+    count = Math.max(0, count - (removedEarlier + count) % TRIM_UNIT);
+  }
   tree.remove(0, count);
   return affected(stream, "xtrim", count);
 }
@@ -256,9 +259,13 @@ function setId(context: Context, [key, word, ...words]: Args): RespReply {
   return OK;
 }
 
-function describeStream(stream: Collection): RespReply {
+function* describeStream(context: Context, [, key, full, ...words]: Args): Steps<RespReply> {
+  const stream = context.find(key, "stream");
   const { exists, size, tree } = stream;
   if (!exists) fail(FAILURES.NoKey);
+  if (full !== undefined && !isWord(full, "full")) fail(SYNTAX_ERROR);
+  let count = 10;
+  parseOptions(words, { count: (word) => count = int(word) < 0 ? count : int(word) || Infinity });
   const fields = {
     "length": integer(size),
     "radix-tree-keys": ZERO,
@@ -267,9 +274,11 @@ function describeStream(stream: Collection): RespReply {
     "max-deleted-entry-id": bulk(formatId(counter(stream, MAX_DELETED_ID))),
     "entries-added": integer(BigInt.asIntN(64, counter(stream, ENTRIES_ADDED))),
     "recorded-first-entry-id": bulk(formatId(size > 0 ? decodeId(tree.at(0).key) : 0n)),
-    "groups": ZERO,
-    "first-entry": size > 0 ? entryReply(tree.at(0)) : NIL,
-    "last-entry": size > 0 ? entryReply(tree.at(size - 1)) : NIL,
+    ...full !== undefined ? { "entries": list(yield* entries(stream, 0n, MAX_ID, count)), "groups": list([]) } : {
+      "groups": ZERO,
+      "first-entry": size > 0 ? entryReply(tree.at(0)) : NIL,
+      "last-entry": size > 0 ? entryReply(tree.at(size - 1)) : NIL,
+    },
   };
   return map(Object.entries(fields).flatMap(([name, value]) => [text(name), value]));
 }

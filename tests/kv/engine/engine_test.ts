@@ -158,6 +158,16 @@ describe("a script", () => {
 });
 
 describe("the engine", () => {
+  it("trims a stream approximately at block boundaries, and describes it", async () => {
+    const replica = new Replica();
+    await replica.call(
+      callOf(...numbers(300).map((i) => ["xadd", "s", i + 1, "a", "b"]), ["xtrim", "s", "maxlen", 255]),
+    );
+    assertEquals(await replica.ask("xtrim", "s", "maxlen", "~", 144), 55);
+    const info = await replica.ask("xinfo", "stream", "s", "full", "count", 1) as unknown[];
+    assertEquals([info[1], ...info.slice(-4)], [200, "entries", [["101-0", ["a", "b"]]], "groups", []]);
+  });
+
   it("estimates the size of keys", async () => {
     const usage = (key: string): Words => ["memory", "usage", key];
     const [reply] = await new Replica().call(
