@@ -290,7 +290,7 @@ test("ioredis configured for another database does not write to database 0", () 
     const { Redis } = await import("ioredis");
     const client = new Redis({ port, password: PASSWORD, db: 1, maxRetriesPerRequest: 0 });
     client.on("error", () => {});
-    await assertRejects(() => client.set("k", "v"), Error, "SELECT was refused");
+    await assertRejects(() => client.set("k", "v"), Error, "SELECT was rejected");
     assertEquals(node.asked.filter(({ type }) => type !== "CountKeys"), []); // ioredis asks for INFO
     client.disconnect();
   }));
