@@ -19,15 +19,19 @@ import { FAULTS } from "../stories/faults.ts";
 const BATCH = 50;
 
 /** The logs of one run with message loss, duplication, slow disks, restarts, snapshots and membership changes. */
-function logsOf(seed: number, setup: Setup, reducer?: Reducer): { readonly native: string[]; readonly foreign: string[] } {
+function logsOf(
+  seed: number,
+  setup: Setup,
+  reducer?: Reducer,
+): { readonly native: string[]; readonly foreign: string[] } {
   const [native, foreign]: string[][] = [[], []];
   const writer = new LogWriter();
   const world = new World(setup, [{
     name: "log",
     started(_host, node) {
-native.push(...writer.begin(node));
-foreign.push(`newRaft ${node.id} [peers: [], term: ${node.term}]`);
-},
+      native.push(...writer.begin(node));
+      foreign.push(`newRaft ${node.id} [peers: [], term: ${node.term}]`);
+    },
     stepped({ host, message }) {
       native.push(writer.message(host.id, message));
       foreign.push(...etcdJson(host.id, message));
@@ -82,16 +86,20 @@ describe("random runs in etcd's format", () => {
     }
   });
 
-  for (const [name, rule] of [
-    ["votes are granted without comparing logs", "vote-for-stale-log"],
-["a second vote in the same term", "two-votes"],
-  ]) {
+  for (
+    const [name, rule] of [
+      ["votes are granted without comparing logs", "vote-for-stale-log"],
+      ["a second vote in the same term", "two-votes"],
+    ]
+  ) {
     it(`reveal the bug: ${name}`, () => {
       const { step: reducer } = FAULTS.find((fault) => fault.name === name)!;
-      assert(Array.from({ length: 30 }).some((_, seed) => {
-        const report = checkLog(logsOf(seed, PLAIN, reducer).foreign);
-        return E.isRight(report) && report.right.violations[0]?.rule === rule;
-      }));
+      assert(
+        Array.from({ length: 30 }).some((_, seed) => {
+          const report = checkLog(logsOf(seed, PLAIN, reducer).foreign);
+          return E.isRight(report) && report.right.violations[0]?.rule === rule;
+        }),
+      );
     });
   }
 });

@@ -87,7 +87,8 @@ describe("VoteGuard", () => {
       clock: { now: () => 0 },
       promiseMs: 900,
       inheritedPromiseMs,
-      inheritedPromiseEnded: () => {}, mayLead: () => mayLead,
+      inheritedPromiseEnded: () => {},
+      mayLead: () => mayLead,
     });
 
   it("blocks voting and campaigning after a heartbeat, except for a transfer", () => {

@@ -23,8 +23,8 @@ export interface PeerProbesParts {
   /** Receives each peer's last committed, durable index. */
   readonly holds: (id: NodeId, index: number) => void;
   /** When anything last arrived from a peer, or -Infinity. */
-readonly heardAt: (id: NodeId) => number;
-readonly electionMs: number;
+  readonly heardAt: (id: NodeId) => number;
+  readonly electionMs: number;
   /** The length of this node's own promise. */
   readonly promiseMs: number;
 }
@@ -34,7 +34,6 @@ const PROBES_SINCE_MINOR = 3;
 const INTERVAL_MS = 1_000;
 
 interface ProbedPeer {
-  
   probeAt: number;
   /** Responses to probes numbered up to this one are outdated. */
   outdated: number;
@@ -68,11 +67,9 @@ export class PeerProbes {
     peer.probeAt = -Infinity;
   }
 
-  
-
   lastContactMs(id: NodeId): number | undefined {
     const ms = this.#parts.clock.now() - this.#parts.heardAt(id);
-return ms === Infinity ? undefined : ms;
+    return ms === Infinity ? undefined : ms;
   }
 
   reportOf(id: NodeId): ProbeReport | undefined {
@@ -103,7 +100,9 @@ return ms === Infinity ? undefined : ms;
       const sample = this.#peers.get(id)?.sample;
       if (sample !== undefined) dates.push(estimateDate(sample, now, ownDate));
       // Waiting for a peer that cannot report its date would block writes forever.
-      else if (id === node.id || (this.lastContactMs(id) !== undefined && !speaks(id, STAMPS_SINCE_MINOR))) dates.push(ownDate);
+      else if (id === node.id || (this.lastContactMs(id) !== undefined && !speaks(id, STAMPS_SINCE_MINOR))) {
+        dates.push(ownDate);
+      }
     }
     return dates;
   }
@@ -152,7 +151,7 @@ return ms === Infinity ? undefined : ms;
     const roundTripMs = receivedAt - sentAt;
     holds(id, durableIndex);
     peer.outdated = number;
-    
+
     peer.roundTrips = [peer.roundTrips?.[1] ?? 0, roundTripMs];
     // A sample is only accurate to its round trip, so a much slower one does not replace a good one.
     const maxRoundTripMs = peer.sample === undefined ? 2 * this.#timeoutMs : 2 * peer.sample.roundTripMs + 100;

@@ -16,27 +16,27 @@ export interface VoteGuardParts {
   /** The longest promise that this node may have made before it restarted. */
   readonly inheritedPromiseMs: number;
   /** Called once, when that promise no longer needs to be remembered across restarts. */
-readonly inheritedPromiseEnded: () => void;
-readonly mayLead: () => boolean;
+  readonly inheritedPromiseEnded: () => void;
+  readonly mayLead: () => boolean;
 }
 
 /** Drops election messages while a promise is running. Raft treats them as lost. */
 export class VoteGuard {
   readonly #parts: VoteGuardParts;
   #promisedUntil: number;
-#inheritedUntil: number;
+  #inheritedUntil: number;
 
   constructor(parts: VoteGuardParts) {
     this.#parts = parts;
     this.#promisedUntil = parts.clock.now() + (parts.engine.node.term > 0 ? parts.inheritedPromiseMs : 0);
-this.#inheritedUntil = this.#promisedUntil;
-}
+    this.#inheritedUntil = this.#promisedUntil;
+  }
 
-tick(): void {
-if (this.#parts.clock.now() < this.#inheritedUntil) return;
-this.#inheritedUntil = Infinity;
-this.#parts.inheritedPromiseEnded();
-}
+  tick(): void {
+    if (this.#parts.clock.now() < this.#inheritedUntil) return;
+    this.#inheritedUntil = Infinity;
+    this.#parts.inheritedPromiseEnded();
+  }
 
   /** Whether the reducer may see `message`, received at `now`. A leader's heartbeat renews the promise. */
   accepts(message: PeerMessage, now: number): boolean {
