@@ -156,7 +156,7 @@ export interface MemberStatus {
 
 /** A node's current state. */
 export interface Status {
-  /** The cluster's identifier. */
+  /** The cluster's name: 16 hex digits derived from the initial members. Restore and recovery change the last eight. */
   readonly cluster: string;
   /** The random id assigned at bootstrap, upgrade, restore or recovery. Absent until it is committed. */
   readonly clusterId?: string;

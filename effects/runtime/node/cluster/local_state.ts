@@ -78,10 +78,10 @@ export class LocalState {
 
   /** The cluster's part of the node status. */
   status(): Pick<Status, "cluster" | "clusterId" | "clusterVersion" | "appVersion" | "epoch" | "removed"> {
-    const { appVersion, lineage: { epoch, id } } = this.#metadata;
+    const { appVersion, lineage: { epoch, id, origin } } = this.#metadata;
     const removed = [...this.#parts.system.cluster.removed];
     return {
-      cluster: this.name,
+      cluster: origin === "" ? this.name : `${this.name.slice(0, 8)}${origin.slice(0, 8)}`,
       ...id === null ? {} : { clusterId: id },
       clusterVersion: this.version,
       appVersion,
