@@ -7,14 +7,14 @@ import { longTest } from "../long.ts";
 import { inFolder } from "../testing/processes/fake.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-const NEEDED = ["commander", "fp-ts", "io-ts"];
+const NEEDED = ["commander", "fp-ts", "io-ts", "fengari", "readline-sync", "sprintf-js", "tmp"];
 
 longTest(
-  "in a fresh clone, a node starts beside another command, with three packages",
+  "in a fresh clone, a node starts beside another command, with only its own dependencies",
   () =>
     inFolder(async (clone) => {
       for (const name of ["core", "effects", "mod.ts"]) Deno.symlinkSync(new URL(name, ROOT), `${clone}/${name}`);
-      for (const name of ["deno.json", "deno.lock", "import_map.json"]) {
+      for (const name of ["deno.json", "deno.lock", "import_map.json", "package.json"]) {
         Deno.copyFileSync(new URL(name, ROOT), `${clone}/${name}`);
       }
       const registry = "npm/registry.npmjs.org";

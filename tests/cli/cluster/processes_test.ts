@@ -182,7 +182,7 @@ test("if one node cannot start, all are stopped and its error is shown", async (
   const [code, out, err] = await run("start", "--data", folder, "--port", `${port}`);
   taken.close();
   assertEquals([code, out], [1, ""]);
-  assertStringIncludes(err, `Node 2 has stopped (exit code 2). Its log, ${folder}/2/node.log, ends with:`);
+  assertStringIncludes(err, `Node 2 has stopped (exit code 2). Its log, ${folder}/2/node.log, reports:`);
   assertStringIncludes(err, `Cannot listen on 127.0.0.1:${port + 1}`);
   assertStringIncludes(err, "The other nodes were stopped too.");
   assertStringIncludes(err, `or choose others: --port ${port + 10}`);

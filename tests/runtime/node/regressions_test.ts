@@ -151,8 +151,8 @@ Deno.test("no snapshot is taken while a received one is being installed", async 
     const disk = memoryDisk({ onSync });
     cluster.storages.set(1, fileStorage("data", { disk, clock: cluster.clock }));
     for (const id of [1, 2, 3]) await cluster.start(id, { compaction: { entries: 8, keep: 1 } });
-    const leader = await cluster.leader([2, 3]);
-    const node = cluster.node(1);
+    right(await cluster.waitFor((await cluster.leader()).transferLeadership(2)));
+    const [node, leader] = [cluster.node(1), cluster.node(2)];
     for (let i = 0; i < 3; i++) await cluster.waitFor(leader.propose(1));
     cluster.isolate(1);
     for (let i = 0; i < 20; i++) await cluster.waitFor(leader.propose(1));

@@ -35,6 +35,7 @@ describe("the cluster id", () => {
     assertMatch(clusterId, /^[0-9a-f]{16}$/);
     await fleet.waitFor(fleet.node(1).compact());
     for (const id of [1, 2, 3]) await fleet.restart(id);
+    await fleet.leader();
     await fleet.lead(1);
     for (const node of fleet.nodes.values()) assertEquals(node.status().clusterId, clusterId);
   });

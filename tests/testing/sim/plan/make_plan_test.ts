@@ -40,14 +40,14 @@ Deno.test("every fault of a profile is planned, at its rate, and no other", () =
     const events = Array.from({ length: 200 }, (_, seed) => makePlan(seed, { faults }).events).flat();
     for (const fault of EVENTS) {
       const count = events.filter(({ type }) => type === fault).length;
-      const expected = 200 * faults[fault] * 0.9;
+      const expected = 200 * (faults[fault] ?? 0) * 0.9;
       assert(Math.abs(count - expected) <= 0.3 * expected, `${name}: ${count} ${fault} and not ${expected}`);
     }
   }
 });
 
 Deno.test("the profile chaos has every fault", () => {
-  for (const name of EVENTS) assert(PROFILES.chaos[name] > 0, name);
+  for (const name of EVENTS) assert((PROFILES.chaos[name] ?? 0) > 0, name);
 });
 
 Deno.test("events are sorted, and changing one rate does not move other events", () => {
