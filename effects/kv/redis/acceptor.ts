@@ -13,7 +13,6 @@ import { errorLogger } from "../../runtime/logging/error_logger.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { limitRepeats } from "../../runtime/logging/repeats.ts";
 import type { Problem } from "../../runtime/problem.ts";
-import { systemRandom } from "../../runtime/random/random.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { formatAddress, type HostAndPort } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../cannot_listen.ts";
@@ -81,9 +80,9 @@ export class Acceptor implements RespServer {
     this.#time = turnTime(clock);
     this.#unread = new UnreadReplies(limits.maxUnreadBytes);
     this.#hasRoom = options.hasRoom ?? (() => true);
-    const { node, logger = errorLogger, clientAddress = advertisedBy(node), random = systemRandom } = options;
+    const { node, logger = errorLogger, clientAddress = advertisedBy(node) } = options;
     const access = { node, clock, logger, clientAddress };
-    const backend = new Backend(access, limits, random);
+    const backend = new Backend(access, limits);
     this.#failures = limitRepeats(logger, { clock, everyMs: 60_000 });
     this.#context = {
       ...access,

@@ -6,7 +6,6 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
-import type { Random } from "../../runtime/random/random.ts";
 import { UNKNOWN_CURSOR } from "../commands/scan.ts";
 import { loadRequest, NO_SCRIPT } from "../commands/scripts.ts";
 import { type Call, type CallLimits, DEFAULT_CALL_LIMITS } from "../engine/call.ts";
@@ -40,7 +39,6 @@ const NOT_UPGRADED = error("ERR a member may run a release that lacks this comma
 
 /** How long a stale read waits to replicate its cursor. It must also work without a quorum. */
 const STALE_FOLLOW_UP_MS = 250;
-const MAX_ATTEMPTS = 3;
 
 export class Backend {
   /** Whether `Run` entries are known to be supported. It never becomes false again. */
@@ -50,15 +48,13 @@ export class Backend {
   readonly #limits: RespLimits;
   readonly #callLimits: CallLimits | undefined;
   readonly #fallback: Fallback;
-  readonly #random: Random;
 
-  constructor(access: NodeAccess, limits: RespLimits, random: Random) {
+  constructor(access: NodeAccess, limits: RespLimits) {
     const names = Object.keys(DEFAULT_CALL_LIMITS) as (keyof CallLimits)[];
     this.#access = access;
     this.#limits = limits;
     this.#callLimits = names.every((name) => limits[name] === DEFAULT_CALL_LIMITS[name]) ? undefined : limits;
     this.#fallback = new Fallback(access);
-    this.#random = random;
   }
 
   /** A call with this server's limits. */
@@ -109,23 +105,6 @@ export class Backend {
     return await (this.hasEngine && expected.length === 0
       ? this.write(this.#runAction(call))
       : this.#fallback.run(call, expected));
-  }
-
-  /** Executes a call and resolves an unknown outcome by retrying. Otherwise a failover could drop a popped element. */
-  async runOnce(call: Call): Promise<RespReply> {
-    const { node } = this.#access;
-    // A leader learns the outcome from its own log.
-    if (!this.hasEngine || node.status().role === "leader") return await this.run(call);
-    const { command, reply } = this.#runAction(call);
-    const idempotencyKey = `pop-${node.id}-${clusterTime(this.#access)}-${this.#random.next()}`;
-    const first = await node.propose(command, { idempotencyKey });
-    if (E.isRight(first)) return reply(first.right);
-    if (first.left.type === "Rejected" && first.left.reason === "TooManyKeys") return await this.run(call);
-    for (let attempt = 1; attempt < MAX_ATTEMPTS && first.left.type !== "Rejected"; attempt++) {
-      const result = await node.propose(command, { idempotencyKey });
-      if (E.isRight(result)) return reply(result.right);
-    }
-    return errorOf(first.left, this.#access, true);
   }
 
   async write({ command, reply }: Omit<Write, "type">): Promise<RespReply> {

@@ -57,9 +57,7 @@ export class BlockedClients {
     const names = keys.map((key) => asLatin1(key));
     const attempt = async (words: RespRequest, isRetry: boolean): Promise<RespReply> => {
       const call = { ...this.#backend.callOf([words]), isRetry };
-      return command.isWrite
-        ? await this.#backend.runOnce(call)
-        : (await this.#backend.read([call], client.readOnly))[0];
+      return command.isWrite ? await this.#backend.run(call) : (await this.#backend.read([call], client.readOnly))[0];
     };
     // Register first, so that no change between the attempt and the wait is missed.
     for (const name of names) this.#byKey.set(name, (this.#byKey.get(name) ?? new Set()).add(waiter));

@@ -43,7 +43,7 @@ export interface RespServerOptions {
   readonly logger?: Logger;
   /** The source of time and timers. Default: the system clock. */
   readonly clock?: Clock;
-  /** The source of the idempotency keys for blocking pops. Default: system randomness. */
+  /** @deprecated Ignored: the server needs no randomness, because scan cursors are replicated. */
   readonly random?: Random;
 }
 

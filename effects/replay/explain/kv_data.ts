@@ -9,7 +9,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { KvCommand, Lifetime, Set, TransactionStep } from "../../kv/machine/command.ts";
 import type { Pair } from "../../kv/store/pair.ts";
 import { kvCommandCodec } from "../../kv/machine/command_codec.ts";
-import { decodeEnvelope, type Envelope } from "../../runtime/session/envelope.ts";
+import { decodeEnvelope, type Envelope, MAX_ENTRY_KIND } from "../../runtime/session/envelope.ts";
 import { isStamped, readStamp } from "../../runtime/session/stamp.ts";
 import { many } from "../timeline/describe.ts";
 
@@ -17,8 +17,6 @@ import { many } from "../timeline/describe.ts";
 const SHOWN_BYTES = 32;
 /** The maximum number of keys shown per command. */
 const SHOWN_KEYS = 3;
-/** The highest valid first byte of an entry, which tags a session envelope or a timestamp. */
-const LAST_KIND = 5;
 /** The length of the nonce in a request to open a session. */
 const NONCE_LENGTH = 8;
 /** The length of the serial number that the simulator prefixes to each command. */
@@ -120,7 +118,7 @@ function hexadecimal(byte: number): string {
 
 /** Decodes a session envelope. Returns null for values that a node never produces. */
 function envelopeOf(data: Bytes): Envelope | null {
-  if (data.length === 0 || data[0] > LAST_KIND) return null; // avoids building a decode error for every foreign entry
+  if (data.length === 0 || data[0] > MAX_ENTRY_KIND) return null; // avoids building a decode error for every foreign entry
   const stamped = isStamped(data) ? readStamp(data) : null;
   const read = decodeEnvelope(stamped !== null && E.isRight(stamped) ? stamped.right.data : data);
   if (E.isLeft(read)) return null;

@@ -22,7 +22,7 @@ export function assemble<Command, Reply, Query, Answer>(
   const withMachine = { ...base, ...machineParts(base, node) };
   const withTime = { ...withMachine, ...timeParts(withMachine, node) };
   const withLeadership = { ...withTime, ...leadershipParts(withTime, node) };
-  const withRequests = { ...withLeadership, ...requestParts(withLeadership) };
+  const withRequests = { ...withLeadership, ...requestParts(withLeadership, node) };
   const parts = { ...withRequests, ...memberParts(withRequests, node) };
   return parts;
 }

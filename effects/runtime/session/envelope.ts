@@ -9,15 +9,16 @@
  * 4 key, command                                     applied once for each key, as long as it is remembered
  * ```
  *
- * The leader may prefix it with a timestamp, of kind 5 or 6 (`stamp.ts`).
+ * A follower may prefix it with a tag, of kind 7, and the leader then with a timestamp, of kind 5 or 6 (`stamp.ts`).
  *
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import type { Bytes } from "../../../core/entry.ts";
+import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
+import type { Random } from "../random/random.ts";
 import { decode, type Reader } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";
 import { Writer } from "../wire/writer.ts";
@@ -83,8 +84,34 @@ export function encodeEnvelope(envelope: Envelope): Bytes {
   return writer.copy();
 }
 
-/** Decodes an entry's data. Byte fields of the result are views into `data`. */
-export function decodeEnvelope(data: Bytes): Either<string, Envelope> {
+const TAG = 7;
+
+/** The highest first byte of an entry that a node writes. */
+export const MAX_ENTRY_KIND = TAG;
+
+/** The sender's node id, the name of its process and a counter: four bytes each. */
+const TAG_BYTES = 12;
+
+/** Returns a function that prefixes an encoded envelope with a unique tag. Tags need cluster version 3. */
+export function entryTagger(id: NodeId, random: Random): (envelope: Bytes) => Bytes {
+  const prefix = new Uint8Array(1 + TAG_BYTES);
+  const view = new DataView(prefix.buffer);
+  prefix[0] = TAG;
+  view.setUint32(1, id, true);
+  prefix.set(random.bytes(4), 5);
+  let count = 0;
+  return (envelope) => {
+    view.setUint32(9, ++count, true);
+    const data = SLAB.allot(prefix.length + envelope.length);
+    data.set(prefix);
+    data.set(envelope, prefix.length);
+    return data;
+  };
+}
+
+/** Decodes an entry's data and ignores its tag. Byte fields of the result are views into `entry`. */
+export function decodeEnvelope(entry: Bytes): Either<string, Envelope> {
+  const data = entry.length > 0 && entry[0] === TAG ? entry.subarray(1 + TAG_BYTES) : entry;
   if (data.length > 0 && data[0] === 0) return E.right({ type: "Plain", command: data.subarray(1) });
   return pipe(decode(data, readOther), E.mapLeft(({ message }) => message));
 }

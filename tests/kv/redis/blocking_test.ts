@@ -5,8 +5,6 @@
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import * as E from "fp-ts/lib/Either.js";
-import type { RequestOptions } from "../../../effects/runtime/node/raft_node.ts";
 import type { FakeSocket } from "./fake_socket.ts";
 import { ask, settle, Setup, take } from "./setup.ts";
 
@@ -90,14 +88,5 @@ describe("a blocked client", () => {
     await ask(client, "BLPOP l 0\n");
     await server.close();
     assertEquals([client.closed, take(client)], [true, ""]);
-  });
-
-  withClients("has a pop with an unknown outcome retried under the same idempotency key", async ({ node }, client) => {
-    await ask(client, "RPUSH l a\n");
-    const [{ propose }, keys] = [node, [] as unknown[]];
-    node.about = { role: "follower" };
-    node.propose = async (command, options?: RequestOptions) =>
-      keys.push(options?.idempotencyKey) === 1 ? E.left({ type: "Timeout" }) : await propose.call(node, command);
-    assertEquals([await ask(client, "BLPOP l 0\n"), typeof keys[0], keys[1]], ["*2 $1 l $1 a", "string", keys[0]]);
   });
 });

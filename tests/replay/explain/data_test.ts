@@ -9,7 +9,8 @@ import { explainIndex, explainStep, linesOfSentences } from "../../../effects/re
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
 import { LeftOut } from "../../../effects/replay/recording/payload.ts";
-import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
+import { encodeEnvelope, entryTagger } from "../../../effects/runtime/session/envelope.ts";
+import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { writeStamp } from "../../../effects/runtime/session/stamp.ts";
 import { bytes } from "../../bytes.ts";
 import { singleNodeTimeline, singleNodeWith } from "../stories/single_node.ts";
@@ -51,6 +52,14 @@ Deno.test("a command is recognized after a leader timestamp", () => {
   assertEquals(describeKvData(writeStamp(stamp, data)), describeKvData(data));
   assertEquals(kvRequestIn(writeStamp(stamp, data)), kvRequestIn(data));
   assertEquals(describeKvData(writeStamp(stamp, new Uint8Array())), "let time pass");
+});
+
+Deno.test("a command is recognized after an extended timestamp and a follower's tag", () => {
+  const stamp = { time: 1_700_000_000_000, rememberMs: 50_000, resets: 0, replyBytes: 1_000 };
+  const tagged = entryTagger(2, seededRandom(1))(inSession(7, 3));
+  for (const data of [writeStamp(stamp, inSession(7, 3)), tagged, writeStamp(stamp, tagged)]) {
+    assertEquals(describeKvData(data), 'put "a" = "1" for session 7, request 3');
+  }
 });
 
 Deno.test("session requests, opens and closes are described", () => {

@@ -1,5 +1,6 @@
-import { assert, assertEquals, assertLess } from "@std/assert";
+import { assertEquals, assertLess } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
+import { right } from "../../either.ts";
 import { type Cluster, withCluster } from "./cluster.ts";
 
 const ELECTION_MS = 1_000;
@@ -33,17 +34,33 @@ Deno.test("a forwarded write that a lost leader never replicated is retried with
     assertEquals(await cluster.waitFor(follower.propose(1)), E.right(112), "the write was made more than once");
   }));
 
-Deno.test("a forwarded write that a lost leader may have replicated fails as Unknown", () =>
+Deno.test("a forwarded write that a lost leader has replicated gets its reply", () =>
   withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
     const { answer, ms, follower } = await writeAsLeaderVanishes(cluster, async (leader, follower) => {
       cluster.network.cut(leader, follower); // drops the response to the forwarded write
       await cluster.clock.advance(20);
       cluster.isolate(leader);
     });
-    assert(E.isLeft(answer) && answer.left.type === "Unknown", `a client was told ${JSON.stringify(answer)}`);
+    assertEquals(answer, E.right(11));
     assertLess(ms, 2.5 * ELECTION_MS, "the client waited for the leader that was cut off");
     assertEquals(await cluster.waitFor(follower.propose(1)), E.right(12), "the write was made more than once");
   }));
+
+Deno.test("forwarded writes get their replies and apply once, whenever the leader crashes", async () => {
+  for (let ms = 0; ms <= 40; ms += 4) {
+    await withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {
+      const { id: leader } = await cluster.leader();
+      const followers = [1, 2, 3].filter((id) => id !== leader).map((id) => cluster.node(id));
+      await cluster.clock.advance(500);
+      cluster.network.set({ leastDelayMs: 10, mostDelayMs: 10 });
+      const writes = Promise.all(followers.flatMap((node) => [node.propose(1), node.propose(1)]));
+      await cluster.clock.advance(ms);
+      await cluster.stop(leader);
+      assertEquals((await cluster.waitFor(writes)).map(right).sort(), [1, 2, 3, 4], `after ${ms} ms`);
+      assertEquals(await cluster.waitFor(followers[0].read(null)), E.right(4));
+    });
+  }
+});
 
 Deno.test("a read forwarded to a lost leader is retried with the next leader", () =>
   withCluster(3, { electionMs: ELECTION_MS }, async (cluster) => {

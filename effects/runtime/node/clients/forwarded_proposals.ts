@@ -1,43 +1,57 @@
 /**
- * Tracks proposals forwarded to a leader that may never answer, because it is partitioned or paused.
+ * Tracks proposals forwarded to a leader that may never answer, because it has crashed, is partitioned or is paused.
  *
- * The log reveals their outcome. Terms never decrease along a log, so once an entry of a later term commits, a proposal
- * that has not appeared never will and is safe to retry.
+ * The log reveals their outcome. A batch starts with a unique tag, so a committed entry with that tag gives the batch's
+ * position. Terms never decrease along a log, so once an entry of a later term commits, a batch that has not appeared
+ * never will and is safe to retry.
  *
  * @module
  */
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, NodeId } from "../../../../core/entry.ts";
 import { equalBytes } from "../../bytes.ts";
-import type { PendingProposal } from "./appended_proposals.ts";
+import type { AppendResult, PendingProposal } from "./appended_proposals.ts";
 
 /** Proposals submitted together, in one term. */
 export type Batch<Reply> = readonly PendingProposal<Reply>[];
 
-/** The forwarded batches that await a response. */
+interface Forward {
+  readonly leader: NodeId;
+  /** The first entry as it was sent, or null while a member cannot read tags. */
+  readonly tagged: Bytes | null;
+  /** When the request ended without a response, or `Infinity`. */
+  failedAt: number;
+}
+
+/** The forwarded batches whose outcome is not known yet. */
 export class ForwardedProposals<Reply> {
-  readonly #leaders = new Map<Batch<Reply>, NodeId>();
+  readonly #forwards = new Map<Batch<Reply>, Forward>();
   /** The entries committed since the oldest batch was sent. */
   #committed: (readonly Entry[])[] = [];
+  /** The term of the latest of those entries, or of a snapshot. */
+  #committedTerm = 0;
   /** Whether a snapshot skipped entries that belong in `#committed`. */
   #isIncomplete = false;
 
   get size(): number {
-    return this.#leaders.size;
+    return this.#forwards.size;
   }
 
   /** The batches in flight, oldest first. */
   get batches(): readonly Batch<Reply>[] {
-    return [...this.#leaders.keys()];
+    return [...this.#forwards.keys()];
   }
 
-  add(batch: Batch<Reply>, leader: NodeId): void {
-    this.#leaders.set(batch, leader);
+  add(batch: Batch<Reply>, leader: NodeId, tagged: Bytes | null): void {
+    this.#forwards.set(batch, { leader, tagged, failedAt: Infinity });
   }
 
   /** Stops tracking a batch. Returns false if it was already settled. */
   delete(batch: Batch<Reply>): boolean {
-    const wasOpen = this.#leaders.delete(batch);
-    if (this.#leaders.size === 0) {
+    const wasOpen = this.#forwards.delete(batch);
+    if (this.#forwards.size === 0) {
       this.#committed = [];
       this.#isIncomplete = false;
     }
@@ -46,40 +60,80 @@ export class ForwardedProposals<Reply> {
 
   /** Whether a client still waits for a batch sent to `leader`. */
   hasBatchFor(leader: NodeId): boolean {
-    for (const [batch, to] of this.#leaders) if (to === leader && isAwaited(batch)) return true;
+    for (const [batch, forward] of this.#forwards) if (forward.leader === leader && isAwaited(batch)) return true;
     return false;
   }
 
   /** Whether a client still waits for a batch sent before `term`. */
   hasUnresolvedBefore(term: number): boolean {
-    for (const batch of this.#leaders.keys()) if (batch[0].term < term && isAwaited(batch)) return true;
+    for (const batch of this.#forwards.keys()) if (batch[0].term < term && isAwaited(batch)) return true;
     return false;
   }
 
-  /** Records committed entries. Returns the batches of earlier terms, which can no longer commit. */
+  /** Records that no response will arrive. Returns the batches that can be settled now. */
+  unanswered(batch: Batch<Reply>, now: number): readonly Batch<Reply>[] {
+    const forward = this.#forwards.get(batch);
+    if (forward === undefined) return [];
+    forward.failedAt = now;
+    return forward.tagged === null || this.#find(batch, this.#committed) !== undefined ? [batch] : [];
+  }
+
+  /** Records committed entries. Returns the batches that can be settled now. */
   committed(entries: readonly Entry[]): readonly Batch<Reply>[] {
-    if (this.#leaders.size === 0 || entries.length === 0) return [];
+    if (this.#forwards.size === 0 || entries.length === 0) return [];
     this.#committed.push(entries);
-    return this.#before(entries[entries.length - 1].term);
+    const term = this.#committedTerm = entries[entries.length - 1].term;
+    return this.#filter((batch, { failedAt }) =>
+      batch[0].term < term || (failedAt < Infinity && this.#find(batch, [entries]) !== undefined)
+    );
   }
 
   /** Like `committed`, for a snapshot whose last entry has `term`. */
   skipped(term: number): readonly Batch<Reply>[] {
-    this.#isIncomplete ||= this.#leaders.size > 0;
-    return this.#before(term);
+    this.#isIncomplete ||= this.#forwards.size > 0;
+    this.#committedTerm = term;
+    return this.#filter((batch) => batch[0].term < term);
   }
 
-  /** Whether part of a batch may be in the log. A match is not proof: another client may have sent the same bytes. */
-  mayBeAppended(batch: Batch<Reply>): boolean {
-    const { term } = batch[0];
-    return this.#isIncomplete ||
-      this.#committed.some((entries) =>
-        entries.some((entry) => entry.term === term && batch.some(({ proposal }) => mayHold(entry.data, proposal.data)))
-      );
+  /**
+   * The unanswered batches that are no longer worth waiting for: their clients have left, or their leader has outlived
+   * the failed request, so that no later term will settle them.
+   */
+  abandoned(hasOutlived: (leader: NodeId, failedAt: number) => boolean): readonly Batch<Reply>[] {
+    return this.#filter((batch, { failedAt, leader }) =>
+      failedAt < Infinity && (!isAwaited(batch) || hasOutlived(leader, failedAt))
+    );
   }
 
-  #before(term: number): readonly Batch<Reply>[] {
-    return this.batches.filter((batch) => batch[0].term < term);
+  /** What the committed log proves about a batch. None means that it may or may not be appended. */
+  outcomeOf(batch: Batch<Reply>): Option<AppendResult> {
+    const first = this.#find(batch, this.#committed);
+    if (first !== undefined) return O.some(E.right({ index: first.index, term: first.term }));
+    return batch[0].term < this.#committedTerm && !this.#mayBeCommitted(batch) ? O.some(E.left("Replaced")) : O.none;
+  }
+
+  /** The entry among `groups` that carries the batch's tag. */
+  #find(batch: Batch<Reply>, groups: readonly (readonly Entry[])[]): Entry | undefined {
+    const tagged = this.#forwards.get(batch)?.tagged ?? null;
+    if (tagged === null) return undefined;
+    return groups.flat().find(({ data, term }) => term === batch[0].term && holds(data, tagged));
+  }
+
+  /**
+   * A leader replaces an undecodable proposal with an empty entry, which has no tag. Without a tag, a match is not proof
+   * either: another client may have sent the same bytes.
+   */
+  #mayBeCommitted(batch: Batch<Reply>): boolean {
+    const untagged = this.#forwards.get(batch)?.tagged === null ? batch : [];
+    const mayMatch = ({ data, term }: Entry): boolean =>
+      term === batch[0].term && (data.length === 0 || untagged.some(({ proposal }) => holds(data, proposal.data)));
+    return this.#isIncomplete || this.#committed.some((entries) => entries.some(mayMatch));
+  }
+
+  #filter(predicate: (batch: Batch<Reply>, forward: Forward) => boolean): readonly Batch<Reply>[] {
+    const found: Batch<Reply>[] = [];
+    for (const [batch, forward] of this.#forwards) if (predicate(batch, forward)) found.push(batch);
+    return found;
   }
 }
 
@@ -87,8 +141,8 @@ function isAwaited(batch: Batch<unknown>): boolean {
   return batch.some(({ waiter }) => waiter.waits);
 }
 
-/** A leader may prefix a proposal with a timestamp, or replace an undecodable one with an empty entry. */
-function mayHold(entry: Bytes, proposal: Bytes): boolean {
+/** A leader may prefix a proposal with a timestamp. */
+function holds(entry: Bytes, proposal: Bytes): boolean {
   const before = entry.length - proposal.length;
-  return entry.length === 0 || (before >= 0 && equalBytes(entry.subarray(before), proposal));
+  return before >= 0 && equalBytes(entry.subarray(before), proposal);
 }

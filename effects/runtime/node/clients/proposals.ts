@@ -15,6 +15,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, type EntryId, type NodeId, type Proposal, proposal } from "../../../../core/entry.ts";
 import type { Ticket } from "../../../../core/message.ts";
 import type { Appended, Rejected } from "../../../../core/outbox.ts";
+import type { Clock } from "../../clock/clock.ts";
 import type { NodeTracer } from "../../telemetry/trace.ts";
 import type { Engine } from "../engine.ts";
 import { leaderOf } from "../leader/leader_of.ts";
@@ -30,6 +31,11 @@ export interface ProposalParts<Reply> {
   readonly queue: Omit<ProposalQueue<never, Reply>, "addCommand">;
   /** Sends proposals to a remote leader. None means no response: they may have been appended. */
   readonly forward: (leader: NodeId, proposals: readonly Proposal[]) => Promise<Option<AppendResult>>;
+  /** Makes an entry's data unique in the log. Returns null while a member cannot read tags. */
+  readonly tag: (data: Bytes) => Bytes | null;
+  /** Whether `leader` was still heard well after `time`, which rules out a crash at that time. */
+  readonly hasOutlived: (leader: NodeId, time: number) => boolean;
+  readonly clock: Pick<Clock, "now">;
   readonly ticket: () => Ticket;
   readonly stamping: Pick<Stamping, "stamp" | "rejected">;
   readonly rejected: (reason: WhyRejected) => ProposalRejected;
@@ -132,12 +138,12 @@ export class Proposals<Reply> {
   /** Call with newly committed entries, before they are applied. */
   committed(entries: readonly Entry[]): void {
     if (this.#parts.tracer !== undefined) this.#appended.committed(entries);
-    this.#leadersReplaced(this.#forwarded.committed(entries));
+    this.#settleFromLog(this.#forwarded.committed(entries));
   }
 
   /** Call when a snapshot is about to replace entries that this node has not seen. */
   skipped({ term }: EntryId): void {
-    this.#leadersReplaced(this.#forwarded.skipped(term));
+    this.#settleFromLog(this.#forwarded.skipped(term));
   }
 
   /** Call after each entry is applied. */
@@ -174,6 +180,7 @@ export class Proposals<Reply> {
     for (const batch of this.#forwarded.batches) {
       for (const pending of batch) if (late(pending)) pending.waiter.reject({ type: "Timeout" });
     }
+    this.#settleFromLog(this.#forwarded.abandoned(this.#parts.hasOutlived));
   }
 
   /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
@@ -227,22 +234,29 @@ export class Proposals<Reply> {
 
   async #forward(leader: NodeId, batch: readonly PendingProposal<Reply>[]): Promise<void> {
     if (batch.length === 0) return;
-    this.#forwarded.add(batch, leader);
-    if (this.#parts.tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
-    const result = await this.#parts.forward(leader, batch.map((pending) => pending.proposal));
+    const { clock, engine, forward, tag, tracer } = this.#parts;
+    const entries = batch.map((pending) => pending.proposal);
+    const tagged = tag(entries[0].data);
+    if (tagged !== null) entries[0] = proposal(tagged);
+    this.#forwarded.add(batch, leader, tagged);
+    if (tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
+    const result = await forward(leader, entries);
+    if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
     if (!this.#forwarded.delete(batch)) return; // already settled from the log
     this.#settle(batch, result);
-    this.#parts.engine.wake();
+    engine.wake();
   }
 
-  /** Settles batches whose leader was deposed and may never respond. */
-  #leadersReplaced(batches: readonly Batch<Reply>[]): void {
+  /** Settles batches without a response from their leader. */
+  #settleFromLog(batches: readonly Batch<Reply>[]): void {
+    if (batches.length === 0) return;
     for (const batch of batches) {
-      const result: Option<AppendResult> = this.#forwarded.mayBeAppended(batch) ? O.none : O.some(E.left("Replaced"));
+      const result = this.#forwarded.outcomeOf(batch);
       this.#forwarded.delete(batch);
       this.#settle(batch, result);
     }
-    if (batches.length > 0) this.requeueRetries();
+    this.requeueRetries();
+    this.#parts.engine.wake();
   }
 
   /** Handles the leader's response to a batch, or the lack of one. */

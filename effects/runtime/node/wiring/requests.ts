@@ -9,6 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import { turnTime } from "../../clock/turn_time.ts";
+import { entryTagger } from "../../session/envelope.ts";
 import { encodeAndVerify } from "../clients/decodable.ts";
 import { DefaultTimeout } from "../clients/default_timeout.ts";
 import { FailedRequestCounter } from "../clients/failed_requests.ts";
@@ -18,7 +19,7 @@ import { Reads } from "../clients/reads.ts";
 import { RECORD_VERSION } from "../cluster/version.ts";
 import { ReadRounds } from "../leader/read_rounds.ts";
 import type { ProposeError } from "../raft_node.ts";
-import type { BaseParts, LeadershipParts, MachineParts, RequestParts, TimeParts } from "./parts.ts";
+import type { BaseParts, LeadershipParts, MachineParts, NodeParts, RequestParts, TimeParts } from "./parts.ts";
 
 /** Followers' writes stop waiting for an fsync of the leader that takes longer, since they can commit without it. */
 const MAX_SHARED_SYNC_MS = 5;
@@ -29,6 +30,7 @@ export function requestParts<Command, Reply, Query, Answer>(
     & MachineParts<Command, Reply, Query, Answer>
     & TimeParts
     & LeadershipParts,
+  node: () => NodeParts<Command, Reply, Query, Answer>,
 ): RequestParts<Command, Reply> {
   const { applier, engine, expiry, journal, leaderClient, lease, persistence, settings, stamping, ticket } = parts;
   const { clock, electionMs, random, stateMachine: machine, tracer } = settings;
@@ -56,10 +58,14 @@ export function requestParts<Command, Reply, Query, Answer>(
     tracer,
     maxBytes: settings.maxQueuedBytes,
   });
+  const tag = entryTagger(engine.node.id, random);
   const proposals = new Proposals<Reply>({
     engine,
     queue: proposalQueue,
     forward: (leader, proposals) => leaderClient.ask(leader, { type: "Propose", term: engine.node.term, proposals }),
+    tag: (data) => parts.system.cluster.version >= RECORD_VERSION ? tag(data) : null,
+    hasOutlived: (leader, time) => node().cluster.heardAt(leader) > time + electionMs,
+    clock,
     holdBack: () => persistence.busy || !stamping.knowsTime,
     holdBackFollowers: () => persistence.busy && persistence.syncingMs < MAX_SHARED_SYNC_MS,
     stamping,
