@@ -402,7 +402,7 @@ const BAD: readonly Bad[] = [
   {
     what: "a node that was not loaded",
     content: `${HEADER}{"node":"1","tick":true}\n`,
-    says: /:2: nothing was loaded for node "1" in this run\. A load line has to come first\.$/,
+    says: /:2: nothing was loaded for node "1" in this run\. A load line must come first\.$/,
   },
   {
     what: "text that is not UTF-8",

@@ -33,7 +33,7 @@ export function chosenTime(timeline: Timeline, options: TimeOptions): Either<Pro
 /** Like {@linkcode chosenTime}, for input that covers `extent`. */
 export function chosenTimeIn(extent: TimeRange | null, { at, from, to }: TimeOptions): Either<Problem, TimeRange> {
   if (extent === null || extent.from === extent.to) {
-    return E.left(new NotFound("These recordings have no times: ask for a step, an index or a key."));
+    return E.left(new NotFound("These recordings have no timestamps. Use --step, --index or --key instead."));
   }
   const [first, last] = at?.split(/\.{2,}|…/) ?? [from, to];
   if (at !== undefined && last === undefined) {

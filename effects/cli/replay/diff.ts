@@ -39,7 +39,7 @@ type Names = readonly [string, string];
 export function diff(options: DiffOptions, output: Output): TaskEither<Problem, ExitCode> {
   const { files: [first, second, ...more], with: other } = options;
   if (more.length > 0 || (other === undefined) === (second === undefined)) {
-    return TE.left(new BadInput("Name two recordings, or one and another version of the module with --with."));
+    return TE.left(new BadInput("Pass two recordings, or one recording and another reducer version with --with."));
   }
   return pipe(
     other === undefined ? betweenRecordings([first, second], options, output) : pipe(

@@ -85,7 +85,7 @@ function paired(path: string, one: Nodes, other: Side | null, two: Nodes): Eithe
     return refused(`${path} is a recording of node ${left}, and ${other.path} of node ${right}.`);
   }
   if (other !== null && one.cluster !== null && two.cluster !== null && one.cluster !== two.cluster) {
-    return refused(`${path} is of the cluster "${one.cluster}", and ${other.path} of "${two.cluster}".`);
+    return refused(`${path} belongs to cluster "${one.cluster}", but ${other.path} belongs to "${two.cluster}".`);
   }
   return E.right(nodes.map((node) => ({ node, sides: [one.nodes.get(node) ?? null, two.nodes.get(node) ?? null] })));
 }
@@ -110,14 +110,16 @@ function nodesIn({ path, recordings }: Side): TaskEither<Problem, Nodes> {
         const before = nodes.get(node);
         if (before !== undefined) {
           return refused(
-            `${path}: ${before.name} and ${recording.name} are both of node ${node}. Name one of each node.`,
+            `${path}: ${before.name} and ${recording.name} are both recordings of node ${node}. Pass one recording per node.`,
           );
         }
         nodes.set(node, recording);
       }
       const [cluster = null, another] = new Set(all.flatMap(({ cluster }) => cluster === null ? [] : [cluster]));
       if (another === undefined) return E.right({ cluster, nodes });
-      return refused(`${path}: there are recordings of the clusters "${cluster}" and "${another}". Name one.`);
+      return refused(
+        `${path}: found recordings of two clusters, "${cluster}" and "${another}". Pass the recordings of one cluster.`,
+      );
     }),
   );
 }

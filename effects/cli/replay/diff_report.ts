@@ -94,7 +94,7 @@ function verdict([a, b]: Names, { found, number, only }: Compared): string {
   if (only !== null) return `is only in ${only === "first" ? a : b}`;
   if (found === null) return "is the same";
   const { difference, run } = found;
-  const ofAll = number === null ? "" : ` (step ${number} of all nodes in ${a})`;
+  const ofAll = number === null ? "" : ` (step ${number} of the cluster timeline of ${a})`;
   switch (difference.what) {
     case "start":
       return `begins run ${run} in a different state${ofAll}`;
@@ -103,7 +103,7 @@ function verdict([a, b]: Names, { found, number, only }: Compared): string {
     case "outcome":
       return `has a different outcome in step ${difference.step} of run ${run}${ofAll}`;
     case "error":
-      return `cannot take step ${difference.step} of run ${run} under ${b}${ofAll}`;
+      return `throws in step ${difference.step} of run ${run} under ${b}${ofAll}`;
     case "length": {
       const shorter = difference.longer === "first" ? b : a;
       return `ends before step ${difference.step} of run ${run} in ${shorter}${ofAll}`;

@@ -172,8 +172,8 @@ function requestOf(timeline: Timeline, text: string, words: DescribeOptions): Ei
   const said = meaning === "" ? "" : `${meaning.replace(/ The recordings say:$/, "")} `;
   if (clues.length === 0) {
     return refused(
-      `--client-error: ${said}This text has no index, no time, and no key that was written. Paste the whole line of the log, or ` +
-        "ask with --key or --at.",
+      `--client-error: ${said}The text contains no log index, timestamp or recorded key. Paste the whole log line, or ` +
+        "use --key or --at.",
     );
   }
   const extent = extentOf(timeline);
@@ -190,7 +190,7 @@ function numberOf(timeline: Timeline, text: string): Either<Problem, number> {
   const number = Number(step);
   if (node !== undefined) return ofNode(timeline, Number(node), number);
   if (number >= 1 && number <= timeline.length) return E.right(number);
-  return notFound(`--step: there is no step ${number}; these recordings have the steps 1 to ${timeline.length}.`);
+  return notFound(`--step: there is no step ${number}; these recordings contain steps 1 to ${timeline.length}.`);
 }
 
 function ofNode(timeline: Timeline, node: number, step: number): Either<Problem, number> {
@@ -207,7 +207,7 @@ function ofNode(timeline: Timeline, node: number, step: number): Either<Problem,
     return `${before + 1} to ${before + count} in run ${run} of node ${node}`;
   });
   return notFound(
-    `--step: node ${node} has no step ${step} in these recordings; there are the steps ${known.join(", ")}.`,
+    `--step: node ${node} has no step ${step} in these recordings; its recorded steps are ${known.join(", ")}.`,
   );
 }
 
@@ -233,6 +233,6 @@ function indexNotFound(timeline: Timeline, index: number): NotFound {
 
 function termNotFound(term: number, terms: readonly number[]): NotFound {
   const [first, last] = [terms[0], terms[terms.length - 1]];
-  const known = terms.length === 0 ? "no term" : first === last ? `term ${first}` : `the terms ${first} to ${last}`;
-  return new NotFound(`--term: nobody campaigned for term ${term} or led it; these recordings have ${known}.`);
+  const known = terms.length === 0 ? "no term" : first === last ? `term ${first}` : `terms ${first} to ${last}`;
+  return new NotFound(`--term: no node campaigned for or led term ${term}; these recordings contain ${known}.`);
 }

@@ -28,7 +28,7 @@ export function exportRecordings(options: ExportOptions, output: Output): TaskEi
   if (to === "mermaid") return exportAsDiagram(options, output);
   if (from === undefined && toStep === undefined) return (to === "log" ? exportAsLog : exportAsLines)(options, output);
   return TE.left(
-    new BadInput("--from and --to-step choose what is drawn: they need --to mermaid. JSON Lines hold all steps."),
+    new BadInput("--from and --to-step require --to mermaid. The other formats always contain all steps."),
   );
 }
 
@@ -62,11 +62,11 @@ function asJson(file: string, lines: number): string {
 function diagramOf(timeline: Timeline, { from = 1, toStep }: ExportOptions): Either<Problem, readonly string[]> {
   const to = toStep ?? from + DEFAULT_DIAGRAM_STEPS - 1;
   if (to < from) {
-    return E.left(new BadInput(`--to-step: step ${to} is before step ${from}, with which the diagram begins.`));
+    return E.left(new BadInput(`--to-step: step ${to} is before step ${from}, the first step of the diagram.`));
   }
   if (from > timeline.length) {
-    const there = `these recordings have the steps 1 to ${timeline.length}`;
-    return E.left(new BadInput(`Steps ${from} to ${to} are not there: ${there}.`));
+    const there = `these recordings contain steps 1 to ${timeline.length}`;
+    return E.left(new BadInput(`Steps ${from} to ${to} are out of range: ${there}.`));
   }
   return E.right(sequenceDiagram(timeline, { from, to }));
 }

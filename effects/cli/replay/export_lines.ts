@@ -76,7 +76,7 @@ export function exportAsLog(
 function print(recordings: readonly OpenRecording[], output: Output): TaskEither<Problem, readonly Exported[]> {
   if (recordings.length > 1) {
     return TE.left(
-      new BadInput(`These are ${recordings.length} recordings. Name a folder for them with --out.`),
+      new BadInput(`Exporting ${recordings.length} recordings requires an output directory. Pass one with --out.`),
     );
   }
   const watching = { ...output, terminal: output.terminal && output.prints !== true };

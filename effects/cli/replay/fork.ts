@@ -66,7 +66,7 @@ function forkNode(
       const steps = before + inputs.length;
       const said = json
         ? JSON.stringify({ file: out, steps, at })
-        : `${out}: ${steps} steps, as in ${name} up to step ${at}`;
+        : `${out}: ${steps} steps, identical to ${name} up to step ${at}`;
       return pipe(writeFile(out, textOf(lines), [recording]), TE.map(() => [said]));
     }),
   );
@@ -85,7 +85,9 @@ function forkCluster(
 ): TaskEither<Problem, readonly string[]> {
   const { at, json, out } = options;
   if (segment !== undefined) return refused("--run requires a single recording, but several were given.");
-  if (out === undefined) return refused("These are several recordings. Name a folder for the new ones with --out.");
+  if (out === undefined) {
+    return refused("Forking several recordings requires an output directory. Pass one with --out.");
+  }
   return pipe(
     TE.fromEither(clusterEdits(options)),
     TE.map((edits) => ({ edits })),
@@ -148,8 +150,10 @@ function describe(
   return [
     `${many(steps.length, "step")} after step ${at}; ${many(vanished.length, "recorded step")} did not happen.`,
     diverged.size === 0
-      ? "Every node had the recorded inputs."
-      : `${capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)))} had other inputs than were recorded.`,
+      ? "Every node received the same inputs as in the recording."
+      : `${
+        capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)))
+      } received inputs that differ from the recording.`,
     ...[...nodes.values()].map((node) => `At the end node ${node.id} is ${describeNode(node)}.`),
     `Recordings: ${files.join(", ")}`,
   ];

@@ -33,7 +33,10 @@ export function loadReducer(specifier: string): TaskEither<Problem, Reducer> {
   return pipe(
     loadModule(specifier),
     TE.map(({ step }) => step),
-    TE.filterOrElse(isReducer, () => new BadInput(`${specifier}: this module exports no function "step".`)),
+    TE.filterOrElse(
+      isReducer,
+      () => new BadInput(`${specifier}: this module does not export a function named "step".`),
+    ),
   );
 }
 

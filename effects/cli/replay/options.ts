@@ -132,7 +132,7 @@ export const shrinkOptions = {
 };
 
 export const exportOptions = {
-  paths: argumentList("<paths...>", "folders or files of recordings"),
+  paths: argumentList("<paths...>", "recording files or directories"),
   to: withDefault("<form>", "jsonl, log or mermaid", oneOf(["jsonl", "log", "mermaid"]), "jsonl"),
   from: optional("<s>", "the first step of a mermaid diagram (default: 1)", positive),
   toStep: optional("<s>", "the last step of a mermaid diagram (default: 200 steps are drawn)", positive),

@@ -27,7 +27,10 @@ export function prepareOutputPath(path: string, recordings: readonly OpenRecordi
   const cut = path.lastIndexOf("/");
   return pipe(
     TE.fromTask(() => isFolder(path)),
-    TE.filterOrElse((isFolder) => !isFolder, () => new BadInput(`${path}: this is a folder. Name a file with --out.`)),
+    TE.filterOrElse(
+      (isFolder) => !isFolder,
+      () => new BadInput(`${path}: this is a directory. Pass a file name to --out.`),
+    ),
     TE.flatMap(() => cut > 0 ? makeFolder(path.slice(0, cut)) : TE.right(undefined)),
     TE.flatMap(() => TE.fromTask(() => isOneOf(path, recordings.flatMap(({ files }) => files)))),
     TE.filterOrElse(

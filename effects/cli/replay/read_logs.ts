@@ -100,11 +100,11 @@ function reportOf(notes: LogNotes, files: number, extent: TimeRange): LogReport 
   const errors = elsewhere.filter(({ finding, level }) => finding === null && level === "error");
   const narrator = new Narrator();
   for (const line of formatNotes(errors, extent)) narrator.say(0, line);
-  const skipped = foreign === 0 ? "" : ` Skipped: ${many(foreign, "line")} that no node has written.`;
-  narrator.say(0, `Read: ${many(known, "line")} of nodes in ${many(files, "file")}.${skipped}`);
+  const skipped = foreign === 0 ? "" : ` Skipped: ${many(foreign, "line")} in an unrecognized format.`;
+  narrator.say(0, `Read: ${many(known, "node log line")} in ${many(files, "file")}.${skipped}`);
   return {
     elsewhere: {
-      incidents: incidents.map(({ node, text }) => `${text} Only the log of node ${node} says so.`),
+      incidents: incidents.map(({ node, text }) => `${text} This appears only in the log of node ${node}.`),
       of: (finding) => formatNotes(notes.of(finding), extent),
     },
     rest: narrator.sentences,
@@ -114,7 +114,7 @@ function reportOf(notes: LogNotes, files: number, extent: TimeRange): LogReport 
 function formatNotes(notes: readonly LogNote[], extent: TimeRange): readonly string[] {
   const lines = notes.slice(0, MAX_LISTED).map((note) => noteInWords(note, extent));
   const more = notes.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
-  return more === 0 ? lines : [...lines, `And ${many(more, "other line")} of the logs.`];
+  return more === 0 ? lines : [...lines, `And ${many(more, "other log line")}.`];
 }
 
 function subjectOf({ cause, from, to }: Finding, extent: TimeRange): LogSubject {

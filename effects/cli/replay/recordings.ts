@@ -12,7 +12,9 @@ export async function shippedRecordings(): Promise<readonly string[]> {
   const url = new URL("../../../tests/recordings", import.meta.url);
   const files = url.protocol === "file:" ? await recordingsIn(relative(".", fileURLToPath(url)) || ".") : [];
   if (files.length > 0) return files;
-  throw new BadInput("Which files? Name message logs or recordings: only a clone of the repository includes examples.");
+  throw new BadInput(
+    "No files were given. Pass message logs or recordings; the examples are only in a clone of the repository.",
+  );
 }
 
 /** The recordings below `folder`, if one is given. */

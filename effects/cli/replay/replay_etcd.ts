@@ -27,7 +27,7 @@ function summary({ total, seconds }: Judgement): readonly string[] {
   const disagree = transitions.disagree + ready.disagree + init.disagree;
   const rate = Math.round(transitions.total / Math.max(seconds, 0.001));
   return tableOf([
-    ["runs", `${figure(runs)}, with ${figure(nodes)} starts of nodes`],
+    ["runs", `${figure(runs)}, with ${figure(nodes)} node starts`],
     ["steps", `${figure(transitions.total)} in ${seconds.toFixed(1)} s: ${figure(rate)} a second`],
     ["elections", `${figure(elected)} won`],
     ...reasonRows("campaigns because of", campaigns),

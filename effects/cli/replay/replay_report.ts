@@ -93,7 +93,7 @@ function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly C
     lines.push(`  ${many(unknown.length, "run")} without an end record: ${why}`);
   }
   if (unknown.length > MAX_LISTED) {
-    lines.push(`    ${many(unknown.length - MAX_LISTED, "earlier end")}; --json has all of them`);
+    lines.push(`    ${many(unknown.length - MAX_LISTED, "earlier run")}; --json lists all of them`);
   }
   lines.push(...unknown.slice(-MAX_LISTED).map((cut) => `    ${describeCut(cut)}`));
   if (gaps > 0) lines.push(`  the recorder left out ${many(leftOut, "step")} in ${many(gaps, "place")}`);
@@ -125,7 +125,7 @@ export function describeEvents(summary: RunSummary): readonly string[] {
   }
   const reasons = [
     ...counted("campaigned because of", summary.campaigns),
-    ...counted("followed because of", summary.followings),
+    ...counted("became follower because of", summary.followings),
     ...counted("faults:", summary.faults),
   ];
   return [parts.join(", "), ...(reasons.length > 0 ? [reasons.join("; ")] : [])];

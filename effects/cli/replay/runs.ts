@@ -104,20 +104,20 @@ export function chosenRun(
   const chosen = wanted === undefined ? runs : runs.filter(({ segment }) => segment.run === wanted);
   if (chosen.length === 1) return E.right(chosen[0]);
   if (chosen.length === 0) {
-    return E.left(new BadInput(`${name}: there is no run ${wanted}. There are ${describeRuns(runs)}.`));
+    return E.left(new BadInput(`${name}: there is no run ${wanted}. The recording has ${describeRuns(runs)}.`));
   }
   const fitting = chosen.filter(({ before, inputs }) => {
     return number === undefined || (number >= before && number <= before + inputs.length);
   });
   if (fitting.length === 1) return E.right(fitting[0]);
-  return E.left(new BadInput(`${name}: choose a run with --run. There are ${describeRuns(runs)}.`));
+  return E.left(new BadInput(`${name}: choose a run with --run. The recording has ${describeRuns(runs)}.`));
 }
 
 function describeRuns(runs: readonly Run[]): string {
   const list = runs.map(({ before, inputs, segment }) => {
     return `${segment.run} (steps ${before + 1} to ${before + inputs.length})`;
   });
-  return `the runs ${list.join(", ")}`;
+  return `runs ${list.join(", ")}`;
 }
 
 /** Runs `work` with a reducer that advances a progress bar of about `total` steps. */

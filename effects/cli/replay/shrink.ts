@@ -64,7 +64,7 @@ export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEi
 /** The output must not overwrite the input. */
 function checkOut(out: string, recordings: readonly OpenRecording[]): Either<Problem, void> {
   if (out === "" || out.endsWith("/")) {
-    return E.left(new BadInput(`--out: "${out}" is a folder. Name files in it: ${out}found.`));
+    return E.left(new BadInput(`--out: "${out}" is a directory. Add a file name prefix, as in ${out}found.`));
   }
   const found = resolve(out).replaceAll(sep, "/");
   const over = recordings.flatMap(({ files }) => files).find((file) => {
@@ -77,7 +77,7 @@ function checkOut(out: string, recordings: readonly OpenRecording[]): Either<Pro
 
 function goalOf({ check, with: other }: ShrinkOptions): TaskEither<Problem, Goal> {
   if (check === undefined && other === undefined) {
-    return TE.left(new BadInput("Name a property with --check, or another version of the module with --with."));
+    return TE.left(new BadInput("Pass a property with --check, or another reducer version with --with."));
   }
   return pipe(
     other === undefined ? TE.right(undefined) : loadReducer(other),

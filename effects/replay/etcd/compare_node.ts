@@ -70,13 +70,13 @@ export function compareNode(outcome: ComparedStep, found: Differences): void {
 function compareTimeout({ after, expected, drew }: ComparedStep, found: Differences): void {
   const { timeout } = after;
   if (drew.length === 0) {
-    const got = O.isSome(timeout) ? timeout.value : "none: to be drawn";
+    const got = O.isSome(timeout) ? timeout.value : "none: not chosen yet";
     if (got !== expected.timeout) found.add("timeout", expected.timeout, got);
     return;
   }
   if (O.isSome(timeout)) found.add("drew", drew, `nothing: the timeout is still ${timeout.value}`);
   if (drew[drew.length - 1] !== expected.timeout) {
-    found.add("timeout", expected.timeout, `${drew[drew.length - 1]}, the last one that was drawn`);
+    found.add("timeout", expected.timeout, `${drew[drew.length - 1]}, the most recently chosen timeout`);
   }
   const { electionTick } = expected.options;
   for (let i = 0; i < drew.length; i++) {

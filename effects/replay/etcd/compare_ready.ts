@@ -22,7 +22,7 @@ export function compareReady(
   found: Differences,
 ): void {
   if (!pendingReady.complete) pendingReady.rebase(node, book);
-  if (pendingReady.problem !== undefined) found.add("effects", "effects that follow each other", pendingReady.problem);
+  if (pendingReady.problem !== undefined) found.add("effects", "consecutive effects", pendingReady.problem);
   compareEntries(ready.entries, node, pendingReady, found);
   compareHardStates("ready.hardState", ready.hardState, pendingReady.changedHardState, found);
   const state: HardState = { term: node.term, vote: node.vote, commit: node.commit };

@@ -94,7 +94,7 @@ export class Judge {
 
   #load(line: LoadLine): void {
     if (this.#header === undefined) {
-      throw this.#bad("a run has to begin with a header line. Put one before it, or copy the whole file.");
+      throw this.#bad("a run must begin with a header line. Add one, or copy the whole file.");
     }
     const subject = new Subject(line, this.#header.kind, this.#memory, this.#step);
     this.#subjects.set(line.node, subject);
@@ -152,7 +152,7 @@ export class Judge {
   #subject(node: string): Subject {
     const subject = this.#subjects.get(node);
     if (subject !== undefined) return subject;
-    throw this.#bad(`nothing was loaded for node "${node}" in this run. A load line has to come first.`);
+    throw this.#bad(`nothing was loaded for node "${node}" in this run. A load line must come first.`);
   }
 
   #bad(what: string): BadInput {

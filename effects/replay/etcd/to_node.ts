@@ -175,7 +175,7 @@ export function progressMismatch(
 
 function gapIn({ snapshot, entries, stable }: ExpectedLog): string | undefined {
   for (let i = 0; i < entries.length; i++) {
-    if (entries[i].index !== snapshot.index + 1 + i) return `the entry at ${snapshot.index + 1 + i} is not there`;
+    if (entries[i].index !== snapshot.index + 1 + i) return `the entry at ${snapshot.index + 1 + i} is missing`;
   }
   const last = snapshot.index + entries.length;
   return stable < snapshot.index || stable > last ? `stable is not between ${snapshot.index} and ${last}` : undefined;

@@ -70,7 +70,7 @@ function checkRun(file: string, names: readonly string[], wanted?: string): void
   if (wanted === undefined ? names.length === 1 : names.includes(wanted)) return;
   const some = names.slice(0, MAX_LISTED).map((name) => `"${name}"`).join(", ");
   const list = names.length > MAX_LISTED ? `${some} and ${names.length - MAX_LISTED} more` : some;
-  const why = wanted === undefined ? "each of a cluster of its own" : `and none is called "${wanted}"`;
+  const why = wanted === undefined ? "each with its own cluster" : `and none is called "${wanted}"`;
   const runs = names.length === 1 ? "there is one run" : `there are ${names.length} runs`;
   throw new BadInput(`${file}: ${runs} in this file, ${why}. Choose one with --run: ${list}.`);
 }
@@ -100,7 +100,7 @@ class FileTranslator {
     const line = parseLine(text);
     if (E.isLeft(line)) throw this.failure(line.left);
     if ("run" in line.right) return this.#begin(line.right);
-    if (this.names.length === 0) throw this.failure("a run has to begin with a header line");
+    if (this.names.length === 0) throw this.failure("a run must begin with a header line");
     this.#run?.take(line.right, this.#place);
     return null;
   }

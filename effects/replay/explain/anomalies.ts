@@ -40,7 +40,7 @@ function narrateObjections(timeline: Timeline, narrator: Narrator): void {
     for (const effect of outbox) {
       if (effect.type !== "Refused" && effect.type !== "Fault") continue;
       if (++count > MAX_LISTED) continue;
-      const what = effect.type === "Fault" ? "found a contradiction and has to stop" : "refused an input";
+      const what = effect.type === "Fault" ? "detected a fatal inconsistency and must stop" : "refused an input";
       const why = describeObjection(effect.reason);
       narrator.say(
         0,
@@ -80,18 +80,18 @@ function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
   const replaced = replacedIn(timeline);
   if (replaced.length === 0) return;
   const told = replaced.slice(0, MAX_LISTED);
-  const list = told.map(({ entry, step }) => `${position(entry)} (known in step ${step})`);
+  const list = told.map(({ entry, step }) => `${position(entry)} (detected in step ${step})`);
   if (replaced.length > MAX_LISTED) list.push(`${(replaced.length - MAX_LISTED).toLocaleString("en")} more`);
   narrator.say(
     0,
     replaced.length === 1
-      ? `1 proposed entry has no effect, because another one is committed in its place: ${
+      ? `1 proposed entry was discarded, because a different entry was committed at its index: ${
         list[0]
       }. Use --index for details.`
       : `${
         many(replaced.length, "proposed entry", "proposed entries")
-      } have no effect, because others are committed in ` +
-        `their places: ${listInWords(list)}. Use --index for details.`,
+      } were discarded, because different entries were committed at ` +
+        `their indexes: ${listInWords(list)}. Use --index for details.`,
     told.map(({ step }) => step),
   );
 }
@@ -104,11 +104,11 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
     for (const { fate, message, to } of deliveries) {
       if (message.type === "Persisted" || to === node) continue;
       if (fate === "lost") pushTo(lost, `from node ${node} to node ${to} never arrived`, number);
-      else if (fate === "down") pushTo(down, `came while node ${to} was down`, number);
+      else if (fate === "down") pushTo(down, `arrived while node ${to} was down`, number);
     }
   }
   narrateLargestGroups(lost, (rest) => `on ${many(rest, "other link")} never arrived either`, narrator);
-  narrateLargestGroups(down, (rest) => `came while one of ${many(rest, "other node")} was down`, narrator);
+  narrateLargestGroups(down, (rest) => `arrived while one of ${many(rest, "other node")} was down`, narrator);
 }
 
 /** Lists the largest groups of messages and summarizes the rest. */

@@ -54,7 +54,7 @@ export function otherAttempts(
 export function narrateAttempts({ isPlaced, places, request, failed }: Attempts, narrator: Narrator): void {
   const what = request === null ? "The same bytes were" : `${capital(request)} was`;
   for (const [why, steps] of failed) {
-    narrator.say(1, `${what} also proposed in ${stepsInWords(steps)}, to no effect: ${why}.`, steps);
+    narrator.say(1, `${what} also proposed in ${stepsInWords(steps)}, but never appended: ${why}.`, steps);
   }
   if (request === null || places.length === 0) return;
   const shown = places.slice(0, MAX_POSITIONS).map((place) => {
@@ -65,7 +65,7 @@ export function narrateAttempts({ isPlaced, places, request, failed }: Attempts,
     listInWords(more === 0 ? shown : [...shown, `${more} more`])
   }`;
   const once = isPlaced || places.length > 1
-    ? ": the first one that is committed is applied, the others get its reply"
+    ? ": only the first committed copy is applied, and the duplicates return its result"
     : "";
   narrator.say(1, `${where}${once}.`, places.map(({ asked }) => asked));
 }

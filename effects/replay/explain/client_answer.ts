@@ -28,14 +28,14 @@ export function narrateAnswer(
     const at = position(entry.entry);
     const how = forwarded
       ? `its node reported ${at} as applied in step ${applied}. ${NO_TICKET}: the host recognizes the entry by its content`
-      : `ticket ${ticket} was at ${at}, which its node reported as applied in step ${applied}`;
+      : `ticket ${ticket} was assigned to entry ${at}, which its node reported as applied in step ${applied}`;
     return narrator.say(1, `${whose} could answer its client: ${how}.`, [applied]);
   }
   const other = appliedInstead(timeline, all, entry, { node, run });
   if (other !== null) {
     const learned = forwarded
-      ? `${whose} does not learn that. ${NO_TICKET}: it waits until it times out.`
-      : `${whose} could tell its client that it has no effect: its node reported ${other.what} as applied there in step ${other.step}.`;
+      ? `${whose} is not notified that the entry was discarded. ${NO_TICKET}, so the request times out.`
+      : `${whose} could report the failure to its client: its node applied entry ${other.what} instead, in step ${other.step}.`;
     return narrator.say(1, learned, forwarded ? [] : [other.step]);
   }
   const covered = all.covered.find((one) => one.node === node && timeline.step(one.step).run === run);
@@ -50,14 +50,17 @@ export function narrateAnswer(
   if (stopped !== null) {
     return narrator.say(1, `${whose} stopped after step ${stopped}, before it could answer its client.`, [stopped]);
   }
-  narrator.say(1, `${whose} could not answer its client in these recordings: its node did not report it as applied.`);
+  narrator.say(
+    1,
+    `${whose} could not answer its client in these recordings: its node did not report the entry as applied.`,
+  );
 }
 
 /** A rejected configuration change is replaced by an empty entry. */
 function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: ProposalEnd, narrator: Narrator): void {
   const how = hops.length === 0
-    ? `heard in step ${step}, with ticket ${ticket}, that its change was rejected.`
-    : `does not learn that its change was rejected. ${NO_TICKET}: it waits until it times out.`;
+    ? `was notified in step ${step} (ticket ${ticket}) that its configuration change was rejected.`
+    : `is not notified that its configuration change was rejected. ${NO_TICKET}, so the request times out.`;
   narrator.say(1, `The host of node ${node} ${how}`, [step]);
 }
 

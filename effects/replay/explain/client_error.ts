@@ -70,7 +70,7 @@ export function explainClientError(
     const writes = likeliest(timeline, all.writes, times, clues);
     if (writes.length > 0) return tell([`key ${all.key}`, ...found], explainKey(timeline, { ...all, writes }, options));
     if (all.writes.length > 0) {
-      narrator.say(0, `No write of ${all.key} is recorded then: it reached no leader that recorded it.`);
+      narrator.say(0, `No write of ${all.key} is recorded at that time: the request did not reach a recorded leader.`);
     }
   }
   const range = times[times.length - 1];
@@ -84,7 +84,7 @@ export function explainClientError(
 
 const MEANINGS = {
   no: "The error says that the request was not executed.",
-  perhaps: "The error leaves open whether the request was executed. The recordings say:",
+  perhaps: "The error does not say whether the request was executed. The recordings say:",
   read: "The request was a read, so it changed nothing and is not in the log.",
 } as const;
 

@@ -20,7 +20,7 @@ export function narrateCommit(timeline: Timeline, history: EntryHistory, all: In
   const inSteps = committed.filter((copy): copy is Copy & { committed: number } => (copy.committed ?? 0) > 0)
     .sort((a, b) => a.committed - b.committed);
   const [first, ...others] = inSteps;
-  if (first === undefined) return narrator.say(1, "It was committed before the recordings begin.");
+  if (first === undefined) return narrator.say(1, "The entry was committed before the recordings begin.");
   const { message } = timeline.step(first.committed);
   const after = timeline.after(first.committed);
   const how = after.role === "leader"
@@ -28,11 +28,11 @@ export function narrateCommit(timeline: Timeline, history: EntryHistory, all: In
       nodesInWords(holdersIn(after, history.entry.index))
     }`
     : "from" in message
-    ? `leader ${message.from} told it`
-    : "its host told it";
+    ? `leader ${message.from} sent its commit index`
+    : "its host reported it";
   narrator.say(
     1,
-    `It is committed: node ${first.node} learns this in step ${first.committed}${
+    `The entry is committed: node ${first.node} learns this in step ${first.committed}${
       when(timeline, first.committed)
     }, because ${how}.`,
     [first.committed],
@@ -64,7 +64,7 @@ function majorityOf({ voters, votersOutgoing }: ConfigurationIds): string {
 
 function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
   const { entry: { index, term }, copies } = history;
-  narrator.say(1, "It is not committed anywhere in these recordings.");
+  narrator.say(1, "The entry is not committed anywhere in these recordings.");
   const states = timeline.state(timeline.length);
   const holders = copies.filter(({ lost, replaced }) => lost === null && replaced === null).map(({ node }) => node);
   const replacedBy = all.entries.find((other) =>
@@ -73,22 +73,27 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
   if (replacedBy !== undefined) {
     return narrator.say(
       2,
-      `The entry of term ${replacedBy.entry.term} was committed at index ${index} instead: this one has no effect, and never will.`,
+      `An entry from term ${replacedBy.entry.term} was committed at index ${index} instead, so this entry will never be applied.`,
     );
   }
   const leader = [...states.values()].filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term)[0];
   const unrecorded = unrecordedMembers(timeline);
   const isLatestLeader = leader !== undefined && [...states.values()].every((node) => node.term <= leader.term);
   if (unrecorded.length > 0 && !isLatestLeader) {
-    return narrator.say(2, `It may still have been committed: there is no recording of ${nodesInWords(unrecorded)}.`);
+    return narrator.say(
+      2,
+      `The entry may still have been committed: there is no recording of ${nodesInWords(unrecorded)}.`,
+    );
   }
-  if (holders.length + unrecorded.length === 0) return narrator.say(2, "No node holds it any more: it has no effect.");
+  if (holders.length + unrecorded.length === 0) {
+    return narrator.say(2, "No node holds the entry any more, so it will never be applied.");
+  }
   if (leader === undefined) {
     return narrator.say(
       2,
       `${capital(nodesInWords(holders))} hold${
         holders.length === 1 ? "s" : ""
-      } it, but at the end no leader could commit it.`,
+      } the entry, but there is no leader to commit it when the recordings end.`,
     );
   }
   const known = holdersIn(leader, index);
@@ -96,7 +101,7 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
   if (!holders.includes(leader.id)) {
     return narrator.say(
       2,
-      `Leader ${leader.id} of term ${leader.term} does not hold it: the leader will overwrite the remaining copies.`,
+      `Leader ${leader.id} of term ${leader.term} does not hold the entry, and will overwrite the remaining copies.`,
     );
   }
   const missing = voters.filter((id) => !known.includes(id));
@@ -107,14 +112,14 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
       2,
       `${
         capital(nodesInWords(known))
-      } hold it, which is a majority, but it is of term ${term}: leader ${leader.id} of term ${leader.term} counts only entries of its own term (§5.4.2), and none of those that follow is committed.`,
+      } (a majority) hold the entry, but it is from term ${term}: leader ${leader.id} of term ${leader.term} counts replicas only for entries from its own term (§5.4.2), and has not committed one yet.`,
     );
   }
   narrator.say(
     2,
     `Leader ${leader.id} knows that ${
       known.length === 0 ? "no voter holds" : `${nodesInWords(known)} ${known.length === 1 ? "holds" : "hold"}`
-    } it, which is not a ${majorityOf(leader.configuration)}: no acknowledgement from ${nodesInWords(missing)}.`,
+    } the entry, which is not a ${majorityOf(leader.configuration)}: no acknowledgement from ${nodesInWords(missing)}.`,
   );
   const silent = holders.filter((id) => id !== leader.id && !known.includes(id));
   if (silent.length > 0) {
@@ -122,7 +127,7 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
       2,
       `${capital(nodesInWords(silent))} ${
         silent.length === 1 ? "holds" : "hold"
-      } it, but the leader does not know that.`,
+      } the entry, but the leader has not received an acknowledgement.`,
     );
   }
 }
@@ -133,7 +138,7 @@ export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHisto
   if (done.length > 0) {
     narrator.say(
       1,
-      `It was applied on ${
+      `The entry was applied on ${
         listInWords(done.map(({ applied, node }) => `node ${node} (reported in step ${applied})`))
       }.`,
       done.map(({ applied }) => applied),
@@ -145,7 +150,7 @@ export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHisto
     if (handed === null || handed === 0 || applied !== null) continue;
     narrator.say(
       1,
-      `Node ${node} handed it to its state machine in step ${handed}, which has not reported yet that it applied it.`,
+      `Node ${node} passed the entry to its state machine in step ${handed}, which has not reported it as applied yet.`,
       [handed],
     );
   }
@@ -153,5 +158,5 @@ export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHisto
 
 /** Reports the resulting configuration, unless later entries in the same batch may have changed it again. */
 function narrateConfiguration({ applied, configuration }: Node, { index }: EntryId, narrator: Narrator): void {
-  if (applied === index) narrator.say(2, `The configuration is then: ${describeConfiguration(configuration)}.`);
+  if (applied === index) narrator.say(2, `The resulting configuration is: ${describeConfiguration(configuration)}.`);
 }

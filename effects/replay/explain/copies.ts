@@ -21,11 +21,14 @@ export function narrateCopies(timeline: Timeline, history: EntryHistory, narrato
     if (!timeline.nodes.includes(id)) {
       const heard = acks.filter(({ from }) => from === id);
       const known = heard.length > 0 ? "" : `; its recording is missing`;
-      narrator.say(1, `Node ${id} was sent it in ${stepsInWords(mine.map(({ sent }) => sent))}${known}.`);
+      narrator.say(1, `Node ${id} was sent the entry in ${stepsInWords(mine.map(({ sent }) => sent))}${known}.`);
     } else if (mine.length === 0) {
       if (appended !== null) {
-        narrator.say(1, `Node ${id} does not have it, and was never sent it${whyNotSent(timeline, id, appended)}.`);
-      } else narrator.say(1, `Node ${id} does not have it.`);
+        narrator.say(
+          1,
+          `Node ${id} does not have the entry, and was never sent it${whyNotSent(timeline, id, appended)}.`,
+        );
+      } else narrator.say(1, `Node ${id} does not have the entry.`);
     } else narrateRefusal(timeline, id, mine, narrator);
   }
 }
@@ -59,7 +62,7 @@ function narrateRefusal(timeline: Timeline, id: NodeId, sends: readonly EntryMes
   if (arrived.length === 0) {
     const lost = sends.map(({ sent }) => sent);
     const why = whyNoneReceived(timeline, sends);
-    const verdict = sends.some(({ fate }) => fate === "unknown") ? "may not have it" : "does not have it";
+    const verdict = sends.some(({ fate }) => fate === "unknown") ? "may not have the entry" : "does not have the entry";
     return narrator.say(1, `Node ${id} ${verdict}: it was sent in ${stepsInWords(lost)}, but ${why}.`, lost);
   }
   const [first] = arrived;
@@ -68,11 +71,13 @@ function narrateRefusal(timeline: Timeline, id: NodeId, sends: readonly EntryMes
   const why = message.type !== "Append"
     ? ""
     : message.term < term
-    ? `: that leader's term ${message.term} was over, the node was in term ${term}`
+    ? `: the sender's term ${message.term} was stale, because the node was in term ${term}`
     : !log.matches(message.prev.index, message.prev.term)
     ? `: its log does not match at ${position(message.prev)}`
     : "";
-  narrator.say(1, `Node ${id} does not have it: it got it in step ${first}, but did not write it${why}.`, [first]);
+  narrator.say(1, `Node ${id} does not have the entry: it received it in step ${first}, but did not append it${why}.`, [
+    first,
+  ]);
 }
 
 function narrateCopy(
@@ -85,7 +90,7 @@ function narrateCopy(
   const isLeader = appended?.leader === node && appended.step === written;
   const parts: string[] = [];
   const steps: (number | null)[] = [written, durable, replaced, lost];
-  if (written === null) parts.push("had it when its recording begins");
+  if (written === null) parts.push("already had it at the start of its recording");
   else if (!isLeader) {
     const send = sends.find(({ to, received }) => to === node && received === written);
     const earlier = sends.filter(({ fate, to, sent }) =>
@@ -98,7 +103,7 @@ function narrateCopy(
         : `got it in step ${written} (sent in step ${send.sent}${tries})`,
     );
   }
-  if (durable !== null && written !== null) parts.push(`knew in step ${durable} that it is durable`);
+  if (durable !== null && written !== null) parts.push(`persisted it in step ${durable}`);
   if (durable === null) parts.push("has no recorded fsync of it");
   if (!isLeader && written !== null) {
     const mine = acks.filter(({ from, sent }) => from === node && sent >= written);
@@ -115,12 +120,12 @@ function narrateCopy(
       );
     }
   }
-  if (replaced !== null) parts.push(`replaced it by another entry in step ${replaced}${byWhom(timeline, replaced)}`);
-  if (lost !== null) parts.push(`lost it in a crash: it was not there any more in step ${lost}`);
+  if (replaced !== null) parts.push(`overwrote it with another entry in step ${replaced}${byWhom(timeline, replaced)}`);
+  if (lost !== null) parts.push(`lost it in a crash: it was missing from the log in step ${lost}`);
   narrator.say(1, `${isLeader ? `Leader ${node} itself` : `Node ${node}`} ${listInWords(parts)}.`, steps);
 }
 
 function byWhom(timeline: Timeline, step: number): string {
   const { message } = timeline.step(step);
-  return message.type === "Append" ? `, as leader ${message.from} of term ${message.term} told it` : "";
+  return message.type === "Append" ? ` (sent by leader ${message.from} of term ${message.term})` : "";
 }

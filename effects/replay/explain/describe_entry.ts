@@ -40,7 +40,7 @@ export function describeEntry(
   if (type === "empty") return "an empty entry that replaces a rejected configuration change";
   if (data.length === 0) return "an entry without data";
   const bytes = `a command of ${many(data.length, "byte")}`;
-  return data instanceof LeftOut ? `${bytes}, which the recording leaves out` : describe(data) ?? bytes;
+  return data instanceof LeftOut ? `${bytes} (payload not recorded)` : describe(data) ?? bytes;
 }
 
 /** Describes a configuration change as a verb phrase: `adds node 4 as a learner`. */

@@ -31,7 +31,7 @@ export function narrateProposed(
   const { configuration } = timeline.before(number);
   const what = entries.slice(0, MAX_LISTED).map((entry) => describeEntry(entry, options, configuration));
   const more = entries.length > MAX_LISTED ? `; and ${entries.length - MAX_LISTED} more` : "";
-  if (entries.length > 0) narrator.say(1, `It holds ${what.join("; ")}${more}.`);
+  if (entries.length > 0) narrator.say(1, `The proposal contains ${what.join("; ")}${more}.`);
 }
 
 /** Reports the outcome of the proposal in step `number`. Does nothing for other steps. */
@@ -52,7 +52,7 @@ function narrateEnd(timeline: Timeline, proposal: ProposalHistory, end: Proposal
   if (appended !== null) return narrateAppended(timeline, proposal, end, narrator);
   if (lost !== null) return narrateLost(timeline, hops, lost, narrator);
   const who = hops.length === 0 ? `node ${node}` : `${routeInWords(hops, "node")}, which`;
-  const told = hops.length > 0 ? NO_ANSWER : "Its host learns that at once, and may propose it again.";
+  const told = hops.length > 0 ? NO_ANSWER : "Its host is notified immediately and may retry.";
   const why = rejected !== null
     ? `rejected it in step ${step}, because ${describeRejection(rejected)}. ${told}`
     : refused !== null
@@ -76,7 +76,7 @@ function narrateAppended(timeline: Timeline, proposal: ProposalHistory, end: Pro
   );
   if (rejected !== null) {
     const why = describeRejection(rejected);
-    narrator.say(2, `Its configuration change was rejected: ${why}. An empty entry stands in its place.`);
+    narrator.say(2, `Its configuration change was rejected: ${why}. An empty entry was appended instead.`);
   }
   const all = historyOf(timeline, first);
   const entry = all.entries.find((one) => one.entry.term === term);

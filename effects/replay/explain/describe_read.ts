@@ -29,23 +29,28 @@ export function narrateRead(timeline: Timeline, number: number, narrator: Narrat
 function narrateEnd(timeline: Timeline, read: ReadHistory, end: ReadEnd, narrator: Narrator): void {
   const { answered, dropped, hops, lost, node, rejected, step } = end;
   if (lost !== null) return narrateLost(timeline, hops, lost, narrator);
-  if (hops.length > 0) narrator.say(1, `${capital(routeInWords(hops, "node"))}, which got it in step ${step}.`, [step]);
+  if (hops.length > 0) {
+    narrator.say(1, `${capital(routeInWords(hops, "node"))}, which received it in step ${step}.`, [step]);
+  }
   narrateRound(timeline, end, narrator);
   if (answered !== null) return narrateAnswered(timeline, read, end, answered, narrator);
   if (rejected !== null) {
     const why = describeRejection(rejected.reason);
     return narrator.say(
       1,
-      `Node ${node} rejected it in step ${rejected.step}, because ${why}. Its host may ask again.`,
+      `Node ${node} rejected it in step ${rejected.step}, because ${why}. Its host may retry.`,
       [rejected.step],
     );
   }
   if (dropped !== null) {
-    return narrator.say(1, `Leader ${node} stepped down in step ${dropped} and dropped it. ${NO_ANSWER}`, [dropped]);
+    return narrator.say(1, `Leader ${node} stepped down in step ${dropped} and dropped the read. ${NO_ANSWER}`, [
+      dropped,
+    ]);
   }
   const waits = end.held || end.round !== null;
-  if (!waits) narrator.say(1, `Node ${node} knew of no leader in step ${step}, and dropped it. ${NO_ANSWER}`, [step]);
-  else narrator.say(1, "There is no answer in these recordings.");
+  if (!waits) {
+    narrator.say(1, `Node ${node} knew of no leader in step ${step}, and dropped the read. ${NO_ANSWER}`, [step]);
+  } else narrator.say(1, "There is no answer in these recordings.");
 }
 
 function narrateRound(
@@ -55,24 +60,28 @@ function narrateRound(
 ): void {
   if (held) {
     const until = round === null ? "" : `, until step ${round}`;
-    narrator.say(1, `Leader ${node} had committed nothing of its own term yet and deferred the read (§8)${until}.`, [
-      round,
-    ]);
+    narrator.say(
+      1,
+      `Leader ${node} had not yet committed an entry from its own term, and deferred the read (§8)${until}.`,
+      [
+        round,
+      ],
+    );
   }
   if (round === null) return;
   const asked = [...new Set(heartbeats.filter(({ sent }) => sent === round).map(({ to }) => to))];
   narrator.say(
     1,
-    `Leader ${node} asked ${nodesInWords(asked)} in step ${round}${
+    `Leader ${node} sent heartbeats to ${nodesInWords(asked)} in step ${round}${
       when(timeline, round)
-    } with heartbeats whether it still leads.`,
+    } to confirm its leadership.`,
     [round],
   );
   if (confirmed.length > 0) {
     const who = nodesInWords(confirmed.map(({ from }) => from));
     narrator.say(
       2,
-      `${capital(who)} confirmed it (it heard that in ${stepsInWords(confirmed.map((one) => one.step))}).`,
+      `${capital(who)} confirmed the leadership (received in ${stepsInWords(confirmed.map((one) => one.step))}).`,
       confirmed.map((one) => one.step),
     );
   }
@@ -92,7 +101,7 @@ function narrateSilent(id: NodeId, heartbeats: readonly SentHeartbeat[], narrato
   }
   if (arrived === undefined) {
     const all = mine.length === 1 ? "the heartbeat never" : `none of ${many(mine.length, "heartbeat")}`;
-    return narrator.say(2, `Node ${id} did not: ${all} arrived (sent in ${stepsInWords(steps)}).`, steps);
+    return narrator.say(2, `Node ${id} did not respond: ${all} arrived (sent in ${stepsInWords(steps)}).`, steps);
   }
   narrator.say(2, `Node ${id} got the heartbeat in step ${arrived.received}, but no answer arrived.`, [
     arrived.received,
@@ -108,7 +117,7 @@ function narrateAnswered(
 ): void {
   const why = round === null ? whyNoHeartbeatRound(timeline, step) : "a majority confirmed its leadership";
   const at = `in step ${step}${when(timeline, step)}`;
-  narrator.say(1, `Leader ${node} answered ${at}: ${why}, and the read may be served once ${index} is applied.`, [
+  narrator.say(1, `Leader ${node} answered ${at}: ${why}, and the read may be served once index ${index} is applied.`, [
     step,
   ]);
   if (hops.length === 0) return narrateServed(timeline, { node: asker, from: step, index, ticket }, narrator);
@@ -148,14 +157,16 @@ function narrateServed(
   narrator: Narrator,
 ): void {
   const whose = `The host of node ${node} could answer the read with ticket ${ticket}`;
-  if (timeline.after(from).applied >= index) return narrator.say(1, `${whose} at once: ${index} was applied.`, [from]);
+  if (timeline.after(from).applied >= index) {
+    return narrator.say(1, `${whose} immediately: index ${index} was already applied.`, [from]);
+  }
   const { run } = timeline.step(from);
   const position = timeline.nodes.indexOf(node);
   for (let number = from + 1; number <= timeline.length; number++) {
     if (timeline.columns.node[number - 1] !== position) continue;
     if (timeline.step(number).run !== run) break;
     if (timeline.after(number).applied < index) continue;
-    return narrator.say(1, `${whose} in step ${number}, when ${index} was reported as applied.`, [number]);
+    return narrator.say(1, `${whose} in step ${number}, when index ${index} was reported as applied.`, [number]);
   }
-  narrator.say(1, `The host of node ${node} could not answer: ${index} was not applied there.`);
+  narrator.say(1, `The host of node ${node} could not answer the read: the node has not applied index ${index}.`);
 }

@@ -29,7 +29,7 @@ export function narrateSubmitter(
   narrator: Narrator,
 ): void {
   if (asked === null || asked === number) return;
-  narrator.say(1, `The host of node ${node} had asked for it in step ${asked}, with ticket ${ticket}.`, [asked]);
+  narrator.say(1, `The host of node ${node} submitted the request in step ${asked}, with ticket ${ticket}.`, [asked]);
 }
 
 /** Reports that the last hop of a route has no recorded receipt. */

@@ -302,7 +302,7 @@ function isAnswer(message: { readonly type: string }): message is Extract<PeerMe
 /** Why a voter ignores a vote request. */
 export function whySilent(before: Node, message: RequestVote | RequestPreVote): string {
   const { term, lead, electionElapsed, options } = before;
-  if (message.term < term) return `it is in term ${term} already`;
+  if (message.term < term) return `it is already in term ${term}`;
   if (O.isSome(lead) && options.checkQuorum && !message.transfer && electionElapsed < options.electionTick) {
     if (lead.value === before.id) return "it is the leader and recently heard from a majority";
     return `it has heard from leader ${lead.value} ${
@@ -314,7 +314,7 @@ export function whySilent(before: Node, message: RequestVote | RequestPreVote): 
 
 /** Why a voter refuses its vote. */
 export function whyRefused(before: Node, message: RequestVote | RequestPreVote): string {
-  if (message.term < before.term) return `it is in term ${before.term} already`;
+  if (message.term < before.term) return `it is already in term ${before.term}`;
   const newTerm = message.term > before.term && message.type === "RequestVote";
   const voter = newTerm ? { ...before, term: message.term, vote: O.none, lead: O.none } : before;
   const vote = checkVote(voter, message);

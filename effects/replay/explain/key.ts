@@ -41,7 +41,7 @@ export function explainKey(
     narrator.say(isOnly ? 0 : 1, `${placeOf(timeline, write)}: ${write.what}. ${text}`, [write.step, step]);
   }
   if (writes.length > MAX_LISTED) {
-    narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier one")}: filter with --from and --to.`);
+    narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier write")}: filter with --from and --to.`);
   }
   for (const finding of findingsIn(timeline, waits).slice(0, MAX_CAUSES)) {
     narrator.say(isOnly ? 1 : 0, describeFinding(finding));
@@ -73,22 +73,22 @@ export interface WriteOutcome {
 function placeOf(timeline: Timeline, { at, id }: KeyWrite): string {
   const extent = extentOf(timeline);
   const time = at === null || extent === null ? "" : `${timeText(at, extent)} `;
-  return `${time}${id === null ? "in no log" : `index ${id.index}`}`;
+  return `${time}${id === null ? "not appended" : `index ${id.index}`}`;
 }
 
 export function outcomeOf(timeline: Timeline, { at, id, step, failure }: Omit<KeyWrite, "what">): WriteOutcome {
   const never = (text: string, step: number | null = null): WriteOutcome => ({ text, step, took: Infinity });
   if (id === null) {
-    return never(failure === null ? "Its outcome is not recorded." : `It has no effect: ${failure}.`);
+    return never(failure === null ? "The outcome of the write is not recorded." : `The write failed: ${failure}.`);
   }
   const committed = committedEntryAt(timeline, id);
-  if (committed === null) return never("It is not committed in these recordings.");
+  if (committed === null) return never("The write is not committed in these recordings.");
   if (committed.term === null) {
     return { text: "Its index was compacted, so the outcome is unknown.", step: null, took: null };
   }
   if (committed.term !== id.term) {
     const other = position({ index: id.index, term: committed.term });
-    return never(`It has no effect: ${other} was committed in its place.`, committed.step);
+    return never(`The write was discarded: entry ${other} was committed at its index instead.`, committed.step);
   }
   const end = committed.step === null || step === null ? null : timeline.step(committed.step).at;
   const took = end === null || at === null ? null : Math.max(0, end - at);

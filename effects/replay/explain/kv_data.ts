@@ -42,13 +42,13 @@ const KINDS = 16;
  */
 export function describeKvData(data: Bytes): string | null {
   const stamped = isStamped(data) ? readStamp(data) : null;
-  if (stamped !== null && E.isRight(stamped) && stamped.right.data.length === 0) return "let time pass";
+  if (stamped !== null && E.isRight(stamped) && stamped.right.data.length === 0) return "advance the clock";
   const envelope = envelopeOf(data);
   switch (envelope?.type) {
     case undefined:
       return null;
     case "Open":
-      return "open a session, whose number is the index";
+      return "open a session, whose ID is the log index";
     case "Close":
       return `close session ${envelope.session}`;
     case "Plain":
@@ -72,7 +72,7 @@ export function kvRequestIn(data: Bytes): string | null {
     case "InSession":
       return `request ${envelope.sequence} of session ${envelope.session}`;
     case "Keyed":
-      return `the request with key ${quoted(new TextEncoder().encode(envelope.key))}`;
+      return `the request with idempotency key ${quoted(new TextEncoder().encode(envelope.key))}`;
     default: // not deduplicated
       return null;
   }
@@ -86,7 +86,7 @@ export function kvCommandIn(data: Bytes): KvCommand | null {
 
 /** A short description of a RaftKV command. */
 export function describeKvCommand(command: KvCommand): string {
-  return `${describeCommand(command)}${command.cf === "default" ? "" : ` in family ${command.cf}`}`;
+  return `${describeCommand(command)}${command.cf === "default" ? "" : ` in column family ${command.cf}`}`;
 }
 
 /** Quotes bytes for display, escaping unprintable characters and truncating long input. */
@@ -145,7 +145,7 @@ function commandIn(envelope: Envelope): string | null {
 function forWhom(envelope: Extract<Envelope, { readonly type: "InSession" | "Keyed" }>): string {
   return envelope.type === "InSession"
     ? `session ${envelope.session}, request ${envelope.sequence}`
-    : `the request with key ${quoted(new TextEncoder().encode(envelope.key))}`;
+    : `the request with idempotency key ${quoted(new TextEncoder().encode(envelope.key))}`;
 }
 
 function commandOf(bytes: Bytes): string | null {
@@ -201,13 +201,15 @@ function describeCommand(command: KvCommand): string {
     case "Increment":
       return `add ${command.by} to ${quoted(command.key)}`;
     case "CompareAndSet": {
-      const expected = O.isSome(command.expected) ? `it is ${quoted(command.expected.value)}` : "there is none";
+      const expected = O.isSome(command.expected)
+        ? `its value is ${quoted(command.expected.value)}`
+        : "the key does not exist";
       return `put ${pair(command)} if ${expected}`;
     }
     case "Take":
-      return `take ${quoted(command.key)}`;
+      return `get and delete ${quoted(command.key)}`;
     case "SetNew":
-      return `put ${some(command.pairs.map(pair))} if there are none`;
+      return `put ${some(command.pairs.map(pair))} if none of the keys exists`;
     case "SetRange":
       return `put ${quoted(command.value)} into ${quoted(command.key)} from byte ${command.offset} on`;
     case "SetBit":
@@ -216,14 +218,14 @@ function describeCommand(command: KvCommand): string {
       return `add ${new TextDecoder().decode(command.by)} to ${quoted(command.key)}`;
     case "Copy": {
       const what = `${command.remove ? "move" : "copy"} ${quoted(command.key)} to ${quoted(command.to)}`;
-      return command.replace ? what : `${what} if there is none`;
+      return command.replace ? what : `${what} if the target does not exist`;
     }
     case "SetLiving":
       return `put ${pair(command)}${condition(command)}${describeLifetime(command.lifetime)}`;
     case "Expire":
-      return `have ${quoted(command.key)} live${describeLifetime(command.lifetime)}`;
+      return `update ${quoted(command.key)}${describeLifetime(command.lifetime)}`;
     case "Transaction":
-      return `at once: ${some(command.steps.map(describeStep))}`;
+      return `transaction: ${some(command.steps.map(describeStep))}`;
     case "Run":
       return `run ${some(command.calls.flatMap(({ requests }) => requests.map(describeRequest)))}`;
     case "Clear":
@@ -254,18 +256,18 @@ function describeStep(step: TransactionStep): string {
 function describeLifetime(lifetime: Lifetime): string {
   switch (lifetime.type) {
     case "Kept":
-      return " as long as before";
+      return " with its current TTL";
     case "Forever":
-      return " for ever";
+      return " with no TTL";
     case "For":
-      return ` for ${lifetime.ms} ms`;
+      return ` with a TTL of ${lifetime.ms} ms`;
     case "Until":
-      return ` until ${new Date(lifetime.time).toISOString()}`;
+      return ` to expire at ${new Date(lifetime.time).toISOString()}`;
   }
 }
 
 function condition({ condition }: Pick<Set, "condition">): string {
-  return condition === "always" ? "" : condition === "ifAbsent" ? " if there is none" : " if there is one";
+  return condition === "always" ? "" : condition === "ifAbsent" ? " if the key does not exist" : " if the key exists";
 }
 
 function pair({ key, value }: Pair): string {

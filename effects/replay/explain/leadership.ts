@@ -82,7 +82,7 @@ function narrateLeaderlessTerms(
   const refused = answers.filter(({ granted }) => granted === false).length;
   const unasked = answers.filter(({ asked, known }) => known && asked === null);
   const down = unasked.filter(({ fate }) => fate === "down").length;
-  const whileDown = down === 0 ? "" : `${down} came while the voter was down, `;
+  const whileDown = down === 0 ? "" : `${down} arrived while the voter was down, `;
   const unheard = answers.filter(({ isResponseLost }) => isResponseLost).length;
   narrator.say(
     1,
@@ -105,8 +105,8 @@ export function explainTerm(timeline: Timeline, term: number): readonly Sentence
   if (termsOf(elections).includes(term)) narrateTerm(timeline, elections, term, narrator);
   else {
     const terms = termsOf(elections);
-    const known = terms.length === 0 ? "no term" : `the terms ${listInWords(terms)}`;
-    narrator.say(0, `Nobody campaigned for term ${term} or led it in these recordings. They contain ${known}.`);
+    const known = terms.length === 0 ? "no term" : `terms ${listInWords(terms)}`;
+    narrator.say(0, `No node campaigned for or led term ${term} in these recordings. They contain ${known}.`);
   }
   return narrator.sentences;
 }
@@ -157,7 +157,7 @@ function narrateTerm(
   const leaderships = elections.leaderships.filter((leadership) => leadership.term === term);
   // A pre-candidate does not enter the term that it asks for, so possibly no node did.
   const entered = leaderships.length > 0 || elections.entered.has(term) || !elections.isComplete;
-  narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which nobody entered`);
+  narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which no node entered`);
   const left = campaigns.length - listed.length;
   if (left > 0) narrator.say(1, `${many(left, "campaign")} failed (use --term ${term} for details).`);
   const events = [
@@ -181,7 +181,7 @@ function narrateTerm(
       [step],
     );
   } else if (leaderships.length === 0 && campaigns.some(({ preVote }) => !preVote)) {
-    narrator.say(1, elections.isComplete ? `Nobody led term ${term}.` : `No leader of term ${term} is known.`);
+    narrator.say(1, elections.isComplete ? `No node led term ${term}.` : `No leader of term ${term} is known.`);
   }
 }
 
@@ -316,7 +316,7 @@ function narrateLeaderlessTime(
     const { step } = last.until;
     return narrator.say(
       2,
-      `Nobody had led since step ${step}, when leader ${last.node} of term ${last.term} stopped leading: ${
+      `There had been no leader since step ${step}, when leader ${last.node} of term ${last.term} stopped leading: ${
         between(timeline, step, from)
       }.`,
       [step],

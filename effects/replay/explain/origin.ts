@@ -35,7 +35,7 @@ export function narrateOrigin(
   options: DescribeOptions,
 ): Origin | null {
   if (appended === null) {
-    narrator.say(1, "The step in which its leader appended it is not recorded.");
+    narrator.say(1, "The step in which the leader appended the entry is not recorded.");
     return null;
   }
   const { leader, step } = appended;
@@ -43,8 +43,8 @@ export function narrateOrigin(
   const at = `in step ${step}${when(timeline, step)}`;
   if (origin === null) {
     const how = timeline.step(step).message.type === "RequestVoteResponse" || entry.type === "normal"
-      ? `Leader ${leader} began term ${entry.term} with it ${at}: a leader commits an entry of its own term first.`
-      : `Leader ${leader} appended it by itself ${at}.`;
+      ? `Leader ${leader} appended it as the no-op entry of term ${entry.term} ${at}: a leader commits an entry of its own term first.`
+      : `Leader ${leader} created the entry itself ${at}.`;
     narrator.say(1, how, [step]);
     return null;
   }

@@ -70,13 +70,17 @@ function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: 
   if (late.length > 0) {
     narrator.say(
       2,
-      `${many(late.length, "message")} of leader ${leader} to it came too late (sent in ${stepsInWords(late)}).`,
+      `${many(late.length, "message")} from leader ${leader} arrived too late (sent in ${stepsInWords(late)}).`,
       late,
     );
   }
   if (down.length > 0) {
     const what = many(down.length, "message");
-    narrator.say(2, `${what} of leader ${leader} came while it was down (sent in ${stepsInWords(down)}).`, down);
+    narrator.say(
+      2,
+      `${what} from leader ${leader} arrived while the node was down (sent in ${stepsInWords(down)}).`,
+      down,
+    );
   }
   if (ended !== null) {
     const how = runEndInWords(timeline, ended, ` after step ${ended.last}`);

@@ -35,7 +35,7 @@ export function explainStep(timeline: Timeline, number: number, options: Describ
   narrateSender(timeline, step, narrator);
   narrateProposed(timeline, number, narrator, options);
   narrateReader(timeline, number, narrator);
-  narrator.say(1, `Before it, the node was ${describeNode(before)}.`);
+  narrator.say(1, `Before this step, the node was ${describeNode(before)}.`);
   narrateReasons(step, before, after, narrator);
   narrateChanges(before, after, narrator, options);
   narrateEffects(timeline, step, narrator);
@@ -90,7 +90,7 @@ function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: 
   }
   const why = whyNot(message, before, outbox.length === 0);
   if (why !== "") narrator.say(1, why);
-  if (before === after && outbox.length === 0 && why === "") narrator.say(1, "It changes nothing.");
+  if (before === after && outbox.length === 0 && why === "") narrator.say(1, "The state is unchanged.");
 }
 
 function whyNot(message: Message, before: Node, silent: boolean): string {
@@ -100,16 +100,16 @@ function whyNot(message: Message, before: Node, silent: boolean): string {
     return why === "" ? "It grants its vote." : `It refuses its vote, because ${why}.`;
   }
   if ("from" in message && message.term !== 0 && message.term < before.term) {
-    return `The message is of term ${message.term}, which is stale: the node is in term ${before.term}.`;
+    return `The message is from term ${message.term}, which is stale: the node is in term ${before.term}.`;
   }
   if (
     message.type === "Append" && message.term >= before.term && message.prev.index >= before.commit &&
     !before.log.matches(message.prev.index, message.prev.term)
   ) {
-    const ours = before.log.knows(message.prev.index) ? `the term ${before.log.termAt(message.prev.index)}` : "nothing";
+    const ours = before.log.knows(message.prev.index) ? `term ${before.log.termAt(message.prev.index)}` : "no entry";
     return `The consistency check fails: the leader's log has ${
       position(message.prev)
-    } before them, and this one ${ours} at ${message.prev.index}.`;
+    } before the new entries, but this node's log has ${ours} at ${message.prev.index}.`;
   }
   return "";
 }
@@ -117,7 +117,7 @@ function whyNot(message: Message, before: Node, silent: boolean): string {
 function narrateChanges(before: Node, after: Node, narrator: Narrator, options: DescribeOptions): void {
   const changes = changesOf(before, after);
   if (changes.length === 0) return;
-  narrator.say(1, "It changes:");
+  narrator.say(1, "State changes:");
   const flights = new Set<string>();
   for (const change of changes) {
     const [, peer] = /^own\.progress\.(\d+)\.inflights/.exec(change.path) ?? [];

@@ -42,7 +42,7 @@ export function explainRange(
   const narrator = new Narrator();
   if (findings.length + (elsewhere?.incidents.length ?? 0) > 0) {
     narrator.sentences.push(...explainFindings(timeline, findings, elsewhere));
-  } else if (hasTicks(timeline)) narrator.say(0, "No problem was found then.");
+  } else if (hasTicks(timeline)) narrator.say(0, "No problem was found in this time range.");
   narrateLeaders(timeline, range, narrator);
   narrateRejected(timeline, range, narrator);
   narrateWrites(timeline, range, narrator, options);
@@ -58,7 +58,7 @@ function narrateLeaders(timeline: Timeline, range: TimeRange, narrator: Narrator
     .filter(({ begin, end }) => begin <= range.to && end >= range.from)
     .sort((a, b) => a.begin - b.begin);
   const others = leadersHeardOf(timeline, range).filter(([term]) => leaderships.every((one) => one.term !== term));
-  if (spans.length + others.length === 0) narrator.say(0, "Nobody led, as far as it is recorded.");
+  if (spans.length + others.length === 0) narrator.say(0, "No leader is recorded in this time range.");
   for (const [term, lead] of others) {
     narrator.say(0, `Node ${lead} led term ${term}, according to its followers. Its writes are not recorded.`);
   }
@@ -116,7 +116,7 @@ function narrateWrites(timeline: Timeline, range: TimeRange, narrator: Narrator,
   );
   const extent = extentOf(timeline) ?? range;
   for (const { count, from, id, step } of long.slice(0, MAX_LISTED)) {
-    const more = count === 1 ? "" : ` and ${count - 1} more with it`;
+    const more = count === 1 ? "" : ` and ${count - 1} more in the same batch`;
     const { text, step: end } = outcomeOf(timeline, { id, step, at: from, failure: null });
     const what = describeEntry(timeline.after(step).log.at(id.index), options);
     narrator.say(1, `${timeText(from, extent)} index ${id.index}: ${what}${more}. ${text}`, [step, end]);

@@ -42,7 +42,9 @@ export function explainFindings(
     narrator.say(0, describeFinding(finding), [lastStepUpTo(timeline, finding.from)]);
     for (const line of elsewhere.of(i)) narrator.say(1, line);
   }
-  if (all.length > MAX_FINDINGS) narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "lesser finding")}.`);
+  if (all.length > MAX_FINDINGS) {
+    narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "less important finding")}.`);
+  }
   for (const incident of elsewhere.incidents) narrator.say(0, incident);
   return narrator.sentences;
 }

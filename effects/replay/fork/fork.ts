@@ -32,12 +32,14 @@ export function forkRun(run: Run, edits: Edits): Run {
   const last = run.before + run.inputs.length;
   if (!Number.isSafeInteger(at) || at < run.before || at > last) {
     throw new EditError(
-      `Step ${at} is not in the run: it has the steps ${run.before + 1} to ${last}, and begins at ${run.before}.`,
+      `Step ${at} is out of range: the run has steps ${
+        run.before + 1
+      } to ${last}, and the earliest fork point is ${run.before}.`,
     );
   }
   for (const number of [...drop, ...edit.keys()]) {
     if (number > at && number <= last) continue;
-    throw new EditError(`Step ${number} cannot be changed: only the steps ${at + 1} to ${last} come after step ${at}.`);
+    throw new EditError(`Step ${number} cannot be changed: only steps ${at + 1} to ${last} come after step ${at}.`);
   }
   const dropped = new Set(drop);
   const past = run.inputs.slice(0, at - run.before);

@@ -48,7 +48,7 @@ function checkEdits(
   for (const number of [...drop, ...edit.keys()]) {
     if (number > at && number <= length) continue;
     throw new EditError(
-      `Step ${number} cannot be changed: only the steps ${at + 1} to ${length} come after step ${at}.`,
+      `Step ${number} cannot be changed: only steps ${at + 1} to ${length} come after step ${at}.`,
     );
   }
   for (const { node } of insert) {

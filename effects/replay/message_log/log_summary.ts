@@ -104,7 +104,7 @@ export class LogSummary {
 
   #flushCommits(): void {
     for (const [node, { first, last, line, until }] of this.#commits) {
-      const text = first === last ? `commits index ${first}` : `commits the indexes ${first} to ${last}`;
+      const text = first === last ? `commits index ${first}` : `commits indexes ${first} to ${last}`;
       this.#events.add({ line, node, text: until === line ? text : `${text}, the last one in line ${until}` });
     }
     this.#commits.clear();

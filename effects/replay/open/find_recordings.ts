@@ -60,7 +60,9 @@ export function findRecordings(
       const etcd = found.find(({ format }) => format === "etcd");
       if (etcd === undefined) return run === undefined ? E.right(found) : refused(RUN_NEEDS_ETCD);
       if (found.length === 1) return E.right([run === undefined ? etcd : { ...etcd, run }]);
-      return refused(`${etcd.name}: this is a recording of a whole cluster. It cannot be opened along with others.`);
+      return refused(
+        `${etcd.name}: this is a recording of a whole cluster. It cannot be opened together with other recordings.`,
+      );
     }),
   );
 }

@@ -28,7 +28,9 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
       throw new BadInput(`--logs: ${path}: ${fileCause(error)}.`);
     });
     const inFolder = info.isDirectory() ? await logsIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH) : [path];
-    if (inFolder.length === 0) throw new BadInput(`--logs: ${path}: there is no log in this folder. Name the files.`);
+    if (inFolder.length === 0) {
+      throw new BadInput(`--logs: ${path}: no log files were found in this directory. Pass the files by name.`);
+    }
     found.push(...inFolder);
   }
   return [...new Set(found)];

@@ -92,7 +92,7 @@ export class Continuity {
     if (last !== null) {
       const { sequence } = segment;
       if (sequence !== last.sequence + 1) {
-        throw new RecordingError(place, `segment ${last.sequence + 1} is missing: this is number ${sequence}`);
+        throw new RecordingError(place, `segment ${last.sequence + 1} is missing: this is segment ${sequence}`);
       }
       if (segment.node !== last.node) {
         throw new RecordingError(
@@ -128,7 +128,7 @@ export class Continuity {
     if (before !== this.#steps) throw this.#stepsMissing(before, place);
     if (this.#missing !== null && !this.#afterGap) throw this.#logIncomplete(place);
     if (cause === "start" && (before !== 0 || this.#expected !== "Keyframe")) throw this.#outOfPlace("Keyframe", place);
-    if (node.id !== this.#segment?.node) throw new RecordingError(place, `this is a state of node ${node.id}`);
+    if (node.id !== this.#segment?.node) throw new RecordingError(place, `the keyframe belongs to node ${node.id}`);
     const prev = node.log.snapshot;
     if (last.index < prev.index) throw new RecordingError(place, "the log ends before it begins");
     if (applies > 0 && (cause !== "start" || applies > last.index || node.applied < prev.index)) {

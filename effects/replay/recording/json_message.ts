@@ -96,7 +96,7 @@ function fieldsByKind(
   }));
   const confChange = struct<ConfChange>("a change", {
     transition: optional(t.keyof({ auto: null, jointImplicit: null, jointExplicit: null }), NO_CHANGE.transition),
-    changes: required(t.readonlyArray(struct<ConfChange["changes"][number]>("a change of a node", {
+    changes: required(t.readonlyArray(struct<ConfChange["changes"][number]>("a membership change", {
       type: required(t.keyof({ addNode: null, removeNode: null, updateNode: null, addLearnerNode: null })),
       id: required(whole),
     }))),

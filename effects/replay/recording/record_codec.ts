@@ -49,7 +49,7 @@ export const END = 6;
 export const FIRST_SKIPPABLE = 128;
 
 const PAYLOADS = new Enumeration<Payloads>("payload mode", { full: 0, hash: 1, none: 2 });
-const CAUSES = new Enumeration<KeyframeCause>("cause of a keyframe", { start: 0, segment: 1, interval: 2, gap: 3 });
+const CAUSES = new Enumeration<KeyframeCause>("keyframe cause", { start: 0, segment: 1, interval: 2, gap: 3 });
 
 /** The minimum encoded size of a step: a message tag and a checksum. */
 const MIN_STEP_BYTES = 5;

@@ -50,7 +50,7 @@ export class SegmentFiles {
     const lock = this.#disk.lock(this.#path(LOCK));
     if (O.isNone(lock)) {
       const which = this.#folder === "" ? "" : ` (${this.#folder})`;
-      throw new DiskError("Failed", this.#folder, `Another process records into this folder${which}`);
+      throw new DiskError("Failed", this.#folder, `Another process is recording into this directory${which}`);
     }
     this.#unlock = lock.value;
     this.#closed = [];

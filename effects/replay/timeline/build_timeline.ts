@@ -134,7 +134,7 @@ class TrackBuilder {
     const cluster = this.#cluster;
     const isSameRun = this.#segment?.run === segment.run;
     if (this.#segment === null && cluster.nodes.has(segment.node)) {
-      throw new RecordingError(place, `this is another recording of node ${segment.node}: open one of each node`);
+      throw new RecordingError(place, `this is another recording of node ${segment.node}: pass one recording per node`);
     }
     if (O.isSome(segment.cluster)) {
       cluster.name ??= segment.cluster.value;

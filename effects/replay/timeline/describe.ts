@@ -138,7 +138,7 @@ export function describeEffect(effect: Effect): string {
     case "ReadReady":
       return `the read with ticket ${effect.ticket} may be served at ${effect.index}`;
     case "ForwardedReadReady":
-      return `a read that was forwarded may be served at ${effect.index}`;
+      return `a forwarded read may be served at ${effect.index}`;
     case "Appended": {
       const last = effect.first + effect.count - 1;
       const where = effect.count === 1 ? `${effect.first}` : `${effect.first} to ${last}`;
@@ -261,7 +261,7 @@ function describePersist({ hardState, entries, snapshot, sync, then }: Persist):
   }
   if (entries.length > 0) parts.push(`[${positions(entries)}]`);
   const write = parts.length === 0 ? "wait for the disk" : `write ${parts.join(", ")}`;
-  const said = then.map((message) => message.type === "Persisted" ? "report it" : addressed(message));
+  const said = then.map((message) => message.type === "Persisted" ? "send Persisted" : addressed(message));
   return said.length === 0 ? write : `${write}; when that is durable: ${said.join("; ")}`;
 }
 

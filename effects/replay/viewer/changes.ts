@@ -24,7 +24,7 @@ const NODE: Fields<Node> = [
   ["available snapshot", ({ snapshot }) => orNone(O.map(position)(snapshot))],
   ["snapshot being written", ({ pendingSnapshot }) => orNone(O.map(position)(pendingSnapshot))],
   ["election timer", ({ electionElapsed }) => many(electionElapsed, "tick")],
-  ["election timeout", ({ timeout }) => O.isSome(timeout) ? many(timeout.value, "tick") : "not drawn"],
+  ["election timeout", ({ timeout }) => O.isSome(timeout) ? many(timeout.value, "tick") : "not chosen yet"],
   ["reads that wait for the first commit of the term", ({ heldReads }) => heldReads.length],
 ];
 

@@ -56,7 +56,7 @@ function timeIn(
   if (time === undefined || /^\s*(--)?(key|step)\b/i.test(text)) return E.right(null);
   const [range] = rangesOf(time, extent);
   return range === undefined
-    ? E.left(`${time.text} is not in these recordings, which go ${extentText(extent)}.`)
+    ? E.left(`${time.text} is not in these recordings, which run ${extentText(extent)}.`)
     : E.right({ at: range.from, rest: restOf(time.text) });
 }
 

@@ -36,7 +36,7 @@ test("an unusable output path is reported before a long search starts", async ()
   await inFolder(async (folder) => {
     const [cut, path, file] = [`${folder}/cut`, `${folder}/cut/3.jsonl`, `${folder}/check.js`];
     const isFile = "cannot create the directory, because a file is in the way. Choose another name with --out.";
-    const isFolder = "this is a folder. Name a file with --out.";
+    const isFolder = "this is a directory. Pass a file name to --out.";
     for (
       const [args, message] of [
         [["fork", cut, "--at", "3", "--out", file], isFile],
@@ -48,7 +48,7 @@ test("an unusable output path is reported before a long search starts", async ()
         [["export", cut, "--to", "mermaid", "--out", folder], isFolder],
         [["export", cut, "--to", "mermaid", "--out", `${folder}/new/`], isFolder],
         [["shrink", path, "--check", file, "--out", `${file}/found`], isFile],
-        [["shrink", path, "--check", file, "--out", `${folder}/`], `Name files in it: ${folder}/found.`],
+        [["shrink", path, "--check", file, "--out", `${folder}/`], `Add a file name prefix, as in ${folder}/found.`],
       ] as const
     ) {
       const { code, err } = await run(...args);
@@ -73,7 +73,7 @@ test("inconsistent step ranges are usage errors", async () => {
       const [args, message] of [
         [["export", path, "--to", "mermaid", "--from", "5", "--to-step", "3"], "step 3 is before step 5"],
         [["export", path, "--to", "mermaid", "--from", "0"], '--from: "0" is not an integer above 0'],
-        [["export", path, "--to", "mermaid", "--from", "9999"], "these recordings have the steps 1 to "],
+        [["export", path, "--to", "mermaid", "--from", "9999"], "these recordings contain steps 1 to "],
         [
           ["shrink", path, "--check", `${folder}/check.js`, "--tries", "0"],
           '--tries: "0" is not an integer above 0',

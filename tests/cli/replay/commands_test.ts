@@ -61,12 +61,15 @@ test("explain describes the overview, a term, an index and a step", async () => 
     const all = await run("explain", `${folder}/cut`);
     assertEquals(all.code, 0);
     assertStringIncludes(all.out, "Leadership\n  168 steps of nodes 1, 2 and 3");
-    assertStringIncludes(all.out, "\n\nOther anomalies\n  1 proposed entry has no effect");
+    assertStringIncludes(all.out, "\n\nOther anomalies\n  1 proposed entry was discarded");
     assertStringIncludes(
       (await run("explain", `${folder}/cut`, "--term", "2")).out,
       "Node 2 leads term 2 from step 75 on",
     );
-    assertStringIncludes((await run("explain", `${folder}/cut`, "--index", "4")).out, "It is not committed anywhere");
+    assertStringIncludes(
+      (await run("explain", `${folder}/cut`, "--index", "4")).out,
+      "The entry is not committed anywhere",
+    );
     assertStringIncludes((await run("explain", `${folder}/cut`, "--step", "65")).out, "It becomes candidate in term 2");
     assertStringIncludes((await run("explain", `${folder}/cut`, "--step", "2:16")).out, "Step 65 ");
     const { chapters, nodes, steps } = JSON.parse((await run("explain", `${folder}/cut`, "--json", "--term", "2")).out);
@@ -144,7 +147,7 @@ test("fork continues a whole cluster", async () => {
     assertStringIncludes(said, "Node 3 campaigns in step");
     assertStringIncludes(
       (await run("fork", `${folder}/cut`, "--at", "60", "--out", out)).out,
-      "Every node had the recorded inputs.",
+      "Every node received the same inputs as in the recording.",
     );
   });
 });
@@ -316,25 +319,25 @@ test("usage errors have an explanatory message", async () => {
     for (
       const [args, message] of [
         [["fork", path, "--at", "x"], '"x" is not an integer'],
-        [["fork", path, "--at", "9999"], "Step 9999 is not in the run"],
+        [["fork", path, "--at", "9999"], "Step 9999 is out of range"],
         [["fork", path, "--at", "5", "--drop", "3"], "Step 3 cannot be changed"],
         [["fork", path, "--at", "5", "--insert", "{"], "invalid JSON"],
         [["fork", path, "--at", "5", "--insert", '{"type":"Tock"}'], "invalid message"],
         [["fork", path, "--at", "5", "--insert", '{"type":"Applied","index":-1}'], '"index" is invalid'],
         [["fork", path, "--at", "5", "--edit", "6:x"], "as in 12={…}"],
-        [["fork", `${folder}/cut`, "--at", "5"], "Name a folder for the new ones with --out"],
+        [["fork", `${folder}/cut`, "--at", "5"], "requires an output directory. Pass one with --out"],
         [["fork", `${folder}/cut`, "--at", "5", "--out", folder, "--insert", "{}"], "as in 2:{…}"],
-        [["diff", path], "Name two recordings, or one and another version"],
+        [["diff", path], "Pass two recordings, or one recording and another reducer version"],
         [["diff", path, `${folder}/cut/2.jsonl`], "and"],
         [["explain", path, "--run", "foo"], "--run <name> applies only to etcd-io/raft"],
-        [["export", path, "--from", "3"], "they need --to mermaid"],
-        [["export", path, "--to", "jsonl", "--to-step", "3"], "they need --to mermaid"],
-        [["fork", path, "--at", "5", "--run", "7"], "there is no run 7. There are the runs 1 (steps 1 to "],
+        [["export", path, "--from", "3"], "--from and --to-step require --to mermaid"],
+        [["export", path, "--to", "jsonl", "--to-step", "3"], "--from and --to-step require --to mermaid"],
+        [["fork", path, "--at", "5", "--run", "7"], "there is no run 7. The recording has runs 1 (steps 1 to "],
         [["shrink", path, "--check", `${folder}/check.js`, "--run", "7"], "there is no run 7."],
         [["fork", `${folder}/cut`, "--at", "5", "--run", "1", "--out", folder], "several were given"],
         [["explain", path, "--index", "0"], "the first index is 1"],
         [["explain", path, "--index", "1", "--term", "1"], "Use only one of"],
-        [["shrink", path], "Name a property with --check"],
+        [["shrink", path], "Pass a property with --check"],
         [["shrink", path, "--check", `${folder}/second_vote.js`], "neither a function nor a check"],
       ] as const
     ) {
@@ -350,10 +353,10 @@ test("explain exits with 1 and lists what exists when the subject is not found",
     for (
       const [args, message] of [
         [["--index", "999999"], "no recorded node held index 999999; the highest index is "],
-        [["--term", "99"], "nobody campaigned for term 99 or led it; these recordings have the terms 1 to 2"],
-        [["--step", "0"], "there is no step 0; these recordings have the steps 1 to 168"],
-        [["--step", "999999"], "there is no step 999999; these recordings have the steps 1 to 168"],
-        [["--step", "2:999"], "node 2 has no step 999 in these recordings; there are the steps 1 to "],
+        [["--term", "99"], "no node campaigned for or led term 99; these recordings contain terms 1 to 2"],
+        [["--step", "0"], "there is no step 0; these recordings contain steps 1 to 168"],
+        [["--step", "999999"], "there is no step 999999; these recordings contain steps 1 to 168"],
+        [["--step", "2:999"], "node 2 has no step 999 in these recordings; its recorded steps are 1 to "],
         [["--step", "7:1"], "there is no node 7; these are recordings of nodes 1, 2 and 3"],
       ] as const
     ) {

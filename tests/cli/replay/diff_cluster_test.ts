@@ -38,9 +38,9 @@ test("the earliest difference is reported first, regardless of node ids", async 
     const { code, err, out } = await run("diff", cut, forked);
     assertEquals([code, err], [1, ""]);
     const [first, second, third, empty, title, detail] = out.split("\n");
-    assertEquals(first, `node 3 has a different input in step 16 of run 1 (step 63 of all nodes in ${cut})`);
-    assertStringIncludes(second, "node 1 has a different input in step 33 of run 1 (step 64 of all nodes");
-    assertStringIncludes(third, "node 2 has a different input in step 16 of run 1 (step 65 of all nodes");
+    assertEquals(first, `node 3 has a different input in step 16 of run 1 (step 63 of the cluster timeline of ${cut})`);
+    assertStringIncludes(second, "node 1 has a different input in step 33 of run 1 (step 64 of the cluster timeline");
+    assertStringIncludes(third, "node 2 has a different input in step 16 of run 1 (step 65 of the cluster timeline");
     assertEquals([empty, title], ["", "The first difference:"]);
     assertStringIncludes(
       detail,
@@ -91,7 +91,7 @@ test("two versions are compared on every node of a cluster", async () => {
     const { code, out } = await run("diff", cut, "--with", other);
     assertEquals(code, 1);
     assertEquals(out.split("\n").slice(0, 5), [
-      `node 3 has a different outcome in step 19 of run 1 (step 71 of all nodes in ${cut})`,
+      `node 3 has a different outcome in step 19 of run 1 (step 71 of the cluster timeline of ${cut})`,
       "node 1 is the same",
       "node 2 is the same",
       "",
@@ -103,7 +103,7 @@ test("two versions are compared on every node of a cluster", async () => {
     assertEquals(thrown.code, 1);
     assertStringIncludes(
       thrown.out,
-      `node 1 cannot take step 1 of run 1 under ${folder}/throws.js (step 1 of all nodes`,
+      `node 1 throws in step 1 of run 1 under ${folder}/throws.js (step 1 of the cluster timeline`,
     );
     assertStringIncludes(thrown.out, "run 1 of node 1 begins in the same state. In step 1 ");
     assertStringIncludes(thrown.out, "throws.js throws: Error: no idea");
@@ -121,7 +121,7 @@ test("a different initial state is ordered before the node's steps", async () =>
     }
     const { code, out } = await run("diff", `${folder}/cut`, other);
     assertEquals(code, 1);
-    assert(/^node 2 begins run 1 in a different state \(step \d+ of all nodes in /.test(out), out);
+    assert(/^node 2 begins run 1 in a different state \(step \d+ of the cluster timeline of /.test(out), out);
     assertStringIncludes(out, "  node.electionElapsed: 0 | 1");
   });
 });
@@ -137,10 +137,16 @@ test("clusters that cannot be paired are an error", async () => {
     await Deno.copyFile(`${folder}/blue/2.jsonl`, `${folder}/mixed/2.jsonl`);
     for (
       const [args, message] of [
-        [[`${folder}/red`, `${folder}/blue`], `red is of the cluster "red", and ${folder}/blue of "blue".`],
+        [[`${folder}/red`, `${folder}/blue`], `red belongs to cluster "red", but ${folder}/blue belongs to "blue".`],
         [[cut, `${folder}/red`], "1-again.jsonl and "],
-        [[`${folder}/red`, `${folder}/mixed`], 'there are recordings of the clusters "red" and "blue". Name one.'],
-        [[`${folder}/red`, `${folder}/red`, `${folder}/red`], "Name two recordings, or one and another version"],
+        [
+          [`${folder}/red`, `${folder}/mixed`],
+          'found recordings of two clusters, "red" and "blue". Pass the recordings of one cluster.',
+        ],
+        [
+          [`${folder}/red`, `${folder}/red`, `${folder}/red`],
+          "Pass two recordings, or one recording and another reducer version",
+        ],
         [[cut, `${folder}/nowhere`], "nowhere"],
       ] as const
     ) {

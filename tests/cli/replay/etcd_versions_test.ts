@@ -101,7 +101,7 @@ test("export draws one run of several", async () => {
     for (
       const [args, message] of [
         [[examples, "--to", "mermaid", "--run", "nothing"], "nothing"],
-        [[examples, "--run", RUN], "These are 3 recordings. Name a folder for them with --out."],
+        [[examples, "--run", RUN], "Exporting 3 recordings requires an output directory. Pass one with --out."],
         [[`${folder}/cut`, "--to", "mermaid", "--run", RUN], "--run <name> applies only to etcd-io/raft"],
       ] as const
     ) {

@@ -18,7 +18,10 @@ test("explain --data describes commands with a module, and reports invalid modul
     );
     const index = await run("explain", cut, "--index", "3", "--data", good);
     assertStringIncludes(index.out, "Entry 3 of term 1: four: 0 2 7 7.");
-    assertStringIncludes((await run("explain", cut, "--step", "38", "--data", good)).out, "It holds four: 0 2 7 7.");
+    assertStringIncludes(
+      (await run("explain", cut, "--step", "38", "--data", good)).out,
+      "The proposal contains four: 0 2 7 7.",
+    );
     assertStringIncludes((await run("explain", cut, "--index", "2", "--data", good)).out, "a command of 3 bytes");
     const wrong: readonly (readonly [string, string])[] = [
       [await module("none.js", "export const step = 1;"), "the default export must be a function"],

@@ -154,7 +154,7 @@ test("an ambiguous time of day needs a date, and undated recordings take seconds
   await withLog(async (path) => {
     const { code, err } = await run("explain", path, "--at", "00:46");
     assertEquals(code, 1);
-    assertStringIncludes(err, "These recordings have no times");
+    assertStringIncludes(err, "These recordings have no timestamps");
   }, LOG.replaceAll(/"at":"[^"]*",/g, ""));
 });
 
@@ -186,8 +186,12 @@ test("explain --client-error finds a request by its error message or log line", 
       assertStringIncludes(out, `  ${expected}`);
     }
     const wrong: readonly (readonly [number, string, string])[] = [
-      [2, "Command timed out", "This text has no index, no time, and no key that was written."],
-      [2, "NOTLEADER 2 127.0.0.1:7001", "The error says that the request was not executed. This text has no index"],
+      [2, "Command timed out", "The text contains no log index, timestamp or recorded key."],
+      [
+        2,
+        "NOTLEADER 2 127.0.0.1:7001",
+        "The error says that the request was not executed. The text contains no log index",
+      ],
       [1, "REJECTED NoLeader", "Nothing matches NoLeader in these recordings, which run from"],
       [1, "failed at 09:10:00Z", "Nothing matches 09:10:00Z in these recordings"],
     ];
@@ -211,9 +215,9 @@ test("explain --logs reads rotated and compressed node logs, with or without a r
     await Deno.writeFile(`${folder}/1/00000001.log`, new Uint8Array(600)); // like a Raft log segment
     const { code, err, out } = await run("explain", path, "--logs", folder);
     assertEquals([code, err], [0, ""]);
-    assertStringIncludes(out, "Node 1 stood still. Only the log of node 1 says so.");
+    assertStringIncludes(out, "Node 1 stood still. This appears only in the log of node 1.");
     assertStringIncludes(out, "log of node 1: The disk failed.");
-    assertStringIncludes(out, "Read: 2 lines of nodes in 2 files. Skipped: 1 line that no node has written.");
+    assertStringIncludes(out, "Read: 2 node log lines in 2 files. Skipped: 1 line in an unrecognized format.");
     const alone = await run("explain", "--logs", folder);
     assertStringIncludes(alone.out, "00:46:20.000 log of node 1: The disk failed.");
     const later = await run("explain", "--from", "00:46:24", "--logs", folder);
@@ -232,7 +236,7 @@ test("explain --logs reads rotated and compressed node logs, with or without a r
     await Deno.mkdir(`${folder}/empty`);
     const wrong: readonly (readonly [string, ...string[]])[] = [
       [`--logs: ${folder}/none: there is no such file or directory.`, "--logs", `${folder}/none`],
-      [`--logs: ${folder}/empty: there is no log in this folder.`, "--logs", `${folder}/empty`],
+      [`--logs: ${folder}/empty: no log files were found in this directory.`, "--logs", `${folder}/empty`],
       ["no node log lines found", "--logs", `${folder}/other.log`],
       ["--logs can only be combined with", "--key", "k41", "--logs", folder],
     ];

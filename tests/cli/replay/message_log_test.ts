@@ -34,7 +34,7 @@ test("replay reports elections with their reasons, and commits", async () => {
       "  line 2: node 1 becomes candidate in term 1, no leader known: its host asked it to campaign",
       "  line 3: node 2 stays follower in term 1, no leader known: a RequestVote from 1 has a higher term",
       "  line 4: node 1 becomes leader in term 1, leader 1: a majority has voted for it",
-      "  line 6: node 1 commits the indexes 1 to 2",
+      "  line 6: node 1 commits indexes 1 to 2",
     ]);
   });
 });
@@ -43,7 +43,7 @@ test("replay says in which lines a node has committed", async () => {
   await inFolder(async (_, log) => {
     await Deno.writeTextFile(log, '{"nodes":[1]}\n{"type":"Campaign"}\n{"type":"Propose","entries":["a"]}\n');
     const { out } = await run("replay", log);
-    assertStringIncludes(out, "  line 2: node 1 commits the indexes 1 to 2, the last one in line 3\n");
+    assertStringIncludes(out, "  line 2: node 1 commits indexes 1 to 2, the last one in line 3\n");
   });
 });
 
@@ -82,7 +82,7 @@ test("explain, diff, fork, shrink and export take a message log", async () => {
   await inFolder(async (folder, log) => {
     const explained = await run("explain", log);
     assertStringIncludes(explained.out, "Node 2 votes for it (received in step 4).");
-    assertStringIncludes((await run("explain", log, "--ticket", "7")).out, "It is committed");
+    assertStringIncludes((await run("explain", log, "--ticket", "7")).out, "The entry is committed");
     assertEquals((await run("diff", log, log)).code, 0);
 
     const forked = await run("fork", log, "--at", "3", "--drop", "4", "--out", `${folder}/other`);

@@ -11,10 +11,10 @@ import { longTest } from "../../long.ts";
 
 Deno.test("reports an entry that was overwritten on a partitioned leader", async () => {
   const odd = explainOddities(await timelineIn(CUT_OFF));
-  const explanation = odd.find(({ text }) => text.includes("no effect"));
+  const explanation = odd.find(({ text }) => text.includes("discarded"));
   assertEquals(
     explanation?.text,
-    "1 proposed entry has no effect, because another one is committed in its place: 4/1 (known in step 88). " +
+    "1 proposed entry was discarded, because a different entry was committed at its index: 4/1 (detected in step 88). " +
       "Use --index for details.",
   );
   assertEquals(explanation?.steps, [88]);
@@ -31,11 +31,11 @@ Deno.test("a long list of overwritten entries is truncated and counted", async (
     { type: "propose", node: 2, count: 9 },
     settle(6),
   ]);
-  const [explanation] = explainOddities(timeline).filter(({ text }) => text.includes("no effect"));
+  const [explanation] = explainOddities(timeline).filter(({ text }) => text.includes("discarded"));
   assertEquals(
     explanation.text,
-    "9 proposed entries have no effect, because others are committed in their places: 2/1 (known in step 31), " +
-      "3/1 (known in step 41), 4/1 (known in step 41), 5/1 (known in step 41), 6/1 (known in step 41) and 4 more. " +
+    "9 proposed entries were discarded, because different entries were committed at their indexes: 2/1 (detected in step 31), " +
+      "3/1 (detected in step 41), 4/1 (detected in step 41), 5/1 (detected in step 41), 6/1 (detected in step 41) and 4 more. " +
       "Use --index for details.",
   );
   assertEquals(explanation.steps.length, 5);
@@ -49,7 +49,7 @@ Deno.test("a delayed entry is not reported as overwritten", async () => {
     settle(9),
   ]);
   assertEquals(replacedIn(timeline), []);
-  assertNotMatch(linesOfSentences(explainOddities(timeline)).join("\n"), /no effect/);
+  assertNotMatch(linesOfSentences(explainOddities(timeline)).join("\n"), /discarded/);
 });
 
 longTest(
@@ -87,7 +87,7 @@ Deno.test("a stopped node is distinguished from a network partition", async () =
     settle(6, true),
   ]);
   const down = linesOfSentences(explainOddities(dead)).join("\n");
-  assertStringIncludes(down, "2 messages came while node 2 was down (steps 20 and 26).");
+  assertStringIncludes(down, "2 messages arrived while node 2 was down (steps 20 and 26).");
 });
 
 Deno.test("links with few losses are summarized, and vote requests to stopped nodes are counted separately", async () => {
@@ -97,12 +97,12 @@ Deno.test("links with few losses are summarized, and vote requests to stopped no
   assert(/^\d+ messages on \d+ other links never arrived either\.$/m.test(odd), odd);
   const leadership = linesOfSentences(explainLeadership(timeline)).join("\n");
   assert(
-    /Of \d+ vote requests, \d+ never arrived, [1-9]\d* came while the voter was down, \d+ were refused, and/.test(
+    /Of \d+ vote requests, \d+ never arrived, [1-9]\d* arrived while the voter was down, \d+ were refused, and/.test(
       leadership,
     ),
     leadership,
   );
-  assert(!leadership.includes(" 0 came while"), leadership);
+  assert(!leadership.includes(" 0 arrived while"), leadership);
 });
 
 /** Finds the overwritten entries independently, from the history of every index. */

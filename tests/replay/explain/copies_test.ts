@@ -24,12 +24,12 @@ Deno.test("explains why an unreachable or removed node was never sent an entry",
   const explanation = linesOfSentences(explainIndex(timeline, 3)).join("\n");
   assertStringIncludes(
     explanation,
-    "Node 3 does not have it, and was never sent it: the leader was probing for a matching index, from 2 on, and waited for an answer.",
+    "Node 3 does not have the entry, and was never sent it: the leader was probing for a matching index, from 2 on, and waited for an answer.",
   );
   const later = linesOfSentences(explainIndex(timeline, 5)).join("\n");
   assertStringIncludes(
     later,
-    "Node 3 does not have it, and was never sent it: it is not a member of the leader's configuration.",
+    "Node 3 does not have the entry, and was never sent it: it is not a member of the leader's configuration.",
   );
 });
 
@@ -55,7 +55,7 @@ Deno.test("a commit in a joint configuration is explained with both majorities",
   ]);
   assertStringIncludes(
     linesOfSentences(explainIndex(cut, 3)).join("\n"),
-    "Leader 1 knows that node 1 holds it, which is not a majority of both halves of the joint configuration: no acknowledgement from nodes 2 and 3.",
+    "Leader 1 knows that node 1 holds the entry, which is not a majority of both halves of the joint configuration: no acknowledgement from nodes 2 and 3.",
   );
 });
 

@@ -21,8 +21,8 @@ const PUT: KvCommand = { type: "Set", cf: "default", key: A, value: ONE, conditi
 Deno.test("every RaftKV command has a description", () => {
   const cases: readonly (readonly [KvCommand, string])[] = [
     [PUT, 'put "a" = "1"'],
-    [{ ...PUT, condition: "ifAbsent", cf: "lock" }, 'put "a" = "1" if there is none in family lock'],
-    [{ ...PUT, condition: "ifPresent" }, 'put "a" = "1" if there is one'],
+    [{ ...PUT, condition: "ifAbsent", cf: "lock" }, 'put "a" = "1" if the key does not exist in column family lock'],
+    [{ ...PUT, condition: "ifPresent" }, 'put "a" = "1" if the key exists'],
     [
       { type: "SetMany", cf: "default", pairs: [A, B, A, B].map((key) => ({ key, value: ONE })) },
       'put "a" = "1", "b" = "1", "a" = "1" and 1 more',
@@ -30,16 +30,25 @@ Deno.test("every RaftKV command has a description", () => {
     [{ type: "Delete", cf: "default", keys: [A, B] }, 'delete "a", "b"'],
     [{ type: "AppendValue", cf: "default", key: A, value: ONE }, 'append "1" to "a"'],
     [{ type: "Increment", cf: "default", key: A, by: -5n }, 'add -5 to "a"'],
-    [{ type: "CompareAndSet", cf: "default", key: A, value: ONE, expected: O.some(B) }, 'put "a" = "1" if it is "b"'],
-    [{ type: "CompareAndSet", cf: "default", key: A, value: ONE, expected: O.none }, 'put "a" = "1" if there is none'],
-    [{ type: "Take", cf: "default", key: A }, 'take "a"'],
-    [{ type: "SetNew", cf: "default", pairs: [{ key: A, value: ONE }] }, 'put "a" = "1" if there are none'],
+    [
+      { type: "CompareAndSet", cf: "default", key: A, value: ONE, expected: O.some(B) },
+      'put "a" = "1" if its value is "b"',
+    ],
+    [
+      { type: "CompareAndSet", cf: "default", key: A, value: ONE, expected: O.none },
+      'put "a" = "1" if the key does not exist',
+    ],
+    [{ type: "Take", cf: "default", key: A }, 'get and delete "a"'],
+    [{ type: "SetNew", cf: "default", pairs: [{ key: A, value: ONE }] }, 'put "a" = "1" if none of the keys exists'],
     [{ type: "SetRange", cf: "default", key: A, offset: 5, value: B }, 'put "b" into "a" from byte 5 on'],
     [{ type: "SetBit", cf: "default", key: A, offset: 5, on: true }, 'set bit 5 of "a"'],
-    [{ type: "Clear", cf: "lock" }, "delete every key in family lock"],
+    [{ type: "Clear", cf: "lock" }, "delete every key in column family lock"],
     [{ type: "AddDecimal", cf: "default", key: A, by: bytes("1.5") }, 'add 1.5 to "a"'],
     [{ type: "Copy", cf: "default", key: A, to: B, replace: true, remove: true }, 'move "a" to "b"'],
-    [{ type: "Copy", cf: "default", key: A, to: B, replace: false, remove: false }, 'copy "a" to "b" if there is none'],
+    [
+      { type: "Copy", cf: "default", key: A, to: B, replace: false, remove: false },
+      'copy "a" to "b" if the target does not exist',
+    ],
   ];
   for (const [command, words] of cases) {
     assertEquals(describeKvData(encodeEnvelope({ type: "Plain", command: kvCommandCodec.encode(command) })), words);
@@ -51,7 +60,7 @@ Deno.test("a command is recognized after a leader timestamp", () => {
   const data = inSession(7, 3);
   assertEquals(describeKvData(writeStamp(stamp, data)), describeKvData(data));
   assertEquals(kvRequestIn(writeStamp(stamp, data)), kvRequestIn(data));
-  assertEquals(describeKvData(writeStamp(stamp, new Uint8Array())), "let time pass");
+  assertEquals(describeKvData(writeStamp(stamp, new Uint8Array())), "advance the clock");
 });
 
 Deno.test("a command is recognized after an extended timestamp and a follower's tag", () => {
@@ -67,12 +76,12 @@ Deno.test("session requests, opens and closes are described", () => {
   assertEquals(describeKvData(inSession(7, 3)), 'put "a" = "1" for session 7, request 3');
   assertEquals(kvRequestIn(inSession(7, 3)), "request 3 of session 7");
   const keyed = encodeEnvelope({ type: "Keyed", key: "order-9", command });
-  assertEquals(describeKvData(keyed), 'put "a" = "1" for the request with key "order-9"');
-  assertEquals(kvRequestIn(keyed), 'the request with key "order-9"');
+  assertEquals(describeKvData(keyed), 'put "a" = "1" for the request with idempotency key "order-9"');
+  assertEquals(kvRequestIn(keyed), 'the request with idempotency key "order-9"');
   assertEquals(kvRequestIn(encodeEnvelope({ type: "Plain", command })), null);
   assertEquals(
     describeKvData(encodeEnvelope({ type: "Open", nonce: new Uint8Array(8) })),
-    "open a session, whose number is the index",
+    "open a session, whose ID is the log index",
   );
   assertEquals(describeKvData(encodeEnvelope({ type: "Close", session: 7 })), "close session 7");
 });
@@ -117,7 +126,7 @@ Deno.test("quoted bytes are truncated and printable", () => {
 Deno.test("unrecorded payloads are flagged, and a custom describer takes precedence", () => {
   assertEquals(
     describeEntry(proposal(new LeftOut(12, O.none))),
-    "a command of 12 bytes, which the recording leaves out",
+    "a command of 12 bytes (payload not recorded)",
   );
   assertEquals(describeEntry(proposal(bytes("hello"))), "a command of 5 bytes");
   const describe = (data: Bytes): string => `say ${new TextDecoder().decode(data)}`;
@@ -136,15 +145,15 @@ Deno.test("a retried request lists all its log positions and failed attempts", a
   const explanation = linesOfSentences(explainIndex(timeline, 2));
   assertEquals(explanation[0], 'Entry 2 of term 1: put "a" = "1" for session 2, request 3.');
   assertEquals(explanation.slice(2, 4), [
-    "  Request 3 of session 2 was also proposed in step 1, to no effect: no leader is known.",
-    "  Request 3 of session 2 is also at 3/1 (proposed in step 13): the first one that is committed is applied, the others get its reply.",
+    "  Request 3 of session 2 was also proposed in step 1, but never appended: no leader is known.",
+    "  Request 3 of session 2 is also at 3/1 (proposed in step 13): only the first committed copy is applied, and the duplicates return its result.",
   ]);
   assertNotMatch(linesOfSentences(explainIndex(timeline, 4)).join("\n"), /also/);
   const first = linesOfSentences(explainStep(timeline, 1)).join("\n");
-  assertStringIncludes(first, '\n  It holds put "a" = "1" for session 2, request 3.\n');
+  assertStringIncludes(first, '\n  The proposal contains put "a" = "1" for session 2, request 3.\n');
   assertStringIncludes(
     first,
-    "\n    Request 3 of session 2 is at 2/1 (proposed in step 8) and 3/1 (proposed in step 13): the first one that is committed",
+    "\n    Request 3 of session 2 is at 2/1 (proposed in step 8) and 3/1 (proposed in step 13): only the first committed copy is applied",
   );
 });
 
@@ -165,7 +174,7 @@ Deno.test("without a session, an identical payload counts as a retry only if it 
   ]);
   assertStringIncludes(
     linesOfSentences(explainIndex(vain, 2)).join("\n"),
-    "\n  The same bytes were also proposed in step 1, to no effect: no leader is known.",
+    "\n  The same bytes were also proposed in step 1, but never appended: no leader is known.",
   );
 });
 

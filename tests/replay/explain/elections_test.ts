@@ -35,7 +35,7 @@ Deno.test("explains why a leader and its follower ignore a vote request", async 
 
 Deno.test("a term with only a failed pre-vote is marked as never entered", async () => {
   const timeline = await carefulTimeline(CAME_BACK);
-  assert(text(timeline, 2).startsWith("Term 2, which nobody entered\n"), text(timeline, 2));
+  assert(text(timeline, 2).startsWith("Term 2, which no node entered\n"), text(timeline, 2));
   assert(text(timeline, 1).startsWith("Term 1\n"), text(timeline, 1));
   const failed = await timelineIn([{ type: "partition", mask: 1, lossy: true }, { type: "campaign", node: 1 }]);
   assert(text(failed, 1).startsWith("Term 1\n"), text(failed, 1));

@@ -67,7 +67,7 @@ Term 2
     Node 3 votes for it (received in step 67).
     What node 1 said is not known: its recording does not cover that time.
   Node 2 leads term 2 from step 67 on (at 02:00:00.067).
-    Nobody had led since step 54, when leader 1 of term 1 stopped leading: 13 steps, 0.013 s.
+    There had been no leader since step 54, when leader 1 of term 1 stopped leading: 13 steps, 0.013 s.
   It still leads at the end.
 `,
   );
@@ -83,7 +83,7 @@ Term 2
     Node 1 refuses in step 34: the candidate's log is behind its own: it ends at 1/1, its own at 2/1.
     Node 2 refuses in step 35: the candidate's log is behind its own: it ends at 1/1, its own at 2/1.
     It gives up in step 37: a majority has refused.
-  Nobody led term 2.
+  No node led term 2.
 `,
   );
   assertStringIncludes(
@@ -92,7 +92,7 @@ Term 2
   );
   assertEquals(
     text(explainTerm(timeline, 7)),
-    "\nNobody campaigned for term 7 or led it in these recordings. They contain the terms 1 and 2.\n",
+    "\nNo node campaigned for or led term 7 in these recordings. They contain terms 1 and 2.\n",
   );
 });
 
@@ -114,13 +114,13 @@ Deno.test("traces an entry from a follower's proposal to every state machine", a
     `
 Entry 3 of term 1: a command of 4 bytes.
   The host of node 3 proposed it in step 38, with ticket 2; node 3 forwarded it to leader 1, which appended it in step 39 (at 02:00:00.039).
-  Leader 1 itself knew in step 41 that it is durable.
-  Node 2 got it in step 42 (sent in step 39), knew in step 44 that it is durable and acknowledged it to leader 1, which received that in step 46.
-  Node 3 got it in step 43 (sent in step 39), knew in step 45 that it is durable and acknowledged it to leader 1, which received that in step 47.
-  It is committed: node 1 learns this in step 46 (at 02:00:00.046), because a majority of 3 voters holds the log up to this index: nodes 1 and 2.
+  Leader 1 itself persisted it in step 41.
+  Node 2 got it in step 42 (sent in step 39), persisted it in step 44 and acknowledged it to leader 1, which received that in step 46.
+  Node 3 got it in step 43 (sent in step 39), persisted it in step 45 and acknowledged it to leader 1, which received that in step 47.
+  The entry is committed: node 1 learns this in step 46 (at 02:00:00.046), because a majority of 3 voters holds the log up to this index: nodes 1 and 2.
     Node 2 learns this in step 49.
     Node 3 learns this in step 50.
-  It was applied on node 1 (reported in step 48), node 2 (reported in step 51) and node 3 (reported in step 52).
+  The entry was applied on node 1 (reported in step 48), node 2 (reported in step 51) and node 3 (reported in step 52).
   The host of node 3 could answer its client: its node reported 3/1 as applied in step 52. Forwarded proposals carry no ticket: the host recognizes the entry by its content.
 `,
   );
@@ -133,14 +133,14 @@ Deno.test("an overwritten entry: reports its holders, lost appends and replaceme
     `
 Entry 4 of term 1: a command of 2 bytes.
   The host of leader 1 proposed it in step 55 (at 02:00:00.055), with ticket 3.
-  Leader 1 itself knew in step 60 that it is durable and replaced it by another entry in step 136, as leader 2 of term 2 told it.
-  Node 2 does not have it: it was sent in step 55, but it never arrived.
-  Node 3 does not have it: it was sent in step 55, but it never arrived.
-  It is not committed anywhere in these recordings.
-    The entry of term 2 was committed at index 4 instead: this one has no effect, and never will.
-  The host of node 1 could tell its client that it has no effect: its node reported 4/2 as applied there in step 142.
+  Leader 1 itself persisted it in step 60 and overwrote it with another entry in step 136 (sent by leader 2 of term 2).
+  Node 2 does not have the entry: it was sent in step 55, but it never arrived.
+  Node 3 does not have the entry: it was sent in step 55, but it never arrived.
+  The entry is not committed anywhere in these recordings.
+    An entry from term 2 was committed at index 4 instead, so this entry will never be applied.
+  The host of node 1 could report the failure to its client: its node applied entry 4/2 instead, in step 142.
 Entry 4 of term 2: an entry without data.
-  Leader 2 began term 2 with it in step 75`,
+  Leader 2 appended it as the no-op entry of term 2 in step 75`,
   );
 });
 
@@ -153,10 +153,10 @@ Deno.test("an uncommitted entry: reports the missing acknowledgements", async ()
     settle(2),
   ]);
   const said = text(explainIndex(timeline, 2));
-  assertStringIncludes(said, "It is not committed anywhere in these recordings.");
+  assertStringIncludes(said, "The entry is not committed anywhere in these recordings.");
   assertStringIncludes(
     said,
-    "Leader 1 knows that node 1 holds it, which is not a majority of 3 voters: no acknowledgement from nodes 2 and 3.",
+    "Leader 1 knows that node 1 holds the entry, which is not a majority of 3 voters: no acknowledgement from nodes 2 and 3.",
   );
   assertEquals(
     text(explainIndex(timeline, 9)),
@@ -168,7 +168,7 @@ No recorded node held an entry at index 9. The logs end as follows: node 1 to 2/
   assertStringIncludes(odd, "At the end leader 1 holds 1 entry that is not committed: 2 to 2.");
   assertStringIncludes(odd, "At the end leader 1 knows that node 2 holds the log up to 1 of 2");
   assertStringIncludes(odd, "1 message from node 2 to node 1 never arrived (step 16).");
-  assertStringIncludes(odd, "1 message came while node 2 was down (step 20).");
+  assertStringIncludes(odd, "1 message arrived while node 2 was down (step 20).");
 });
 
 Deno.test("a majority holds an entry of an older term, and the leader may not count it (§5.4.2)", async () => {
@@ -188,11 +188,11 @@ Deno.test("a majority holds an entry of an older term, and the leader may not co
     ...[deliver(1), deliver(1), deliver(2), flush(2), deliver(1)],
   ]));
   const said = text(explainIndex(timeline, 2));
-  assertStringIncludes(said, "Node 3 does not have it: it was sent in step 20, but it never arrived.");
+  assertStringIncludes(said, "Node 3 does not have the entry: it was sent in step 20, but it never arrived.");
   assertStringIncludes(
     said,
-    "\n    Nodes 1 and 2 hold it, which is a majority, but it is of term 1: leader 1 of term 2 counts only entries of its " +
-      "own term (§5.4.2), and none of those that follow is committed.",
+    "\n    Nodes 1 and 2 (a majority) hold the entry, but it is from term 1: leader 1 of term 2 counts replicas " +
+      "only for entries from its own term (§5.4.2), and has not committed one yet.",
   );
 });
 
@@ -202,9 +202,9 @@ Deno.test("a step: reports its sender, state changes, effects and deliveries", a
     text(explainStep(timeline, 65)),
     `
 Step 65 (at 02:00:00.065) is step 16 in run 1 of node 2: Tick.
-  Before it, the node was follower in term 1, leader 1, voted for 1, last entry 3/1, commit 3, applied 3; voters 1, 2 and 3.
+  Before this step, the node was follower in term 1, leader 1, voted for 1, last entry 3/1, commit 3, applied 3; voters 1, 2 and 3.
   It becomes candidate in term 2, because its election timer expired.
-  It changes:
+  State changes:
     role: follower → candidate
     term: 1 → 2
     vote: 1 → 2

@@ -37,25 +37,25 @@ Deno.test("every command that writes a key is found, and reduced to that key", a
   const cf = "default";
   const commands: readonly (readonly [KvCommand, string | null])[] = [
     [put(A), 'put "a" = "1"'],
-    [{ ...put(A), cf: "lock" }, 'put "a" = "1" in family lock'],
+    [{ ...put(A), cf: "lock" }, 'put "a" = "1" in column family lock'],
     [
       { type: "SetMany", cf, pairs: [B, A].map((key) => ({ key, value: ONE })) },
       'put "a" = "1", along with 1 other key',
     ],
-    [{ type: "SetNew", cf, pairs: [{ key: A, value: ONE }] }, 'put "a" = "1" if there are none'],
+    [{ type: "SetNew", cf, pairs: [{ key: A, value: ONE }] }, 'put "a" = "1" if none of the keys exists'],
     [{ type: "Delete", cf, keys: [B, A, bytes("c")] }, 'delete "a", along with 2 other keys'],
     [{ type: "AppendValue", cf, key: A, value: ONE }, 'append "1" to "a"'],
     [{ type: "Increment", cf, key: A, by: 2n }, 'add 2 to "a"'],
     [{ type: "AddDecimal", cf, key: A, by: ONE }, 'add 1 to "a"'],
-    [{ type: "CompareAndSet", cf, key: A, value: ONE, expected: O.none }, 'put "a" = "1" if there is none'],
-    [{ type: "Take", cf, key: A }, 'take "a"'],
+    [{ type: "CompareAndSet", cf, key: A, value: ONE, expected: O.none }, 'put "a" = "1" if the key does not exist'],
+    [{ type: "Take", cf, key: A }, 'get and delete "a"'],
     [{ type: "SetRange", cf, key: A, offset: 3, value: B }, 'put "b" into "a" from byte 3 on'],
     [{ type: "SetBit", cf, key: A, offset: 3, on: false }, 'clear bit 3 of "a"'],
     [{ type: "Clear", cf }, "delete every key"],
     [{ type: "Copy", cf, key: B, to: A, replace: true, remove: false }, 'copy "b" to "a"'],
     [{ type: "Copy", cf, key: A, to: B, replace: true, remove: true }, 'move "a" to "b"'],
-    [{ ...put(A), type: "SetLiving", cf, lifetime: { type: "For", ms: 50 } }, 'put "a" = "1" for 50 ms'],
-    [{ type: "Expire", cf, key: A, lifetime: { type: "Forever" }, condition: "always" }, 'have "a" live for ever'],
+    [{ ...put(A), type: "SetLiving", cf, lifetime: { type: "For", ms: 50 } }, 'put "a" = "1" with a TTL of 50 ms'],
+    [{ type: "Expire", cf, key: A, lifetime: { type: "Forever" }, condition: "always" }, 'update "a" with no TTL'],
     [
       {
         type: "Transaction",
@@ -64,7 +64,7 @@ Deno.test("every command that writes a key is found, and reduced to that key", a
         steps: [{ type: "Get", cf, keys: [A] }, put(B), put(A)],
         allOrNothing: true,
       },
-      'at once: put "a" = "1", along with 1 other key, if the keys it read were unchanged',
+      'transaction: put "a" = "1", along with 1 other key, if the keys it read were unchanged',
     ],
     [{ type: "Copy", cf, key: A, to: B, replace: true, remove: false }, null], // these do not write the key
     [{ type: "Publish", cf, channel: A, message: A }, null],
@@ -149,7 +149,7 @@ Deno.test("several writes are listed newest first, and a single write is explain
   assertEquals(others.toReversed(), [
     "4 writes, the newest first (use --index for details):",
     "  02:00:00.106 index 5: put k. It was committed after 6 ms.",
-    "  02:00:00.055 index 4: put k. It has no effect: 4/2 was committed in its place.",
+    "  02:00:00.055 index 4: put k. The write was discarded: entry 4/2 was committed at its index instead.",
     "  02:00:00.038 index 3: put k. It was committed after 8 ms.",
     "  02:00:00.020 index 2: put k. It was committed after 9 ms.",
   ]);

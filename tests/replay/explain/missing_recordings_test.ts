@@ -32,7 +32,7 @@ describe("explain without the leader's recording", () => {
     const timeline = await recordedOn([3], [...LED, { type: "propose", node: 1, count: 1 }, settle(1)]);
     assertEquals(timeline.after(timeline.length).commit, 1);
     const output = text(explainIndex(timeline, 2));
-    assertStringIncludes(output, "It may still have been committed: there is no recording of nodes 1 and 2.");
-    assert(!output.includes("no leader could"), output);
+    assertStringIncludes(output, "The entry may still have been committed: there is no recording of nodes 1 and 2.");
+    assert(!output.includes("no leader to commit"), output);
   });
 });

@@ -12,9 +12,9 @@ const NO_ANSWER = "Its host is not notified and waits until it times out.";
 Deno.test("a proposal without a leader: reports who rejected it and why", async () => {
   const timeline = await timelineIn([{ type: "propose", node: 1, count: 2 }, ...LED]);
   assertEquals(about(timeline, "Propose"), [
-    "It holds a command of 3 bytes; a command of 4 bytes.",
+    "The proposal contains a command of 3 bytes; a command of 4 bytes.",
     "Outcome of the proposal:",
-    "  Node 1 rejected it in step 1, because no leader is known. Its host learns that at once, and may propose it again.",
+    "  Node 1 rejected it in step 1, because no leader is known. Its host is notified immediately and may retry.",
   ]);
 });
 
@@ -58,7 +58,7 @@ Deno.test("a rejected forwarded proposal has the same explanation on sender and 
     `  Node 3 forwarded it to node 1, which rejected it in step 24, because a leadership transfer is in progress. ${NO_ANSWER}`;
   assertEquals((about(timeline, "Propose")).at(-1), end);
   const got = about(timeline, "ForwardedPropose");
-  assertEquals(got[0], "The host of node 3 had asked for it in step 21, with ticket 2.");
+  assertEquals(got[0], "The host of node 3 submitted the request in step 21, with ticket 2.");
   assertEquals(got.at(-1), end);
 });
 
@@ -76,14 +76,14 @@ Deno.test("a batch of entries that was forwarded twice", async () => {
   const explanation = about(timeline, "Propose");
   assertEquals(
     explanation[0],
-    "It holds a command of 3 bytes; a command of 4 bytes; a command of 2 bytes; and 1 more.",
+    "The proposal contains a command of 3 bytes; a command of 4 bytes; a command of 2 bytes; and 1 more.",
   );
   assertStringIncludes(
     explanation[2],
     "  Node 3 forwarded it to node 1, which forwarded it in step 36 to leader 2, which appended it in step 40 (at 02:00:00.040) as entries 3 to 6 of term 2.",
   );
   assertEquals(explanation[3], "    Entry 3 (use --index for the others):");
-  assert(explanation[4].startsWith("      Leader 2 itself knew in step "), explanation[4]);
+  assert(explanation[4].startsWith("      Leader 2 itself persisted it in step "), explanation[4]);
   assertStringIncludes(
     lines(explainIndex(timeline, 5)),
     "The host of node 3 proposed it in step 34, with ticket 1, as one of 4 entries, 3 to 6; node 3 forwarded it to node 1, which forwarded it in step 36 to leader 2, which appended it in step 40",
@@ -94,7 +94,7 @@ Deno.test("--step and --index agree on a proposal's outcome", async () => {
   const timeline = await timelineIn(CUT_OFF);
   const explanation = about(timeline, "Propose");
   assertEquals(explanation.slice(0, 3), [
-    "It holds a command of 3 bytes.",
+    "The proposal contains a command of 3 bytes.",
     "Outcome of the proposal:",
     "  Leader 1 appended it in step 20 (at 02:00:00.020) as entry 2 of term 1.",
   ]);
@@ -102,7 +102,7 @@ Deno.test("--step and --index agree on a proposal's outcome", async () => {
   assertEquals(explanation.slice(3).map((line) => line.trimStart()), index.slice(2).map((line) => line.trimStart()));
   assertEquals(
     explanation.at(-1),
-    "    The host of node 1 could answer its client: ticket 1 was at 2/1, which its node reported as applied in step 31.",
+    "    The host of node 1 could answer its client: ticket 1 was assigned to entry 2/1, which its node reported as applied in step 31.",
   );
 });
 
@@ -124,7 +124,7 @@ Deno.test("a host cannot reply if it stopped or has not applied the entry", asyn
   ]);
   assertMatch(
     lines(explainIndex(waiting, 2)),
-    /The host of node 1 could not answer its client in these recordings: its node did not report it as applied\.$/,
+    /The host of node 1 could not answer its client in these recordings: its node did not report the entry as applied\.$/,
   );
 });
 
@@ -142,10 +142,10 @@ Deno.test("a forwarded proposal whose entry was replaced: its host does not lear
     { type: "heal" },
     settle(8, true),
   ]);
-  const [explanation] = explainIndex(timeline, 2).filter(({ text }) => text.includes("does not learn"));
+  const [explanation] = explainIndex(timeline, 2).filter(({ text }) => text.includes("is not notified"));
   assertEquals(
     explanation?.text,
-    "The host of node 3 does not learn that. Forwarded proposals carry no ticket: it waits until it times out.",
+    "The host of node 3 is not notified that the entry was discarded. Forwarded proposals carry no ticket, so the request times out.",
   );
 });
 
@@ -170,11 +170,13 @@ Deno.test("describes accepted and rejected configuration changes", async () => {
     "It replaces a configuration change that removes node 2, which was rejected: another configuration change may be pending.",
   );
   assert(
-    second.endsWith("The host of node 1 heard in step 21, with ticket 2, that its change was rejected."),
+    second.endsWith(
+      "The host of node 1 was notified in step 21 (ticket 2) that its configuration change was rejected.",
+    ),
     second,
   );
   assertStringIncludes(third, "a configuration change that makes learner 3 a voter.");
-  assertStringIncludes(third, "\n    The configuration is then: voters 1, 2 and 3.");
+  assertStringIncludes(third, "\n    The resulting configuration is: voters 1, 2 and 3.");
 });
 
 Deno.test("a duplicated forwarding message yields two entries", async () => {
@@ -218,7 +220,7 @@ function about(timeline: Timeline, type: string): readonly string[] {
     if (timeline.step(number).message.type !== type) continue;
     const explanation = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));
     const from = explanation.findIndex((line) => line.startsWith("Outcome of the proposal"));
-    const before = explanation.slice(0, from).filter((line) => /^It holds|^The host/.test(line));
+    const before = explanation.slice(0, from).filter((line) => /^The proposal contains|^The host/.test(line));
     return [...before, ...explanation.slice(from)];
   }
   throw new Error(`There is no ${type}.`);

@@ -15,10 +15,10 @@ Deno.test("a read on the leader: reports the heartbeat round and the read index"
   const timeline = await timelineIn([...LED, { type: "read", node: 1 }, settle(4)]);
   assertEquals(about(timeline, "ReadIndex"), [
     "Outcome of the read:",
-    "  Leader 1 asked nodes 2 and 3 in step 20 (at 02:00:00.020) with heartbeats whether it still leads.",
-    "    Node 2 confirmed it (it heard that in step 25).",
-    "  Leader 1 answered in step 25 (at 02:00:00.025): a majority confirmed its leadership, and the read may be served once 1 is applied.",
-    "  The host of node 1 could answer the read with ticket 1 at once: 1 was applied.",
+    "  Leader 1 sent heartbeats to nodes 2 and 3 in step 20 (at 02:00:00.020) to confirm its leadership.",
+    "    Node 2 confirmed the leadership (received in step 25).",
+    "  Leader 1 answered in step 25 (at 02:00:00.025): a majority confirmed its leadership, and the read may be served once index 1 is applied.",
+    "  The host of node 1 could answer the read with ticket 1 immediately: index 1 was already applied.",
   ]);
 });
 
@@ -35,7 +35,7 @@ Deno.test("a forwarded read has the same explanation in all three of its steps",
   ]);
   const explanation = about(timeline, "ReadIndex");
   assert(
-    /^ {2}Node 3 forwarded it to node 1, which got it in step \d+\.$/.test(explanation[1]),
+    /^ {2}Node 3 forwarded it to node 1, which received it in step \d+\.$/.test(explanation[1]),
     explanation.join("\n"),
   );
   assert(explanation.some((line) => /^ {2}Node 3 got the answer in step \d+\.$/.test(line)), explanation.join("\n"));
@@ -45,7 +45,7 @@ Deno.test("a forwarded read has the same explanation in all three of its steps",
   );
   for (const type of ["ForwardedReadIndex", "ReadIndexResponse"]) {
     const [asked, ...rest] = about(timeline, type);
-    assert(/^The host of node 3 had asked for it in step \d+, with ticket 2\.$/.test(asked), asked);
+    assert(/^The host of node 3 submitted the request in step \d+, with ticket 2\.$/.test(asked), asked);
     assertEquals(rest, explanation);
   }
 });
@@ -56,8 +56,8 @@ Deno.test("an unconfirmed read: reports the lost heartbeats and the leader stepp
     "ReadIndex",
   );
   assertEquals(cut.slice(2), [
-    "    Node 2 did not: the heartbeat never arrived (sent in step 20).",
-    "    Node 3 did not: the heartbeat never arrived (sent in step 20).",
+    "    Node 2 did not respond: the heartbeat never arrived (sent in step 20).",
+    "    Node 3 did not respond: the heartbeat never arrived (sent in step 20).",
     "  There is no answer in these recordings.",
   ]);
   const runs = runsOf({ ...PLAIN, options: { electionTick: 3, checkQuorum: true } }, [
@@ -67,10 +67,10 @@ Deno.test("an unconfirmed read: reports the lost heartbeats and the leader stepp
     settle(14, true),
   ]);
   const explanation = about(await timelineOf(runs), "ReadIndex");
-  assertStringIncludes(explanation[2], "Node 2 did not: none of 6 heartbeats arrived (sent in steps 20, ");
+  assertStringIncludes(explanation[2], "Node 2 did not respond: none of 6 heartbeats arrived (sent in steps 20, ");
   assertEquals(
     explanation.at(-1),
-    "  Node 1 rejected it in step 41, because the leader has stepped down. Its host may ask again.",
+    "  Node 1 rejected it in step 41, because the leader has stepped down. Its host may retry.",
   );
 });
 
@@ -87,7 +87,7 @@ Deno.test("a leader that steps down drops a forwarded read without a response", 
     settle(6, true),
   ]);
   const explanation = about(timeline, "ReadIndex");
-  assertEquals(explanation.at(-1), `  Leader 1 stepped down in step 39 and dropped it. ${NO_ANSWER}`);
+  assertEquals(explanation.at(-1), `  Leader 1 stepped down in step 39 and dropped the read. ${NO_ANSWER}`);
 });
 
 Deno.test("a read waits for the leader's first commit", async () => {
@@ -100,8 +100,8 @@ Deno.test("a read waits for the leader's first commit", async () => {
     settle(8),
   ]);
   assertEquals(about(timeline, "ReadIndex").slice(1, 3), [
-    "  Leader 1 had committed nothing of its own term yet and deferred the read (§8), until step 13.",
-    "  Leader 1 asked nodes 2 and 3 in step 13 (at 02:00:00.013) with heartbeats whether it still leads.",
+    "  Leader 1 had not yet committed an entry from its own term, and deferred the read (§8), until step 13.",
+    "  Leader 1 sent heartbeats to nodes 2 and 3 in step 13 (at 02:00:00.013) to confirm its leadership.",
   ]);
 });
 
@@ -129,7 +129,7 @@ Deno.test("a read with a lost request, a lost response or no leader", async () =
   assertEquals(about(back, "ReadIndex").at(-1), `  Node 3 got no answer: it never arrived. ${NO_ANSWER}`);
   assertEquals(
     about(await timelineIn([{ type: "read", node: 2 }]), "ReadIndex").at(-1),
-    "  Node 2 rejected it in step 1, because no leader is known. Its host may ask again.",
+    "  Node 2 rejected it in step 1, because no leader is known. Its host may retry.",
   );
 });
 

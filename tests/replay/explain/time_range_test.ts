@@ -26,17 +26,17 @@ Deno.test("a write is in flight from its append until its index is committed", a
 Deno.test("a time range lists its leaders and overwritten writes", async () => {
   const timeline = await timelineIn(CUT_OFF);
   assertEquals(explanation(timeline, 0, 60), [
-    "No problem was found then.",
+    "No problem was found in this time range.",
     "Node 1 led term 1 from 02:00:00.005 on.",
     "1 of 3 writes waited for more than 200 ms, or were not committed; the others took at most 9 ms each:",
-    "  02:00:00.055 index 4: a command of 2 bytes. It has no effect: 4/2 was committed in its place.",
+    "  02:00:00.055 index 4: a command of 2 bytes. The write was discarded: entry 4/2 was committed at its index instead.",
   ]);
 });
 
 Deno.test("a leader without a recording is inferred from its followers", async () => {
   const [, , third] = runsIn(CUT_OFF);
   assertEquals(explanation(await timelineOf(new Map([third])), 0, 60), [
-    "No problem was found then.",
+    "No problem was found in this time range.",
     "Node 1 led term 1, according to its followers. Its writes are not recorded.",
     "No writes are recorded.",
   ]);

@@ -311,7 +311,10 @@ test("one recording is exported to the output, several to a folder", async () =>
     assert(/\n\{"complete":true,"skippable":true,"text":"[0-9a-f]{8}"\}$/.test(out), out);
     const several = await run(exportRecording, [folder], {});
     assertEquals(several.code, 2);
-    assertStringIncludes(several.err, "error: These are 2 recordings. Name a folder for them with --out.");
+    assertStringIncludes(
+      several.err,
+      "error: Exporting 2 recordings requires an output directory. Pass one with --out.",
+    );
     const all = await run(exportRecording, [folder], { out: `${folder}/text`, json: true });
     assertEquals(all.code, 0);
     const files = JSON.parse(all.out).exported.map(({ file }: { file: string }) => file);

@@ -220,7 +220,7 @@ Deno.test("records out of sequence are errors", async () => {
     [[segment({}), keyframe({}), steps(0, 1), end(1), gap(1, 1)], /Gap is out of place/],
     [[segment({}), keyframe({ before: 3 })], /step 1 was expected here, but found step 4/],
     [[segment({}), keyframe({}), steps(0, 1), keyframe({ before: 1, cause: "start" })], /Keyframe is out of place/],
-    [[segment({}), keyframe({ node: { ...NODE, id: 9 } })], /this is a state of node 9/],
+    [[segment({}), keyframe({ node: { ...NODE, id: 9 } })], /the keyframe belongs to node 9/],
     [[segment({}), keyframe({ applies: 5 })], /the log cannot be applied up to 5/],
     [[segment({}), keyframe({}), steps(0, 1), gap(1, 2), steps(3, 1)], /Steps is out of place: Keyframe was expected/],
     [[segment({}), keyframe({}), gap(1, 2)], /step 1 was expected here, but found step 2/],

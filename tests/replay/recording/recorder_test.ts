@@ -441,7 +441,7 @@ Deno.test("a slow disk is written to less often", async () => {
 Deno.test("two recorders do not record into one folder", async () => {
   const disk = memoryDisk();
   const recording = new Recording(disk);
-  assertThrows(() => new Recording(disk), DiskError, "Another process records into this folder");
+  assertThrows(() => new Recording(disk), DiskError, "Another process is recording into this directory");
   recording.recorder.begin(SHORT.first, []);
   await recording.take(SHORT.steps.slice(0, 3));
   await recording.close();

@@ -210,7 +210,7 @@ test("an etcd recording with several runs requires choosing one", async () => {
   const [one, two, three] = names;
   const { message, place } = await refused([path]);
   assertEquals({ message, place }, {
-    message: `${path}: there are 14 runs in this file, each of a cluster of its own. ` +
+    message: `${path}: there are 14 runs in this file, each with its own cluster. ` +
       `Choose one with --run: "${one}", "${two}", "${three}" and 11 more.`,
     place: null,
   });
@@ -218,7 +218,7 @@ test("an etcd recording with several runs requires choosing one", async () => {
   const both = (await runNames(flow)).map((name) => `"${name}"`).join(", ");
   assertStringIncludes(
     (await refused([flow])).message,
-    `there are 2 runs in this file, each of a cluster of its own. Choose one with --run: ${both}.`,
+    `there are 2 runs in this file, each with its own cluster. Choose one with --run: ${both}.`,
   );
   const missing = await refused([path], { run: "nothing" });
   assert(

@@ -78,7 +78,7 @@ Deno.test("recordings of two clusters, or two of one node, are an error that nam
   for (
     const [other, reason] of [
       [of("b", 2), "this recording belongs to a different cluster than the previous ones"],
-      [of("a", 1), "this is another recording of node 1: open one of each node"],
+      [of("a", 1), "this is another recording of node 1: pass one recording per node"],
     ] as const
   ) {
     const result = left(

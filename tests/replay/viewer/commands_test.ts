@@ -140,7 +140,7 @@ test("view refuses a damaged recording before it serves anything, and says where
 test("view shows one run of a recording of etcd's library, which has to be chosen if there are several", async () => {
   const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
   const cases: readonly (readonly [args: readonly string[], error: string])[] = [
-    [[], 'there are 14 runs in this file, each of a cluster of its own. Choose one with --run: "example/failover", '],
+    [[], 'there are 14 runs in this file, each with its own cluster. Choose one with --run: "example/failover", '],
     [["--run", "none"], 'there are 14 runs in this file, and none is called "none". Choose one with --run: "example/'],
   ];
   for (const [args, error] of cases) {

@@ -266,6 +266,6 @@ test("a time of day is found in a line of a log, and one that is not there is re
   const outside = find(dated, "13:00", { from: 0 });
   assertStringIncludes(
     E.isLeft(outside) ? outside.left : "",
-    "13:00 is not in these recordings, which go from 2026-12-18",
+    "13:00 is not in these recordings, which run from 2026-12-18",
   );
 });

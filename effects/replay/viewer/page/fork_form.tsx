@@ -77,7 +77,7 @@ export function ForkForm(): JSX.Element {
           : null}
         <button type="submit">Insert</button>
       </form>
-      {shown.value === 0 ? null : <p>This is a fork itself; it can be forked again.</p>}
+      {shown.value === 0 ? null : <p>This timeline is already a fork. You can fork it again.</p>}
     </details>
   );
 }

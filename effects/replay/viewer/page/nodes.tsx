@@ -107,7 +107,7 @@ function ProgressTable({ node: { id, progress } }: { node: NodeView }): JSX.Elem
         <tr>
           <th scope="col">member</th>
           <th scope="col" title="its last entry that is known to match">match</th>
-          <th scope="col" title="the next entry that it is sent">next</th>
+          <th scope="col" title="the index of the next entry to send to it">next</th>
           <th scope="col" title="replication mode">state</th>
         </tr>
       </thead>
