@@ -12,13 +12,19 @@ import { main } from "../../effects/cli.ts";
 import { decodeConfChange } from "../../core/mod.ts";
 import { parseLine } from "../../effects/replay/etcd/parse_line.ts";
 import { toConfChange, toEntry } from "../../effects/replay/etcd/entries.ts";
-import { ALLOWED } from "../../effects/replay/etcd/exclusions.ts";
+import { MAX_EXCLUDED_SHARE } from "../../effects/replay/etcd/exclusions.ts";
 import { Judge } from "../../effects/replay/etcd/judge_file.ts";
 import { readLines } from "../../effects/runtime/input/reader.ts";
 import type { Line } from "../../effects/replay/etcd/recorded.ts";
 import { RecordedEntry } from "../../effects/replay/etcd/recorded_message.ts";
-import { emptyReport, excesses, isGood, type Report, tallyOf } from "../../effects/replay/etcd/report.ts";
-import { RunMemory } from "../../effects/replay/etcd/run_memory.ts";
+import {
+  emptyReport,
+  exclusionLimitErrors,
+  isPassing,
+  type Report,
+  tallyOf,
+} from "../../effects/replay/etcd/report.ts";
+import { RunCache } from "../../effects/replay/etcd/run_memory.ts";
 import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
 import { testsThatNeed } from "../permissions.ts";
 import { longTest, times } from "../long.ts";
@@ -269,10 +275,11 @@ function isTick(line: Line): boolean {
 for (const alteration of ALTERATIONS) {
   test(`an altered recording is reported at its line: ${alteration.what}`, async () => {
     const runs = await runsOf(alteration.file ?? EXAMPLES);
-    const { run, at, altered } = spoil(runs, alteration) ?? spoil(await runsOf(RANDOM), alteration) ??
+    const { run, at, altered } = applyAlteration(runs, alteration) ??
+      applyAlteration(await runsOf(RANDOM), alteration) ??
       fail(`no line has ${alteration.path.join(".")}`);
     const report = judgeLines(run.map((line, i) => JSON.stringify(i === at ? altered : line)));
-    assert(!isGood(report), "nothing is reported");
+    assert(!isPassing(report), "nothing is reported");
     const [first] = report.samples;
     assertEquals(first.line, at + 1, JSON.stringify(first));
     const fields = first.differences.map(({ field }) => field);
@@ -305,11 +312,11 @@ test("more exclusions than are allowed are a failure", () => {
     const report = emptyReport();
     const tally = tallyOf(report, kind);
     tally.total = 1000;
-    tally.excluded = ALLOWED[kind] * 1000;
-    assertEquals(excesses(report), []);
+    tally.excluded = MAX_EXCLUDED_SHARE[kind] * 1000;
+    assertEquals(exclusionLimitErrors(report), []);
     tally.excluded++;
-    assertMatch(excesses(report)[0], new RegExp(`of 1000 transitions of ${kind} runs are excluded`));
-    assertEquals(isGood(report), false, kind);
+    assertMatch(exclusionLimitErrors(report)[0], new RegExp(`of 1000 transitions of ${kind} runs are excluded`));
+    assertEquals(isPassing(report), false, kind);
   }
 });
 
@@ -319,7 +326,7 @@ test("decodeConfChange() reads every recorded configuration change as the librar
     for (const run of await runsOf(file)) collectChanges(run, changes);
   }
   for (const { cc, ...entry } of changes.values()) {
-    const memory = new RunMemory();
+    const memory = new RunCache();
     const decoded = decodeConfChange(toEntry(entry, memory));
     assertEquals(decoded, cc === undefined ? decoded : E.right(toConfChange(cc, memory)));
     assertEquals(E.isRight(decoded), cc !== undefined);
@@ -361,7 +368,7 @@ test("parseLine() accepts a mutated line unchanged, or returns a short error", a
 
 // Bad input.
 
-interface Bad {
+interface BadInputCase {
   readonly what: string;
   readonly content: string | Uint8Array<ArrayBuffer> | "a directory" | "nothing";
   readonly says: RegExp;
@@ -369,7 +376,7 @@ interface Bad {
 
 const HEADER = '{"run":"r","kind":"example","source":"test"}\n';
 
-const BAD: readonly Bad[] = [
+const BAD_INPUTS: readonly BadInputCase[] = [
   { what: "a missing file", content: "nothing", says: /: there is no such file\. Check the path\.$/ },
   { what: "a directory", content: "a directory", says: /: this is a directory\. Name the files in it, one by one\.$/ },
   { what: "an empty file", content: "", says: /: the file is empty\. / },
@@ -411,7 +418,7 @@ const BAD: readonly Bad[] = [
   },
 ];
 
-for (const { what, content, says } of BAD) {
+for (const { what, content, says } of BAD_INPUTS) {
   test(`invalid input exits 2 with a message: ${what}`, async () => {
     const folder = await Deno.makeTempDir();
     const file = `${folder}/bad.jsonl`;
@@ -524,17 +531,17 @@ async function runsOf(file: string): Promise<readonly (readonly Line[])[]> {
   return runs;
 }
 
-interface Spoiled {
+interface AlteredRun {
   readonly run: readonly Line[];
   readonly at: number;
   readonly altered: unknown;
 }
 
 /** Applies the alteration to the first suitable line. */
-function spoil(
+function applyAlteration(
   runs: readonly (readonly Line[])[],
   { path, change, where = () => true, add }: Alteration,
-): Spoiled | undefined {
+): AlteredRun | undefined {
   for (const run of runs) {
     for (const [at, line] of run.entries()) {
       if ("run" in line || !where(line)) continue;

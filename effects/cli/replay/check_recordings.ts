@@ -15,12 +15,12 @@ import { newestSegments } from "../../replay/viewer/recordings.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
-import { bytesOf, openAll } from "./open_nodes.ts";
-import { Unfinished } from "./unfinished.ts";
+import { openAll, remainingBytes } from "./open_nodes.ts";
+import { UnfinishedRuns } from "./unfinished.ts";
 
 /** Reads all recordings and returns the first error. */
 export function checkRecordings(found: readonly FoundRecording[], output: Output): TaskEither<Problem, void> {
-  const unfinished = new Unfinished();
+  const unfinished = new UnfinishedRuns();
   return pipe(
     openAll(found, output),
     TE.map((recordings) => {
@@ -29,7 +29,7 @@ export function checkRecordings(found: readonly FoundRecording[], output: Output
       return unfinished.in(recordings);
     }),
     TE.flatMap((recordings) =>
-      withProgress(output, bytesOf(recordings), (bar) => attempt(() => readAll(recordings, bar)))
+      withProgress(output, remainingBytes(recordings), (bar) => attempt(() => readAll(recordings, bar)))
     ),
     TE.map(() => unfinished.warn(output)),
   );

@@ -6,8 +6,15 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { dayOf, extentOf, extentText, isDated, type TimeRange, timeText } from "../../replay/explain/times.ts";
-import { overlap, rangesAround, rangesOf, timesIn } from "../../replay/explain/typed_time.ts";
+import {
+  formatDate,
+  formatExtent,
+  formatTime,
+  isDated,
+  type TimeRange,
+  timeRangeOf,
+} from "../../replay/explain/times.ts";
+import { matchingRanges, overlap, parseTimes, rangesAround } from "../../replay/explain/typed_time.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
@@ -18,59 +25,62 @@ export type TimeOptions = Pick<ExplainOptions, "at" | "from" | "to">;
 
 /** The context shown before and after a time that is more precise than a minute. */
 const MARGIN_MS = 2_000;
-const MINUTE = 60_000;
-const DAY = 86_400_000;
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
 
-export function asksForTime({ at, from, to }: TimeOptions): boolean {
+export function hasTimeOption({ at, from, to }: TimeOptions): boolean {
   return (at ?? from ?? to) !== undefined;
 }
 
 /** Resolves the options to a range. `--at a..b` equals `--from a --to b`. */
-export function chosenTime(timeline: Timeline, options: TimeOptions): Either<Problem, TimeRange> {
-  return chosenTimeIn(extentOf(timeline), options);
+export function resolveTimeRange(timeline: Timeline, options: TimeOptions): Either<Problem, TimeRange> {
+  return resolveTimeRangeIn(timeRangeOf(timeline), options);
 }
 
-/** Like {@linkcode chosenTime}, for input that covers `extent`. */
-export function chosenTimeIn(extent: TimeRange | null, { at, from, to }: TimeOptions): Either<Problem, TimeRange> {
+/** Like {@linkcode resolveTimeRange}, for input that covers `extent`. */
+export function resolveTimeRangeIn(
+  extent: TimeRange | null,
+  { at, from, to }: TimeOptions,
+): Either<Problem, TimeRange> {
   if (extent === null || extent.from === extent.to) {
     return E.left(new NotFound("These recordings have no timestamps. Use --step, --index or --key instead."));
   }
   const [first, last] = at?.split(/\.{2,}|…/) ?? [from, to];
   if (at !== undefined && last === undefined) {
     return pipe(
-      momentOf({ text: at, option: "--at" }, extent),
-      E.filterOrElse((range) => overlap(range, extent), () => outside(at, extent, "--at")),
-      E.map((range) => widened(range, extent)),
+      resolveTime({ text: at, option: "--at" }, extent),
+      E.filterOrElse((range) => overlap(range, extent), () => outOfRangeError(at, extent, "--at")),
+      E.map((range) => addMargin(range, extent)),
     );
   }
   const begin = first === undefined ? E.right(extent) : pipe(
-    momentOf({ text: first, option: "--from" }, extent),
-    E.filterOrElse(({ from }) => from <= extent.to, () => outside(first, extent, "--from")),
+    resolveTime({ text: first, option: "--from" }, extent),
+    E.filterOrElse(({ from }) => from <= extent.to, () => outOfRangeError(first, extent, "--from")),
   );
   if (E.isLeft(begin)) return begin;
   const end = last === undefined ? E.right(extent) : pipe(
-    momentOf({ text: last, option: "--to" }, extent, first === undefined ? undefined : begin.right),
-    E.filterOrElse(({ to }) => to >= extent.from, () => outside(last, extent, "--to")),
+    resolveTime({ text: last, option: "--to" }, extent, first === undefined ? undefined : begin.right),
+    E.filterOrElse(({ to }) => to >= extent.from, () => outOfRangeError(last, extent, "--to")),
     E.filterOrElse(({ to }) => to >= begin.right.from, () => new BadInput(`--to: ${last} is before ${first}.`)),
   );
   return pipe(end, E.map(({ to }) => ({ from: Math.max(begin.right.from, extent.from), to: Math.min(to, extent.to) })));
 }
 
 /** `00:46:16.400 to 00:46:20.400 UTC`. */
-export function rangeInWords({ from, to }: TimeRange, timeline: Timeline): string {
-  const extent = extentOf(timeline) ?? { from, to };
-  return `${timeText(from, extent)} to ${timeText(to, extent)}${isDated(extent) ? " UTC" : ""}`;
+export function formatTimeRange({ from, to }: TimeRange, timeline: Timeline): string {
+  const extent = timeRangeOf(timeline) ?? { from, to };
+  return `${formatTime(from, extent)} to ${formatTime(to, extent)}${isDated(extent) ? " UTC" : ""}`;
 }
 
 /** Adds context on both sides of a range shorter than a minute, staying within `extent`. */
-function widened({ from, to }: TimeRange, extent: TimeRange): TimeRange {
-  return to - from < MINUTE - 1
+function addMargin({ from, to }: TimeRange, extent: TimeRange): TimeRange {
+  return to - from < MINUTE_MS - 1
     ? { from: Math.max(from - MARGIN_MS, extent.from), to: Math.min(to + MARGIN_MS, extent.to) }
     : { from, to };
 }
 
 /** A time argument and the option that it was given for. */
-interface Typed {
+interface TimeArgument {
   readonly text: string;
   readonly option: string;
 }
@@ -79,13 +89,13 @@ interface Typed {
  * Resolves a time to its only occurrence in the recordings, or else to the nearest one. With `after`, prefers the next
  * occurrence within 12 hours.
  */
-function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange): Either<Problem, TimeRange> {
+function resolveTime({ option, text }: TimeArgument, extent: TimeRange, after?: TimeRange): Either<Problem, TimeRange> {
   const seconds = /^\s*(\d+(?:\.\d+)?)\s*s?\s*$/.exec(text)?.[1];
   if (!isDated(extent) && seconds !== undefined) {
     const at = extent.from + Number(seconds) * 1000;
     return E.right({ from: at, to: at });
   }
-  const [time] = timesIn(text);
+  const [time] = parseTimes(text);
   if (time === undefined) {
     return refused(
       `${option}: "${text}" is not a time. Use 00:46, 00:46:18.4 or 2026-12-18T00:46Z, or paste a timestamp from a log; ` +
@@ -93,23 +103,23 @@ function momentOf({ option, text }: Typed, extent: TimeRange, after?: TimeRange)
     );
   }
   const ranges = rangesAround(time, extent);
-  const next = after && ranges.find(({ to }) => to >= after.from && to <= after.from + DAY / 2);
+  const next = after && ranges.find(({ to }) => to >= after.from && to <= after.from + DAY_MS / 2);
   if (next !== undefined) return E.right(next);
   const inside = ranges.filter((range) => overlap(range, extent));
   if (inside.length > 1) {
-    const days = inside.slice(0, MAX_LISTED_DAYS).map(({ from }) => `${dayOf(from)}T${time.text}`);
+    const days = inside.slice(0, MAX_LISTED_DAYS).map(({ from }) => `${formatDate(from)}T${time.text}`);
     return refused(`${option}: ${text} occurs on ${inside.length} days. Add the date: ${days.join(", ")}.`);
   }
   const distance = ({ from, to }: TimeRange): number => Math.max(extent.from - to, from - extent.to);
   const [nearest] = [...ranges].sort((a, b) => distance(a) - distance(b));
-  return nearest === undefined ? E.left(outside(text, extent, option)) : E.right(nearest);
+  return nearest === undefined ? E.left(outOfRangeError(text, extent, option)) : E.right(nearest);
 }
 
 const MAX_LISTED_DAYS = 5;
 
-function outside(text: string, extent: TimeRange, option: string): NotFound {
+function outOfRangeError(text: string, extent: TimeRange, option: string): NotFound {
   const hint = isDated(extent) ? `. Times are in UTC unless they have an offset${offsetHint(text, extent)}` : "";
-  return new NotFound(`${option}: ${text} is not in these recordings, which run ${extentText(extent)}${hint}.`);
+  return new NotFound(`${option}: ${text} is not in these recordings, which run ${formatExtent(extent)}${hint}.`);
 }
 
 /** Suggests a UTC offset if exactly one puts the time inside the recordings. */
@@ -117,6 +127,6 @@ function offsetHint(text: string, extent: TimeRange): string {
   if (/[+-]\d\d:?\d\d\s*$|Z\s*$/i.test(text)) return "";
   const offsets = Array.from({ length: 27 }, (_, i) => i - 12).filter((hours) => hours !== 0)
     .map((hours) => `${hours < 0 ? "-" : "+"}${String(Math.abs(hours)).padStart(2, "0")}:00`)
-    .filter((offset) => timesIn(`${text.trim()}${offset}`).some((time) => rangesOf(time, extent).length > 0));
+    .filter((offset) => parseTimes(`${text.trim()}${offset}`).some((time) => matchingRanges(time, extent).length > 0));
   return offsets.length === 1 ? `: did you mean ${text.trim()}${offsets[0]}` : "";
 }

@@ -9,7 +9,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { judge } from "./judge.ts";
+import { checkConformance } from "./judge.ts";
 import type { ConformOptions } from "./options.ts";
 import { allRecordings, shippedRecordings } from "./recordings.ts";
 
@@ -21,6 +21,6 @@ export function conform({ conformance, files, json }: ConformOptions, output: Ou
     attempt(async (): Promise<readonly string[]> =>
       files.length > 0 ? files : [...await shippedRecordings(), ...await allRecordings(conformance)]
     ),
-    TE.flatMap((named) => judge(named, { json }, output)),
+    TE.flatMap((named) => checkConformance(named, { json }, output)),
   );
 }

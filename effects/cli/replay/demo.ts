@@ -27,14 +27,14 @@ export function demo(options: DemoOptions, output: Output, interrupt?: AbortSign
       pipe(
         TE.fromTask(() => recordDemo(folder)),
         TE.flatMap(() => () => openTimeline([folder])),
-        TE.map((timeline) => storyOf(timeline).forEach((line) => output.out(line))),
-        TE.flatMap(() => showIn(folder, options, output, interrupt)),
+        TE.map((timeline) => explainDemo(timeline).forEach((line) => output.out(line))),
+        TE.flatMap(() => runDemoIn(folder, options, output, interrupt)),
       ),
     (folder) => TE.fromTask(() => Deno.remove(folder, { recursive: true })),
   );
 }
 
-function showIn(
+function runDemoIn(
   folder: string,
   { open, port, text }: DemoOptions,
   output: Output,
@@ -52,10 +52,10 @@ function showIn(
 }
 
 /** The index of one of the first writes. */
-const WRITE = 5;
+const EXAMPLE_WRITE_INDEX = 5;
 
-function storyOf(timeline: Timeline): readonly string[] {
+function explainDemo(timeline: Timeline): readonly string[] {
   const leadership = linesOfSentences(explainLeadership(timeline));
-  const write = linesOfSentences(explainIndex(timeline, WRITE));
+  const write = linesOfSentences(explainIndex(timeline, EXAMPLE_WRITE_INDEX));
   return [...leadership, "The path of one write", ...write.map((line) => `  ${line}`)];
 }

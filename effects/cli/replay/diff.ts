@@ -19,21 +19,29 @@ import { attempt, orThrow, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { type Compared, compareNodes, type Found, inOrder, type Pair, pairsOf, type Version } from "./diff_nodes.ts";
-import { clusterToJson, describeCluster, describeFound, foundToJson } from "./diff_report.ts";
+import {
+  compareNodes,
+  type NodeComparison,
+  type NodeDifference,
+  pairRecordings,
+  type RecordingPair,
+  type ReducerVersion,
+  sortComparisons,
+} from "./diff_nodes.ts";
+import { clusterToJson, describeCluster, describeNodeDifference, nodeDifferenceToJson } from "./diff_report.ts";
 import { loadReducer } from "./load_module.ts";
-import { countingOn, openNodes } from "./open_nodes.ts";
+import { openNodes, progressCounter } from "./open_nodes.ts";
 import type { DiffOptions } from "./options.ts";
-import { Unfinished } from "./unfinished.ts";
+import { UnfinishedRuns } from "./unfinished.ts";
 
 /** The result of a comparison. */
-interface Verdict {
+interface DiffResult {
   readonly same: boolean;
   readonly lines: readonly string[];
   readonly json: object;
 }
 
-type Names = readonly [string, string];
+type SideNames = readonly [string, string];
 
 /** Runs `diff`. Exits with 1 if there is a difference, and with 2 if the input is unreadable. */
 export function diff(options: DiffOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -42,9 +50,9 @@ export function diff(options: DiffOptions, output: Output): TaskEither<Problem, 
     return TE.left(new BadInput("Pass two recordings, or one recording and another reducer version with --with."));
   }
   return pipe(
-    other === undefined ? betweenRecordings([first, second], options, output) : pipe(
+    other === undefined ? diffRecordings([first, second], options, output) : pipe(
       loadReducer(other),
-      TE.flatMap((step) => betweenReducers(first, { name: other, step }, options, output)),
+      TE.flatMap((step) => diffReducers(first, { name: other, step }, options, output)),
     ),
     TE.map(({ json, lines, same }): ExitCode => {
       if (options.json) output.out(JSON.stringify(json));
@@ -54,27 +62,27 @@ export function diff(options: DiffOptions, output: Output): TaskEither<Problem, 
   );
 }
 
-function betweenRecordings([a, b]: Names, { run }: DiffOptions, output: Output): TaskEither<Problem, Verdict> {
-  const unfinished = new Unfinished();
+function diffRecordings([a, b]: SideNames, { run }: DiffOptions, output: Output): TaskEither<Problem, DiffResult> {
+  const unfinished = new UnfinishedRuns();
   return pipe(
     TE.Do,
     TE.bindW("left", () => openNodes([a], output, { run })),
     TE.bindW("right", () => openNodes([b], output, { run })),
     TE.bindW(
       "pairs",
-      ({ left, right }) => pairsOf(a, unfinished.in(left), { path: b, recordings: unfinished.in(right) }),
+      ({ left, right }) => pairRecordings(a, unfinished.in(left), { path: b, recordings: unfinished.in(right) }),
     ),
-    TE.flatMap(({ pairs }) => verdictOn([a, b], pairs, null, output)),
+    TE.flatMap(({ pairs }) => comparisonResult([a, b], pairs, null, output)),
     TE.tapIO(() => () => unfinished.warn(output)),
   );
 }
 
-function betweenReducers(
+function diffReducers(
   path: string,
-  other: Version,
+  other: ReducerVersion,
   { run }: DiffOptions,
   output: Output,
-): TaskEither<Problem, Verdict> {
+): TaskEither<Problem, DiffResult> {
   return pipe(
     findRecordings([path], run),
     TE.map((found) => ({ found })),
@@ -83,78 +91,83 @@ function betweenReducers(
       withProgress(
         output,
         sizes.reduce((sum, size) => sum + size, 0),
-        (bar) => attempt(() => inEveryRun(openEveryRun(found, countingOn(bar)), [path, other.name], other, output)),
+        (bar) =>
+          attempt(() => diffEveryRun(openEveryRun(found, progressCounter(bar)), [path, other.name], other, output)),
       )
     ),
   );
 }
 
 /** Finds the first difference among several independent runs. For a single cluster, reports every node. */
-async function inEveryRun(
+async function diffEveryRun(
   clusters: AsyncIterable<OpenCluster>,
-  names: Names,
-  other: Version,
+  names: SideNames,
+  other: ReducerVersion,
   output: Output,
-): Promise<Verdict> {
-  let verdict = verdictOf(names, null);
+): Promise<DiffResult> {
+  let verdict = nodeResult(names, null);
   for await (const { recordings, run } of clusters) {
     verdict = run === null
-      ? orThrow(await versionsOnNodes(names, recordings, other, output)())
-      : orThrow(await versionsOnRun(names, recordings, run, other)());
+      ? orThrow(await diffReducersOnNodes(names, recordings, other, output)())
+      : orThrow(await diffReducersOnRun(names, recordings, run, other)());
     if (!verdict.same) return verdict;
   }
   return verdict;
 }
 
-function versionsOnNodes(
-  names: Names,
+function diffReducersOnNodes(
+  names: SideNames,
   recordings: readonly OpenRecording[],
-  other: Version,
+  other: ReducerVersion,
   output: Output,
-): TaskEither<Problem, Verdict> {
-  const unfinished = new Unfinished();
+): TaskEither<Problem, DiffResult> {
+  const unfinished = new UnfinishedRuns();
   return pipe(
-    pairsOf(names[0], unfinished.in(recordings), null),
-    TE.flatMap((pairs) => verdictOn(names, pairs, other, output)),
+    pairRecordings(names[0], unfinished.in(recordings), null),
+    TE.flatMap((pairs) => comparisonResult(names, pairs, other, output)),
     TE.tapIO(() => () => unfinished.warn(output)),
   );
 }
 
-function versionsOnRun(
-  names: Names,
+function diffReducersOnRun(
+  names: SideNames,
   recordings: readonly OpenRecording[],
   run: string,
-  { step }: Version,
-): TaskEither<Problem, Verdict> {
+  { step }: ReducerVersion,
+): TaskEither<Problem, DiffResult> {
   return pipe(
     () => buildTimeline(recordings, { verify: false }),
-    TE.map((timeline) => firstStepThatDiffers(timeline, step)),
-    TE.map((found) => verdictOf(names, found === null ? null : { ...found, run })),
+    TE.map((timeline) => firstDivergingStep(timeline, step)),
+    TE.map((found) => nodeResult(names, found === null ? null : { ...found, run })),
   );
 }
 
 /** Reports a single pair as one node, and several pairs as a cluster. */
-function verdictOn(
-  names: Names,
-  pairs: readonly Pair[],
-  other: Version | null,
+function comparisonResult(
+  names: SideNames,
+  pairs: readonly RecordingPair[],
+  other: ReducerVersion | null,
   output: Output,
-): TaskEither<Problem, Verdict> {
+): TaskEither<Problem, DiffResult> {
   return pipe(
     compareNodes(pairs, other, output),
     TE.flatMap((compared) =>
       pairs.length === 1
-        ? TE.right(verdictOf(names, compared[0].found))
-        : pipe(inOrder(compared, pairs, output), TE.map((ordered) => verdictOnCluster(names, ordered)))
+        ? TE.right(nodeResult(names, compared[0].found))
+        : pipe(sortComparisons(compared, pairs, output), TE.map((ordered) => clusterResult(names, ordered)))
     ),
   );
 }
 
-function verdictOf(names: Names, found: Found<number | string> | null): Verdict {
-  return { same: found === null, lines: describeFound(names, found), json: foundToJson(names, found) };
+function nodeResult(names: SideNames, found: NodeDifference<number | string> | null): DiffResult {
+  return {
+    same: found === null,
+    lines: describeNodeDifference(names, found),
+    json: nodeDifferenceToJson(names, found),
+  };
 }
 
-function verdictOnCluster(names: Names, compared: readonly Compared[]): Verdict {
+function clusterResult(names: SideNames, compared: readonly NodeComparison[]): DiffResult {
   return {
     same: compared.every(({ found, only }) => found === null && only === null),
     lines: describeCluster(names, compared),
@@ -163,13 +176,13 @@ function verdictOnCluster(names: Names, compared: readonly Compared[]): Verdict 
 }
 
 /** A step on which another reducer diverges. */
-interface FoundStep {
+interface DivergingStep {
   readonly node: NodeId;
   readonly difference: DifferentStep;
   readonly place: Place;
 }
 
-function firstStepThatDiffers(timeline: Timeline, other: Reducer): FoundStep | null {
+function firstDivergingStep(timeline: Timeline, other: Reducer): DivergingStep | null {
   for (let number = 1; number <= timeline.length; number++) {
     const { message, node, outbox, place, step } = timeline.step(number);
     const [before, after] = [timeline.before(number), timeline.after(number)];

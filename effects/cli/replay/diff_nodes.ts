@@ -21,10 +21,10 @@ import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 import { readTimeline } from "./open_nodes.ts";
-import { counting, type ReadRecording, readRuns } from "./runs.ts";
+import { countingReducer, type LoadedRecording, readRuns } from "./runs.ts";
 
 /** The first difference of a node. A run is identified by its first segment, or by name in an etcd recording. */
-export interface Found<Name extends number | string = number> {
+export interface NodeDifference<Name extends number | string = number> {
   readonly node: NodeId;
   readonly run: Name;
   readonly difference: FirstDifference;
@@ -33,27 +33,27 @@ export interface Found<Name extends number | string = number> {
 }
 
 /** A node's recording on each side of a comparison. */
-export interface Pair {
+export interface RecordingPair {
   readonly node: NodeId;
   /** Null if a side lacks the node. Both are the same when comparing reducers. */
   readonly sides: readonly [OpenRecording | null, OpenRecording | null];
 }
 
 /** The result of comparing one node. */
-export interface Compared {
+export interface NodeComparison {
   readonly node: NodeId;
   /** The name of each side; null if it lacks the node. */
   readonly names: readonly [string | null, string | null];
   /** The only side that has the node; null if both have it. */
   readonly only: "first" | "second" | null;
   /** The first difference, if any. */
-  readonly found: Found | null;
+  readonly found: NodeDifference | null;
   /** The timeline number of the differing step on the first side, if it exists there. */
   readonly number: number | null;
 }
 
 /** Another version of the reducer. */
-export interface Version {
+export interface ReducerVersion {
   readonly name: string;
   readonly step: Reducer;
 }
@@ -65,20 +65,25 @@ export interface Side {
 }
 
 /** Pairs the recordings of both sides by node. Without a second side, pairs each recording with itself. */
-export function pairsOf(
+export function pairRecordings(
   path: string,
   recordings: readonly OpenRecording[],
   other: Side | null,
-): TaskEither<Problem, readonly Pair[]> {
+): TaskEither<Problem, readonly RecordingPair[]> {
   return pipe(
-    nodesIn({ path, recordings }),
+    indexByNode({ path, recordings }),
     TE.map((one) => ({ one })),
-    TE.bindW("two", ({ one }) => other === null ? TE.right(one) : nodesIn(other)),
-    TE.flatMapEither(({ one, two }) => paired(path, one, other, two)),
+    TE.bindW("two", ({ one }) => other === null ? TE.right(one) : indexByNode(other)),
+    TE.flatMapEither(({ one, two }) => pairByNode(path, one, other, two)),
   );
 }
 
-function paired(path: string, one: Nodes, other: Side | null, two: Nodes): Either<Problem, readonly Pair[]> {
+function pairByNode(
+  path: string,
+  one: RecordingsByNode,
+  other: Side | null,
+  two: RecordingsByNode,
+): Either<Problem, readonly RecordingPair[]> {
   const nodes = [...new Set([...one.nodes.keys(), ...two.nodes.keys()])].sort((a, b) => a - b);
   if (other !== null && one.nodes.size === 1 && two.nodes.size === 1 && nodes.length > 1) {
     const [[left], [right]] = [[...one.nodes.keys()], [...two.nodes.keys()]];
@@ -90,12 +95,12 @@ function paired(path: string, one: Nodes, other: Side | null, two: Nodes): Eithe
   return E.right(nodes.map((node) => ({ node, sides: [one.nodes.get(node) ?? null, two.nodes.get(node) ?? null] })));
 }
 
-interface Nodes {
+interface RecordingsByNode {
   readonly cluster: string | null;
   readonly nodes: ReadonlyMap<NodeId, OpenRecording>;
 }
 
-function nodesIn({ path, recordings }: Side): TaskEither<Problem, Nodes> {
+function indexByNode({ path, recordings }: Side): TaskEither<Problem, RecordingsByNode> {
   return pipe(
     recordings,
     TE.traverseSeqArray((recording) =>
@@ -138,26 +143,26 @@ function firstSegment({ name, records }: OpenRecording): TaskEither<Problem, Seg
 
 /** Compares each pair, or the core's reducer with `other`, under one progress bar. */
 export function compareNodes(
-  pairs: readonly Pair[],
-  other: Version | null,
+  pairs: readonly RecordingPair[],
+  other: ReducerVersion | null,
   output: Output,
-): TaskEither<Problem, readonly Compared[]> {
-  const work = ({ sides: [a, b] }: Pair) =>
+): TaskEither<Problem, readonly NodeComparison[]> {
+  const work = ({ sides: [a, b] }: RecordingPair) =>
     a === null || b === null ? 0 : other === null ? 2 * a.bytes + b.bytes : 2 * a.bytes;
   return withProgress(output, pairs.reduce((sum, pair) => sum + work(pair), 0), (bar) => {
     const comparing = new NodeComparer(other?.step ?? null, bar);
     return pipe(
       TE.fromTask(() => bar.ready()), // comparing never yields to the event loop, so load the bar first
-      TE.flatMap(() => pipe(pairs, TE.traverseSeqArray((pair) => compared(pair, other, comparing)))),
+      TE.flatMap(() => pipe(pairs, TE.traverseSeqArray((pair) => comparePair(pair, other, comparing)))),
     );
   });
 }
 
-function compared(
-  { node, sides: [a, b] }: Pair,
-  other: Version | null,
+function comparePair(
+  { node, sides: [a, b] }: RecordingPair,
+  other: ReducerVersion | null,
   comparing: NodeComparer,
-): TaskEither<Problem, Compared> {
+): TaskEither<Problem, NodeComparison> {
   const only = b === null ? "first" : a === null ? "second" : null;
   const names = [a?.name ?? null, other?.name ?? b?.name ?? null] as const;
   return pipe(
@@ -178,40 +183,40 @@ class NodeComparer {
     this.#bar = bar;
   }
 
-  compare(a: OpenRecording, b: OpenRecording): TaskEither<Problem, Found | null> {
+  compare(a: OpenRecording, b: OpenRecording): TaskEither<Problem, NodeDifference | null> {
     return pipe(
       this.#read(a),
       TE.map((left) => ({ left })),
       TE.bindW("right", () => this.#other === null ? this.#read(b) : TE.right(null)),
       TE.map(({ left, right }) => {
-        const total = stepsIn(left);
+        const total = countSteps(left);
         const progress = (steps: number) => this.#show(a.bytes * Math.min(steps / total, 1), steps);
         const found = right === null
           ? this.#reducers(left, progress)
-          : between(left, right, counting(coreStep, progress));
+          : diffRuns(left, right, countingReducer(coreStep, progress));
         this.#add(a.bytes, total);
         return found;
       }),
     );
   }
 
-  #read(recording: OpenRecording): TaskEither<Problem, ReadRecording> {
+  #read(recording: OpenRecording): TaskEither<Problem, LoadedRecording> {
     const verify = this.#other === null;
     return pipe(
       readRuns(recording, { verify, progress: (bytes, steps) => this.#show(bytes, steps) }),
       TE.map((read) => {
-        this.#add(recording.bytes, stepsIn(read));
+        this.#add(recording.bytes, countSteps(read));
         return read;
       }),
     );
   }
 
-  #reducers({ runs }: ReadRecording, progress: (steps: number) => void): Found | null {
+  #reducers({ runs }: LoadedRecording, progress: (steps: number) => void): NodeDifference | null {
     if (this.#other === null) return null;
-    const other = counting(this.#other, progress);
+    const other = countingReducer(this.#other, progress);
     for (const run of runs) {
       const difference = reducersDiffer(run, other);
-      if (difference !== null) return foundIn(run, difference);
+      if (difference !== null) return toNodeDifference(run, difference);
     }
     return null;
   }
@@ -226,31 +231,31 @@ class NodeComparer {
   }
 }
 
-function between(one: ReadRecording, other: ReadRecording, step: Reducer): Found | null {
+function diffRuns(one: LoadedRecording, other: LoadedRecording, step: Reducer): NodeDifference | null {
   for (const [i, run] of one.runs.entries()) {
-    if (i >= other.runs.length) return foundIn(run, { what: "length", step: run.before + 1, longer: "first" });
+    if (i >= other.runs.length) return toNodeDifference(run, { what: "length", step: run.before + 1, longer: "first" });
     const difference = firstDifference(run, other.runs[i], step);
-    if (difference !== null) return foundIn(run, difference);
+    if (difference !== null) return toNodeDifference(run, difference);
   }
   if (other.runs.length === one.runs.length) return null;
   const run = other.runs[one.runs.length];
-  return foundIn(run, { what: "length", step: run.before + 1, longer: "second" });
+  return toNodeDifference(run, { what: "length", step: run.before + 1, longer: "second" });
 }
 
-function foundIn({ node, segment }: Run, difference: FirstDifference): Found {
+function toNodeDifference({ node, segment }: Run, difference: FirstDifference): NodeDifference {
   return { node: node.id, run: segment.run, difference, place: null };
 }
 
-function stepsIn({ runs }: ReadRecording): number {
+function countSteps({ runs }: LoadedRecording): number {
   return runs.reduce((sum, { inputs }) => sum + inputs.length, 0);
 }
 
 /** Sorts the nodes: differing ones in timeline order, then those on one side only, then identical ones. */
-export function inOrder(
-  compared: readonly Compared[],
-  pairs: readonly Pair[],
+export function sortComparisons(
+  compared: readonly NodeComparison[],
+  pairs: readonly RecordingPair[],
   output: Output,
-): TaskEither<Problem, readonly Compared[]> {
+): TaskEither<Problem, readonly NodeComparison[]> {
   const same = compared.filter(({ found }) => found === null).sort((a, b) =>
     Number(b.only !== null) - Number(a.only !== null)
   );
@@ -260,9 +265,7 @@ export function inOrder(
     // Notes about the recordings were already printed during the comparison.
     readTimeline(first, { verify: false }, { ...output, err: () => {} }),
     TE.map((timeline) => {
-      const placed = compared.flatMap((one) =>
-        one.found === null ? [] : [{ one, at: positionOf(one.found, timeline) }]
-      );
+      const placed = compared.flatMap((one) => one.found === null ? [] : [{ one, at: sortKey(one.found, timeline) }]);
       placed.sort((a, b) => a.at - b.at);
       return [...placed.map(({ at, one }) => ({ ...one, number: Number.isInteger(at) ? at : null })), ...same];
     }),
@@ -270,7 +273,7 @@ export function inOrder(
 }
 
 /** A sort key: the step's timeline number, or just after the node's last step if the first side lacks it. */
-function positionOf({ difference, node, run }: Found, timeline: Timeline): number {
+function sortKey({ difference, node, run }: NodeDifference, timeline: Timeline): number {
   const runs = timeline.runs.filter((one) => one.node === node && one.run <= run && one.first > 0);
   if (difference.what === "start") return runs.find((one) => one.run === run)?.first ?? 0.5;
   return timeline.find(node, run, difference.step) ?? (runs.at(-1)?.last ?? 0) + 0.5;

@@ -6,15 +6,15 @@
 import { describePlace } from "../../replay/recording/record.ts";
 import { differenceToJson, MISSING, show } from "../../replay/diff/difference.ts";
 import { describeMessage } from "../../replay/timeline/describe.ts";
-import type { Compared, Found } from "./diff_nodes.ts";
+import type { NodeComparison, NodeDifference } from "./diff_nodes.ts";
 
 /** The names of the two sides. */
-type Names = readonly [string, string];
+type SideNames = readonly [string, string];
 
-type AnyFound = Found<number | string>;
+type AnyNodeDifference = NodeDifference<number | string>;
 
 /** A difference in full detail. */
-export function describeFound([a, b]: Names, found: AnyFound | null): readonly string[] {
+export function describeNodeDifference([a, b]: SideNames, found: AnyNodeDifference | null): readonly string[] {
   if (found === null) return ["no difference"];
   const { difference, node, place, run } = found;
   const where = `run ${run} of node ${node}`;
@@ -33,14 +33,14 @@ export function describeFound([a, b]: Names, found: AnyFound | null): readonly s
       ];
     case "input":
       return [
-        `${sameUpTo(where, difference.step)} In step ${difference.step} the inputs differ:`,
+        `${describeCommonPrefix(where, difference.step)} In step ${difference.step} the inputs differ:`,
         `  ${a}: ${describeMessage(difference.messages[0])}`,
         `  ${b}: ${describeMessage(difference.messages[1])}`,
         ...difference.differences.map(({ path, expected, actual }) => sides(path, expected, actual, MISSING)),
       ];
     case "outcome":
       return [
-        `${sameUpTo(where, difference.step)} Step ${difference.step} has a different outcome.`,
+        `${describeCommonPrefix(where, difference.step)} Step ${difference.step} has a different outcome.`,
         ...at,
         `  input: ${describeMessage(difference.message)}`,
         legend,
@@ -48,7 +48,7 @@ export function describeFound([a, b]: Names, found: AnyFound | null): readonly s
       ];
     case "error":
       return [
-        `${sameUpTo(where, difference.step)} In step ${difference.step} ${b} throws: ${difference.error}`,
+        `${describeCommonPrefix(where, difference.step)} In step ${difference.step} ${b} throws: ${difference.error}`,
         ...at,
         `  input: ${describeMessage(difference.message)}`,
       ];
@@ -57,15 +57,15 @@ export function describeFound([a, b]: Names, found: AnyFound | null): readonly s
   }
 }
 
-function sameUpTo(where: string, step: number): string {
+function describeCommonPrefix(where: string, step: number): string {
   return step === 1 ? `${where} begins in the same state.` : `${where} is the same up to step ${step - 1}.`;
 }
 
-export function foundToJson(recordings: Names, found: AnyFound | null): object {
-  return found === null ? { recordings, same: true } : { recordings, same: false, ...detailsOf(found) };
+export function nodeDifferenceToJson(recordings: SideNames, found: AnyNodeDifference | null): object {
+  return found === null ? { recordings, same: true } : { recordings, same: false, ...detailsToJson(found) };
 }
 
-function detailsOf({ difference: { what, ...rest }, node, place, run }: AnyFound): object {
+function detailsToJson({ difference: { what, ...rest }, node, place, run }: AnyNodeDifference): object {
   return {
     node,
     run,
@@ -80,17 +80,17 @@ function detailsOf({ difference: { what, ...rest }, node, place, run }: AnyFound
 }
 
 /** One line per node, followed by the first difference in detail. */
-export function describeCluster(names: Names, compared: readonly Compared[]): readonly string[] {
+export function describeCluster(names: SideNames, compared: readonly NodeComparison[]): readonly string[] {
   if (compared.every(({ found, only }) => found === null && only === null)) {
     return [`no difference in ${compared.length} nodes`];
   }
-  const lines = compared.map((one) => `node ${one.node} ${verdict(names, one)}`);
+  const lines = compared.map((one) => `node ${one.node} ${summarizeComparison(names, one)}`);
   const [{ found, names: [a, b] }] = compared;
   if (found === null) return lines;
-  return [...lines, "", "The first difference:", ...describeFound([a ?? names[0], b ?? names[1]], found)];
+  return [...lines, "", "The first difference:", ...describeNodeDifference([a ?? names[0], b ?? names[1]], found)];
 }
 
-function verdict([a, b]: Names, { found, number, only }: Compared): string {
+function summarizeComparison([a, b]: SideNames, { found, number, only }: NodeComparison): string {
   if (only !== null) return `is only in ${only === "first" ? a : b}`;
   if (found === null) return "is the same";
   const { difference, run } = found;
@@ -112,7 +112,7 @@ function verdict([a, b]: Names, { found, number, only }: Compared): string {
 }
 
 /** The fields of the first difference, plus the result of every node. */
-export function clusterToJson(recordings: Names, compared: readonly Compared[]): object {
+export function clusterToJson(recordings: SideNames, compared: readonly NodeComparison[]): object {
   const same = compared.every(({ found, only }) => found === null && only === null);
   const [{ found }] = compared;
   const nodes = compared.map(({ found, names, node, number, only }) => ({
@@ -120,7 +120,7 @@ export function clusterToJson(recordings: Names, compared: readonly Compared[]):
     recordings: names,
     same: found === null && only === null,
     ...(only === null ? {} : { only }),
-    ...(found === null ? {} : { number, ...detailsOf(found) }),
+    ...(found === null ? {} : { number, ...detailsToJson(found) }),
   }));
-  return { recordings, same, ...(found === null ? {} : detailsOf(found)), nodes };
+  return { recordings, same, ...(found === null ? {} : detailsToJson(found)), nodes };
 }

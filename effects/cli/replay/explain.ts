@@ -9,7 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { DescribeOptions, Describer } from "../../replay/explain/describe_entry.ts";
-import { findingsIn } from "../../replay/explain/findings_in.ts";
+import { findingsInRanges } from "../../replay/explain/findings_in.ts";
 import { describeKvData } from "../../replay/explain/kv_data.ts";
 import { linesOfSentences } from "../../replay/explain/sentence.ts";
 import type { TimeRange } from "../../replay/explain/times.ts";
@@ -21,13 +21,13 @@ import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { attemptNow, type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { asksForTime, chosenTime } from "./chosen_time.ts";
-import { answerTo, type Chapter, overviewOf, withSafety } from "./explain_chapters.ts";
-import { NotAsRecorded } from "./failures.ts";
+import { hasTimeOption, resolveTimeRange } from "./chosen_time.ts";
+import { answerQuery, buildOverview, type Chapter, withSafetyReport } from "./explain_chapters.ts";
+import { ReplayDiverged } from "./failures.ts";
 import { loadModule, loadReducer } from "./load_module.ts";
-import { bytesOf, openNodes, readTimeline } from "./open_nodes.ts";
+import { openNodes, readTimeline, remainingBytes } from "./open_nodes.ts";
 import type { ExplainOptions } from "./options.ts";
-import { explainLogsAlone, type LogReport, readLogs } from "./read_logs.ts";
+import { explainLogsOnly, type LogReport, readLogs } from "./read_logs.ts";
 
 /** A timeline, with the chapters to print before its explanation. */
 interface PrefacedTimeline {
@@ -46,19 +46,19 @@ export function explain(options: ExplainOptions, output: Output): TaskEither<Pro
     TE.fromEither(checkOptions(options)),
     TE.flatMap(() => openNodes(files, output, { run })),
     TE.flatMap((recordings) =>
-      pipe(timelineOf(recordings, options, output), TE.map((built) => ({ ...built, reports: reportsOf(recordings) })))
+      pipe(loadTimeline(recordings, options, output), TE.map((built) => ({ ...built, reports: reportsOf(recordings) })))
     ),
-    TE.bindW("words", () => data === undefined ? TE.right({}) : describerIn(data)),
+    TE.bindW("words", () => data === undefined ? TE.right({}) : loadDescriber(data)),
     TE.flatMap(({ preface, reports, timeline, words }) =>
       pipe(
-        chaptersOf(timeline, options, words),
+        buildChapters(timeline, options, words),
         TE.map((chapters): ExitCode => {
-          const isOverview = !asksForCommands(options) && options.term === undefined;
-          const all = [...preface, ...withSafety(chapters, reports, isOverview)];
+          const isOverview = !needsPayloads(options) && options.term === undefined;
+          const all = [...preface, ...withSafetyReport(chapters, reports, isOverview)];
           const violations = reports.flatMap(({ file, violations }) => violations.map((one) => ({ ...one, file })));
           if (json) {
             output.out(JSON.stringify({ nodes: timeline.nodes, steps: timeline.length, chapters: all, violations }));
-          } else for (const line of linesOf(all)) output.out(line);
+          } else for (const line of formatChapters(all)) output.out(line);
           return 0;
         }),
       )
@@ -72,35 +72,37 @@ function explainWithoutRecording(options: ExplainOptions, output: Output): TaskE
   }
   return pipe(
     TE.fromEither(checkOptions(options)),
-    TE.flatMap(() => explainLogsAlone(options.logs, options)),
+    TE.flatMap(() => explainLogsOnly(options.logs, options)),
     TE.map((sentences): ExitCode => {
       const chapters = [{ title: "Logs", sentences }];
       if (options.json) output.out(JSON.stringify({ nodes: [], steps: 0, chapters }));
-      else for (const line of linesOf(chapters)) output.out(line);
+      else for (const line of formatChapters(chapters)) output.out(line);
       return 0;
     }),
   );
 }
 
-function chaptersOf(
+function buildChapters(
   timeline: Timeline,
   options: ExplainOptions,
   words: DescribeOptions,
 ): TaskEither<Problem, readonly Chapter[]> {
   // The user's `--data` module may throw.
-  const answer = attemptNow(() => answerTo(timeline, options, words));
+  const answer = attemptNow(() => answerQuery(timeline, options, words));
   if (E.isLeft(answer)) return TE.left(answer.left);
   if (answer.right !== null) return TE.fromEither(answer.right);
-  const asked: Either<Problem, TimeRange | null> = asksForTime(options) ? chosenTime(timeline, options) : E.right(null);
+  const asked: Either<Problem, TimeRange | null> = hasTimeOption(options)
+    ? resolveTimeRange(timeline, options)
+    : E.right(null);
   return pipe(
     TE.fromEither(asked),
     TE.flatMap((range) => {
-      const findings = range === null ? findingsOf(timeline) : findingsIn(timeline, [range]);
+      const findings = range === null ? findingsOf(timeline) : findingsInRanges(timeline, [range]);
       const logs: TaskEither<Problem, LogReport | null> = options.logs.length === 0
         ? TE.right(null)
         : readLogs(timeline, options.logs, { findings, range });
       const tell = (logs: LogReport | null): Either<Problem, readonly Chapter[]> =>
-        attemptNow(() => overviewOf(timeline, { findings, logs, range }, words));
+        attemptNow(() => buildOverview(timeline, { findings, logs, range }, words));
       return pipe(logs, TE.flatMapEither(tell));
     }),
   );
@@ -129,20 +131,20 @@ function checkOptions(
 const LARGE_RECORDING_BYTES = 1 << 26;
 
 /** Whether the query needs command payloads. The overview does not. */
-function asksForCommands(options: ExplainOptions): boolean {
+function needsPayloads(options: ExplainOptions): boolean {
   const { clientError, index, key, step, ticket } = options;
-  return [clientError, index, key, step, ticket].some((asked) => asked !== undefined) || asksForTime(options);
+  return [clientError, index, key, step, ticket].some((asked) => asked !== undefined) || hasTimeOption(options);
 }
 
 /** Builds the timeline with the reducer given by `--with`, and adds a preface if that diverges from the recording. */
-function timelineOf(
+function loadTimeline(
   recordings: readonly OpenRecording[],
   options: ExplainOptions,
   output: Output,
 ): TaskEither<Problem, PrefacedTimeline> {
   const { with: other } = options;
   // For small recordings, hashing the payloads costs more than keeping them.
-  const withoutPayloads = !asksForCommands(options) && bytesOf(recordings) > LARGE_RECORDING_BYTES;
+  const withoutPayloads = !needsPayloads(options) && remainingBytes(recordings) > LARGE_RECORDING_BYTES;
   const plain = (timeline: Timeline): PrefacedTimeline => ({ timeline, preface: [] });
   if (other === undefined) return pipe(readTimeline(recordings, { withoutPayloads }, output), TE.map(plain));
   return pipe(
@@ -152,7 +154,7 @@ function timelineOf(
         readTimeline(recordings, { step, withoutPayloads }, output),
         TE.map(plain),
         TE.orElse((problem) => {
-          if (!(problem instanceof NotAsRecorded)) return TE.left(problem);
+          if (!(problem instanceof ReplayDiverged)) return TE.left(problem);
           const [why] = problem.message.split("\n");
           const text = `Replayed with ${other}, which diverges from the recording: ${why}`;
           const preface = [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }];
@@ -167,7 +169,7 @@ function timelineOf(
 }
 
 /** Loads the `--data` module. Its default export is tried before the RaftKV describer. */
-function describerIn(specifier: string): TaskEither<Problem, DescribeOptions> {
+function loadDescriber(specifier: string): TaskEither<Problem, DescribeOptions> {
   return pipe(
     loadModule(specifier),
     TE.map((module) => module.default),
@@ -190,7 +192,7 @@ function isFunction(value: unknown): value is (data: Uint8Array) => unknown {
   return typeof value === "function";
 }
 
-function linesOf(chapters: readonly Chapter[]): readonly string[] {
+function formatChapters(chapters: readonly Chapter[]): readonly string[] {
   return chapters.flatMap(({ sentences, title }, i) => {
     const lines = linesOfSentences(sentences);
     if (title === "") return lines;

@@ -10,8 +10,8 @@ import type { DescribeOptions } from "../../replay/explain/describe_entry.ts";
 import { explainClientError } from "../../replay/explain/client_error.ts";
 import { explainIndex, knowsIndex } from "../../replay/explain/entry.ts";
 import { explainKey } from "../../replay/explain/key.ts";
-import { type KeyWrites, similarKeys, writesOf } from "../../replay/explain/key_writes.ts";
-import { explainLeadership, explainTerm, termsIn } from "../../replay/explain/leadership.ts";
+import { findKeyWrites, type KeyWrites, similarKeys } from "../../replay/explain/key_writes.ts";
+import { activeTerms, explainLeadership, explainTerm } from "../../replay/explain/leadership.ts";
 import { explainFindings } from "../../replay/findings/explain_findings.ts";
 import { explainOddities } from "../../replay/explain/anomalies.ts";
 import type { Sentence } from "../../replay/explain/sentence.ts";
@@ -21,11 +21,11 @@ import { explainTicket, stepsWithTicket } from "../../replay/explain/ticket.ts";
 import { many } from "../../replay/timeline/describe.ts";
 import { describeReport, type LogReport as SafetyReport } from "../../replay/message_log/report.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { extentOf, extentText, type TimeRange } from "../../replay/explain/times.ts";
+import { formatExtent, type TimeRange, timeRangeOf } from "../../replay/explain/times.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
-import { asksForTime, chosenTime, rangeInWords, type TimeOptions } from "./chosen_time.ts";
+import { formatTimeRange, hasTimeOption, resolveTimeRange, type TimeOptions } from "./chosen_time.ts";
 import { NotFound } from "./failures.ts";
 import type { LogReport } from "./read_logs.ts";
 import type { ExplainOptions } from "./options.ts";
@@ -38,18 +38,18 @@ export interface Chapter {
 }
 
 /** Answers a query for a key, error, index, term, step or ticket. Returns null if there is no such query. */
-export function answerTo(
+export function answerQuery(
   timeline: Timeline,
   options: ExplainOptions,
   words: DescribeOptions,
 ): Either<Problem, readonly Chapter[]> | null {
   const { clientError, index, key, node, step, term, ticket } = options;
   if (clientError !== undefined) {
-    return pipe(requestOf(timeline, clientError, words), E.map((chapter) => [chapter]));
+    return pipe(clientErrorChapters(timeline, clientError, words), E.map((chapter) => [chapter]));
   }
   if (key !== undefined) {
     return pipe(
-      writesOfKey(timeline, { ...options, key }, words),
+      keyChapters(timeline, { ...options, key }, words),
       E.map((found) => [{ title: `Key ${found.key}`, sentences: explainKey(timeline, found, words) }]),
     );
   }
@@ -58,19 +58,19 @@ export function answerTo(
     return E.right([{ title: `Index ${index}`, sentences: explainIndex(timeline, index, words) }]);
   }
   if (term !== undefined) {
-    const terms = termsIn(timeline);
+    const terms = activeTerms(timeline);
     if (!terms.includes(term)) return E.left(termNotFound(term, terms));
     return E.right([{ title: "", sentences: explainTerm(timeline, term) }]);
   }
   if (step !== undefined) {
     return pipe(
-      numberOf(timeline, step),
+      resolveStep(timeline, step),
       E.map((number) => [{ title: "", sentences: explainStep(timeline, number, words) }]),
     );
   }
   if (ticket !== undefined) {
     return pipe(
-      stepsOf(timeline, ticket, node),
+      findTicketSteps(timeline, ticket, node),
       E.map((steps) => [{ title: "", sentences: explainTicket(timeline, steps, words) }]),
     );
   }
@@ -81,7 +81,7 @@ export function answerTo(
 const MAX_TERMS = 6;
 
 /** The overview of a timeline or time range, starting with the findings and related log messages. */
-export function overviewOf(
+export function buildOverview(
   timeline: Timeline,
   { findings, logs, range }: {
     readonly findings: readonly Finding[];
@@ -100,7 +100,7 @@ export function overviewOf(
     ]
     : [
       {
-        title: rangeInWords(range, timeline),
+        title: formatTimeRange(range, timeline),
         sentences: explainRange(timeline, range, words, { findings, elsewhere: logs?.elsewhere }),
       },
       rest,
@@ -112,7 +112,7 @@ export function overviewOf(
  * Adds the safety check of message logs to an explanation. Findings and anomalies assume that correct reducers sent the
  * messages, so the overview omits them for a log that is foreign or violates Raft.
  */
-export function withSafety(
+export function withSafetyReport(
   chapters: readonly Chapter[],
   reports: readonly SafetyReport[],
   isOverview: boolean,
@@ -134,14 +134,14 @@ export function withSafety(
 }
 
 /** The writes to a key, optionally filtered by index or time. */
-function writesOfKey(
+function keyChapters(
   timeline: Timeline,
   { index, key, ...options }: Pick<ExplainOptions, "index"> & TimeOptions & { readonly key: string },
   words: DescribeOptions,
 ): Either<Problem, KeyWrites> {
-  const range = asksForTime(options) ? chosenTime(timeline, options) : E.right(null);
+  const range = hasTimeOption(options) ? resolveTimeRange(timeline, options) : E.right(null);
   if (E.isLeft(range)) return range;
-  const found = writesOf(timeline, key, words);
+  const found = findKeyWrites(timeline, key, words);
   const { leftOut, writes } = found;
   const chosen = writes.filter(({ at, id }) =>
     (index === undefined || id?.index === index) &&
@@ -149,7 +149,7 @@ function writesOfKey(
   );
   if (chosen.length > 0) return E.right({ ...found, writes: chosen });
   if (writes.length > 0) {
-    const where = range.right === null ? `at index ${index}` : `from ${rangeInWords(range.right, timeline)}`;
+    const where = range.right === null ? `at index ${index}` : `from ${formatTimeRange(range.right, timeline)}`;
     return notFound(`--key: ${found.key} is not written ${where}. Use --key alone to list all its writes.`);
   }
   if (leftOut > 0) {
@@ -166,7 +166,7 @@ function writesOfKey(
 }
 
 /** Explains a client's request, identified by its error message. */
-function requestOf(timeline: Timeline, text: string, words: DescribeOptions): Either<Problem, Chapter> {
+function clientErrorChapters(timeline: Timeline, text: string, words: DescribeOptions): Either<Problem, Chapter> {
   const { clues, meaning, sentences } = explainClientError(timeline, text, words);
   if (sentences.length > 0) return E.right({ title: `Found by ${clues.join(", ")}`, sentences });
   const said = meaning === "" ? "" : `${meaning.replace(/ The recordings say:$/, "")} `;
@@ -176,24 +176,24 @@ function requestOf(timeline: Timeline, text: string, words: DescribeOptions): Ei
         "use --key or --at.",
     );
   }
-  const extent = extentOf(timeline);
-  const whole = extent === null ? "" : `, which run ${extentText(extent)}`;
+  const extent = timeRangeOf(timeline);
+  const whole = extent === null ? "" : `, which run ${formatExtent(extent)}`;
   return notFound(`--client-error: ${said}Nothing matches ${clues.join(", ")} in these recordings${whole}.`);
 }
 
 const MAX_SIMILAR_KEYS = 5;
 
 /** Resolves `--step`: `12` is a timeline step, and `2:12` is step 12 in the latest run of node 2 that has one. */
-function numberOf(timeline: Timeline, text: string): Either<Problem, number> {
+function resolveStep(timeline: Timeline, text: string): Either<Problem, number> {
   const [, node, step] = /^(?:(\d+):)?(\d+)$/.exec(text) ?? [];
   if (step === undefined) return E.left(new BadInput(`--step: "${text}" is neither a step nor <node>:<step>.`));
   const number = Number(step);
-  if (node !== undefined) return ofNode(timeline, Number(node), number);
+  if (node !== undefined) return resolveNodeStep(timeline, Number(node), number);
   if (number >= 1 && number <= timeline.length) return E.right(number);
   return notFound(`--step: there is no step ${number}; these recordings contain steps 1 to ${timeline.length}.`);
 }
 
-function ofNode(timeline: Timeline, node: number, step: number): Either<Problem, number> {
+function resolveNodeStep(timeline: Timeline, node: number, step: number): Either<Problem, number> {
   const runs = timeline.runs.filter((run) => run.node === node);
   if (runs.length === 0) {
     return notFound(`--step: there is no node ${node}; these are recordings of ${nodesInWords(timeline.nodes)}.`);
@@ -212,7 +212,11 @@ function ofNode(timeline: Timeline, node: number, step: number): Either<Problem,
 }
 
 /** The steps that submitted `ticket`, optionally on one node. */
-function stepsOf(timeline: Timeline, ticket: number, node: number | undefined): Either<Problem, readonly number[]> {
+function findTicketSteps(
+  timeline: Timeline,
+  ticket: number,
+  node: number | undefined,
+): Either<Problem, readonly number[]> {
   if (node !== undefined && !timeline.nodes.includes(node)) {
     return notFound(`--node: there is no node ${node}; these are recordings of ${nodesInWords(timeline.nodes)}.`);
   }

@@ -39,7 +39,7 @@ function exportAsDiagram(options: ExportOptions, output: Output): TaskEither<Pro
     TE.flatMap((recordings) =>
       pipe(
         readTimeline(recordings, {}, output),
-        TE.flatMapEither((timeline) => diagramOf(timeline, options)),
+        TE.flatMapEither((timeline) => buildDiagram(timeline, options)),
         TE.tap((lines) =>
           out === undefined ? TE.right(undefined) : writeFile(out, `${lines.join("\n")}\n`, recordings)
         ),
@@ -47,7 +47,7 @@ function exportAsDiagram(options: ExportOptions, output: Output): TaskEither<Pro
     ),
     TE.map((lines): ExitCode => {
       if (out !== undefined) {
-        output.out(json ? asJson(out, lines.length) : `${out}: ${lines.length} lines`);
+        output.out(json ? diagramToJson(out, lines.length) : `${out}: ${lines.length} lines`);
       } else if (json) output.out(JSON.stringify({ diagram: lines.join("\n") }));
       else for (const line of lines) output.out(line);
       return 0;
@@ -55,11 +55,11 @@ function exportAsDiagram(options: ExportOptions, output: Output): TaskEither<Pro
   );
 }
 
-function asJson(file: string, lines: number): string {
+function diagramToJson(file: string, lines: number): string {
   return JSON.stringify({ exported: [{ file, lines }] });
 }
 
-function diagramOf(timeline: Timeline, { from = 1, toStep }: ExportOptions): Either<Problem, readonly string[]> {
+function buildDiagram(timeline: Timeline, { from = 1, toStep }: ExportOptions): Either<Problem, readonly string[]> {
   const to = toStep ?? from + DEFAULT_DIAGRAM_STEPS - 1;
   if (to < from) {
     return E.left(new BadInput(`--to-step: step ${to} is before step ${from}, the first step of the diagram.`));

@@ -8,20 +8,20 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { exportLines } from "../../replay/recording/export_jsonl.ts";
-import { logOfTimeline } from "../../replay/message_log/export_log.ts";
+import { timelineToLog } from "../../replay/message_log/export_log.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 import { checkInputs } from "./inputs_only.ts";
-import { bytesOf, openNodes, readTimeline } from "./open_nodes.ts";
+import { openNodes, readTimeline, remainingBytes } from "./open_nodes.ts";
 import type { ExportOptions } from "./options.ts";
 import { cannotWrite, prepareOutputPath } from "./output_files.ts";
-import { Unfinished } from "./unfinished.ts";
+import { UnfinishedRuns } from "./unfinished.ts";
 
 /** One exported file. */
-interface Exported {
+interface ExportedFile {
   readonly name: string;
   readonly file: string;
   readonly lines: number;
@@ -32,7 +32,7 @@ export function exportAsLines(
   { json, out, paths, run }: ExportOptions,
   output: Output,
 ): TaskEither<Problem, ExitCode> {
-  const unfinished = new Unfinished();
+  const unfinished = new UnfinishedRuns();
   return pipe(
     openNodes(paths, output, { run }),
     TE.map((recordings) => unfinished.in(recordings)),
@@ -58,7 +58,7 @@ export function exportAsLog(
       pipe(readTimeline(recordings, {}, output), TE.map((timeline) => ({ recordings, timeline })))
     ),
     TE.flatMap(({ recordings, timeline }) => {
-      const lines = logOfTimeline(timeline, !recordings.some(({ sequenced }) => sequenced));
+      const lines = timelineToLog(timeline, !recordings.some(({ sequenced }) => sequenced));
       if (out === undefined) return attempt(() => printLines(lines, output));
       return pipe(
         prepareOutputPath(out, recordings),
@@ -73,25 +73,25 @@ export function exportAsLog(
 }
 
 /** Writes the lines of the only recording to the output. */
-function print(recordings: readonly OpenRecording[], output: Output): TaskEither<Problem, readonly Exported[]> {
+function print(recordings: readonly OpenRecording[], output: Output): TaskEither<Problem, readonly ExportedFile[]> {
   if (recordings.length > 1) {
     return TE.left(
       new BadInput(`Exporting ${recordings.length} recordings requires an output directory. Pass one with --out.`),
     );
   }
   const watching = { ...output, terminal: output.terminal && output.prints !== true };
-  return withProgress(watching, bytesOf(recordings), (bar) =>
+  return withProgress(watching, remainingBytes(recordings), (bar) =>
     attempt(async () => {
       const count = { bytes: 0 };
-      await printLines(exportLines(recordings[0].records(count)), output, progressOf(bar, count));
+      await printLines(exportLines(recordings[0].records(count)), output, progressCallback(bar, count));
       return [];
     }));
 }
 
 /** Lines in batches. */
-type Lines = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
+type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
 
-async function printLines(lines: Lines, output: Output, progress?: LinesWritten): Promise<void> {
+async function printLines(lines: LineBatches, output: Output, progress?: OnLinesWritten): Promise<void> {
   for await (const some of lines) {
     some.forEach(output.out);
     await progress?.(some.length);
@@ -102,12 +102,12 @@ function exportAll(
   recordings: readonly OpenRecording[],
   out: string,
   output: Output,
-): TaskEither<Problem, readonly Exported[]> {
+): TaskEither<Problem, readonly ExportedFile[]> {
   const files: string[] = [];
-  for (const { name } of recordings) files.push(recordings.length === 1 ? out : fileIn(out, name, files));
-  return withProgress(output, bytesOf(recordings), (bar) => {
+  for (const { name } of recordings) files.push(recordings.length === 1 ? out : uniqueOutputPath(out, name, files));
+  return withProgress(output, remainingBytes(recordings), (bar) => {
     const count = { bytes: 0 };
-    const progress = progressOf(bar, count);
+    const progress = progressCallback(bar, count);
     return pipe(
       recordings,
       TE.traverseSeqArrayWithIndex((i, { name, records }) =>
@@ -122,18 +122,18 @@ function exportAll(
 }
 
 /** Called with the number of lines just written. */
-type LinesWritten = (lines: number) => Promise<void>;
+type OnLinesWritten = (lines: number) => Promise<void>;
 
-function progressOf(bar: Progress, count: { readonly bytes: number }): LinesWritten {
+function progressCallback(bar: Progress, count: { readonly bytes: number }): OnLinesWritten {
   let written = 0;
   return (lines) => bar.update(count.bytes, written += lines);
 }
 
 /** Writes lines to a file, gzipped if its name ends in `.gz`. Returns the line count. */
 function writeLines(
-  lines: Lines,
+  lines: LineBatches,
   path: string,
-  progress: LinesWritten,
+  progress: OnLinesWritten,
 ): TaskEither<Problem, number> {
   return pipe(
     TE.tryCatch(() => Deno.create(path), cannotWrite(path)),
@@ -152,9 +152,9 @@ function writeLines(
 
 async function writeTo(
   file: Deno.FsFile,
-  lines: Lines,
+  lines: LineBatches,
   isCompressed: boolean,
-  progress: LinesWritten,
+  progress: OnLinesWritten,
 ): Promise<number> {
   const text = new TransformStream<string, string>();
   const encoded = text.readable.pipeThrough(new TextEncoderStream());
@@ -179,7 +179,7 @@ async function writeTo(
 }
 
 /** A path in `folder` named after the recording, with a numeric suffix if that name is taken. */
-function fileIn(folder: string, name: string, taken: readonly string[]): string {
+function uniqueOutputPath(folder: string, name: string, taken: readonly string[]): string {
   const base = name.replace(/^.*[/\\]/, "").replace(/\.jsonl(\.gz)?$/, "");
   for (let number = 1;; number++) {
     const file = `${folder}/${base}${number === 1 ? "" : `-${number}`}.jsonl`;

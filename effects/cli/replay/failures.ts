@@ -8,7 +8,7 @@ import type { Problem } from "../../runtime/problem.ts";
 import { Failure } from "../exit_code.ts";
 
 /** The replay diverges from the recording, so the command cannot continue. */
-export class NotAsRecorded extends Failure {
+export class ReplayDiverged extends Failure {
   override name = "NotAsRecorded";
 }
 
@@ -20,5 +20,5 @@ export class NotFound extends Failure {
 /** Converts a {@linkcode Disagreement} to a failure with `hint` appended. Other problems are unchanged. */
 export function withHint(hint: string): (problem: Problem) => Problem {
   return (problem) =>
-    problem instanceof Disagreement ? new NotAsRecorded(`${problem.message}\n  ${hint}`, problem.place) : problem;
+    problem instanceof Disagreement ? new ReplayDiverged(`${problem.message}\n  ${hint}`, problem.place) : problem;
 }

@@ -21,12 +21,12 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { type ClusterEdits, clusterEdits, nodeEdits } from "./fork_edits.ts";
+import { type ClusterEdits, parseClusterEdits, parseNodeEdits } from "./fork_edits.ts";
 import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ForkOptions } from "./options.ts";
 import { checkInputs } from "./inputs_only.ts";
-import { makeFolder, writeFile } from "./output_files.ts";
-import { chosenRun, readNode, runOption, withSteps } from "./runs.ts";
+import { makeDirectory, writeFile } from "./output_files.ts";
+import { readNode, runOption, selectRun, withStepProgress } from "./runs.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 
 /** Runs `fork`. Exits with 1 if the recordings do not replay, and with 2 for invalid input. */
@@ -55,25 +55,25 @@ function forkNode(
 ): TaskEither<Problem, readonly string[]> {
   const { at, json, out } = options;
   return pipe(
-    TE.fromEither(nodeEdits(options)),
+    TE.fromEither(parseNodeEdits(options)),
     TE.map((edits) => ({ edits })),
     TE.bindW("read", () => readNode(recording, output)),
-    TE.bindW("run", ({ read }) => TE.fromEither(chosenRun(read, segment, at))),
+    TE.bindW("run", ({ read }) => TE.fromEither(selectRun(read, segment, at))),
     TE.bindW("forked", ({ edits, run }) => TE.fromEither(attemptEdit(() => forkRun(run, edits)))),
-    TE.bindW("lines", ({ forked }) => writtenAs(forked, output)),
+    TE.bindW("lines", ({ forked }) => serializeRun(forked, output)),
     TE.flatMap(({ forked: { before, inputs }, lines, read: { name } }) => {
       if (out === undefined) return TE.right(lines);
       const steps = before + inputs.length;
       const said = json
         ? JSON.stringify({ file: out, steps, at })
         : `${out}: ${steps} steps, identical to ${name} up to step ${at}`;
-      return pipe(writeFile(out, textOf(lines), [recording]), TE.map(() => [said]));
+      return pipe(writeFile(out, joinLines(lines), [recording]), TE.map(() => [said]));
     }),
   );
 }
 
-function writtenAs(run: Run, output: Output): TaskEither<Problem, readonly string[]> {
-  return withSteps(run.inputs.length, output, (step) => TE.fromIO(() => linesOfRuns([run], step)));
+function serializeRun(run: Run, output: Output): TaskEither<Problem, readonly string[]> {
+  return withStepProgress(run.inputs.length, output, (step) => TE.fromIO(() => linesOfRuns([run], step)));
 }
 
 /** Forks a cluster and returns the output lines. */
@@ -84,18 +84,22 @@ function forkCluster(
   output: Output,
 ): TaskEither<Problem, readonly string[]> {
   const { at, json, out } = options;
-  if (segment !== undefined) return refused("--run requires a single recording, but several were given.");
+  if (segment !== undefined) return badInput("--run requires a single recording, but several were given.");
   if (out === undefined) {
-    return refused("Forking several recordings requires an output directory. Pass one with --out.");
+    return badInput("Forking several recordings requires an output directory. Pass one with --out.");
   }
   return pipe(
-    TE.fromEither(clusterEdits(options)),
+    TE.fromEither(parseClusterEdits(options)),
     TE.map((edits) => ({ edits })),
     TE.tap(() => checkInputs(recordings)),
     TE.bindW("timeline", () => readTimeline(recordings, {}, output)),
     // Steps after the fork are simulated, and then all steps are replayed for writing.
     TE.flatMap(({ edits, timeline }) =>
-      withSteps(2 * timeline.length - at, output, (step) => writeFork({ timeline, edits, step, out, recordings }))
+      withStepProgress(
+        2 * timeline.length - at,
+        output,
+        (step) => writeFork({ timeline, edits, step, out, recordings }),
+      )
     ),
     TE.map(({ files, forked }) => json ? [JSON.stringify(toJson(forked, files, at))] : describe(forked, files, at)),
   );
@@ -117,13 +121,13 @@ interface WrittenFork {
 function writeFork({ edits, out, recordings, step, timeline }: ForkParts): TaskEither<Problem, WrittenFork> {
   return pipe(
     TE.fromEither(attemptEdit(() => forkTimeline(timeline, edits, { step }))),
-    TE.tap(() => makeFolder(out)),
+    TE.tap(() => makeDirectory(out)),
     TE.flatMap((forked) =>
       pipe(
         [...runsOfFork(timeline, forked)].sort(([a], [b]) => a - b),
         TE.traverseSeqArray(([node, runs]) => {
           const file = `${out}/${node}.jsonl`;
-          return pipe(writeFile(file, textOf(linesOfRuns(runs, step)), recordings), TE.map(() => file));
+          return pipe(writeFile(file, joinLines(linesOfRuns(runs, step)), recordings), TE.map(() => file));
         }),
         TE.map((files) => ({ files, forked })),
       )
@@ -159,7 +163,7 @@ function describe(
   ];
 }
 
-function textOf(lines: readonly string[]): string {
+function joinLines(lines: readonly string[]): string {
   return `${lines.join("\n")}\n`;
 }
 
@@ -170,6 +174,6 @@ function attemptEdit<A>(work: () => A): Either<Problem, A> {
   });
 }
 
-function refused(why: string): TaskEither<Problem, never> {
+function badInput(why: string): TaskEither<Problem, never> {
   return TE.left(new BadInput(why));
 }

@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
-import { messageIn } from "../../replay/message_log/any_message.ts";
+import { decodeAnyMessage } from "../../replay/message_log/any_message.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 import type { ForkOptions } from "./options.ts";
@@ -25,13 +25,13 @@ export type NodeEdits = Edits<Message>;
 
 export type ClusterEdits = Edits<{ readonly node: NodeId; readonly message: Message }>;
 
-export function nodeEdits(options: ForkOptions): Either<Problem, NodeEdits> {
-  return editsWith(options, (json) => readMessage("--insert", json));
+export function parseNodeEdits(options: ForkOptions): Either<Problem, NodeEdits> {
+  return parseEdits(options, (json) => readMessage("--insert", json));
 }
 
 /** For a cluster, an inserted message is prefixed with its receiver: `2:{…}`. */
-export function clusterEdits(options: ForkOptions): Either<Problem, ClusterEdits> {
-  return editsWith(options, (text) => {
+export function parseClusterEdits(options: ForkOptions): Either<Problem, ClusterEdits> {
+  return parseEdits(options, (text) => {
     const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? [];
     if (json === undefined) {
       return refused(`--insert: for several recordings, write the node and the message, as in 2:{…}: ${text}`);
@@ -40,7 +40,7 @@ export function clusterEdits(options: ForkOptions): Either<Problem, ClusterEdits
   });
 }
 
-function editsWith<Insert>(
+function parseEdits<Insert>(
   { at, drop = [], edit, insert }: ForkOptions,
   readInsert: (text: string) => Either<Problem, Insert>,
 ): Either<Problem, Edits<Insert>> {
@@ -62,7 +62,7 @@ function readEdit(text: string): Either<Problem, readonly [number, Message]> {
 function readMessage(option: string, text: string): Either<Problem, Message> {
   return pipe(
     E.tryCatch((): unknown => JSON.parse(text), (error) => `invalid JSON (${reasonOf(error)})`),
-    E.flatMap((value) => pipe(messageIn(value), E.mapLeft((why) => `invalid message (${why})`))),
+    E.flatMap((value) => pipe(decodeAnyMessage(value), E.mapLeft((why) => `invalid message (${why})`))),
     E.mapLeft((why) => new BadInput(`${option}: ${why}: ${text}`)),
   );
 }

@@ -15,8 +15,8 @@ import {
   addReport,
   type Disagreement,
   emptyReport,
-  excesses,
-  isGood,
+  exclusionLimitErrors,
+  isPassing,
   type Report,
   type Summary,
   type Tally,
@@ -28,13 +28,13 @@ import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 
 /** The results for all files. */
-export interface Judgement {
+export interface ConformanceResult {
   readonly files: readonly { readonly file: string; readonly report: Report }[];
   readonly total: Report;
   readonly seconds: number;
 }
 
-export interface JudgeOptions {
+export interface ConformanceOptions {
   /** Print one JSON object instead of text. */
   readonly json?: boolean;
   /** Default: the core's reducer. */
@@ -42,11 +42,11 @@ export interface JudgeOptions {
 }
 
 /** Checks `files` and prints the results, followed by the lines from `extra`. */
-export function judge(
+export function checkConformance(
   files: readonly string[],
-  { json, step }: JudgeOptions,
+  { json, step }: ConformanceOptions,
   output: Output,
-  extra: (judgement: Judgement) => readonly string[] = () => [],
+  extra: (judgement: ConformanceResult) => readonly string[] = () => [],
 ): TaskEither<Problem, ExitCode> {
   return pipe(
     attempt(() => Promise.all(files.map(checkFile))), // report a missing file before any other output
@@ -54,23 +54,23 @@ export function judge(
       withProgress(
         output,
         sizes.reduce((sum, size) => sum + size, 0),
-        (bar) => attempt(() => judgeAll(files, step, bar, (line) => json || output.out(line))),
+        (bar) => attempt(() => checkFiles(files, step, bar, (line) => json || output.out(line))),
       )
     ),
     TE.map((judgement): ExitCode => {
       if (json) output.out(JSON.stringify(toJson(judgement)));
       else for (const line of [...conclusion(judgement), ...extra(judgement)]) output.out(line);
-      return isGood(judgement.total) ? 0 : 1;
+      return isPassing(judgement.total) ? 0 : 1;
     }),
   );
 }
 
-async function judgeAll(
+async function checkFiles(
   files: readonly string[],
   step: StepFunction | undefined,
   bar: Progress,
   say: (line: string) => void,
-): Promise<Judgement> {
+): Promise<ConformanceResult> {
   const started = performance.now();
   const total = emptyReport();
   const judged: { file: string; report: Report }[] = [];
@@ -99,7 +99,7 @@ function describeTally({ total, agree, excluded, disagree }: Tally, of?: string)
   return `${total}${of === undefined ? "" : ` ${of}`}, ${agree} agree, ${excluded} excluded, ${disagree} disagree`;
 }
 
-function conclusion({ total }: Judgement): readonly string[] {
+function conclusion({ total }: ConformanceResult): readonly string[] {
   const { samples, exclusions, transitions, ready, init } = total;
   const lines = samples.flatMap(describeDisagreement);
   if (exclusions.size > 0) {
@@ -109,7 +109,7 @@ function conclusion({ total }: Judgement): readonly string[] {
       lines.push(`${String(count).padStart(8)}  ${name.padEnd(14)}  only in ${kind} runs: ${reason}`);
     }
   }
-  for (const excess of excesses(total)) lines.push("", `Too many transitions are excluded: ${excess}`);
+  for (const excess of exclusionLimitErrors(total)) lines.push("", `Too many transitions are excluded: ${excess}`);
   const all = lines.length > 0 ? [...lines, ""] : lines;
   return [
     ...all,
@@ -135,14 +135,14 @@ function show(value: unknown, limit: number): string {
   return text.length > limit ? `${text.slice(0, limit)}…` : text;
 }
 
-function toJson({ files, total, seconds }: Judgement): unknown {
+function toJson({ files, total, seconds }: ConformanceResult): unknown {
   const tallies = ({ transitions, ready, init }: Report) => ({ transitions, ready, init });
   return {
     violations: [],
     files: files.map(({ file, report }) => ({ file, ...tallies(report) })),
     total: tallies(total),
     exclusions: Object.fromEntries(total.exclusions),
-    excesses: excesses(total),
+    excesses: exclusionLimitErrors(total),
     disagreements: total.samples,
     summary: summaryToJson(total.summary),
     seconds,

@@ -12,7 +12,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 
 /** What a module exports, by name. */
-export type Exports = Readonly<Record<string, unknown>>;
+export type ModuleExports = Readonly<Record<string, unknown>>;
 
 /** Whether an argument is a URL or package name. A one-letter scheme is a Windows drive. */
 export function isModuleSpecifier(text: string): boolean {
@@ -20,10 +20,10 @@ export function isModuleSpecifier(text: string): boolean {
 }
 
 /** Imports a module by its path from the working directory, or by its specifier. */
-export function loadModule(specifier: string): TaskEither<Problem, Exports> {
+export function loadModule(specifier: string): TaskEither<Problem, ModuleExports> {
   const url = isModuleSpecifier(specifier) ? specifier : pathToFileURL(specifier).href;
   return TE.tryCatch(
-    (): Promise<Exports> => import(url),
+    (): Promise<ModuleExports> => import(url),
     (error) => new BadInput(`${specifier}: this module cannot be loaded (${reasonOf(error)}).`),
   );
 }

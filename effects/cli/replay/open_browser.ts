@@ -12,7 +12,7 @@ export function hasDisplay(): boolean {
 
 /** Opens `url`, and returns whether that succeeded. */
 export async function openBrowser(url: string): Promise<boolean> {
-  const [program, ...args] = opener(url);
+  const [program, ...args] = browserCommand(url);
   try {
     const { success } = await new Deno.Command(program, { args, stdin: "null", stdout: "null", stderr: "null" })
       .output();
@@ -22,7 +22,7 @@ export async function openBrowser(url: string): Promise<boolean> {
   }
 }
 
-function opener(url: string): readonly string[] {
+function browserCommand(url: string): readonly string[] {
   switch (Deno.build.os) {
     case "darwin":
       return ["open", url];

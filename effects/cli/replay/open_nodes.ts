@@ -17,7 +17,7 @@ import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 import { withHint } from "./failures.ts";
-import { Unfinished } from "./unfinished.ts";
+import { UnfinishedRuns } from "./unfinished.ts";
 
 export interface OpenNodesOptions {
   /** The run to read from an etcd conformance recording. */
@@ -42,7 +42,7 @@ export function openAll(
   return pipe(
     attempt(() => Promise.all(found.map(sizeOf))),
     TE.flatMap((sizes) =>
-      withProgress(output, sum(sizes), (bar) => openFound(found, { verify, count: countingOn(bar) }))
+      withProgress(output, sum(sizes), (bar) => openFound(found, { verify, count: progressCounter(bar) }))
     ),
     TE.mapLeft(withHint(`conform ${found[0].files[0]} shows what differs.`)),
   );
@@ -54,12 +54,12 @@ export function readTimeline(
   options: Pick<TimelineOptions, "step" | "verify" | "withoutPayloads">,
   output: Output,
 ): TaskEither<Problem, Timeline> {
-  const unfinished = new Unfinished();
+  const unfinished = new UnfinishedRuns();
   return pipe(
     withProgress(
       output,
-      bytesOf(recordings),
-      (bar) => () => buildTimeline(unfinished.in(recordings), { ...options, count: countingOn(bar) }),
+      remainingBytes(recordings),
+      (bar) => () => buildTimeline(unfinished.in(recordings), { ...options, count: progressCounter(bar) }),
     ),
     TE.bimap(
       withHint("replay shows what differs, and replay --with <module> tries another reducer version."),
@@ -72,14 +72,14 @@ export function readTimeline(
 }
 
 /** The number of bytes left to read. */
-export function bytesOf(recordings: readonly OpenRecording[]): number {
+export function remainingBytes(recordings: readonly OpenRecording[]): number {
   return sum(recordings.map(({ bytes }) => bytes));
 }
 
 const sum = A.reduce(0, (total: number, size: number) => total + size);
 
 /** A byte counter that updates `bar`. */
-export function countingOn(bar: Progress): ReadCount {
+export function progressCounter(bar: Progress): ReadCount {
   let read = 0;
   return {
     get bytes(): number {

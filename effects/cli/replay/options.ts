@@ -26,9 +26,9 @@ const port: Parser<number> = (text) =>
     wholeNumber({ most: 65_535 })(text),
     E.mapLeft(() => `"${text}" is not a port. Use 1 to 65535, or 0 for any free port`),
   );
-const ofNodes = "recordings of a node or cluster, or a message log";
-const etcdRun = "the run to read from an etcd-io/raft conformance recording";
-const otherVersion = "another reducer version (a path or import specifier)";
+const recordingsHelp = "recordings of a node or cluster, or a message log";
+const etcdRunHelp = "the run to read from an etcd-io/raft conformance recording";
+const otherVersionHelp = "another reducer version (a path or import specifier)";
 
 export const conformOptions = {
   files: argumentList("[files...]", "conformance recordings, optionally gzipped"),
@@ -38,13 +38,13 @@ export const conformOptions = {
 
 export const replayOptions = {
   files: argumentList("[files...]", "message logs (raftfold, TinyKV or etcd) or recordings"),
-  with: optional("<module>", `replay with ${otherVersion}`, text),
+  with: optional("<module>", `replay with ${otherVersionHelp}`, text),
   unfinished: flag("accept runs without an end record (the node crashed or is still running)"),
   json,
 };
 
 export const explainOptions = {
-  files: argumentList("[files...]", `${ofNodes}; optional with --logs`),
+  files: argumentList("[files...]", `${recordingsHelp}; optional with --logs`),
   key: optional(
     "<key>",
     "list the writes to this key, newest first; --index selects one",
@@ -79,8 +79,8 @@ export const explainOptions = {
     "<paths...>",
     "node log files or directories, whose warnings are shown with each finding; put this option after the recordings",
   ),
-  run: optional("<name>", etcdRun, text),
-  with: optional("<module>", `replay the recorded inputs with ${otherVersion}`, text),
+  run: optional("<name>", etcdRunHelp, text),
+  with: optional("<module>", `replay the recorded inputs with ${otherVersionHelp}`, text),
   data: optional(
     "<module>",
     "a module whose default export maps an entry's bytes to a description or null",
@@ -91,13 +91,13 @@ export const explainOptions = {
 
 export const diffOptions = {
   files: argumentList("<files...>", "two recordings or cluster directories, or one with --with"),
-  with: optional("<module>", otherVersion, text),
-  run: optional("<name>", etcdRun, text),
+  with: optional("<module>", otherVersionHelp, text),
+  run: optional("<name>", etcdRunHelp, text),
   json,
 };
 
 export const forkOptions = {
-  files: argumentList("<files...>", ofNodes),
+  files: argumentList("<files...>", recordingsHelp),
   at: required("<s>", "the last unchanged step", number),
   drop: optional("<list>", "comma-separated steps to omit", listOf(number)),
   insert: repeated(
@@ -106,20 +106,20 @@ export const forkOptions = {
     text,
   ),
   edit: repeated("<step=json>", "replace the input of a later step; repeatable", text),
-  run: optional("<run>", `the number of a run's first segment, or ${etcdRun}`, text),
+  run: optional("<run>", `the number of a run's first segment, or ${etcdRunHelp}`, text),
   out: optional("<path>", "the output file (default: standard output), or directory for a cluster", text),
   json: flag("print a JSON summary; requires --out"),
 };
 
 export const shrinkOptions = {
-  files: argumentList("<files...>", ofNodes),
+  files: argumentList("<files...>", recordingsHelp),
   check: optional("<module>", "a module whose default export is the property", text),
   with: optional(
     "<module>",
     "the reducer to check; without --check, it must behave like the built-in one",
     text,
   ),
-  run: optional("<run>", `the number of a run's first segment, or ${etcdRun}`, text),
+  run: optional("<run>", `the number of a run's first segment, or ${etcdRunHelp}`, text),
   tries: withDefault("<n>", "the maximum number of attempts", positive, "20000"),
   out: withDefault("<name>", "write name.jsonl and name_test.ts", text, "shrunk"),
   module: withDefault(
@@ -136,7 +136,7 @@ export const exportOptions = {
   to: withDefault("<form>", "jsonl, log or mermaid", oneOf(["jsonl", "log", "mermaid"]), "jsonl"),
   from: optional("<s>", "the first step of a mermaid diagram (default: 1)", positive),
   toStep: optional("<s>", "the last step of a mermaid diagram (default: 200 steps are drawn)", positive),
-  run: optional("<name>", etcdRun, text),
+  run: optional("<name>", etcdRunHelp, text),
   out: optional(
     "<path>",
     "the output file (default: standard output), or directory for several JSON Lines recordings",
@@ -146,8 +146,8 @@ export const exportOptions = {
 };
 
 export const viewOptions = {
-  files: argumentList("<files...>", ofNodes),
-  run: optional("<name>", etcdRun, text),
+  files: argumentList("<files...>", recordingsHelp),
+  run: optional("<name>", etcdRunHelp, text),
   port: withDefault("<n>", "the port on 127.0.0.1; 0 picks a free one", port, "0"),
   open: flag("open the page in the default browser"),
   follow: flag("follow growing recordings, starting at their newest segments"),

@@ -11,7 +11,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 
 /** Creates a directory and its parents. */
-export function makeFolder(path: string): TaskEither<Problem, void> {
+export function makeDirectory(path: string): TaskEither<Problem, void> {
   return TE.tryCatch(() => Deno.mkdir(path, { recursive: true }), (error) => {
     const isFile = error instanceof Deno.errors.AlreadyExists || error instanceof Deno.errors.NotADirectory;
     return new BadInput(
@@ -26,12 +26,12 @@ export function makeFolder(path: string): TaskEither<Problem, void> {
 export function prepareOutputPath(path: string, recordings: readonly OpenRecording[] = []): TaskEither<Problem, void> {
   const cut = path.lastIndexOf("/");
   return pipe(
-    TE.fromTask(() => isFolder(path)),
+    TE.fromTask(() => isDirectory(path)),
     TE.filterOrElse(
       (isFolder) => !isFolder,
       () => new BadInput(`${path}: this is a directory. Pass a file name to --out.`),
     ),
-    TE.flatMap(() => cut > 0 ? makeFolder(path.slice(0, cut)) : TE.right(undefined)),
+    TE.flatMap(() => cut > 0 ? makeDirectory(path.slice(0, cut)) : TE.right(undefined)),
     TE.flatMap(() => TE.fromTask(() => isOneOf(path, recordings.flatMap(({ files }) => files)))),
     TE.filterOrElse(
       (isRead) => !isRead,
@@ -41,7 +41,7 @@ export function prepareOutputPath(path: string, recordings: readonly OpenRecordi
   );
 }
 
-async function isFolder(path: string): Promise<boolean> {
+async function isDirectory(path: string): Promise<boolean> {
   return path.endsWith("/") || ((await Deno.stat(path).catch(() => null))?.isDirectory ?? false);
 }
 

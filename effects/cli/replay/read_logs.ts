@@ -6,9 +6,9 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { type LogNote, LogNotes, type LogSubject, noteInWords } from "../../replay/explain/log_notes.ts";
+import { formatNote, type LogIncident, type LogNote, LogNotes } from "../../replay/explain/log_notes.ts";
 import { Narrator, type Sentence } from "../../replay/explain/sentence.ts";
-import { extentOf, isDated, type TimeRange } from "../../replay/explain/times.ts";
+import { isDated, type TimeRange, timeRangeOf } from "../../replay/explain/times.ts";
 import type { KnownElsewhere } from "../../replay/findings/explain_findings.ts";
 import { findLogs, readLogLines } from "../../replay/open/log_files.ts";
 import { many } from "../../replay/timeline/describe.ts";
@@ -17,7 +17,7 @@ import { nodesOf } from "../../runtime/findings/concerned.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
-import { asksForTime, chosenTimeIn, type TimeOptions } from "./chosen_time.ts";
+import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./chosen_time.ts";
 
 /** The evidence found in node logs. */
 export interface LogReport {
@@ -37,27 +37,27 @@ export function readLogs(
   paths: readonly string[],
   { findings, range }: { readonly findings: readonly Finding[]; readonly range: TimeRange | null },
 ): TaskEither<Problem, LogReport> {
-  const extent = extentOf(timeline);
+  const extent = timeRangeOf(timeline);
   if (extent === null || !isDated(extent)) {
     return TE.left(new BadInput("--logs: these recordings have no dates, so log lines cannot be matched to them."));
   }
   const whole = range ?? { from: extent.from - MARGIN_MS, to: extent.to + MARGIN_MS };
   return pipe(
-    collectNotes(paths, new LogNotes(findings.map((finding) => subjectOf(finding, extent)), whole)),
-    TE.map(({ files, notes }) => reportOf(notes, files.length, extent)),
+    collectNotes(paths, new LogNotes(findings.map((finding) => toIncident(finding, extent)), whole)),
+    TE.map(({ files, notes }) => buildLogReport(notes, files.length, extent)),
   );
 }
 
 /** Lists the incidents, errors and warnings in the logs at `paths`, for when there is no recording. */
-export function explainLogsAlone(
+export function explainLogsOnly(
   paths: readonly string[],
   options: TimeOptions,
 ): TaskEither<Problem, readonly Sentence[]> {
   const all = collectNotes(paths, new LogNotes([], { from: -Infinity, to: Infinity }));
   // A time without a date can only be resolved once the logs' extent is known, which takes a first pass.
-  const chosen = !asksForTime(options) ? all : pipe(
+  const chosen = !hasTimeOption(options) ? all : pipe(
     all,
-    TE.flatMapEither(({ notes }) => chosenTimeIn(notes.extent, options)),
+    TE.flatMapEither(({ notes }) => resolveTimeRangeIn(notes.extent, options)),
     TE.flatMap((range) => collectNotes(paths, new LogNotes([], range))),
   );
   return pipe(
@@ -65,7 +65,7 @@ export function explainLogsAlone(
     TE.map(({ files, notes: { elsewhere, extent, known } }) => {
       const narrator = new Narrator();
       if (extent === null || elsewhere.length === 0) narrator.say(0, "The logs contain no warnings or errors.");
-      else for (const note of elsewhere) narrator.say(0, noteInWords(note, extent));
+      else for (const note of elsewhere) narrator.say(0, formatNote(note, extent));
       narrator.say(
         0,
         `Read ${many(known, "line")} in ${
@@ -94,7 +94,7 @@ function collectNotes(
   });
 }
 
-function reportOf(notes: LogNotes, files: number, extent: TimeRange): LogReport {
+function buildLogReport(notes: LogNotes, files: number, extent: TimeRange): LogReport {
   const { elsewhere, foreign, known } = notes;
   const incidents = elsewhere.filter(({ finding }) => finding !== null);
   const errors = elsewhere.filter(({ finding, level }) => finding === null && level === "error");
@@ -112,11 +112,11 @@ function reportOf(notes: LogNotes, files: number, extent: TimeRange): LogReport 
 }
 
 function formatNotes(notes: readonly LogNote[], extent: TimeRange): readonly string[] {
-  const lines = notes.slice(0, MAX_LISTED).map((note) => noteInWords(note, extent));
+  const lines = notes.slice(0, MAX_LISTED).map((note) => formatNote(note, extent));
   const more = notes.slice(MAX_LISTED).reduce((sum, { count }) => sum + count, 0);
   return more === 0 ? lines : [...lines, `And ${many(more, "other log line")}.`];
 }
 
-function subjectOf({ cause, from, to }: Finding, extent: TimeRange): LogSubject {
+function toIncident({ cause, from, to }: Finding, extent: TimeRange): LogIncident {
   return { from, to: to ?? extent.to, nodes: nodesOf(cause), finding: cause.type };
 }

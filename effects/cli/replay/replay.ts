@@ -22,12 +22,12 @@ import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import {
   describeDifference,
   describeEvents,
-  describeReplayed,
+  describeReplayResult,
   describeSummary,
   describeUnfinished,
-  type Replayed,
-  replayedToJson,
-  unfinishedIn,
+  type ReplayResult,
+  replayResultToJson,
+  unfinishedRuns,
 } from "./replay_report.ts";
 import { addSummary, emptySummary, type RunSummary } from "../../replay/recording/summary.ts";
 import type { Reducer } from "../../replay/run/run.ts";
@@ -37,7 +37,7 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 import { loadReducer } from "./load_module.ts";
-import { bytesOf } from "./open_nodes.ts";
+import { remainingBytes } from "./open_nodes.ts";
 import type { ReplayOptions } from "./options.ts";
 import { shippedRecordings } from "./recordings.ts";
 import { replayEtcd } from "./replay_etcd.ts";
@@ -46,7 +46,7 @@ import { replayLogs } from "./replay_log.ts";
 /** The replay function for one input format. */
 type ReplayFiles = (options: ReplayOptions, output: Output, step?: Reducer) => TaskEither<Problem, ExitCode>;
 
-const REPLAYS: { readonly [F in FoundRecording["format"]]: ReplayFiles } = {
+const REPLAY_BY_FORMAT: { readonly [F in FoundRecording["format"]]: ReplayFiles } = {
   segments: replayNodes,
   lines: replayNodes,
   etcd: replayEtcd,
@@ -62,7 +62,7 @@ export function replay(options: ReplayOptions, output: Output): TaskEither<Probl
     TE.Do,
     TE.bindW("paths", () => options.files.length > 0 ? TE.right(options.files) : attempt(shippedRecordings)),
     TE.bindW("found", ({ paths }) => findAll(paths)),
-    TE.bindW("replayFiles", ({ found }) => TE.fromEither(replayOf(found))),
+    TE.bindW("replayFiles", ({ found }) => TE.fromEither(selectReplay(found))),
     TE.bindW("step", () => options.with === undefined ? TE.right(undefined) : loadReducer(options.with)),
     TE.flatMap(({ found, replayFiles, step }) =>
       replayFiles({ ...options, files: found.flatMap(({ files }) => files) }, output, step)
@@ -70,8 +70,8 @@ export function replay(options: ReplayOptions, output: Output): TaskEither<Probl
   );
 }
 
-function replayOf(found: readonly FoundRecording[]): Either<Problem, ReplayFiles> {
-  const [first, ...others] = new Set(found.map(({ format }) => REPLAYS[format]));
+function selectReplay(found: readonly FoundRecording[]): Either<Problem, ReplayFiles> {
+  const [first, ...others] = new Set(found.map(({ format }) => REPLAY_BY_FORMAT[format]));
   if (others.length === 0) return E.right(first);
   return E.left(
     new BadInput(
@@ -91,15 +91,17 @@ export function replayNodes(
   return pipe(
     openRecordings(files),
     TE.flatMap((recordings) =>
-      withProgress(output, bytesOf(recordings), (bar) => attempt(() => replayAll(recordings, step, bar, say)))
+      withProgress(output, remainingBytes(recordings), (bar) => attempt(() => replayAll(recordings, step, bar, say)))
     ),
     TE.map(({ replayed, total }): ExitCode => {
       const seconds = (performance.now() - began) / 1000;
       if (json) {
-        output.out(JSON.stringify({ ...replayedToJson(replayed.map(withDetails), total, seconds), violations: [] }));
+        output.out(
+          JSON.stringify({ ...replayResultToJson(replayed.map(withDetails), total, seconds), violations: [] }),
+        );
       }
       for (const line of describeSummary(total, seconds)) say(line);
-      const open = unfinished ? [] : unfinishedIn(replayed);
+      const open = unfinished ? [] : unfinishedRuns(replayed);
       for (const cut of open) output.err(`error: ${describeUnfinished(cut)}`);
       return open.length > 0 || replayed.some(({ differences }) => differences.length > 0) ? 1 : 0;
     }),
@@ -107,7 +109,7 @@ export function replayNodes(
 }
 
 /** The result for one recording, with details of its diverging steps. */
-interface DetailedReplayed extends Replayed {
+interface DetailedReplayResult extends ReplayResult {
   readonly wrong: readonly WrongStep[];
 }
 
@@ -116,9 +118,9 @@ async function replayAll(
   step: Reducer | undefined,
   bar: Progress,
   say: (line: string) => void,
-): Promise<{ readonly replayed: readonly DetailedReplayed[]; readonly total: RunSummary }> {
+): Promise<{ readonly replayed: readonly DetailedReplayResult[]; readonly total: RunSummary }> {
   const total = emptySummary();
-  const replayed: DetailedReplayed[] = [];
+  const replayed: DetailedReplayResult[] = [];
   const count = { bytes: 0 };
   for (const { name, records } of recordings) {
     const replay = new DetailedReplay(step);
@@ -135,15 +137,15 @@ async function replayAll(
     const one = { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong };
     replayed.push(one);
     bar.makeRoom();
-    for (const line of linesOf(one, recordings.length > 1)) say(line);
+    for (const line of formatResult(one, recordings.length > 1)) say(line);
   }
   return { replayed, total };
 }
 
 /** Formats the result for a recording, with its own statistics if it is one of several. */
-function linesOf(replayed: DetailedReplayed, isOneOfSeveral: boolean): readonly string[] {
+function formatResult(replayed: DetailedReplayResult, isOneOfSeveral: boolean): readonly string[] {
   return [
-    ...describeReplayed(replayed),
+    ...describeReplayResult(replayed),
     ...isOneOfSeveral ? describeEvents(replayed.summary).map((line) => `  ${line}`) : [],
     ...replayed.wrong.flatMap((step) => [
       ...describeDifference(step.difference),
@@ -152,6 +154,6 @@ function linesOf(replayed: DetailedReplayed, isOneOfSeveral: boolean): readonly 
   ];
 }
 
-function withDetails({ cuts, name, summary, wrong }: DetailedReplayed): Replayed {
+function withDetails({ cuts, name, summary, wrong }: DetailedReplayResult): ReplayResult {
   return { name, summary, cuts, differences: wrong.map(wrongStepToJson) };
 }

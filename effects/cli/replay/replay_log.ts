@@ -22,8 +22,8 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
 import type { ReplayOptions } from "./options.ts";
-import { describeSummary, replayedToJson } from "./replay_report.ts";
-import { figure } from "./summary_table.ts";
+import { describeSummary, replayResultToJson } from "./replay_report.ts";
+import { formatNumber } from "./summary_table.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
 /** A log is read once to survey it and once to replay it. */
@@ -61,11 +61,13 @@ export function replayLogs(
       for (const { story } of logs) addSummary(total, story.summary);
       const violations = logs.flatMap(({ name, report }) => report.violations.map((one) => ({ ...one, file: name })));
       if (json) {
-        output.out(JSON.stringify({ ...replayedToJson([], total, seconds), recordings: logs.map(toJson), violations }));
+        output.out(
+          JSON.stringify({ ...replayResultToJson([], total, seconds), recordings: logs.map(toJson), violations }),
+        );
       } else {
         // The totals count the reducer's steps, which say nothing about another implementation.
         const totals = logs.some(({ report }) => report.isIllustration) ? [] : describeSummary(total, seconds);
-        for (const line of [...logs.flatMap(linesOf), ...totals]) output.out(line);
+        for (const line of [...logs.flatMap(formatResult), ...totals]) output.out(line);
       }
       return violations.length > 0 || logs.some(({ story }) => story.objections.count > 0) ? 1 : 0;
     }),
@@ -96,7 +98,7 @@ async function foldFile(
   return { name: file, story, report, nodes: [...nodes.values()].filter(({ id }) => active.has(id)) };
 }
 
-function linesOf({ name, nodes, report, story }: FoldedLog): readonly string[] {
+function formatResult({ name, nodes, report, story }: FoldedLog): readonly string[] {
   const verdict = linesOfSentences(describeReport(report)).map((line) => `  ${line}`);
   if (report.isIllustration) return [`${name}: messages to ${nodesInWords(nodes.map(({ id }) => id))}`, ...verdict];
   return [
@@ -112,7 +114,7 @@ function linesOf({ name, nodes, report, story }: FoldedLog): readonly string[] {
 function describeSample({ count, first, last }: EventSample): readonly string[] {
   const tell = ({ line, node, text }: NotableEvent): string => `  line ${line}: node ${node} ${text}`;
   const between = count - first.length - last.length;
-  return [...first.map(tell), ...between > 0 ? [`  … and ${figure(between)} more`] : [], ...last.map(tell)];
+  return [...first.map(tell), ...between > 0 ? [`  … and ${formatNumber(between)} more`] : [], ...last.map(tell)];
 }
 
 function toJson({ name, nodes, report, story }: FoldedLog): object {

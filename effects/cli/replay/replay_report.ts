@@ -7,10 +7,10 @@ import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
 import { describePlace } from "../../replay/recording/record.ts";
 import { type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";
 import { inWords, many } from "../../replay/timeline/describe.ts";
-import { figure, reasonRows, tableOf } from "./summary_table.ts";
+import { formatNumber, formatTable, reasonRows } from "./summary_table.ts";
 
 /** The result for one recording. */
-export interface Replayed {
+export interface ReplayResult {
   readonly name: string;
   readonly summary: RunSummary;
   /** The first difference of each run that has one. */
@@ -20,12 +20,12 @@ export interface Replayed {
 }
 
 /** A summary line, followed by notes about gaps and unfinished runs. */
-export function describeReplayed({ cuts, name, summary, differences }: Replayed): readonly string[] {
+export function describeReplayResult({ cuts, name, summary, differences }: ReplayResult): readonly string[] {
   const { nodes, runs, steps } = summary;
   const verdict = differences.length === 0 ? "as recorded" : "not as recorded";
   return [
     `${name}: node ${[...nodes].join(", ")}, ${many(runs, "run")}, ${many(steps, "step")}, ${verdict}`,
-    ...notes(summary, cuts),
+    ...describeGaps(summary, cuts),
   ];
 }
 
@@ -33,19 +33,19 @@ export function describeReplayed({ cuts, name, summary, differences }: Replayed)
 export function describeSummary(summary: RunSummary, seconds: number): readonly string[] {
   const { firstTerm, lastTerm, campaigns, followings, faults } = summary;
   const rate = Math.round(summary.steps / Math.max(seconds, 0.001));
-  return tableOf([
-    ["runs", `${figure(summary.runs)}, of ${many(summary.nodes.size, "node")}`],
-    ["steps", `${figure(summary.steps)} in ${seconds.toFixed(1)} s: ${figure(rate)} a second`],
-    ["terms", Number.isFinite(firstTerm) ? `${figure(firstTerm)} to ${figure(lastTerm)}` : "none"],
-    ["elections", `${figure(summary.elected)} won`],
+  return formatTable([
+    ["runs", `${formatNumber(summary.runs)}, of ${many(summary.nodes.size, "node")}`],
+    ["steps", `${formatNumber(summary.steps)} in ${seconds.toFixed(1)} s: ${formatNumber(rate)} a second`],
+    ["terms", Number.isFinite(firstTerm) ? `${formatNumber(firstTerm)} to ${formatNumber(lastTerm)}` : "none"],
+    ["elections", `${formatNumber(summary.elected)} won`],
     ...reasonRows("campaigns because of", campaigns),
     ...reasonRows("became follower because of", followings),
     ["commits", `${many(summary.committed, "entry", "entries")}, counted on every node`],
     ["configurations", `${many(summary.configurations, "change")} applied, counted on every node`],
     [
       "snapshots",
-      `${figure(summary.snapshotsMade)} made, ${figure(summary.snapshotsSent)} sent, ` +
-      `${figure(summary.snapshotsInstalled)} installed`,
+      `${formatNumber(summary.snapshotsMade)} made, ${formatNumber(summary.snapshotsSent)} sent, ` +
+      `${formatNumber(summary.snapshotsInstalled)} installed`,
     ],
     ["rejected", many(summary.rejected, "request")],
     ["refused", `${many(summary.refused, "input")} that no correct sender produces`],
@@ -53,33 +53,35 @@ export function describeSummary(summary: RunSummary, seconds: number): readonly 
   ]);
 }
 
-export function replayedToJson(replayed: readonly Replayed[], total: RunSummary, seconds: number): object {
+export function replayResultToJson(replayed: readonly ReplayResult[], total: RunSummary, seconds: number): object {
   return {
     recordings: replayed.map(({ cuts, name, summary, differences }) => {
       return { name, summary: summaryToJson(summary), differences, cuts };
     }),
     total: summaryToJson(total),
     differences: replayed.reduce((sum, { differences }) => sum + differences.length, 0),
-    unfinished: unfinishedIn(replayed).length,
+    unfinished: unfinishedRuns(replayed).length,
     seconds,
   };
 }
 
 /** The unfinished runs whose files may be truncated. */
-export function unfinishedIn(replayed: readonly Replayed[]): readonly CutEnd[] {
+export function unfinishedRuns(replayed: readonly ReplayResult[]): readonly CutEnd[] {
   return replayed.flatMap(({ cuts }) => cuts.filter(({ whole }) => !whole));
 }
 
 /** The error message for an unfinished run. */
 export function describeUnfinished(cut: CutEnd): string {
-  return `${describeCut(cut)}. It has no end record: the node crashed or is still running, or the file is truncated. ` +
+  return `${
+    describeUnfinishedEnd(cut)
+  }. It has no end record: the node crashed or is still running, or the file is truncated. ` +
     "Accept it with --unfinished, or copy the file again.";
 }
 
 /** Only the latest unfinished runs are listed. */
 const MAX_LISTED = 5;
 
-function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly CutEnd[]): readonly string[] {
+function describeGaps({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly CutEnd[]): readonly string[] {
   const lines: string[] = [];
   const unknown = cuts.filter(({ whole }) => !whole);
   const crashed = cut - unknown.length;
@@ -95,7 +97,7 @@ function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly C
   if (unknown.length > MAX_LISTED) {
     lines.push(`    ${many(unknown.length - MAX_LISTED, "earlier run")}; --json lists all of them`);
   }
-  lines.push(...unknown.slice(-MAX_LISTED).map((cut) => `    ${describeCut(cut)}`));
+  lines.push(...unknown.slice(-MAX_LISTED).map((cut) => `    ${describeUnfinishedEnd(cut)}`));
   if (gaps > 0) lines.push(`  the recorder left out ${many(leftOut, "step")} in ${many(gaps, "place")}`);
   if (unreachable > 0) {
     lines.push(`  ${many(unreachable, "step")} precede the first complete keyframe and cannot be replayed`);
@@ -103,7 +105,7 @@ function notes({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly C
   return lines;
 }
 
-function describeCut({ bytes, place, run, steps }: CutEnd): string {
+function describeUnfinishedEnd({ bytes, place, run, steps }: CutEnd): string {
   const what = run === 0 ? "the run that starts here is empty" : `run ${run} stops here, after step ${steps}`;
   const torn = bytes === 0 ? "" : `; ${many(bytes, "byte")} of a torn record follow`;
   return `${describePlace(place)}: ${what}${torn}`;
@@ -124,14 +126,14 @@ export function describeEvents(summary: RunSummary): readonly string[] {
     parts.push(`snapshots: ${snapshotsMade} made, ${snapshotsSent} sent, ${snapshotsInstalled} installed`);
   }
   const reasons = [
-    ...counted("campaigned because of", summary.campaigns),
-    ...counted("became follower because of", summary.followings),
-    ...counted("faults:", summary.faults),
+    ...formatCounts("campaigned because of", summary.campaigns),
+    ...formatCounts("became follower because of", summary.followings),
+    ...formatCounts("faults:", summary.faults),
   ];
   return [parts.join(", "), ...(reasons.length > 0 ? [reasons.join("; ")] : [])];
 }
 
-function counted(title: string, counts: ReadonlyMap<string, number>): readonly string[] {
+function formatCounts(title: string, counts: ReadonlyMap<string, number>): readonly string[] {
   if (counts.size === 0) return [];
   const sorted = [...counts].sort(([, a], [, b]) => b - a);
   return [`${title} ${sorted.map(([reason, count]) => `${inWords(reason)} (${count})`).join(", ")}`];

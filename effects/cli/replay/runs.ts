@@ -17,11 +17,11 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { NotAsRecorded } from "./failures.ts";
-import { Unfinished } from "./unfinished.ts";
+import { ReplayDiverged } from "./failures.ts";
+import { UnfinishedRuns } from "./unfinished.ts";
 
 /** A recording and the runs in it. */
-export interface ReadRecording {
+export interface LoadedRecording {
   readonly name: string;
   readonly runs: readonly Run[];
 }
@@ -38,8 +38,8 @@ export function readNode(
   recording: OpenRecording,
   output: Output,
   options: Pick<ReadRunsOptions, "verify"> = {},
-): TaskEither<Problem, ReadRecording> {
-  const unfinished = new Unfinished();
+): TaskEither<Problem, LoadedRecording> {
+  const unfinished = new UnfinishedRuns();
   const [watched] = unfinished.in([recording]);
   return pipe(
     withProgress(
@@ -57,7 +57,7 @@ export function readNode(
 export function readRuns(
   { name, records }: OpenRecording,
   { progress = () => {}, verify = true }: ReadRunsOptions = {},
-): TaskEither<Problem, ReadRecording> {
+): TaskEither<Problem, LoadedRecording> {
   const collector = new RunCollector();
   const replay = new DetailedReplay();
   const count = { bytes: 0 };
@@ -73,7 +73,7 @@ export function readRuns(
         await progress(count.bytes, steps);
       }
     }),
-    TE.flatMapEither(() => asRecorded(replay)),
+    TE.flatMapEither(() => requireNoDivergence(replay)),
     TE.map(() => ({ name, runs: collector.runs })),
     TE.filterOrElse(
       ({ runs }) => runs.length > 0,
@@ -82,11 +82,11 @@ export function readRuns(
   );
 }
 
-function asRecorded({ wrong: [wrong] }: DetailedReplay): Either<Problem, void> {
+function requireNoDivergence({ wrong: [wrong] }: DetailedReplay): Either<Problem, void> {
   if (wrong === undefined) return E.right(undefined);
   const { difference: { details, place, step } } = wrong;
   const lines = [`${describePlace(place)}: step ${step}: ${details}`, ...describeWrongStep(wrong)];
-  return E.left(new NotAsRecorded(lines.join("\n  "), place));
+  return E.left(new ReplayDiverged(lines.join("\n  "), place));
 }
 
 /** Interprets `--run`: a number is a run's first segment, and anything else names an etcd run. */
@@ -96,8 +96,8 @@ export function runOption(run: string | undefined): { readonly segment?: number;
 }
 
 /** Selects the run that contains step `number`. `wanted`, a run's first segment, is required if several do. */
-export function chosenRun(
-  { name, runs }: ReadRecording,
+export function selectRun(
+  { name, runs }: LoadedRecording,
   wanted: number | undefined,
   number?: number,
 ): Either<Problem, Run> {
@@ -121,7 +121,7 @@ function describeRuns(runs: readonly Run[]): string {
 }
 
 /** Runs `work` with a reducer that advances a progress bar of about `total` steps. */
-export function withSteps<A>(
+export function withStepProgress<A>(
   total: number,
   output: Output,
   work: (step: Reducer) => TaskEither<Problem, A>,
@@ -129,12 +129,12 @@ export function withSteps<A>(
   return withProgress(output, total, (bar) =>
     pipe(
       TE.fromTask(() => bar.ready()),
-      TE.flatMap(() => work(counting(coreStep, (steps) => bar.show(steps, steps)))),
+      TE.flatMap(() => work(countingReducer(coreStep, (steps) => bar.show(steps, steps)))),
     ));
 }
 
 /** Wraps a reducer to report its step count periodically. */
-export function counting(reducer: Reducer, progress: (steps: number) => void): Reducer {
+export function countingReducer(reducer: Reducer, progress: (steps: number) => void): Reducer {
   let steps = 0;
   return (node, message) => {
     if (++steps % PROGRESS_INTERVAL_STEPS === 0) progress(steps);

@@ -29,10 +29,10 @@ import { isModuleSpecifier, loadModule, loadReducer } from "./load_module.ts";
 import { openNodes, readTimeline } from "./open_nodes.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
-import { chosenRun, readNode, runOption } from "./runs.ts";
+import { readNode, runOption, selectRun } from "./runs.ts";
 
 /** The property to violate, and how the generated test imports it. */
-interface Goal {
+interface ShrinkTarget {
   readonly property: Property;
   readonly form: PropertyForm;
   readonly reducer: Reducer | undefined;
@@ -43,16 +43,19 @@ export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEi
   const { files, out } = options;
   const run = runOption(options.run);
   return pipe(
-    goalOf(options),
+    loadTarget(options),
     TE.map((goal) => ({ goal })),
     TE.bindW("recordings", () => openNodes(files, output, { ...run, verify: false })),
     // Validate the output path first, so that a long search is not wasted.
     TE.tap(({ recordings }) =>
-      pipe(TE.fromEither(checkOut(out, recordings)), TE.flatMap(() => prepareOutputPath(`${out}_test.ts`)))
+      pipe(TE.fromEither(checkOutputPath(out, recordings)), TE.flatMap(() => prepareOutputPath(`${out}_test.ts`)))
     ),
-    TE.bindW("scripts", ({ recordings }) => scriptsOf(recordings, run.segment, output)),
+    TE.bindW("scripts", ({ recordings }) => readScripts(recordings, run.segment, output)),
     TE.flatMap(({ goal, scripts }) =>
-      pipe(search(scripts, goal, options, output), TE.flatMap((found) => write(found, goal, options)))
+      pipe(
+        shrinkFirstViolation(scripts, goal, options, output),
+        TE.flatMap((found) => writeResult(found, goal, options)),
+      )
     ),
     TE.map((lines): ExitCode => {
       lines.forEach(output.out);
@@ -62,7 +65,7 @@ export function shrinkRecordings(options: ShrinkOptions, output: Output): TaskEi
 }
 
 /** The output must not overwrite the input. */
-function checkOut(out: string, recordings: readonly OpenRecording[]): Either<Problem, void> {
+function checkOutputPath(out: string, recordings: readonly OpenRecording[]): Either<Problem, void> {
   if (out === "" || out.endsWith("/")) {
     return E.left(new BadInput(`--out: "${out}" is a directory. Add a file name prefix, as in ${out}found.`));
   }
@@ -75,33 +78,33 @@ function checkOut(out: string, recordings: readonly OpenRecording[]): Either<Pro
   return E.left(new BadInput(`${over}: this recording would be overwritten. Choose another name with --out.`));
 }
 
-function goalOf({ check, with: other }: ShrinkOptions): TaskEither<Problem, Goal> {
+function loadTarget({ check, with: other }: ShrinkOptions): TaskEither<Problem, ShrinkTarget> {
   if (check === undefined && other === undefined) {
     return TE.left(new BadInput("Pass a property with --check, or another reducer version with --with."));
   }
   return pipe(
     other === undefined ? TE.right(undefined) : loadReducer(other),
-    TE.flatMap((reducer: Reducer | undefined): TaskEither<Problem, Goal> => {
+    TE.flatMap((reducer: Reducer | undefined): TaskEither<Problem, ShrinkTarget> => {
       if (check === undefined) {
         return TE.right({ property: doesTheSame(reducer ?? coreStep), form: "same", reducer: undefined });
       }
       return pipe(
         loadModule(check),
-        TE.flatMapEither((module) => propertyIn(check, module.default)),
+        TE.flatMapEither((module) => toProperty(check, module.default)),
         TE.map((found) => ({ ...found, reducer })),
       );
     }),
   );
 }
 
-function propertyIn(name: string, value: unknown): Either<Problem, Pick<Goal, "property" | "form">> {
+function toProperty(name: string, value: unknown): Either<Problem, Pick<ShrinkTarget, "property" | "form">> {
   if (isStepCheck(value)) return E.right({ property: () => value, form: "step" });
   if (isFactory(value)) return E.right({ property: value, form: "factory" });
   if (isCheck(value)) return E.right({ property: () => value, form: "check" });
   return E.left(new BadInput(`${name}: its default export is neither a function nor a check.`));
 }
 
-function scriptsOf(
+function readScripts(
   recordings: readonly OpenRecording[],
   segment: number | undefined,
   output: Output,
@@ -119,16 +122,16 @@ function scriptsOf(
   return pipe(
     readNode(recording, output, { verify: false }),
     TE.flatMapEither((read) =>
-      segment === undefined ? E.right(read.runs) : pipe(chosenRun(read, segment), E.map((run) => [run]))
+      segment === undefined ? E.right(read.runs) : pipe(selectRun(read, segment), E.map((run) => [run]))
     ),
     TE.map((runs) => runs.map(scriptOf)),
   );
 }
 
 /** Shrinks the first script that violates the property. */
-function search(
+function shrinkFirstViolation(
   scripts: readonly Script[],
-  { property, reducer }: Goal,
+  { property, reducer }: ShrinkTarget,
   { tries }: ShrinkOptions,
   output: Output,
 ): TaskEither<Problem, Shrunken> {
@@ -150,22 +153,22 @@ function search(
 }
 
 /** Writes the recording and the test, and returns the output lines. */
-function write(
+function writeResult(
   found: Shrunken,
-  { form, reducer }: Goal,
+  { form, reducer }: ShrinkTarget,
   options: ShrinkOptions,
 ): TaskEither<Problem, readonly string[]> {
   const { objection: { sentence }, script, tries } = found;
   const { check = "", json, module, out } = options;
   const runs = runsOfScript(script, reducer);
-  const other = options.with === undefined ? "" : from(out, options.with);
+  const other = options.with === undefined ? "" : relativeSpecifier(out, options.with);
   const test = `${out}_test.ts`;
-  const { core, tools } = modulesOf(from(out, module));
+  const { core, tools } = importSpecifiers(relativeSpecifier(out, module));
   const text = testOf(script, {
     name: `found by shrinking: ${sentence}`,
     core,
     reducer: form === "same" || other === "" ? core : other,
-    property: form === "same" ? other : from(out, check),
+    property: form === "same" ? other : relativeSpecifier(out, check),
     form,
     debugger: tools,
   });
@@ -191,7 +194,7 @@ function write(
 }
 
 /** The import specifiers of the core and the debugger in the package or directory `module`. */
-function modulesOf(module: string): { readonly core: string; readonly tools: string } {
+function importSpecifiers(module: string): { readonly core: string; readonly tools: string } {
   if (!isPath(module)) return { core: `${module}/core`, tools: `${module}/debugger` };
   const folder = module.replace(/\/+$/, "");
   return { core: `${folder}/core/mod.ts`, tools: `${folder}/effects/replay/mod.ts` };
@@ -202,7 +205,7 @@ function isPath(specifier: string): boolean {
 }
 
 /** Rewrites a path relative to the working directory as an import specifier for a file next to `out`. */
-function from(out: string, specifier: string): string {
+function relativeSpecifier(out: string, specifier: string): string {
   if (isModuleSpecifier(specifier)) return specifier;
   const path = relative(dirname(out), specifier).replaceAll(sep, "/");
   // On Windows there is no relative path between drives.

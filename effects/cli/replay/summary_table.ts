@@ -9,7 +9,7 @@ import { inWords } from "../../replay/timeline/describe.ts";
 export type Row = readonly [name: string, text: string];
 
 /** Formats the rows, preceded by a blank line. */
-export function tableOf(rows: readonly Row[]): readonly string[] {
+export function formatTable(rows: readonly Row[]): readonly string[] {
   const width = Math.max(...rows.map(([name]) => name.length));
   return ["", ...rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`)];
 }
@@ -17,10 +17,10 @@ export function tableOf(rows: readonly Row[]): readonly string[] {
 /** A row for each reason, the most frequent first. */
 export function reasonRows(title: string, counts: ReadonlyMap<string, number>): readonly Row[] {
   const sorted = [...counts].sort(([, a], [, b]) => b - a);
-  return sorted.map(([reason, count], i) => [i === 0 ? title : "", `${inWords(reason)}: ${figure(count)}`]);
+  return sorted.map(([reason, count], i) => [i === 0 ? title : "", `${inWords(reason)}: ${formatNumber(count)}`]);
 }
 
 /** Formats a number with thousands separators. */
-export function figure(n: number): string {
+export function formatNumber(n: number): string {
   return n.toLocaleString("en");
 }

@@ -12,7 +12,7 @@ import { many } from "../../replay/timeline/describe.ts";
 const MAX_LISTED = 3;
 
 /** Collects the positions at which unfinished runs stop. */
-export class Unfinished {
+export class UnfinishedRuns {
   readonly #places = new Set<string>();
 
   /** Wraps `recordings` to observe their records as they are read. */

@@ -43,7 +43,7 @@ export function stepDifferences(before: Node, expected: Step, actual: Step): rea
   const states = differencesOf(expected[0], actual[0], "node");
   const outboxes = differencesOf(expected[1], actual[1], "outbox");
   return [
-    ...states.map((difference) => ({ before: at(before, difference.path), ...difference })),
+    ...states.map((difference) => ({ before: valueAtPath(before, difference.path), ...difference })),
     ...outboxes.map((difference) => ({ before: MISSING, ...difference })),
   ];
 }
@@ -101,7 +101,7 @@ function compare(path: string, a: unknown, b: unknown, list: Difference[]): void
       compare(way, name in left ? left[name] : MISSING, name in right ? right[name] : MISSING, list);
     }
   } else {
-    list.push({ path, expected: shown(a), actual: shown(b) });
+    list.push({ path, expected: plainOrMissing(a), actual: plainOrMissing(b) });
   }
 }
 
@@ -110,12 +110,12 @@ function compareLogs(path: string, a: Log, b: Log, list: Difference[]): void {
   compare(`${path}.snapshot`, a.snapshot, b.snapshot, list);
   const last = Math.max(a.last.index, b.last.index);
   for (let index = Math.min(a.first, b.first); index <= last; index++) {
-    const [left, right] = [entryOf(a, index), entryOf(b, index)];
+    const [left, right] = [entryAtIndex(a, index), entryAtIndex(b, index)];
     if (left !== right) compare(`${path}.${index}`, left, right, list);
   }
 }
 
-function entryOf(log: Log, index: number): unknown {
+function entryAtIndex(log: Log, index: number): unknown {
   return index >= log.first && index <= log.last.index ? log.at(index) : MISSING;
 }
 
@@ -147,21 +147,21 @@ function isInflights(value: object): value is Parameters<typeof listInflights>[0
   return "front" in value && "back" in value && "count" in value && "bytes" in value;
 }
 
-function at(node: Node, path: string): unknown {
+function valueAtPath(node: Node, path: string): unknown {
   let value: unknown = node;
   for (const name of path.split(/[.[\]]+/).slice(1)) {
     if (name === "") continue;
-    if (value instanceof Log && name !== "snapshot") value = entryOf(value, Number(name));
+    if (value instanceof Log && name !== "snapshot") value = entryAtIndex(value, Number(name));
     else {
       const open = unwrapOuter(value);
       if (Array.isArray(open)) value = Number(name) < open.length ? open[Number(name)] : MISSING;
       else value = isRecord(open) && name in open ? open[name] : MISSING;
     }
   }
-  return shown(value);
+  return plainOrMissing(value);
 }
 
-function shown(value: unknown): unknown {
+function plainOrMissing(value: unknown): unknown {
   return value === MISSING ? MISSING : plain(value);
 }
 

@@ -52,7 +52,7 @@ export function firstDifference(a: Run, b: Run, reducer: Reducer = coreStep): Fi
   const starts = differencesOf(a.node, b.node, "node");
   if (starts.length > 0) return { what: "start", differences: starts };
   const [left, right] = [stepsOf(a, reducer), stepsOf(b, reducer)];
-  const comparison = new Comparison(a, payloadsOf(a, b));
+  const comparison = new StepComparer(a, commonPayloadMode(a, b));
   for (let number = a.before + 1;; number++) {
     const [one, other] = [left.next(), right.next()];
     if (one.done === true && other.done === true) return null;
@@ -65,9 +65,9 @@ export function firstDifference(a: Run, b: Run, reducer: Reducer = coreStep): Fi
 
 /** Returns the first step of `run` at which `other` diverges from `reducer`, or null. */
 export function reducersDiffer(run: Run, other: Reducer, reducer: Reducer = coreStep): FirstDifference | null {
-  const comparison = new Comparison(run, payloadsOf(run, run));
+  const comparison = new StepComparer(run, commonPayloadMode(run, run));
   for (const step of stepsOf(run, reducer)) {
-    const under = stepUnder(step, other);
+    const under = rerunStep(step, other);
     const found = "what" in under ? under : comparison.compare(step, under);
     if (found !== null) return found;
   }
@@ -76,11 +76,11 @@ export function reducersDiffer(run: Run, other: Reducer, reducer: Reducer = core
 
 /** Repeats a step with `other` and returns the difference, or null. */
 export function stepDiffers(step: RunStep, other: Reducer): DifferentStep | null {
-  const under = stepUnder(step, other);
+  const under = rerunStep(step, other);
   return "what" in under ? under : differenceOf(step, under);
 }
 
-function stepUnder(step: RunStep, other: Reducer): RunStep | Extract<DifferentStep, { readonly what: "error" }> {
+function rerunStep(step: RunStep, other: Reducer): RunStep | Extract<DifferentStep, { readonly what: "error" }> {
   const { before, message, number } = step;
   try {
     const [after, outbox] = other(before, message);
@@ -94,7 +94,7 @@ function stepUnder(step: RunStep, other: Reducer): RunStep | Extract<DifferentSt
  * Compares steps by checksum, and field by field only on a mismatch. A 16-bit checksum misses one difference in 65,536
  * and catches it a step later, so the previous step is compared too.
  */
-class Comparison {
+class StepComparer {
   readonly #checks: readonly [StepChecks, StepChecks];
   #last: readonly [RunStep, RunStep] | null = null;
 
@@ -139,6 +139,6 @@ function outcomeOf({ after, outbox }: { readonly after: Node; readonly outbox: O
 }
 
 /** Payloads that only one of the runs holds cannot be compared. */
-function payloadsOf(a: Run, b: Run): Payloads {
+function commonPayloadMode(a: Run, b: Run): Payloads {
   return a.segment.payloads === "none" || b.segment.payloads === "none" ? "none" : "full";
 }

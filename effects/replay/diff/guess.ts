@@ -39,7 +39,7 @@ export function guess(step: UnknownOutcome): O.Option<Step> {
   let tries = Math.floor(MAX_HASHED_STEPS / (outcomes.length + 1));
   const checkOf = (candidate: Step): number => {
     tries--;
-    return checkAfter(step, candidate);
+    return checksumAfter(step, candidate);
   };
   const find = <A>(candidates: Iterable<A>, fits: (candidate: A) => boolean): A | null => {
     for (const candidate of candidates) {
@@ -48,17 +48,17 @@ export function guess(step: UnknownOutcome): O.Option<Step> {
     }
     return null;
   };
-  const state = find([node, ...states(before, node, message)], (candidate) => {
+  const state = find([node, ...stateVariants(before, node, message)], (candidate) => {
     return checkOf([candidate, outbox]) >>> 16 === check >>> 16;
   });
   if (state === null) return O.none;
-  const effects = find([outbox, ...outboxes(outbox, state)], (candidate) => {
+  const effects = find([outbox, ...outboxVariants(outbox, state)], (candidate) => {
     return (checkOf([state, candidate]) & 0xffff) === (check & 0xffff);
   });
   return effects === null ? O.none : O.some([state, effects]);
 }
 
-function checkAfter({ keyframe, outcomes, payloads }: UnknownOutcome, [node, outbox]: Step): number {
+function checksumAfter({ keyframe, outcomes, payloads }: UnknownOutcome, [node, outbox]: Step): number {
   const checks = new StepChecks(payloads);
   checks.begin(keyframe);
   checks.advance();
@@ -67,16 +67,21 @@ function checkAfter({ keyframe, outcomes, payloads }: UnknownOutcome, [node, out
 }
 
 /** Yields variations of `after`: one field set to a nearby value, or some fields reverted to `before`. */
-function* states(before: Node, after: Node, message: Message): Generator<Node> {
+function* stateVariants(before: Node, after: Node, message: Message): Generator<Node> {
   const ids = [...after.configuration.members, ..."from" in message ? [message.from] : []];
   for (const vote of [O.none, ...ids.map(O.some)]) yield { ...after, vote };
   for (const lead of [O.none, ...ids.map(O.some)]) yield { ...after, lead };
-  const numbers = new Set([...numbersIn(message), ...numbersIn(before), ...numbersIn(after), after.log.last.index]);
+  const numbers = new Set([
+    ...numericValues(message),
+    ...numericValues(before),
+    ...numericValues(after),
+    after.log.last.index,
+  ]);
   for (const name of ["term", "commit", "stable", "applied", "electionElapsed"] as const) {
     for (const n of [after[name] - 1, after[name] + 1, ...numbers]) if (n >= 0) yield { ...after, [name]: n };
   }
   for (const n of [...numbers, null]) yield { ...after, timeout: O.fromNullable(n) };
-  const names = NAMES.filter((name) => before[name] !== after[name]);
+  const names = COMMON_FIELDS.filter((name) => before[name] !== after[name]);
   for (let mask = 1; mask < 1 << names.length; mask++) {
     const members = names.filter((_, i) => (mask >> i) & 1).map((name) => [name, before[name]] as const);
     yield { ...after, ...Object.fromEntries(members) };
@@ -85,16 +90,26 @@ function* states(before: Node, after: Node, message: Message): Generator<Node> {
 }
 
 /** Frequently changing fields that all roles share. */
-const NAMES = ["term", "vote", "lead", "log", "stable", "commit", "applied", "electionElapsed", "timeout"] as const;
+const COMMON_FIELDS = [
+  "term",
+  "vote",
+  "lead",
+  "log",
+  "stable",
+  "commit",
+  "applied",
+  "electionElapsed",
+  "timeout",
+] as const;
 
-function numbersIn(value: Message | Node): readonly number[] {
+function numericValues(value: Message | Node): readonly number[] {
   return Object.values(value).filter((member) => typeof member === "number");
 }
 
 /**
  * Yields variations of `outbox`: an effect or message removed, a number changed, or the hard state taken from the node.
  */
-function* outboxes(outbox: Outbox, { commit, term, vote }: Node): Generator<Outbox> {
+function* outboxVariants(outbox: Outbox, { commit, term, vote }: Node): Generator<Outbox> {
   const written = outbox.map((effect): Effect => {
     return effect.type === "Persist" ? { ...effect, hardState: O.some({ term, vote, commit }) } : effect;
   });
@@ -102,26 +117,26 @@ function* outboxes(outbox: Outbox, { commit, term, vote }: Node): Generator<Outb
     yield base;
     for (let i = 0; i < base.length; i++) {
       yield base.toSpliced(i, 1);
-      for (const other of effects(base[i])) yield base.with(i, other);
+      for (const other of effectVariants(base[i])) yield base.with(i, other);
     }
   }
   yield [];
 }
 
-function* effects(effect: Effect): Generator<Effect> {
-  if (effect.type === "Send") { for (const message of messages(effect.message)) yield { ...effect, message }; }
+function* effectVariants(effect: Effect): Generator<Effect> {
+  if (effect.type === "Send") { for (const message of messageVariants(effect.message)) yield { ...effect, message }; }
   if (effect.type !== "Persist") return;
   const { then } = effect;
   yield { ...effect, hardState: O.none };
   yield { ...effect, sync: !effect.sync };
   for (let i = 0; i < then.length; i++) {
     yield { ...effect, then: then.toSpliced(i, 1) };
-    for (const other of messages(then[i])) yield { ...effect, then: then.with(i, other) };
+    for (const other of messageVariants(then[i])) yield { ...effect, then: then.with(i, other) };
   }
 }
 
 /** Yields variations of `message` with a number changed or the vote inverted. */
-function* messages<M extends Message>(message: M): Generator<M> {
+function* messageVariants<M extends Message>(message: M): Generator<M> {
   if ("granted" in message) yield { ...message, granted: !message.granted };
   for (const name of ["index", "commit", "term"] as const) {
     if (!(name in message)) continue;

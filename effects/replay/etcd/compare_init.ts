@@ -9,13 +9,13 @@ import { type Entry, Log, type Outbox, start } from "../../../core/mod.ts";
 import { compareNode } from "./compare_node.ts";
 import type { Differences } from "./difference.ts";
 import { describeEntry, toSnapshot } from "./entries.ts";
-import type { Expected } from "./expected.ts";
+import type { ExpectedState } from "./expected.ts";
 import type { RecordedInit } from "./recorded.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 import { toOptions } from "./to_node.ts";
 
 /** Starts a node from its recorded storage, adds any differences to `found` and returns the outbox. */
-export function compareInit(init: RecordedInit, expected: Expected, memory: RunMemory, found: Differences): Outbox {
+export function compareInit(init: RecordedInit, expected: ExpectedState, cache: RunCache, found: Differences): Outbox {
   const { id, options, log, snapshot, timeout } = expected;
   const { hardState, applied, confState } = init;
   const started = start({ id, options: toOptions(options) }, {
@@ -25,7 +25,7 @@ export function compareInit(init: RecordedInit, expected: Expected, memory: RunM
       commit: hardState.commit,
     }),
     log: Log.of(log.snapshot, log.entries),
-    snapshot: snapshot === null ? O.none : O.some(toSnapshot(snapshot, memory)),
+    snapshot: snapshot === null ? O.none : O.some(toSnapshot(snapshot, cache)),
     applied,
     configuration: confState,
   });
@@ -34,7 +34,7 @@ export function compareInit(init: RecordedInit, expected: Expected, memory: RunM
     return [];
   }
   const [after, outbox] = started.right;
-  compareNode({ before: undefined, after, expected, set: {}, drew: [timeout], memory }, found);
+  compareNode({ before: undefined, after, expected, set: {}, drew: [timeout], cache }, found);
   const applies: readonly Entry[] = outbox.flatMap((effect) => effect.type === "Apply" ? [...effect.entries] : []);
   const due = after.log.slice(after.applied + 1, after.commit);
   if (applies.length !== due.length || applies.some((one, i) => one !== due[i])) {

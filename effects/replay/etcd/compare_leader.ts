@@ -14,15 +14,15 @@ import {
 } from "../../../core/mod.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import type { Differences } from "./difference.ts";
-import type { Expected } from "./expected.ts";
-import { withoutForeign } from "./foreign.ts";
+import type { ExpectedState } from "./expected.ts";
+import { withoutForeignFields } from "./foreign.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedProgress } from "./recorded_state.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 import type { ComparedStep } from "./compared_step.ts";
 
 export function compareLeader(leader: Leader, outcome: ComparedStep, found: Differences): void {
-  const { before, expected, set, memory } = outcome;
+  const { before, expected, set, cache } = outcome;
   const { heartbeatElapsed, transfer, pendingConfIndex, uncommittedSize, reads } = leader.own;
   if (heartbeatElapsed !== expected.heartbeatElapsed) {
     found.add("heartbeatElapsed", expected.heartbeatElapsed, heartbeatElapsed);
@@ -38,7 +38,7 @@ export function compareLeader(leader: Leader, outcome: ComparedStep, found: Diff
   const led = before !== undefined && before.role === "leader" ? before : undefined;
   if (led === undefined || reads !== led.own.reads || set.readOnly !== undefined) {
     found.same("readOnly.confirmed", expected.readOnly.confirmed, reads.confirmed);
-    comparePending(reads.pending, expected.readOnly.pending, memory, found);
+    comparePending(reads.pending, expected.readOnly.pending, cache, found);
     compareAcks(reads.acks, expected.readOnly.acks, found);
   }
   compareProgress(leader, led, outcome, found);
@@ -46,44 +46,44 @@ export function compareLeader(leader: Leader, outcome: ComparedStep, found: Diff
 
 function comparePending(
   pending: readonly PendingRead[],
-  expected: Expected["readOnly"]["pending"],
-  memory: RunMemory,
+  expected: ExpectedState["readOnly"]["pending"],
+  cache: RunCache,
   found: Differences,
 ): void {
   for (let i = 0; i < pending.length && i < expected.length; i++) {
     found.same(`readOnly.pending[${i}].index`, expected[i].index, pending[i].index);
   }
   const requests = expected.map(({ request }) => request);
-  compareRequests("readOnly.pending", pending.map(({ request }) => request), requests, memory, found);
+  compareRequests("readOnly.pending", pending.map(({ request }) => request), requests, cache, found);
 }
 
 export function compareRequests(
   field: string,
   requests: readonly ReadRequest[],
   expected: readonly RecordedMessage[],
-  memory: RunMemory,
+  cache: RunCache,
   found: Differences,
 ): void {
   if (requests.length !== expected.length) found.add(`${field}: length`, expected.length, requests.length);
   for (let i = 0; i < requests.length && i < expected.length; i++) {
-    if (isRequest(requests[i], expected[i], memory)) continue;
-    const echo = isRequest(requests[i], withoutForeign(expected[i]), memory);
+    if (matchesRequest(requests[i], expected[i], cache)) continue;
+    const echo = matchesRequest(requests[i], withoutForeignFields(expected[i]), cache);
     found.add(`${field}[${i}]`, expected[i], requests[i], echo);
   }
 }
 
-function isRequest(request: ReadRequest, recorded: RecordedMessage, memory: RunMemory): boolean {
+function matchesRequest(request: ReadRequest, recorded: RecordedMessage, cache: RunCache): boolean {
   const { type, from = 0, to = 0, term = 0, entries = [], ...others } = recorded;
   if (type !== "MsgReadIndex" || entries.length !== 1 || Object.keys(others).length > 0) return false;
   const { data, ...rest } = entries[0];
-  if (Object.keys(rest).length > 0 || !equalBytes(request.context, memory.bytes(data))) return false;
+  if (Object.keys(rest).length > 0 || !equalBytes(request.context, cache.bytes(data))) return false;
   if (request.type === "ForwardedReadIndex") {
     return request.from === from && request.to === to && request.term === term;
   }
-  return from === 0 && to === 0 && term === 0 && memory.contextOf(request.ticket) === (data ?? "");
+  return from === 0 && to === 0 && term === 0 && cache.contextOf(request.ticket) === (data ?? "");
 }
 
-function compareAcks(acks: readonly ReadAck[], expected: Expected["readOnly"]["acks"], found: Differences): void {
+function compareAcks(acks: readonly ReadAck[], expected: ExpectedState["readOnly"]["acks"], found: Differences): void {
   let count = 0;
   for (const id in expected) {
     count++;
@@ -111,13 +111,13 @@ function compareProgress(
     const id = members[i];
     if (same && led.own.progress[i] === progress[i] && (set.progress === undefined || !(id in set.progress))) continue;
     const peer = expected.progress[id];
-    if (peer === undefined || progress[i] === undefined || !isProgress(progress[i], peer)) {
-      found.add(`progress.${id}`, peer, progress[i] === undefined ? undefined : fromProgress(progress[i]));
+    if (peer === undefined || progress[i] === undefined || !matchesProgress(progress[i], peer)) {
+      found.add(`progress.${id}`, peer, progress[i] === undefined ? undefined : toRecordedProgress(progress[i]));
     }
   }
 }
 
-function isProgress(progress: Progress, recorded: RecordedProgress): boolean {
+function matchesProgress(progress: Progress, recorded: RecordedProgress): boolean {
   const { match, next, sentCommit, recentActive, state } = progress;
   if (
     state !== recorded.state || match !== recorded.match || next !== recorded.next ||
@@ -129,14 +129,14 @@ function isProgress(progress: Progress, recorded: RecordedProgress): boolean {
         recorded.inflights.length === 0;
     case "replicate":
       return progress.paused === recorded.msgAppFlowPaused && recorded.pendingSnapshot === 0 &&
-        hasInflights(progress, recorded.inflights);
+        matchesInflights(progress, recorded.inflights);
     case "snapshot":
       return progress.pendingSnapshot === recorded.pendingSnapshot && !recorded.msgAppFlowPaused &&
         recorded.inflights.length === 0;
   }
 }
 
-function hasInflights(
+function matchesInflights(
   { inflights }: Progress & { readonly state: "replicate" },
   recorded: RecordedProgress["inflights"],
 ) {
@@ -152,7 +152,7 @@ function hasInflights(
 }
 
 /** Converts a progress to the recorded form, without `isLearner`, for reports. */
-function fromProgress(progress: Progress): unknown {
+function toRecordedProgress(progress: Progress): unknown {
   const { state, match, next, sentCommit, recentActive } = progress;
   return {
     match,

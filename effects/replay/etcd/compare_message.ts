@@ -7,13 +7,13 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Header, type NodeId, type PeerMessage, type Proposal, proposal } from "../../../core/mod.ts";
 import { toBase64 } from "../../runtime/bytes.ts";
-import { describeEntry, fromSnapshot, isEntry, isProposal, isSnapshot } from "./entries.ts";
+import { describeEntry, matchesEntry, matchesProposal, matchesSnapshot, toRecordedSnapshot } from "./entries.ts";
 import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
-import type { RunMemory } from "./run_memory.ts";
-import { NONE, TRANSFER } from "./message.ts";
+import type { RunCache } from "./run_memory.ts";
+import { NO_RECORDED_ENTRIES, TRANSFER_CONTEXT } from "./message.ts";
 
 /** Encodes a read position as a heartbeat context. An invalid position yields a string that matches no context. */
-function fromPosition(read: Option<number>): string | undefined {
+function encodeReadPosition(read: Option<number>): string | undefined {
   if (O.isNone(read)) return undefined;
   const position = read.value;
   if (!Number.isSafeInteger(position) || position < 0) return `position ${position}`;
@@ -49,44 +49,53 @@ export function scalarFields(message: PeerMessage): ScalarFields {
   switch (message.type) {
     case "Append": {
       const { prev, commit } = message;
-      return members("MsgApp", message, prev.term, prev.index, commit);
+      return makeScalarFields("MsgApp", message, prev.term, prev.index, commit);
     }
     case "AppendResponse": {
       const { index, hint } = message;
       return O.isSome(hint)
-        ? members("MsgAppResp", message, hint.value.term, index, 0, true, hint.value.index)
-        : members("MsgAppResp", message, 0, index);
+        ? makeScalarFields("MsgAppResp", message, hint.value.term, index, 0, true, hint.value.index)
+        : makeScalarFields("MsgAppResp", message, 0, index);
     }
     case "RequestVote":
     case "RequestPreVote": {
       const { type, last, transfer } = message;
-      const context = transfer ? TRANSFER : undefined;
+      const context = transfer ? TRANSFER_CONTEXT : undefined;
       const name = type === "RequestVote" ? "MsgVote" : "MsgPreVote";
-      return members(name, message, last.term, last.index, 0, false, 0, context);
+      return makeScalarFields(name, message, last.term, last.index, 0, false, 0, context);
     }
     case "RequestVoteResponse":
-      return members("MsgVoteResp", message, 0, 0, 0, !message.granted);
+      return makeScalarFields("MsgVoteResp", message, 0, 0, 0, !message.granted);
     case "RequestPreVoteResponse":
-      return members("MsgPreVoteResp", message, 0, 0, 0, !message.granted);
+      return makeScalarFields("MsgPreVoteResp", message, 0, 0, 0, !message.granted);
     case "Heartbeat":
-      return members("MsgHeartbeat", message, 0, 0, message.commit, false, 0, fromPosition(message.read));
+      return makeScalarFields(
+        "MsgHeartbeat",
+        message,
+        0,
+        0,
+        message.commit,
+        false,
+        0,
+        encodeReadPosition(message.read),
+      );
     case "HeartbeatResponse":
-      return members("MsgHeartbeatResp", message, 0, 0, 0, false, 0, fromPosition(message.read));
+      return makeScalarFields("MsgHeartbeatResp", message, 0, 0, 0, false, 0, encodeReadPosition(message.read));
     case "InstallSnapshot":
-      return members("MsgSnap", message);
+      return makeScalarFields("MsgSnap", message);
     case "ForwardedPropose":
-      return members("MsgProp", message);
+      return makeScalarFields("MsgProp", message);
     case "ForwardedReadIndex":
-      return members("MsgReadIndex", message);
+      return makeScalarFields("MsgReadIndex", message);
     case "ReadIndexResponse":
-      return members("MsgReadIndexResp", message, 0, message.index);
+      return makeScalarFields("MsgReadIndexResp", message, 0, message.index);
     case "ForwardedTransferLeader":
-      return members("MsgTransferLeader", { ...message, from: message.transferee });
+      return makeScalarFields("MsgTransferLeader", { ...message, from: message.transferee });
   }
-  return members(`Msg${message.type}`, message); // TimeoutNow, and any type that etcd lacks
+  return makeScalarFields(`Msg${message.type}`, message); // TimeoutNow, and any type that etcd lacks
 }
 
-function members(
+function makeScalarFields(
   type: string,
   { from, to, term }: Header,
   logTerm = 0,
@@ -100,47 +109,48 @@ function members(
 }
 
 /** Whether `message` equals the recorded one in every field. */
-export function isMessage(message: PeerMessage, recorded: RecordedMessage, memory: RunMemory): boolean {
+export function matchesMessage(message: PeerMessage, recorded: RecordedMessage, cache: RunCache): boolean {
   const ours = scalarFields(message);
   return ours.type === recorded.type && ours.from === (recorded.from ?? 0) && ours.to === (recorded.to ?? 0) &&
     ours.term === (recorded.term ?? 0) && ours.logTerm === (recorded.logTerm ?? 0) &&
     ours.index === (recorded.index ?? 0) && ours.commit === (recorded.commit ?? 0) &&
     ours.reject === (recorded.reject ?? false) && ours.rejectHint === (recorded.rejectHint ?? 0) &&
     (ours.context ?? "") === (recorded.context ?? "") && (recorded.vote ?? 0) === 0 &&
-    (recorded.responses ?? NONE).length === 0 && hasEntries(message, recorded.entries ?? NONE, memory) &&
-    hasSnapshot(message, recorded, memory);
+    (recorded.responses ?? NO_RECORDED_ENTRIES).length === 0 &&
+    matchesEntries(message, recorded.entries ?? NO_RECORDED_ENTRIES, cache) &&
+    matchesMessageSnapshot(message, recorded, cache);
 }
 
-function hasEntries(message: PeerMessage, recorded: readonly RecordedEntry[], memory: RunMemory): boolean {
+function matchesEntries(message: PeerMessage, recorded: readonly RecordedEntry[], cache: RunCache): boolean {
   switch (message.type) {
     case "Append": {
       const { entries } = message;
       if (entries.length !== recorded.length) return false;
-      for (let i = 0; i < entries.length; i++) if (!isEntry(entries[i], recorded[i], memory)) return false;
+      for (let i = 0; i < entries.length; i++) if (!matchesEntry(entries[i], recorded[i], cache)) return false;
       return true;
     }
     case "ForwardedPropose":
-      return areProposals(message.entries, recorded, memory);
+      return matchesProposals(message.entries, recorded, cache);
     case "ForwardedReadIndex":
     case "ReadIndexResponse":
-      return areProposals([proposal(message.context)], recorded, memory);
+      return matchesProposals([proposal(message.context)], recorded, cache);
     default:
       return recorded.length === 0;
   }
 }
 
-function areProposals(
+function matchesProposals(
   proposals: readonly Proposal[],
   recorded: readonly RecordedEntry[],
-  memory: RunMemory,
+  cache: RunCache,
 ): boolean {
   return proposals.length === recorded.length &&
-    proposals.every((one, i) => isProposal(one, recorded[i], memory));
+    proposals.every((one, i) => matchesProposal(one, recorded[i], cache));
 }
 
-function hasSnapshot(message: PeerMessage, { snapshot }: RecordedMessage, memory: RunMemory): boolean {
+function matchesMessageSnapshot(message: PeerMessage, { snapshot }: RecordedMessage, cache: RunCache): boolean {
   return message.type === "InstallSnapshot"
-    ? snapshot !== undefined && isSnapshot(message.snapshot, snapshot, memory)
+    ? snapshot !== undefined && matchesSnapshot(message.snapshot, snapshot, cache)
     : snapshot === undefined;
 }
 
@@ -152,6 +162,6 @@ export function describeMessage(message: PeerMessage): unknown {
   if (message.type === "ForwardedReadIndex" || message.type === "ReadIndexResponse") {
     described.entries = [{ data: toBase64(message.context) }];
   }
-  if (message.type === "InstallSnapshot") described.snapshot = fromSnapshot(message.snapshot);
+  if (message.type === "InstallSnapshot") described.snapshot = toRecordedSnapshot(message.snapshot);
   return described;
 }

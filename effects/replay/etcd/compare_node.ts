@@ -13,24 +13,24 @@ import { isLearner, type Options, type Snapshot, type Votes } from "../../../cor
 import type { Differences } from "./difference.ts";
 import {
   describeEntry,
-  fromConfiguration,
-  fromSnapshot,
-  idOf,
-  isSnapshot,
+  matchesSnapshot,
   sameConfiguration,
   sameEntry,
+  toRecordedConfig,
+  toRecordedId,
+  toRecordedSnapshot,
 } from "./entries.ts";
-import { type Expected, lastIndex } from "./expected.ts";
+import { type ExpectedState, lastIndex } from "./expected.ts";
 import type { RecordedSnapshot } from "./recorded_message.ts";
 import type { RecordedLogDelta, RecordedOptions } from "./recorded_state.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 import { progressMismatch } from "./to_node.ts";
 import { compareLeader, compareRequests } from "./compare_leader.ts";
 import type { ComparedStep } from "./compared_step.ts";
 
 /** Adds each difference between the node and the recorded state to `found`. */
 export function compareNode(outcome: ComparedStep, found: Differences): void {
-  const { before, after, expected, set, memory } = outcome;
+  const { before, after, expected, set, cache } = outcome;
   if (after.id !== expected.id) found.add("id", expected.id, after.id);
   if (after.term !== expected.term) found.add("term", expected.term, after.term);
   if (after.role !== expected.role) found.add("role", expected.role, after.role);
@@ -40,19 +40,19 @@ export function compareNode(outcome: ComparedStep, found: Differences): void {
     found.add("electionElapsed", expected.electionElapsed, after.electionElapsed);
   }
   const { vote, lead } = after;
-  if (idOf(vote) !== expected.vote) found.add("vote", expected.vote, idOf(vote));
-  if (idOf(lead) !== expected.lead) found.add("lead", expected.lead, idOf(lead));
+  if (toRecordedId(vote) !== expected.vote) found.add("vote", expected.vote, toRecordedId(vote));
+  if (toRecordedId(lead) !== expected.lead) found.add("lead", expected.lead, toRecordedId(lead));
   if (before === undefined || after.options !== before.options || set.options !== undefined) {
     compareOptions(after.options, expected.options, found);
   }
   if (before === undefined || after.snapshot !== before.snapshot || set.snapshot !== undefined) {
-    compareSnapshot("snapshot", after.snapshot, expected.snapshot, memory, found);
+    compareSnapshot("snapshot", after.snapshot, expected.snapshot, cache, found);
   }
   compareTimeout(outcome, found);
   compareLog(outcome, found);
   compareConfiguration(outcome, found);
   if (before === undefined || after.heldReads !== before.heldReads || set.pendingReadIndex !== undefined) {
-    compareRequests("pendingReadIndex", after.heldReads, expected.pendingReadIndex, memory, found);
+    compareRequests("pendingReadIndex", after.heldReads, expected.pendingReadIndex, cache, found);
   }
   if (after.role !== expected.role) return;
   switch (after.role) {
@@ -103,22 +103,22 @@ function compareSnapshot(
   field: string,
   snapshot: Option<Snapshot>,
   expected: RecordedSnapshot | null,
-  memory: RunMemory,
+  cache: RunCache,
   found: Differences,
 ): void {
   if (O.isNone(snapshot)) {
     if (expected !== null) found.add(field, expected, null);
-  } else if (expected === null || !isSnapshot(snapshot.value, expected, memory)) {
-    found.add(field, expected, fromSnapshot(snapshot.value));
+  } else if (expected === null || !matchesSnapshot(snapshot.value, expected, cache)) {
+    found.add(field, expected, toRecordedSnapshot(snapshot.value));
   }
 }
 
-function compareLog({ before, after, expected, set, memory }: ComparedStep, found: Differences): void {
+function compareLog({ before, after, expected, set, cache }: ComparedStep, found: Differences): void {
   const { log, stable, pendingSnapshot } = after;
   if (stable !== expected.log.stable) found.add("log.stable", expected.log.stable, stable);
-  const named = set.log ?? NOTHING;
+  const named = set.log ?? NO_LOG_CHANGE;
   if (before === undefined || pendingSnapshot !== before.pendingSnapshot || named.pendingSnapshot !== undefined) {
-    compareSnapshot("log.pendingSnapshot", pendingSnapshot, expected.log.pendingSnapshot, memory, found);
+    compareSnapshot("log.pendingSnapshot", pendingSnapshot, expected.log.pendingSnapshot, cache, found);
   }
   if (before !== undefined && log === before.log && named.from === undefined && named.snapshot === undefined) return;
   const { snapshot, entries } = expected.log;
@@ -144,13 +144,13 @@ function compareLog({ before, after, expected, set, memory }: ComparedStep, foun
   }
 }
 
-const NOTHING: RecordedLogDelta = {};
+const NO_LOG_CHANGE: RecordedLogDelta = {};
 
 function compareConfiguration({ before, after, expected, set }: ComparedStep, found: Differences): void {
   const { configuration, id } = after;
   const changed = before === undefined || configuration !== before.configuration || set.config !== undefined;
   if (changed && !sameConfiguration(configuration, expected.config)) {
-    found.add("config", expected.config, fromConfiguration(configuration));
+    found.add("config", expected.config, toRecordedConfig(configuration));
   }
   if (changed || set.isLearner !== undefined) found.same("isLearner", expected.isLearner, isLearner(configuration, id));
   if (!changed && set.progress === undefined) return;
@@ -158,7 +158,7 @@ function compareConfiguration({ before, after, expected, set }: ComparedStep, fo
   if (mismatch !== undefined) found.add("progress", `the recording has ${mismatch}`, configuration.members);
 }
 
-function compareVotes(votes: Votes, expected: Expected["votes"], found: Differences): void {
+function compareVotes(votes: Votes, expected: ExpectedState["votes"], found: Differences): void {
   let count = 0;
   for (const id in expected) {
     count++;

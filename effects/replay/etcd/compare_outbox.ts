@@ -8,16 +8,16 @@ import type { Fault, Message, Node, Outbox, PeerMessage, Persist, Refused, Rejec
 import { toBase64 } from "../../runtime/bytes.ts";
 import type { Differences } from "./difference.ts";
 import { comparePersist } from "./compare_persist.ts";
-import { fromConfiguration, sameConfiguration } from "./entries.ts";
-import { withoutForeign } from "./foreign.ts";
-import { describeMessage, isMessage } from "./compare_message.ts";
+import { sameConfiguration, toRecordedConfig } from "./entries.ts";
+import { withoutForeignFields } from "./foreign.ts";
+import { describeMessage, matchesMessage } from "./compare_message.ts";
 import type { RecordedRead, TransitionLine } from "./recorded.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** The outbox's `Refused` or `Fault` effect, if any. */
-export function refusalIn(outbox: Outbox): Refused | Fault | undefined {
+export function findRefusal(outbox: Outbox): Refused | Fault | undefined {
   for (let i = 0; i < outbox.length; i++) {
     const effect = outbox[i];
     if (effect.type === "Refused" || effect.type === "Fault") return effect;
@@ -33,7 +33,7 @@ export function comparePanic(
   outbox: Outbox,
   found: Differences,
 ): void {
-  if (refusalIn(outbox) === undefined) return found.add("panic", text, "accepted");
+  if (findRefusal(outbox) === undefined) return found.add("panic", text, "accepted");
   if (after !== before) found.add("panic: the node", "unchanged", "another node");
   if (outbox.length > 1) found.add("panic: the outbox", "nothing but the refusal", outbox.map(({ type }) => type));
 }
@@ -44,10 +44,10 @@ export function compareOutbox(
   inputs: readonly Message[],
   after: Node,
   outbox: Outbox,
-  memory: RunMemory,
+  cache: RunCache,
   found: Differences,
 ): void {
-  const { send = NONE, after: later = NONE, reads = NO_READS } = line;
+  const { send = NO_MESSAGES, after: later = NO_MESSAGES, reads = NO_READS } = line;
   const input = inputs[inputs.length - 1];
   let sent = 0;
   let held = 0;
@@ -61,7 +61,7 @@ export function compareOutbox(
         if (effect.message.type === "RequestVote") {
           found.add("send: RequestVote", "a Persist that it waits for", "none");
         }
-        compareMessage("send", sent, send, effect.message, memory, found);
+        compareMessage("send", sent, send, effect.message, cache, found);
         sent++;
         break;
       case "Persist":
@@ -71,16 +71,16 @@ export function compareOutbox(
           const message = effect.then[k];
           if (message.type === "Persisted") continue; // etcd's equivalent appears only in ready lines
           if (message.type === "RequestVote") { // etcd sends it without waiting for the write
-            compareMessage("send", sent, send, message, memory, found);
+            compareMessage("send", sent, send, message, cache, found);
             sent++;
           } else {
-            compareMessage("after", held, later, message, memory, found);
+            compareMessage("after", held, later, message, cache, found);
             held++;
           }
         }
         break;
       case "ReadReady":
-        compareRead(read, reads, effect.index, memory.contextOf(effect.ticket), found);
+        compareRead(read, reads, effect.index, cache.contextOf(effect.ticket), found);
         read++;
         break;
       case "ForwardedReadReady":
@@ -104,7 +104,7 @@ export function compareOutbox(
   for (let i = held; i < later.length; i++) found.add(`after[${i}]`, later[i], "nothing");
   for (let i = read; i < reads.length; i++) found.add(`reads[${i}]`, reads[i], "nothing");
   if (inputs.length === 1) comparePersist(line.set ?? NO_CHANGE, persist, after, found);
-  const wanted = err ? DROPPED : undefined;
+  const wanted = err ? PROPOSAL_DROPPED : undefined;
   if (line.err !== wanted) found.add("err", line.err ?? "none", wanted ?? "none");
 }
 
@@ -114,17 +114,17 @@ export function compareConfState(line: TransitionLine, after: Node, found: Diffe
   if (!("conf" in line)) {
     if (confState !== undefined) found.add("confState", confState, "nothing");
   } else if (confState === undefined || !sameConfiguration(after.configuration, confState)) {
-    found.add("confState", confState ?? "nothing", fromConfiguration(after.configuration));
+    found.add("confState", confState ?? "nothing", toRecordedConfig(after.configuration));
   }
 }
 
-const NONE: readonly RecordedMessage[] = [];
+const NO_MESSAGES: readonly RecordedMessage[] = [];
 
 const NO_CHANGE: RecordedDelta = {};
 
 const NO_READS: readonly RecordedRead[] = [];
 
-const DROPPED = "raft proposal dropped";
+const PROPOSAL_DROPPED = "raft proposal dropped";
 
 /**
  * Whether etcd would return ErrProposalDropped. It does not for a configuration change that it replaces with an empty
@@ -141,13 +141,13 @@ function compareMessage(
   position: number,
   expected: readonly RecordedMessage[],
   message: PeerMessage,
-  memory: RunMemory,
+  cache: RunCache,
   found: Differences,
 ): void {
   const recorded = expected[position];
   if (recorded === undefined) return found.add(`${list}[${position}]`, "nothing", describeMessage(message));
-  if (isMessage(message, recorded, memory)) return;
-  const echo = isMessage(message, withoutForeign(recorded), memory);
+  if (matchesMessage(message, recorded, cache)) return;
+  const echo = matchesMessage(message, withoutForeignFields(recorded), cache);
   found.add(`${list}[${position}]`, recorded, describeMessage(message), echo);
 }
 

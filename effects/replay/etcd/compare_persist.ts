@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { HardState, Node, Persist } from "../../../core/mod.ts";
 import type { Differences } from "./difference.ts";
-import { idOf, sameEntry } from "./entries.ts";
+import { sameEntry, toRecordedId } from "./entries.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
 
 /** Adds to `found` every difference between what `persist` writes and what was recorded to have changed. */
@@ -50,5 +50,5 @@ export function comparePersist(
 }
 
 function isHardStateOf(node: Node, { term, vote, commit }: HardState): boolean {
-  return term === node.term && commit === node.commit && idOf(vote) === idOf(node.vote);
+  return term === node.term && commit === node.commit && toRecordedId(vote) === toRecordedId(node.vote);
 }

@@ -7,10 +7,10 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { HardState, Node } from "../../../core/mod.ts";
 import type { Differences } from "./difference.ts";
-import { describeEntry, fromSnapshot, isSnapshot, sameEntry, sameNumbers } from "./entries.ts";
-import { appliableIndex, fromHardState, type PendingReady } from "./pending_ready.ts";
+import { describeEntry, matchesSnapshot, sameEntry, sameNumbers, toRecordedSnapshot } from "./entries.ts";
+import { appliableIndex, type PendingReady, toRecordedHardState } from "./pending_ready.ts";
 import type { ReadyLine, RecordedHardState, RecordedRawNode } from "./recorded.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** Adds each difference to `found`, then clears the accumulated effects. */
 export function compareReady(
@@ -18,7 +18,7 @@ export function compareReady(
   node: Node,
   pendingReady: PendingReady,
   rawNode: RecordedRawNode | undefined,
-  memory: RunMemory,
+  cache: RunCache,
   found: Differences,
 ): void {
   if (!pendingReady.complete) pendingReady.rebase(node, book);
@@ -29,9 +29,9 @@ export function compareReady(
   if (pendingReady.changedHardState === undefined) compareHardStates("book.hardState", book.hardState, state, found);
   const { snapshot } = pendingReady;
   if (ready.snapshot === undefined || snapshot === undefined) {
-    found.same("ready.snapshot", ready.snapshot, snapshot === undefined ? undefined : fromSnapshot(snapshot));
-  } else if (!isSnapshot(snapshot, ready.snapshot, memory)) {
-    found.add("ready.snapshot", ready.snapshot, fromSnapshot(snapshot));
+    found.same("ready.snapshot", ready.snapshot, snapshot === undefined ? undefined : toRecordedSnapshot(snapshot));
+  } else if (!matchesSnapshot(snapshot, ready.snapshot, cache)) {
+    found.add("ready.snapshot", ready.snapshot, toRecordedSnapshot(snapshot));
   }
   // etcd's MustSync ignores snapshots, unlike `Persist.sync`.
   found.same("ready.mustSync", ready.mustSync, pendingReady.voted || pendingReady.entries.length > 0);
@@ -61,7 +61,7 @@ function compareHardStates(
   state: HardState | undefined,
   found: Differences,
 ): void {
-  const got = state === undefined ? undefined : fromHardState(state);
+  const got = state === undefined ? undefined : toRecordedHardState(state);
   if (expected === undefined || got === undefined) return found.same(field, expected, got);
   if (expected.term !== got.term || expected.vote !== got.vote || expected.commit !== got.commit) {
     found.add(field, expected, got);

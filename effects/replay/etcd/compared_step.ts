@@ -4,9 +4,9 @@
  * @module
  */
 import type { Node } from "../../../core/mod.ts";
-import type { Expected } from "./expected.ts";
+import type { ExpectedState } from "./expected.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** A node after a step, and what it is compared with. */
 export interface ComparedStep {
@@ -14,10 +14,10 @@ export interface ComparedStep {
   readonly before: Node | undefined;
   readonly after: Node;
   /** The state recorded after. */
-  readonly expected: Expected;
+  readonly expected: ExpectedState;
   /** The recorded delta. */
   readonly set: RecordedDelta;
   /** The election timeouts that were drawn, if any. */
   readonly drew: readonly number[];
-  readonly memory: RunMemory;
+  readonly cache: RunCache;
 }

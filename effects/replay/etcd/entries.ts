@@ -19,27 +19,27 @@ import {
 } from "../../../core/mod.ts";
 import { equalBytes, toBase64 } from "../../runtime/bytes.ts";
 import type { RecordedConfChange, RecordedConfig, RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** Converts a recorded entry. */
-export function toEntry(recorded: RecordedEntry, memory: RunMemory): Entry {
-  const data = memory.bytes(recorded.data);
+export function toEntry(recorded: RecordedEntry, cache: RunCache): Entry {
+  const data = cache.bytes(recorded.data);
   const { index = 0, term = 0 } = recorded;
   return { index, term, type: entryType(recorded), data, size: encodedSize(recorded, data.length) };
 }
 
-export function toEntries(recorded: readonly RecordedEntry[], memory: RunMemory): readonly Entry[] {
+export function toEntries(recorded: readonly RecordedEntry[], cache: RunCache): readonly Entry[] {
   const entries = new Array<Entry>(recorded.length);
-  for (let i = 0; i < entries.length; i++) entries[i] = toEntry(recorded[i], memory);
+  for (let i = 0; i < entries.length; i++) entries[i] = toEntry(recorded[i], cache);
   return entries;
 }
 
 /** Converts recorded proposals, ignoring any term and index. */
-export function toProposals(recorded: readonly RecordedEntry[], memory: RunMemory): readonly Proposal[] {
+export function toProposals(recorded: readonly RecordedEntry[], cache: RunCache): readonly Proposal[] {
   const proposals = new Array<Proposal>(recorded.length);
   for (let i = 0; i < proposals.length; i++) {
     const { type, data } = recorded[i];
-    const bytes = memory.bytes(data);
+    const bytes = cache.bytes(data);
     proposals[i] = {
       type: entryType(recorded[i]),
       data: bytes,
@@ -62,16 +62,16 @@ function encodedSize({ type, term, index, data }: RecordedEntry, length: number)
 }
 
 /** Whether `entry` equals the recorded one in every field. */
-export function isEntry(entry: Entry, recorded: RecordedEntry, memory: RunMemory): boolean {
+export function matchesEntry(entry: Entry, recorded: RecordedEntry, cache: RunCache): boolean {
   return entry.index === (recorded.index ?? 0) && entry.term === (recorded.term ?? 0) &&
-    isProposal(entry, recorded, memory);
+    matchesProposal(entry, recorded, cache);
 }
 
 /** Whether `proposal` is the one that was recorded, the encoded size included. */
-export function isProposal(proposal: Proposal, recorded: RecordedEntry, memory: RunMemory): boolean {
+export function matchesProposal(proposal: Proposal, recorded: RecordedEntry, cache: RunCache): boolean {
   const { type, data, size } = proposal;
   return type === entryType(recorded) && size === encodedSize(recorded, data.length) &&
-    equalBytes(data, memory.bytes(recorded.data));
+    equalBytes(data, cache.bytes(recorded.data));
 }
 
 /** Whether both entries are the same in all respects. */
@@ -88,29 +88,29 @@ export function describeEntry(entry: Entry | Proposal): unknown {
 }
 
 /** Converts a recorded snapshot. */
-export function toSnapshot(recorded: RecordedSnapshot, memory: RunMemory): Snapshot {
+export function toSnapshot(recorded: RecordedSnapshot, cache: RunCache): Snapshot {
   const { index, term, confState, data } = recorded;
-  return { index, term, configuration: confState, data: memory.bytes(data) };
+  return { index, term, configuration: confState, data: cache.bytes(data) };
 }
 
 /** The zero value for a MsgSnap without a snapshot. */
 export const NO_SNAPSHOT: Snapshot = { index: 0, term: 0, configuration: NO_MEMBERS, data: NO_BYTES };
 
 /** Whether `snapshot` is the one that was recorded. */
-export function isSnapshot(snapshot: Snapshot, recorded: RecordedSnapshot, memory: RunMemory): boolean {
+export function matchesSnapshot(snapshot: Snapshot, recorded: RecordedSnapshot, cache: RunCache): boolean {
   return snapshot.index === recorded.index && snapshot.term === recorded.term &&
     sameConfiguration(snapshot.configuration, recorded.confState) &&
-    equalBytes(snapshot.data, memory.bytes(recorded.data));
+    equalBytes(snapshot.data, cache.bytes(recorded.data));
 }
 
 /** A snapshot as it would be recorded. */
-export function fromSnapshot({ index, term, configuration, data }: Snapshot): RecordedSnapshot {
-  const recorded = { index, term, confState: fromConfiguration(configuration) };
+export function toRecordedSnapshot({ index, term, configuration, data }: Snapshot): RecordedSnapshot {
+  const recorded = { index, term, confState: toRecordedConfig(configuration) };
   return data.length === 0 ? recorded : { ...recorded, data: toBase64(data) };
 }
 
 /** A configuration as it would be recorded. */
-export function fromConfiguration(configuration: ConfigurationIds): RecordedConfig {
+export function toRecordedConfig(configuration: ConfigurationIds): RecordedConfig {
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = configuration;
   return { voters, votersOutgoing, learners, learnersNext, autoLeave };
 }
@@ -123,7 +123,7 @@ export function sameConfiguration(a: ConfigurationIds, b: RecordedConfig): boole
 }
 
 /** An id as it is recorded: 0 is none. */
-export function idOf(id: Option<NodeId>): number {
+export function toRecordedId(id: Option<NodeId>): number {
   return O.isSome(id) ? id.value : 0;
 }
 
@@ -135,7 +135,7 @@ export function sameNumbers(a: readonly number[], b: readonly number[]): boolean
 }
 
 /** Converts a recorded configuration change. */
-export function toConfChange(recorded: RecordedConfChange, memory: RunMemory): ConfChange {
+export function toConfChange(recorded: RecordedConfChange, cache: RunCache): ConfChange {
   const { transition, changes, context } = recorded;
-  return { transition, changes, context: memory.bytes(context) };
+  return { transition, changes, context: cache.bytes(context) };
 }

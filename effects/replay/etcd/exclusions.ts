@@ -7,12 +7,12 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Node } from "../../../core/mod.ts";
 import type { Difference } from "./difference.ts";
-import type { Expected } from "./expected.ts";
+import type { ExpectedState } from "./expected.ts";
 import { sameEntry, toEntry } from "./entries.ts";
 import type { RunKind, TransitionLine } from "./recorded.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
-import { isForeign } from "./foreign.ts";
-import type { RunMemory } from "./run_memory.ts";
+import { hasForeignField } from "./foreign.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** The name of a rule that excludes a transition from the conformance check. */
 export type RuleName = "ForeignTerm" | "ForeignMember" | "ForeignReport" | "StateSetByHand";
@@ -48,23 +48,28 @@ export const RULES: { readonly [N in RuleName]: Rule } = {
 };
 
 /** The largest share of the transitions that may be excluded in runs of each kind. */
-export const ALLOWED: { readonly [K in RunKind]: number } = { example: 0, random: 0, suite: 0.002, fuzz: 0.01 };
+export const MAX_EXCLUDED_SHARE: { readonly [K in RunKind]: number } = {
+  example: 0,
+  random: 0,
+  suite: 0.002,
+  fuzz: 0.01,
+};
 
 /** A transition in which the reducer and the recording differ. */
-export interface Case {
+export interface Mismatch {
   readonly kind: RunKind;
   readonly line: TransitionLine;
   readonly before: Node;
   /** The recorded state: after the transition, or before it where the library panicked. */
-  readonly expected: Expected;
+  readonly expected: ExpectedState;
   readonly differences: readonly Difference[];
-  readonly memory: RunMemory;
+  readonly cache: RunCache;
 }
 
 /** The rule that excludes these differences, if any. */
-export function findExclusion({ kind, line, before, expected, differences, memory }: Case): Option<Rule> {
+export function findExclusion({ kind, line, before, expected, differences, cache }: Mismatch): Option<Rule> {
   if (kind !== "fuzz") return O.none;
-  if (differences.every(({ echo }) => echo) && carriesForeign(line, before, expected)) {
+  if (differences.every(({ echo }) => echo) && involvesForeignField(line, before, expected)) {
     return O.some(RULES.ForeignMember);
   }
   if (line.panic?.includes("index out of range") && hasReadWithoutEntry(line, expected)) {
@@ -73,20 +78,27 @@ export function findExclusion({ kind, line, before, expected, differences, memor
   if (!("step" in line)) return O.none;
   const { step } = line;
   if (line.panic !== undefined && carriesTerm(step, before)) return O.some(RULES.ForeignTerm);
-  if (step.type === "MsgStorageApplyResp" && !isOwnReport(step, before, memory)) return O.some(RULES.ForeignReport);
+  if (step.type === "MsgStorageApplyResp" && !isValidApplyReport(step, before, cache)) {
+    return O.some(RULES.ForeignReport);
+  }
   return O.none;
 }
 
 /** Whether the input or a pending read has a field that is invalid for its type. */
-function carriesForeign(line: TransitionLine, before: Node, { readOnly, pendingReadIndex }: Expected): boolean {
-  if ("step" in line && isForeign(line.step)) return true;
+function involvesForeignField(
+  line: TransitionLine,
+  before: Node,
+  { readOnly, pendingReadIndex }: ExpectedState,
+): boolean {
+  if ("step" in line && hasForeignField(line.step)) return true;
   const asksForReads = before.role === "leader" || before.heldReads.length > 0;
-  return asksForReads && [...pendingReadIndex, ...readOnly.pending.map(({ request }) => request)].some(isForeign) ||
+  return asksForReads &&
+      [...pendingReadIndex, ...readOnly.pending.map(({ request }) => request)].some(hasForeignField) ||
     asksForReads && "step" in line && line.step.type === "MsgHeartbeatResp";
 }
 
 /** Whether a read request lacks its context entry, which makes etcd panic when it responds. */
-function hasReadWithoutEntry(line: TransitionLine, { readOnly, pendingReadIndex }: Expected): boolean {
+function hasReadWithoutEntry(line: TransitionLine, { readOnly, pendingReadIndex }: ExpectedState): boolean {
   const requests = [...pendingReadIndex, ...readOnly.pending.map(({ request }) => request)];
   if ("step" in line && line.step.type === "MsgReadIndex") requests.push(line.step);
   return requests.some(({ entries = [] }) => entries.length === 0);
@@ -99,9 +111,9 @@ function carriesTerm({ type, from, term = 0 }: RecordedMessage, { id }: Node): b
 }
 
 /** Whether the entries reported as applied are those that come next, as they are in the log. */
-function isOwnReport({ entries = [] }: RecordedMessage, { log, applied }: Node, memory: RunMemory): boolean {
+function isValidApplyReport({ entries = [] }: RecordedMessage, { log, applied }: Node, cache: RunCache): boolean {
   return entries.every((recorded, i) => {
-    const entry = toEntry(recorded, memory);
+    const entry = toEntry(recorded, cache);
     const { index } = entry;
     if (index !== applied + 1 + i || index < log.first || index > log.last.index) return false;
     return sameEntry(entry, log.at(index));

@@ -14,7 +14,7 @@ import type {
   RecordedProgress,
   RecordedState,
 } from "./recorded_state.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** A mutable recorded log, with converted entries. */
 export interface ExpectedLog {
@@ -26,26 +26,26 @@ export interface ExpectedLog {
 }
 
 /** A node's mutable recorded state. */
-export type Expected =
+export type ExpectedState =
   & { -readonly [M in keyof RecordedFields]: RecordedFields[M] }
   & { readonly log: ExpectedLog; readonly progress: { [id: string]: RecordedProgress } };
 
 /** Creates the expected state from a load line. */
-export function expect(load: RecordedState, memory: RunMemory): Expected {
+export function initialExpectedState(load: RecordedState, cache: RunCache): ExpectedState {
   const { snapshot, entries, stable, pendingSnapshot } = load.log;
   return {
     ...load,
-    log: { snapshot, entries: entries.map((one) => toEntry(one, memory)), stable, pendingSnapshot },
+    log: { snapshot, entries: entries.map((one) => toEntry(one, cache)), stable, pendingSnapshot },
     progress: { ...load.progress },
   };
 }
 
 /** Applies a recorded delta in place. */
-export function applyDelta(expected: Expected, delta: RecordedDelta, memory: RunMemory): void {
+export function applyDelta(expected: ExpectedState, delta: RecordedDelta, cache: RunCache): void {
   for (const member in delta) {
     switch (member) {
       case "log":
-        if (delta.log !== undefined) applyLogDelta(expected.log, delta.log, memory);
+        if (delta.log !== undefined) applyLogDelta(expected.log, delta.log, cache);
         break;
       case "progress":
         if (delta.progress !== undefined) applyProgressDelta(expected.progress, delta.progress);
@@ -65,7 +65,7 @@ function replace<M extends keyof RecordedFields>(
   if (value !== undefined) expected[member] = value;
 }
 
-function applyLogDelta(log: ExpectedLog, delta: RecordedLogDelta, memory: RunMemory): void {
+function applyLogDelta(log: ExpectedLog, delta: RecordedLogDelta, cache: RunCache): void {
   const { snapshot, from, entries, stable, pendingSnapshot } = delta;
   if (snapshot !== undefined) {
     log.entries = log.entries.slice(Math.max(snapshot.index - log.snapshot.index, 0));
@@ -73,14 +73,14 @@ function applyLogDelta(log: ExpectedLog, delta: RecordedLogDelta, memory: RunMem
   }
   if (from !== undefined) {
     log.entries.length = Math.min(Math.max(from - log.snapshot.index - 1, 0), log.entries.length);
-    appendRecorded(log.entries, entries ?? [], memory);
+    appendRecorded(log.entries, entries ?? [], cache);
   }
   if (stable !== undefined) log.stable = stable;
   if (pendingSnapshot !== undefined) log.pendingSnapshot = pendingSnapshot;
 }
 
-function appendRecorded(to: Entry[], entries: readonly RecordedEntry[], memory: RunMemory): void {
-  for (let i = 0; i < entries.length; i++) to.push(toEntry(entries[i], memory));
+function appendRecorded(to: Entry[], entries: readonly RecordedEntry[], cache: RunCache): void {
+  for (let i = 0; i < entries.length; i++) to.push(toEntry(entries[i], cache));
 }
 
 function applyProgressDelta(

@@ -37,7 +37,7 @@ const VALID_FIELDS: { readonly [T in RecordedMessageType]: readonly Field[] } = 
 };
 
 /** A copy of `message` without foreign fields. */
-export function withoutForeign(message: RecordedMessage): RecordedMessage {
+export function withoutForeignFields(message: RecordedMessage): RecordedMessage {
   let own: readonly Field[] = VALID_FIELDS[message.type];
   if (message.type === "MsgReadIndex" && message.from === undefined) own = ["entries"]; // a local request
   const kept = Object.fromEntries(
@@ -46,19 +46,19 @@ export function withoutForeign(message: RecordedMessage): RecordedMessage {
   const { entries } = message;
   if (entries !== undefined && message.type === "MsgProp") kept.entries = entries.map(proposalOnly);
   if (message.type === "MsgHeartbeat" || message.type === "MsgHeartbeatResp") {
-    if (!isPosition(message.context)) delete kept.context;
+    if (!isValidReadContext(message.context)) delete kept.context;
   }
   if (message.type === "MsgReadIndex" || message.type === "MsgReadIndexResp") kept.entries = [dataOnly(entries)];
   return { ...kept, type: message.type };
 }
 
 /** Whether `message` has a foreign field. */
-export function isForeign(message: RecordedMessage): boolean {
-  return JSON.stringify(withoutForeign(message)) !== JSON.stringify(message);
+export function hasForeignField(message: RecordedMessage): boolean {
+  return JSON.stringify(withoutForeignFields(message)) !== JSON.stringify(message);
 }
 
 /** Whether a heartbeat context is empty or a valid read position: 8 bytes, little-endian, below 2^53. */
-export function isPosition(context: string | undefined): boolean {
+export function isValidReadContext(context: string | undefined): boolean {
   if (context === undefined || context === "") return true;
   if (context.length !== 12) return false;
   const bytes = fromBase64(context);

@@ -11,9 +11,17 @@ import type { ReadCount } from "../../runtime/input/read_count.ts";
 import { readLines } from "../../runtime/input/reader.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
 import type { HeaderLine, Line, LoadLine, ReadyLine, TransitionLine } from "./recorded.ts";
-import { countIn, type Disagreement, emptyReport, type Report, SAMPLES, type Tally, tallyOf } from "./report.ts";
-import { RunMemory } from "./run_memory.ts";
-import { type StepFunction, Subject, type Verdict } from "./subject.ts";
+import {
+  type Disagreement,
+  emptyReport,
+  incrementCount,
+  MAX_SAMPLES,
+  type Report,
+  type Tally,
+  tallyOf,
+} from "./report.ts";
+import { RunCache } from "./run_memory.ts";
+import { type LineResult, type StepFunction, TrackedNode } from "./subject.ts";
 
 /** Options for {@linkcode judgeFile}. */
 export interface JudgeFileOptions {
@@ -43,8 +51,8 @@ export class Judge {
   readonly #step: StepFunction | undefined;
   #number = 0;
   #header: HeaderLine | undefined;
-  #subjects = new Map<string, Subject>();
-  #memory = new RunMemory();
+  #subjects = new Map<string, TrackedNode>();
+  #cache = new RunCache();
   #tally: Tally = { total: 0, agree: 0, excluded: 0, disagree: 0 };
 
   /** `file` names the input in reports. `step` defaults to the core reducer. */
@@ -87,7 +95,7 @@ export class Judge {
     if ("load" in line) return this.#load(line);
     this.#header = line;
     this.#subjects = new Map();
-    this.#memory = new RunMemory();
+    this.#cache = new RunCache();
     this.#tally = tallyOf(this.report, line.kind);
     this.report.summary.runs++;
   }
@@ -96,7 +104,7 @@ export class Judge {
     if (this.#header === undefined) {
       throw this.#bad("a run must begin with a header line. Add one, or copy the whole file.");
     }
-    const subject = new Subject(line, this.#header.kind, this.#memory, this.#step);
+    const subject = new TrackedNode(line, this.#header.kind, this.#cache, this.#step);
     this.#subjects.set(line.node, subject);
     this.report.summary.nodes++;
     if (subject.init !== undefined) this.#count(this.report.init, subject.init, "init", line.node, line.init);
@@ -118,13 +126,13 @@ export class Judge {
     this.#count(this.report.ready, this.#subject(line.node).ready(line), "ready", line.node, line);
   }
 
-  #count(tally: Tally, verdict: Verdict, what: Disagreement["what"], node: string, input: unknown): void {
+  #count(tally: Tally, verdict: LineResult, what: Disagreement["what"], node: string, input: unknown): void {
     tally.total++;
     tally[verdict.type]++;
     if (verdict.type === "agree") return;
     const { exclusions, samples } = this.report;
-    if (verdict.type === "excluded") return countIn(exclusions, verdict.rule.name);
-    if (samples.length >= SAMPLES) return;
+    if (verdict.type === "excluded") return incrementCount(exclusions, verdict.rule.name);
+    if (samples.length >= MAX_SAMPLES) return;
     samples.push({
       file: this.#file,
       line: this.#number,
@@ -145,11 +153,11 @@ export class Judge {
       if (effect.type !== "RoleChanged") continue;
       const { to, reason } = effect;
       if (to === "leader") summary.elected++;
-      else countIn(to === "follower" ? summary.followings : summary.campaigns, reason.type);
+      else incrementCount(to === "follower" ? summary.followings : summary.campaigns, reason.type);
     }
   }
 
-  #subject(node: string): Subject {
+  #subject(node: string): TrackedNode {
     const subject = this.#subjects.get(node);
     if (subject !== undefined) return subject;
     throw this.#bad(`nothing was loaded for node "${node}" in this run. A load line must come first.`);

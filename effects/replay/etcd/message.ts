@@ -9,9 +9,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { HostMessage, Message, Node, NodeId } from "../../../core/mod.ts";
 import { NO_SNAPSHOT, toEntries, toProposals, toSnapshot } from "./entries.ts";
-import { isPosition } from "./foreign.ts";
+import { isValidReadContext } from "./foreign.ts";
 import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** Marks a message that is addressed to a storage thread and is not a reducer input. */
 export type Unrepresentable = "NoInput";
@@ -20,35 +20,35 @@ export type Unrepresentable = "NoInput";
 export function toMessages(
   recorded: RecordedMessage,
   node: Pick<Node, "id" | "term" | "role">,
-  memory: RunMemory,
+  cache: RunCache,
 ): Either<Unrepresentable, readonly Message[]> {
-  const { type, entries = NONE, term = 0 } = recorded;
+  const { type, entries = NO_RECORDED_ENTRIES, term = 0 } = recorded;
   switch (type) {
     case "MsgReadIndexResp": // without exactly one entry to identify the read, only the term has an effect
-      if (entries.length !== 1) return term > node.term ? E.right([onlyTerm(node.id, term)]) : NOTHING;
+      if (entries.length !== 1) return term > node.term ? E.right([termOnlyMessage(node.id, term)]) : NO_INPUTS;
       break;
     case "MsgStorageAppend":
     case "MsgStorageApply":
       return E.left("NoInput");
     case "MsgStorageApplyResp":
-      if (entries.length === 0) return term > node.term ? E.right([onlyTerm(node.id, term)]) : NOTHING;
+      if (entries.length === 0) return term > node.term ? E.right([termOnlyMessage(node.id, term)]) : NO_INPUTS;
       break;
   }
   // etcd forwards a request with its original sender, or with the node's own ID if it has none.
   const unnamed = type === "MsgTransferLeader" && recorded.from === undefined && node.role === "follower";
-  const message = toMessage(unnamed ? { ...recorded, from: node.id } : recorded, node.id, memory);
+  const message = toMessage(unnamed ? { ...recorded, from: node.id } : recorded, node.id, cache);
   if (term === node.term || !isHostMessage(message)) return E.right([message]);
   // Term 0 skips the term check, so such a Persisted counts for the current term.
   if (term === 0) return E.right([message.type === "Persisted" ? { ...message, term: node.term } : message]);
   // etcd applies the term rules (§5.1) to local messages too, if they carry a term.
-  if (term < node.term) return message.type === "Persisted" ? E.right([message]) : NOTHING;
-  return E.right([onlyTerm(node.id, term), message]);
+  if (term < node.term) return message.type === "Persisted" ? E.right([message]) : NO_INPUTS;
+  return E.right([termOnlyMessage(node.id, term), message]);
 }
 
-const NOTHING: Either<Unrepresentable, readonly Message[]> = E.right([]);
+const NO_INPUTS: Either<Unrepresentable, readonly Message[]> = E.right([]);
 
 /** A message whose only effect is to raise the receiver's term. */
-function onlyTerm(to: NodeId, term: number): Message {
+function termOnlyMessage(to: NodeId, term: number): Message {
   return { type: "RequestVoteResponse", from: 0, to, term, granted: false };
 }
 
@@ -57,11 +57,11 @@ export function isHostMessage(message: Message): message is HostMessage {
   return !("from" in message);
 }
 
-export const NONE: readonly RecordedEntry[] = [];
+export const NO_RECORDED_ENTRIES: readonly RecordedEntry[] = [];
 
 /** Converts one message for node `id`, without applying the term rules. */
-export function toMessage(recorded: RecordedMessage, id: NodeId, memory: RunMemory): Message {
-  const { index = 0, logTerm = 0, commit = 0, reject = false, entries = NONE, context } = recorded;
+export function toMessage(recorded: RecordedMessage, id: NodeId, cache: RunCache): Message {
+  const { index = 0, logTerm = 0, commit = 0, reject = false, entries = NO_RECORDED_ENTRIES, context } = recorded;
   const from = typeof recorded.from === "number" ? recorded.from : 0;
   const to = typeof recorded.to === "number" ? recorded.to : 0;
   const term = recorded.term ?? 0;
@@ -73,7 +73,7 @@ export function toMessage(recorded: RecordedMessage, id: NodeId, memory: RunMemo
         to,
         term,
         prev: { index, term: logTerm },
-        entries: toEntries(entries, memory),
+        entries: toEntries(entries, cache),
         commit,
       };
     case "MsgAppResp": {
@@ -87,41 +87,55 @@ export function toMessage(recorded: RecordedMessage, id: NodeId, memory: RunMemo
         to,
         term,
         commit,
-        read: isPosition(context) ? toPosition(context, memory) : O.none,
+        read: isValidReadContext(context) ? decodeReadPosition(context, cache) : O.none,
       };
     case "MsgHeartbeatResp":
-      return { type: "HeartbeatResponse", from, to, term, read: toPosition(context, memory) };
+      return { type: "HeartbeatResponse", from, to, term, read: decodeReadPosition(context, cache) };
     case "MsgVote":
-      return { type: "RequestVote", from, to, term, last: { index, term: logTerm }, transfer: context === TRANSFER };
+      return {
+        type: "RequestVote",
+        from,
+        to,
+        term,
+        last: { index, term: logTerm },
+        transfer: context === TRANSFER_CONTEXT,
+      };
     case "MsgPreVote":
-      return { type: "RequestPreVote", from, to, term, last: { index, term: logTerm }, transfer: context === TRANSFER };
+      return {
+        type: "RequestPreVote",
+        from,
+        to,
+        term,
+        last: { index, term: logTerm },
+        transfer: context === TRANSFER_CONTEXT,
+      };
     case "MsgVoteResp":
       return { type: "RequestVoteResponse", from, to, term, granted: !reject };
     case "MsgPreVoteResp":
       return { type: "RequestPreVoteResponse", from, to, term, granted: !reject };
     case "MsgSnap": {
-      const snapshot = recorded.snapshot === undefined ? NO_SNAPSHOT : toSnapshot(recorded.snapshot, memory);
+      const snapshot = recorded.snapshot === undefined ? NO_SNAPSHOT : toSnapshot(recorded.snapshot, cache);
       return { type: "InstallSnapshot", from, to, term, snapshot };
     }
     case "MsgTimeoutNow":
       return { type: "TimeoutNow", from, to, term };
     case "MsgProp": {
-      const proposals = toProposals(entries, memory);
+      const proposals = toProposals(entries, cache);
       return recorded.from === undefined || from === id
-        ? { type: "Propose", ticket: memory.ticket(), entries: proposals }
+        ? { type: "Propose", ticket: cache.ticket(), entries: proposals }
         : { type: "ForwardedPropose", from, to, term, entries: proposals };
     }
     case "MsgReadIndex": {
       const data = entries[0]?.data;
       return recorded.from === undefined
-        ? { type: "ReadIndex", ticket: memory.ticket(data), context: memory.bytes(data) }
-        : { type: "ForwardedReadIndex", from, to, term, context: memory.bytes(data) };
+        ? { type: "ReadIndex", ticket: cache.ticket(data), context: cache.bytes(data) }
+        : { type: "ForwardedReadIndex", from, to, term, context: cache.bytes(data) };
     }
     case "MsgReadIndexResp":
-      return { type: "ReadIndexResponse", from, to, term, index, context: memory.bytes(entries[0].data) };
+      return { type: "ReadIndexResponse", from, to, term, index, context: cache.bytes(entries[0].data) };
     case "MsgTransferLeader":
       return term === 0
-        ? { type: "TransferLeader", ticket: memory.ticket(), transferee: from }
+        ? { type: "TransferLeader", ticket: cache.ticket(), transferee: from }
         : { type: "ForwardedTransferLeader", from, to, term, transferee: from };
     case "MsgHup":
       return { type: "Campaign" };
@@ -148,12 +162,12 @@ export function toMessage(recorded: RecordedMessage, id: NodeId, memory: RunMemo
 }
 
 /** The context of a campaign that a leadership transfer has started: "CampaignTransfer". */
-export const TRANSFER = "Q2FtcGFpZ25UcmFuc2Zlcg==";
+export const TRANSFER_CONTEXT = "Q2FtcGFpZ25UcmFuc2Zlcg==";
 
 /** Decodes a heartbeat context: 8 bytes, little-endian. A shorter one yields the invalid position -1. */
-function toPosition(context: string | undefined, memory: RunMemory): Option<number> {
+function decodeReadPosition(context: string | undefined, cache: RunCache): Option<number> {
   if (context === undefined || context === "") return O.none;
-  const bytes = memory.bytes(context);
+  const bytes = cache.bytes(context);
   if (bytes.length < 8) return O.some(-1);
   let position = 0;
   for (let i = 7; i >= 0; i--) position = position * 256 + bytes[i];

@@ -14,8 +14,8 @@ import {
   type Persist,
   type Snapshot,
 } from "../../../core/mod.ts";
-import { idOf, sameEntry } from "./entries.ts";
-import type { RecordedBook, RecordedHardState } from "./recorded.ts";
+import { sameEntry, toRecordedId } from "./entries.ts";
+import type { RecordedBookkeeping, RecordedHardState } from "./recorded.ts";
 import type { RecordedLogDelta } from "./recorded_state.ts";
 
 /** The mutable sum of a node's effects since the last `Ready`. */
@@ -66,7 +66,10 @@ export class PendingReady {
 
   /** Accounts for a direct change to the node's state, which must be persisted too. */
   poked(before: Node, after: Node, log: RecordedLogDelta = {}): void {
-    if (before.term !== after.term || before.commit !== after.commit || idOf(before.vote) !== idOf(after.vote)) {
+    if (
+      before.term !== after.term || before.commit !== after.commit ||
+      toRecordedId(before.vote) !== toRecordedId(after.vote)
+    ) {
       this.hardState = hardStateOf(after);
     }
     const { first, last } = after.log;
@@ -77,7 +80,7 @@ export class PendingReady {
   }
 
   /** Rebuilds the pending work from etcd's recorded bookkeeping, after effects were missed. */
-  rebase(node: Node, book: RecordedBook): void {
+  rebase(node: Node, book: RecordedBookkeeping): void {
     const { log } = node;
     const from = Math.max(book.inProgress + 1, log.first);
     this.entries = from > log.last.index ? [] : [...log.slice(from, log.last.index)];
@@ -102,7 +105,8 @@ export class PendingReady {
   get voted(): boolean {
     const { hardState, taken } = this;
     if (hardState === undefined) return false;
-    return taken === undefined || hardState.term !== taken.term || idOf(hardState.vote) !== idOf(taken.vote);
+    return taken === undefined || hardState.term !== taken.term ||
+      toRecordedId(hardState.vote) !== toRecordedId(taken.vote);
   }
 
   /** Resets after a `Ready`. */
@@ -166,6 +170,6 @@ function hardStateOf({ term, vote, commit }: Node): HardState {
 }
 
 /** A hard state as it is recorded. */
-export function fromHardState({ term, vote, commit }: HardState): RecordedHardState {
-  return { term, vote: idOf(vote), commit };
+export function toRecordedHardState({ term, vote, commit }: HardState): RecordedHardState {
+  return { term, vote: toRecordedId(vote), commit };
 }

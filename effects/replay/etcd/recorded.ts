@@ -115,7 +115,7 @@ export interface RecordedReady {
 }
 
 /** RawNode's bookkeeping of the work that earlier Readys contained. */
-export interface RecordedBook {
+export interface RecordedBookkeeping {
   readonly softState: RecordedSoftState;
   readonly hardState: RecordedHardState;
   readonly inProgress: number;
@@ -129,7 +129,7 @@ export interface RecordedBook {
 export interface ReadyLine {
   readonly node: string;
   readonly ready: RecordedReady;
-  readonly book: RecordedBook;
+  readonly book: RecordedBookkeeping;
 }
 
 /** One line of a recording. */

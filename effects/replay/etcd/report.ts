@@ -5,7 +5,7 @@
  */
 import type { RoleChanged } from "../../../core/mod.ts";
 import type { Difference } from "./difference.ts";
-import { ALLOWED, type RuleName } from "./exclusions.ts";
+import { MAX_EXCLUDED_SHARE, type RuleName } from "./exclusions.ts";
 import type { RunKind } from "./recorded.ts";
 
 /** Counts of checked lines by outcome. */
@@ -79,7 +79,7 @@ export interface Report {
 }
 
 /** The maximum number of disagreements kept in detail. */
-export const SAMPLES = 20;
+export const MAX_SAMPLES = 20;
 
 export function emptyReport(): Report {
   return {
@@ -112,9 +112,9 @@ export function addReport(whole: Report, part: Report): void {
   addTally(whole.transitions, part.transitions);
   addTally(whole.ready, part.ready);
   addTally(whole.init, part.init);
-  for (const [rule, count] of part.exclusions) countIn(whole.exclusions, rule, count);
+  for (const [rule, count] of part.exclusions) incrementCount(whole.exclusions, rule, count);
   for (const [kind, tally] of part.byKind) addTally(tallyOf(whole, kind), tally);
-  whole.samples.push(...part.samples.slice(0, SAMPLES - whole.samples.length));
+  whole.samples.push(...part.samples.slice(0, MAX_SAMPLES - whole.samples.length));
   const { summary } = whole;
   summary.runs += part.summary.runs;
   summary.nodes += part.summary.nodes;
@@ -123,8 +123,8 @@ export function addReport(whole: Report, part: Report): void {
   summary.snapshotsSent += part.summary.snapshotsSent;
   summary.snapshotsInstalled += part.summary.snapshotsInstalled;
   summary.refused += part.summary.refused;
-  for (const [reason, count] of part.summary.campaigns) countIn(summary.campaigns, reason, count);
-  for (const [reason, count] of part.summary.followings) countIn(summary.followings, reason, count);
+  for (const [reason, count] of part.summary.campaigns) incrementCount(summary.campaigns, reason, count);
+  for (const [reason, count] of part.summary.followings) incrementCount(summary.followings, reason, count);
 }
 
 /** The tally of the transitions in runs of `kind`. */
@@ -135,23 +135,25 @@ export function tallyOf({ byKind }: Report, kind: RunKind): Tally {
 }
 
 /** Adds to one of the counts in `counts`. */
-export function countIn<K>(counts: Map<K, number>, key: K, count = 1): void {
+export function incrementCount<K>(counts: Map<K, number>, key: K, count = 1): void {
   counts.set(key, (counts.get(key) ?? 0) + count);
 }
 
 /** One message for each kind of run that exceeds its exclusion limit. */
-export function excesses({ byKind }: Report): readonly string[] {
+export function exclusionLimitErrors({ byKind }: Report): readonly string[] {
   return [...byKind].flatMap(([kind, { total, excluded }]) =>
-    excluded <= ALLOWED[kind] * total ? [] : [
-      `${excluded} of ${total} transitions of ${kind} runs are excluded; at most ${ALLOWED[kind] * 100} % may be.`,
+    excluded <= MAX_EXCLUDED_SHARE[kind] * total ? [] : [
+      `${excluded} of ${total} transitions of ${kind} runs are excluded; at most ${
+        MAX_EXCLUDED_SHARE[kind] * 100
+      } % may be.`,
     ]
   );
 }
 
 /** Whether there are no disagreements and the exclusions are within their limits. */
-export function isGood(report: Report): boolean {
+export function isPassing(report: Report): boolean {
   const { transitions, ready, init } = report;
-  return transitions.disagree + ready.disagree + init.disagree === 0 && excesses(report).length === 0;
+  return transitions.disagree + ready.disagree + init.disagree === 0 && exclusionLimitErrors(report).length === 0;
 }
 
 function addTally(whole: Tally, part: Tally): void {

@@ -7,7 +7,7 @@ import { type Bytes, NO_BYTES, type Ticket } from "../../../core/mod.ts";
 import { fromBase64 } from "../../runtime/bytes.ts";
 
 /** Caches decoded base64, so that equal payloads compare by identity, and allocates tickets. */
-export class RunMemory {
+export class RunCache {
   readonly #bytes = new Map<string, Bytes>();
   readonly #contexts: string[] = [];
 

@@ -13,9 +13,9 @@ import { Disagreement, type Place, type PlacedRecord, RecordingError } from "../
 import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
 import type { HeaderLine, Line, LoadLine, PokeLine, TransitionLine } from "./recorded.ts";
-import { RunMemory } from "./run_memory.ts";
+import { RunCache } from "./run_memory.ts";
 import { storageReports } from "./storage_reports.ts";
-import { Subject, type Verdict } from "./subject.ts";
+import { type LineResult, TrackedNode } from "./subject.ts";
 
 /** The recording of one node in a run. */
 export interface TranslatedRecording {
@@ -38,7 +38,7 @@ export interface TranslatedRun {
 }
 
 /** A recorded state and the inputs that follow, up to the next state that was set directly. */
-interface Part {
+interface RunPart {
   /** Where the state is recorded. */
   readonly place: Place;
   readonly node: Node;
@@ -50,8 +50,8 @@ interface Part {
 /** One incarnation of a node, identified by its key in the recording. */
 interface Incarnation {
   readonly id: NodeId;
-  subject: Subject;
-  readonly parts: Part[];
+  subject: TrackedNode;
+  readonly parts: RunPart[];
   /** The current state. Null while the reducer's types cannot represent the recorded one. */
   node: Node | null;
 }
@@ -60,7 +60,7 @@ interface Incarnation {
 export class RunTranslator {
   readonly #header: HeaderLine;
   readonly #verify: boolean;
-  readonly #memory = new RunMemory();
+  readonly #cache = new RunCache();
   readonly #nodes = new Map<string, Incarnation>();
 
   constructor(header: HeaderLine, verify: boolean) {
@@ -75,7 +75,7 @@ export class RunTranslator {
     if (incarnation === undefined) {
       throw new RecordingError(place, `nothing was loaded for node "${line.node}" in this run`);
     }
-    if ("poke" in line) poke(incarnation, line, place);
+    if ("poke" in line) translateStateChange(incarnation, line, place);
     else this.#transition(incarnation, line, place);
   }
 
@@ -85,13 +85,13 @@ export class RunTranslator {
     const isEmpty = nodes.every((lives) =>
       lives.every(({ parts }) => parts.every(({ inputs }) => inputs.length === 0))
     );
-    return { run, recordings: isEmpty ? [] : nodes.map((lives) => recordingOf(run, lives)) };
+    return { run, recordings: isEmpty ? [] : nodes.map((lives) => buildRecording(run, lives)) };
   }
 
   /** Loading an existing key replaces that node's state. */
   #load(line: LoadLine, place: Place): void {
-    const subject = new Subject(line, this.#header.kind, this.#memory);
-    if (subject.init?.type === "disagree" && this.#verify) throw disagreement(subject.init, place);
+    const subject = new TrackedNode(line, this.#header.kind, this.#cache);
+    if (subject.init?.type === "disagree" && this.#verify) throw disagreementError(subject.init, place);
     const incarnation = this.#nodes.get(line.node) ?? { id: line.load.id, subject, parts: [], node: null };
     incarnation.subject = subject;
     this.#nodes.set(line.node, incarnation);
@@ -103,9 +103,9 @@ export class RunTranslator {
     const random = "tick" in line ? randomFor(incarnation) : 0;
     if (random === null) setState(incarnation, place);
     const verdict = subject.transition(line);
-    if (verdict.type === "disagree" && this.#verify) throw disagreement(verdict, place);
+    if (verdict.type === "disagree" && this.#verify) throw disagreementError(verdict, place);
     for (const message of subject.input) {
-      add(incarnation, message.type === "Tick" ? { ...message, random: random ?? 0 } : message, place);
+      addInput(incarnation, message.type === "Tick" ? { ...message, random: random ?? 0 } : message, place);
     }
     // Adopt the recorded state after an excluded transition, and after a panic, which discards the whole input.
     if (verdict.type !== "agree" || (line.panic !== undefined && subject.input.length > 1)) {
@@ -115,7 +115,7 @@ export class RunTranslator {
 }
 
 /** Builds a node's recording from its incarnations. */
-function recordingOf(cluster: string, lives: readonly Incarnation[]): TranslatedRecording {
+function buildRecording(cluster: string, lives: readonly Incarnation[]): TranslatedRecording {
   const [{ id, parts: [{ place }] }] = lives;
   const parts = lives.flatMap(({ parts }, life) => parts.map((part) => ({ ...part, run: life + 1 })));
   const runs = parts.map(({ before, inputs, node, run }): Run => {
@@ -123,23 +123,23 @@ function recordingOf(cluster: string, lives: readonly Incarnation[]): Translated
     return { ...runOf(node, [], segment), before, inputs, ended: false };
   });
   const places = parts.map(({ place }) => place);
-  const records = (): Iterable<readonly PlacedRecord[]> => [[...placed(runs, places)]];
+  const records = (): Iterable<readonly PlacedRecord[]> => [[...withFilePositions(runs, places)]];
   return { name: `${place.file}/node-${id}`, sequenced: true, timed: false, sharesId: true, records };
 }
 
-function add(incarnation: Incarnation, message: Message, { at }: Place): void {
+function addInput(incarnation: Incarnation, message: Message, { at }: Place): void {
   if (incarnation.node === null) return;
   incarnation.parts[incarnation.parts.length - 1].inputs.push({ message, ms: at });
   [incarnation.node] = step(incarnation.node, message);
 }
 
 /** Translates a direct state change: to messages if only storage changed, otherwise to a keyframe. */
-function poke(incarnation: Incarnation, line: PokeLine, place: Place): void {
+function translateStateChange(incarnation: Incarnation, line: PokeLine, place: Place): void {
   const { node, subject } = incarnation;
   subject.poke(line);
   const reports = node === null || E.isLeft(subject.node) ? null : storageReports(line.poke, node, subject.node.right);
   if (reports === null) setState(incarnation, place);
-  else for (const message of reports) add(incarnation, message, place);
+  else for (const message of reports) addInput(incarnation, message, place);
 }
 
 /** From here on the node has the recorded state. */
@@ -181,7 +181,7 @@ function lastLine({ parts }: Incarnation): number {
 }
 
 /** The records of `runs`, which begin at `places`. */
-function* placed(runs: readonly Run[], places: readonly Place[]): Generator<PlacedRecord> {
+function* withFilePositions(runs: readonly Run[], places: readonly Place[]): Generator<PlacedRecord> {
   let part = -1;
   for (const record of recordsOf(runs)) {
     if (record.type === "Segment" || record.type === "Gap") part++;
@@ -190,7 +190,10 @@ function* placed(runs: readonly Run[], places: readonly Place[]): Generator<Plac
   }
 }
 
-function disagreement({ differences }: Extract<Verdict, { readonly type: "disagree" }>, place: Place): Disagreement {
+function disagreementError(
+  { differences }: Extract<LineResult, { readonly type: "disagree" }>,
+  place: Place,
+): Disagreement {
   const [{ expected, field, got }] = differences;
   const values = `recorded ${JSON.stringify(expected)}, got ${JSON.stringify(got)}`;
   return new Disagreement(place, `the reducer disagrees with the recording: "${field}": ${values}`);

@@ -6,7 +6,7 @@
  */
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, type Message, NO_BYTES, type Node, step } from "../../../core/mod.ts";
-import { refusalIn } from "./compare_outbox.ts";
+import { findRefusal } from "./compare_outbox.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
 
 /** The messages that lead from `before` to `after` by way of `change`; null if more than the storage has changed. */
@@ -36,6 +36,6 @@ function isAccepted(before: Node, messages: readonly Message[]): boolean {
   return messages.every((message) => {
     const [after, outbox] = step(node, message);
     node = after;
-    return refusalIn(outbox) === undefined;
+    return findRefusal(outbox) === undefined;
   });
 }

@@ -16,23 +16,23 @@ import {
   type Step,
   step as coreStep,
 } from "../../../core/mod.ts";
-import { compareConfState, compareOutbox, comparePanic, refusalIn } from "./compare_outbox.ts";
+import { compareConfState, compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
 import { compareNode } from "./compare_node.ts";
 import { compareReady } from "./compare_ready.ts";
 import { Differences } from "./difference.ts";
 import { toConfChange } from "./entries.ts";
 import { findExclusion, type Rule, RULES } from "./exclusions.ts";
-import { applyDelta, expect, type Expected } from "./expected.ts";
+import { applyDelta, type ExpectedState, initialExpectedState } from "./expected.ts";
 import { PendingReady } from "./pending_ready.ts";
 import { compareInit } from "./compare_init.ts";
 import { toMessages, type Unrepresentable } from "./message.ts";
 import type { LoadLine, PokeLine, ReadyLine, RecordedRawNode, RunKind, TransitionLine } from "./recorded.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 import { toNode } from "./to_node.ts";
 
 /** The outcome of checking one line. */
-export type Verdict =
+export type LineResult =
   | { readonly type: "agree" }
   | { readonly type: "excluded"; readonly rule: Rule }
   | { readonly type: "disagree"; readonly differences: Differences["list"] };
@@ -41,7 +41,7 @@ export type Verdict =
 export type StepFunction = (node: Node, message: Message) => Step;
 
 /** One node under comparison. */
-export class Subject {
+export class TrackedNode {
   /** The effects of the last transition; none where there was no step. */
   outbox: Outbox = NO_EFFECTS;
   /** The inputs of the last transition. Empty if they cannot be represented. */
@@ -49,27 +49,27 @@ export class Subject {
   /** How many entries were recorded to have been committed in the last transition. */
   committed = 0;
   readonly #kind: RunKind;
-  readonly #memory: RunMemory;
+  readonly #cache: RunCache;
   readonly #step: StepFunction;
   readonly #rawNode: RecordedRawNode | undefined;
-  readonly #expected: Expected;
+  readonly #expected: ExpectedState;
   /** The result of checking the node's start, if the load line has an `init`. */
-  readonly init: Verdict | undefined;
+  readonly init: LineResult | undefined;
   /** The node that equals the recorded state, or why there is none; undefined until it is asked for. */
   #node: Either<string, Node> | undefined;
   #pendingReady: PendingReady | undefined;
 
-  constructor({ load, init, rawNode }: LoadLine, kind: RunKind, memory: RunMemory, step: StepFunction = coreStep) {
+  constructor({ load, init, rawNode }: LoadLine, kind: RunKind, cache: RunCache, step: StepFunction = coreStep) {
     this.#kind = kind;
-    this.#memory = memory;
+    this.#cache = cache;
     this.#step = step;
     this.#rawNode = rawNode;
-    this.#expected = expect(load, memory);
+    this.#expected = initialExpectedState(load, cache);
     const node = this.#current();
     if (E.isRight(node)) this.#pendingReady = new PendingReady(node.right, init !== undefined);
     if (init === undefined) return;
     const found = new Differences();
-    const outbox = compareInit(init, this.#expected, memory, found);
+    const outbox = compareInit(init, this.#expected, cache, found);
     this.init = found.none ? AGREE : { type: "disagree", differences: found.list };
     if (E.isRight(node)) this.#pendingReady?.add(node.right, outbox);
   }
@@ -77,7 +77,7 @@ export class Subject {
   /** Applies a direct state change. */
   poke({ poke }: PokeLine): void {
     const before = this.#node;
-    applyDelta(this.#expected, poke, this.#memory);
+    applyDelta(this.#expected, poke, this.#cache);
     this.#node = undefined;
     const after = this.#current();
     if (before === undefined || E.isLeft(before) || E.isLeft(after)) return this.#discardPending();
@@ -85,7 +85,7 @@ export class Subject {
   }
 
   /** Checks one transition. */
-  transition(line: TransitionLine): Verdict {
+  transition(line: TransitionLine): LineResult {
     this.outbox = NO_EFFECTS;
     this.input = NO_INPUTS;
     this.committed = 0;
@@ -100,12 +100,12 @@ export class Subject {
   }
 
   /** Checks one `Ready`. */
-  ready(line: ReadyLine): Verdict {
+  ready(line: ReadyLine): LineResult {
     const node = this.#current();
     if (E.isLeft(node)) return this.#excluded(`state: ${node.left}`, O.some(RULES.StateSetByHand));
     const found = new Differences();
     this.#pendingReady ??= new PendingReady(node.right, false);
-    compareReady(line, node.right, this.#pendingReady, this.#rawNode, this.#memory, found);
+    compareReady(line, node.right, this.#pendingReady, this.#rawNode, this.#cache, found);
     return found.none ? AGREE : { type: "disagree", differences: found.list };
   }
 
@@ -115,18 +115,18 @@ export class Subject {
   }
 
   #current(): Either<string, Node> {
-    return this.#node ??= toNode(this.#expected, this.#memory);
+    return this.#node ??= toNode(this.#expected, this.#cache);
   }
 
   #input(line: TransitionLine, before: Node): Either<Unrepresentable, readonly Message[]> {
-    if ("step" in line) return toMessages(line.step, before, this.#memory);
+    if ("step" in line) return toMessages(line.step, before, this.#cache);
     if ("tick" in line) return TICK;
-    return E.right([{ type: "ApplyConfChange", change: toConfChange(line.conf, this.#memory) }]);
+    return E.right([{ type: "ApplyConfChange", change: toConfChange(line.conf, this.#cache) }]);
   }
 
-  #compare(line: TransitionLine, before: Node, input: readonly Message[]): Verdict {
-    const { panic, set = NO_CHANGE, drew = NOTHING_DRAWN } = line;
-    const memory = this.#memory;
+  #compare(line: TransitionLine, before: Node, input: readonly Message[]): LineResult {
+    const { panic, set = NO_CHANGE, drew = NO_TIMEOUTS } = line;
+    const cache = this.#cache;
     const found = new Differences();
     let after = before;
     let threw: unknown;
@@ -141,15 +141,15 @@ export class Subject {
       this.#pendingReady = undefined;
       return this.#verdict(line, before, found);
     }
-    if (line.set !== undefined) applyDelta(this.#expected, set, memory);
+    if (line.set !== undefined) applyDelta(this.#expected, set, cache);
     this.committed = this.#expected.commit - before.commit;
-    const refused = refusalIn(this.outbox);
+    const refused = findRefusal(this.outbox);
     if (refused !== undefined) {
       found.add("panic", "none", refused);
     } else if (threw === undefined) {
-      compareOutbox(line, input, after, this.outbox, memory, found);
+      compareOutbox(line, input, after, this.outbox, cache, found);
       compareConfState(line, after, found);
-      compareNode({ before, after, expected: this.#expected, set, drew, memory }, found);
+      compareNode({ before, after, expected: this.#expected, set, drew, cache }, found);
     }
     if (!found.none) {
       this.#node = undefined;
@@ -166,7 +166,7 @@ export class Subject {
     return AGREE;
   }
 
-  #verdict(line: TransitionLine, before: Node, found: Differences): Verdict {
+  #verdict(line: TransitionLine, before: Node, found: Differences): LineResult {
     if (found.none) return AGREE;
     const rule = findExclusion({
       kind: this.#kind,
@@ -174,19 +174,19 @@ export class Subject {
       before,
       expected: this.#expected,
       differences: found.list,
-      memory: this.#memory,
+      cache: this.#cache,
     });
     return O.isSome(rule) ? { type: "excluded", rule: rule.value } : { type: "disagree", differences: found.list };
   }
 
-  #skip(line: TransitionLine, why: string, rule: O.Option<Rule>): Verdict {
-    if (line.set !== undefined && line.panic === undefined) applyDelta(this.#expected, line.set, this.#memory);
+  #skip(line: TransitionLine, why: string, rule: O.Option<Rule>): LineResult {
+    if (line.set !== undefined && line.panic === undefined) applyDelta(this.#expected, line.set, this.#cache);
     this.#node = undefined;
     this.#discardPending();
     return this.#excluded(why, rule);
   }
 
-  #excluded(why: string, rule: O.Option<Rule>): Verdict {
+  #excluded(why: string, rule: O.Option<Rule>): LineResult {
     if (O.isSome(rule) && rule.value.kind === this.#kind) return { type: "excluded", rule: rule.value };
     return {
       type: "disagree",
@@ -207,19 +207,19 @@ function stepAll(before: Node, input: readonly Message[], step: StepFunction): S
   const outbox: Effect[] = [];
   for (const message of input) {
     const [next, effects] = step(after, message);
-    if (refusalIn(effects) !== undefined) return [next === after ? before : next, effects];
+    if (findRefusal(effects) !== undefined) return [next === after ? before : next, effects];
     after = next;
     outbox.push(...effects);
   }
   return [after, outbox];
 }
 
-const AGREE: Verdict = { type: "agree" };
+const AGREE: LineResult = { type: "agree" };
 
 const NO_CHANGE: RecordedDelta = {};
 
 const NO_INPUTS: readonly Message[] = [];
 
-const NOTHING_DRAWN: readonly number[] = [];
+const NO_TIMEOUTS: readonly number[] = [];
 
 const TICK: Either<Unrepresentable, readonly Message[]> = E.right([{ type: "Tick", random: 0 }]);

@@ -24,35 +24,35 @@ import {
   type Votes,
 } from "../../../core/mod.ts";
 import { sameConfiguration, toSnapshot } from "./entries.ts";
-import type { Expected, ExpectedLog } from "./expected.ts";
+import type { ExpectedLog, ExpectedState } from "./expected.ts";
 import { toMessage } from "./message.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
-import type { RunMemory } from "./run_memory.ts";
+import type { RunCache } from "./run_memory.ts";
 
 /** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */
-export function toNode(expected: Expected, memory: RunMemory): Either<string, Node> {
+export function toNode(expected: ExpectedState, cache: RunCache): Either<string, Node> {
   const { id, role, config, isLearner, progress, log } = expected;
   const members = configuration(config);
   if (!sameConfiguration(members, config)) return E.left("the lists of config are not in ascending order");
   if (isLearner !== config.learners.includes(id)) return E.left("isLearner does not follow from config");
   const mismatch = progressMismatch(progress, members);
   if (mismatch !== undefined) return E.left(mismatch);
-  const gap = gapIn(log);
+  const gap = describeLogGap(log);
   if (gap !== undefined) return E.left(gap);
-  const heldReads = toReadRequests(expected.pendingReadIndex, id, memory);
+  const heldReads = toReadRequests(expected.pendingReadIndex, id, cache);
   if (E.isLeft(heldReads)) return heldReads;
   const common: Common = {
     id,
     options: toOptions(expected.options),
     configuration: members,
-    snapshot: expected.snapshot === null ? O.none : O.some(toSnapshot(expected.snapshot, memory)),
+    snapshot: expected.snapshot === null ? O.none : O.some(toSnapshot(expected.snapshot, cache)),
     term: expected.term,
     vote: toId(expected.vote),
     lead: toId(expected.lead),
     log: Log.of(log.snapshot, log.entries),
     stable: log.stable,
-    pendingSnapshot: log.pendingSnapshot === null ? O.none : O.some(toSnapshot(log.pendingSnapshot, memory)),
+    pendingSnapshot: log.pendingSnapshot === null ? O.none : O.some(toSnapshot(log.pendingSnapshot, cache)),
     commit: expected.commit,
     applied: expected.applied,
     electionElapsed: expected.electionElapsed,
@@ -66,7 +66,7 @@ export function toNode(expected: Expected, memory: RunMemory): Either<string, No
     case "candidate":
       return E.right({ ...common, role, own: toVotes(expected.votes) });
     case "leader":
-      return toLeader(common, expected, memory);
+      return toLeader(common, expected, cache);
   }
 }
 
@@ -74,9 +74,9 @@ function follower(common: Common): Follower {
   return { ...common, role: "follower", own: null };
 }
 
-function toLeader(common: Common, expected: Expected, memory: RunMemory): Either<string, Leader> {
+function toLeader(common: Common, expected: ExpectedState, cache: RunCache): Either<string, Leader> {
   const { heartbeatElapsed, leadTransferee, pendingConfIndex, uncommittedSize, readOnly } = expected;
-  const requests = toReadRequests(readOnly.pending.map(({ request }) => request), common.id, memory);
+  const requests = toReadRequests(readOnly.pending.map(({ request }) => request), common.id, cache);
   if (E.isLeft(requests)) return requests;
   const progress: Progress[] = [];
   for (const id of common.configuration.members) {
@@ -144,11 +144,11 @@ function toInflights({ inflights }: RecordedProgress): Inflights {
 function toReadRequests(
   recorded: readonly RecordedMessage[],
   id: NodeId,
-  memory: RunMemory,
+  cache: RunCache,
 ): Either<string, readonly ReadRequest[]> {
   const requests: ReadRequest[] = [];
   for (const one of recorded) {
-    const request = one.type === "MsgReadIndex" ? toMessage(one, id, memory) : undefined;
+    const request = one.type === "MsgReadIndex" ? toMessage(one, id, cache) : undefined;
     if (request?.type !== "ReadIndex" && request?.type !== "ForwardedReadIndex") {
       return E.left(`${one.type} is not a read request`);
     }
@@ -159,7 +159,7 @@ function toReadRequests(
 
 /** Describes a mismatch between the recorded progress and the configuration, if any. */
 export function progressMismatch(
-  progress: Expected["progress"],
+  progress: ExpectedState["progress"],
   { members, learners }: Configuration,
 ): string | undefined {
   let count = 0;
@@ -173,7 +173,7 @@ export function progressMismatch(
   return count < members.length ? "a member of config has no progress" : undefined;
 }
 
-function gapIn({ snapshot, entries, stable }: ExpectedLog): string | undefined {
+function describeLogGap({ snapshot, entries, stable }: ExpectedLog): string | undefined {
   for (let i = 0; i < entries.length; i++) {
     if (entries[i].index !== snapshot.index + 1 + i) return `the entry at ${snapshot.index + 1 + i} is missing`;
   }

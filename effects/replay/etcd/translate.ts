@@ -20,7 +20,7 @@ export interface TranslateOptions {
   readonly verify?: boolean | undefined;
 }
 
-type Lines = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
+type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
 
 /** Whether the first line of a file says that it is a recording of etcd's library. */
 export function isEtcdHeader(text: string): boolean {
@@ -32,7 +32,11 @@ export function isEtcdHeader(text: string): boolean {
  * Translates one run. Throws {@linkcode BadInput} if the run is missing or ambiguous, and {@linkcode RecordingError}
  * for an invalid line.
  */
-export async function translateRun(file: string, lines: Lines, options: TranslateOptions = {}): Promise<TranslatedRun> {
+export async function translateRun(
+  file: string,
+  lines: LineBatches,
+  options: TranslateOptions = {},
+): Promise<TranslatedRun> {
   const reading = new FileTranslator(
     file,
     options.verify,
@@ -49,7 +53,7 @@ export async function translateRun(file: string, lines: Lines, options: Translat
 }
 
 /** Every run of `file`, one after the other, whether the reducer agrees with them or not. */
-export async function* translateRuns(file: string, lines: Lines): AsyncGenerator<TranslatedRun> {
+export async function* translateRuns(file: string, lines: LineBatches): AsyncGenerator<TranslatedRun> {
   const reading = new FileTranslator(file, false, () => true);
   for await (const some of lines) {
     for (const line of some) {

@@ -6,8 +6,8 @@
 import { pushTo } from "../timeline/push_to.ts";
 import { MARKS, type Timeline, type TimelineStep } from "../timeline/timeline.ts";
 import { describeMessage, describeObjection, describeRejection, many, position } from "../timeline/describe.ts";
-import { replacedIn } from "./replaced.ts";
-import { Narrator, type Sentence, stepsInWords, when } from "./sentence.ts";
+import { findOverwrittenEntries } from "./replaced.ts";
+import { formatSteps, formatStepTime, Narrator, type Sentence } from "./sentence.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** The maximum number of anomalies of one kind that are described in full. */
@@ -18,7 +18,7 @@ const MAX_LISTED_LINKS = 8;
 /** Lists refused inputs, faults, overwritten entries, lost messages, lagging followers and crashes. */
 export function explainOddities(timeline: Timeline): readonly Sentence[] {
   const narrator = new Narrator();
-  narrateObjections(timeline, narrator);
+  narrateRefusalsAndFaults(timeline, narrator);
   narrateRejections(timeline, narrator);
   narrateReplaced(timeline, narrator);
   narrateLosses(timeline, narrator);
@@ -27,16 +27,16 @@ export function explainOddities(timeline: Timeline): readonly Sentence[] {
   return narrator.sentences;
 }
 
-function* marked(timeline: Timeline, mark: number): Generator<TimelineStep> {
+function* stepsWithMark(timeline: Timeline, mark: number): Generator<TimelineStep> {
   const { marks } = timeline.columns;
   for (let number = 1; number <= timeline.length; number++) {
     if ((marks[number - 1] & mark) !== 0) yield timeline.step(number);
   }
 }
 
-function narrateObjections(timeline: Timeline, narrator: Narrator): void {
+function narrateRefusalsAndFaults(timeline: Timeline, narrator: Narrator): void {
   let count = 0;
-  for (const { message, node, number, outbox } of marked(timeline, MARKS.fault)) {
+  for (const { message, node, number, outbox } of stepsWithMark(timeline, MARKS.fault)) {
     for (const effect of outbox) {
       if (effect.type !== "Refused" && effect.type !== "Fault") continue;
       if (++count > MAX_LISTED) continue;
@@ -44,7 +44,7 @@ function narrateObjections(timeline: Timeline, narrator: Narrator): void {
       const why = describeObjection(effect.reason);
       narrator.say(
         0,
-        `Node ${node} ${what} in step ${number}${when(timeline, number)}: ${why}. The input was: ${
+        `Node ${node} ${what} in step ${number}${formatStepTime(timeline, number)}: ${why}. The input was: ${
           describeMessage(message)
         }.`,
         [number],
@@ -61,7 +61,7 @@ function narrateObjections(timeline: Timeline, narrator: Narrator): void {
 
 function narrateRejections(timeline: Timeline, narrator: Narrator): void {
   const byReason = new Map<string, number[]>();
-  for (const { number, outbox } of marked(timeline, MARKS.rejected)) {
+  for (const { number, outbox } of stepsWithMark(timeline, MARKS.rejected)) {
     for (const effect of outbox) {
       if (effect.type !== "Rejected") continue;
       pushTo(byReason, describeRejection(effect.reason), number);
@@ -70,14 +70,14 @@ function narrateRejections(timeline: Timeline, narrator: Narrator): void {
   for (const [why, steps] of byReason) {
     narrator.say(
       0,
-      `${many(steps.length, "request was", "requests were")} rejected, because ${why} (${stepsInWords(steps)}).`,
+      `${many(steps.length, "request was", "requests were")} rejected, because ${why} (${formatSteps(steps)}).`,
       steps,
     );
   }
 }
 
 function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
-  const replaced = replacedIn(timeline);
+  const replaced = findOverwrittenEntries(timeline);
   if (replaced.length === 0) return;
   const told = replaced.slice(0, MAX_LISTED);
   const list = told.map(({ entry, step }) => `${position(entry)} (detected in step ${step})`);
@@ -100,7 +100,7 @@ function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
 function narrateLosses(timeline: Timeline, narrator: Narrator): void {
   const lost = new Map<string, number[]>();
   const down = new Map<string, number[]>();
-  for (const { deliveries, node, number } of marked(timeline, MARKS.lost)) {
+  for (const { deliveries, node, number } of stepsWithMark(timeline, MARKS.lost)) {
     for (const { fate, message, to } of deliveries) {
       if (message.type === "Persisted" || to === node) continue;
       if (fate === "lost") pushTo(lost, `from node ${node} to node ${to} never arrived`, number);
@@ -119,7 +119,7 @@ function narrateLargestGroups(
 ): void {
   const sorted = [...ways].sort(([, a], [, b]) => b.length - a.length);
   for (const [what, steps] of sorted.slice(0, MAX_LISTED_LINKS)) {
-    narrator.say(0, `${many(steps.length, "message")} ${what} (${stepsInWords(steps)}).`, steps);
+    narrator.say(0, `${many(steps.length, "message")} ${what} (${formatSteps(steps)}).`, steps);
   }
   const rest = sorted.slice(MAX_LISTED_LINKS);
   if (rest.length === 0) return;
@@ -142,7 +142,7 @@ function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
     const again = stops.length === 1 ? "later" : "each time";
     narrator.say(
       0,
-      `Node ${node} stopped abruptly${often}, after ${stepsInWords(stops)}, and restarted ${again}.`,
+      `Node ${node} stopped abruptly${often}, after ${formatSteps(stops)}, and restarted ${again}.`,
       stops,
     );
   }

@@ -11,8 +11,8 @@ import { pushTo } from "../timeline/push_to.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeObjection, describeRejection, position } from "../timeline/describe.ts";
 import { kvRequestIn } from "./kv_data.ts";
-import { type Narrator, stepsInWords } from "./sentence.ts";
-import { proposalAt, type ProposalEnd, type ProposalHistory } from "./proposal.ts";
+import { formatSteps, type Narrator } from "./sentence.ts";
+import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
 import { capital, listInWords } from "../../runtime/words.ts";
 
 /** The other attempts of a request. */
@@ -33,7 +33,7 @@ export function otherAttempts(
   entry: Proposal,
   { first, own }: { readonly first: number | null; readonly own: EntryId | null },
 ): Attempts {
-  const search = new Search(entry, own);
+  const search = new AttemptSearch(entry, own);
   if (!search.isPossible) return search;
   for (const run of search.request === null ? [] : timeline.runs) {
     const { log } = run.state;
@@ -54,7 +54,7 @@ export function otherAttempts(
 export function narrateAttempts({ isPlaced, places, request, failed }: Attempts, narrator: Narrator): void {
   const what = request === null ? "The same bytes were" : `${capital(request)} was`;
   for (const [why, steps] of failed) {
-    narrator.say(1, `${what} also proposed in ${stepsInWords(steps)}, but never appended: ${why}.`, steps);
+    narrator.say(1, `${what} also proposed in ${formatSteps(steps)}, but never appended: ${why}.`, steps);
   }
   if (request === null || places.length === 0) return;
   const shown = places.slice(0, MAX_POSITIONS).map((place) => {
@@ -76,7 +76,7 @@ const PROPOSE = MESSAGE_TYPES.code("Propose");
 const FORWARDED = MESSAGE_TYPES.code("ForwardedPropose");
 const APPEND = MESSAGE_TYPES.code("Append");
 
-class Search implements Attempts {
+class AttemptSearch implements Attempts {
   readonly request: string | null;
   readonly failed = new Map<string, number[]>();
   readonly #found = new Map<string, EntryId & { readonly asked: number | null }>();
@@ -138,7 +138,7 @@ class Search implements Attempts {
 }
 
 /** Why a proposal was never appended, as a clause; null if the recordings do not show it. */
-export function whyNotAppended({ lost, refused, rejected }: ProposalEnd): string | null {
+export function whyNotAppended({ lost, refused, rejected }: ProposalOutcome): string | null {
   if (rejected !== null) return describeRejection(rejected);
   if (refused !== null) return `the input is refused: ${describeObjection(refused)}`;
   if (lost === null) return "it was ignored";

@@ -6,14 +6,14 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import { position } from "../timeline/describe.ts";
-import type { Copy, EntryHistory, IndexHistory } from "./entry_history.ts";
-import type { ProposalEnd, ProposalHistory } from "./proposal.ts";
+import type { EntryCopy, EntryHistory, IndexHistory } from "./entry_history.ts";
+import type { ProposalHistory, ProposalOutcome } from "./proposal.ts";
 import type { Narrator } from "./sentence.ts";
 
 /** Reports whether the client of `proposal`, which was appended as `entry`, could get a reply. */
-export function narrateAnswer(
+export function narrateClientReply(
   timeline: Timeline,
-  { proposal, end }: { readonly proposal: ProposalHistory; readonly end: ProposalEnd },
+  { proposal, end }: { readonly proposal: ProposalHistory; readonly end: ProposalOutcome },
   { all, entry }: { readonly all: IndexHistory; readonly entry: EntryHistory },
   narrator: Narrator,
 ): void {
@@ -21,7 +21,7 @@ export function narrateAnswer(
   if (asked === null) return;
   if (entry.entry.type === "empty" && end.rejected !== null) return narrateRejected(proposal, end, narrator);
   const { run } = timeline.step(asked);
-  const applied = appliedOn(timeline, entry, node, run);
+  const applied = appliedStep(timeline, entry, node, run);
   const whose = `The host of node ${node}`;
   const forwarded = end.hops.length > 0;
   if (applied !== null) {
@@ -57,7 +57,7 @@ export function narrateAnswer(
 }
 
 /** A rejected configuration change is replaced by an empty entry. */
-function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: ProposalEnd, narrator: Narrator): void {
+function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: ProposalOutcome, narrator: Narrator): void {
   const how = hops.length === 0
     ? `was notified in step ${step} (ticket ${ticket}) that its configuration change was rejected.`
     : `is not notified that its configuration change was rejected. ${NO_TICKET}, so the request times out.`;
@@ -67,8 +67,8 @@ function narrateRejected({ node, ticket }: ProposalHistory, { hops, step }: Prop
 const NO_TICKET = "Forwarded proposals carry no ticket";
 
 /** The step in which `node` reported the entry as applied during `run`, or null. */
-function appliedOn(timeline: Timeline, { copies }: EntryHistory, node: NodeId, run: number): number | null {
-  const isHere = (copy: Copy): copy is Copy & { applied: number } =>
+function appliedStep(timeline: Timeline, { copies }: EntryHistory, node: NodeId, run: number): number | null {
+  const isHere = (copy: EntryCopy): copy is EntryCopy & { applied: number } =>
     copy.node === node && copy.applied !== null && copy.applied > 0 && timeline.step(copy.applied).run === run;
   return copies.find(isHere)?.applied ?? null;
 }
@@ -81,7 +81,7 @@ function appliedInstead(
   { node, run }: Pick<TimelineRun, "node" | "run">,
 ): { readonly what: string; readonly step: number } | null {
   for (const other of entries) {
-    const step = other === own ? null : appliedOn(timeline, other, node, run);
+    const step = other === own ? null : appliedStep(timeline, other, node, run);
     if (step !== null) return { what: position(other.entry), step };
   }
   return null;

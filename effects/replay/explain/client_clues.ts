@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import { clueIn } from "../../runtime/findings/clue.ts";
-import { timesIn, type TypedTime } from "./typed_time.ts";
+import { type ParsedTime, parseTimes } from "./typed_time.ts";
 
 /** The details found in an error message. */
 export interface ClientClues {
@@ -14,7 +14,7 @@ export interface ClientClues {
   /** The node that replied. */
   readonly node: NodeId | null;
   /** When the request failed. */
-  readonly time: TypedTime | null;
+  readonly time: ParsedTime | null;
   /** The request's duration in milliseconds. */
   readonly tookMs: number | null;
   /** Likely keys: words after a command name or `key`, URL path segments, and identifiers such as `k41`. */
@@ -29,24 +29,24 @@ export interface ClientClues {
   readonly isRead: boolean;
 }
 
-export function cluesIn(text: string): ClientClues {
+export function extractClues(text: string): ClientClues {
   const { index = null, node = null } = clueIn(text);
-  const words = wordsIn(text);
+  const words = splitWords(text);
   return {
     index,
     node,
-    time: timesIn(text)[0] ?? null,
-    tookMs: durationIn(text),
-    keys: keysIn(text, words),
+    time: parseTimes(text)[0] ?? null,
+    tookMs: parseDuration(text),
+    keys: candidateKeys(text, words),
     words: words.filter((word) => !/^[\d.:,-]*$/.test(word)),
-    executed: EXECUTED.find(([, pattern]) => pattern.test(text))?.[0] ?? null,
+    executed: OUTCOME_PATTERNS.find(([, pattern]) => pattern.test(text))?.[0] ?? null,
     reason: /\b(?:REJECTED |reason"?\s*[:=]\s*"?)(\w+)/.exec(text)?.[1] ?? null,
-    isRead: READ.test(text) && !WRITE.test(text),
+    isRead: READ_PATTERN.test(text) && !WRITE_PATTERN.test(text),
   };
 }
 
 /** Patterns for RaftKV errors and client-side network errors. The first match wins. */
-const EXECUTED: readonly (readonly ["no" | "perhaps", RegExp])[] = [
+const OUTCOME_PATTERNS: readonly (readonly ["no" | "perhaps", RegExp])[] = [
   ["perhaps", /perhaps executed|executed"?\s*[:=]\s*"?perhaps|\b(?:UNKNOWN|TIMEOUT)\b/],
   [
     "no",
@@ -59,13 +59,13 @@ const EXECUTED: readonly (readonly ["no" | "perhaps", RegExp])[] = [
   ],
 ];
 
-const READ =
+const READ_PATTERN =
   /\b(?:GET|HEAD|MGET|STRLEN|EXISTS|TTL|PTTL|GETRANGE|GETBIT|BITCOUNT|SCAN|KEYS|TYPE)\b|not answered|"get"|'get'/;
-const WRITE =
+const WRITE_PATTERN =
   /\b(?:SET|PUT|POST|DELETE|DEL|MSET|INCR|DECR|INCRBY|DECRBY|APPEND|EXPIRE|EVAL|EVALSHA|EXEC)\b|perhaps executed/;
 
 /** The first duration in the text, in milliseconds: `1507 ms`, `1.5 s`, `"ms":1507`. */
-function durationIn(text: string): number | null {
+function parseDuration(text: string): number | null {
   const [, number, unit] = /(?<![\d.:])(\d+(?:\.\d+)?)\s*(ms|msec|milliseconds?|s|secs?|seconds?)\b/i.exec(text) ?? [];
   const inMs = /\b(?:ms|\w*(?:_ms|Ms|Millis)|elapsed|duration|took)"?\s*[:=]\s*(\d+(?:\.\d+)?)(?![\d.]*\s*s)/.exec(text)
     ?.[1];
@@ -74,11 +74,11 @@ function durationIn(text: string): number | null {
 }
 
 /** Splits text into words. A quoted phrase yields both the whole phrase and its words. */
-function wordsIn(text: string): readonly string[] {
+function splitWords(text: string): readonly string[] {
   const words = text.match(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"'()[\]{},;]+/g) ?? [];
   const all = words.flatMap((word) => {
     const inner = /^(["'])(.*)\1$/s.exec(word)?.[2];
-    if (inner !== undefined) return inner === "" ? [] : /\s/.test(inner) ? [word, ...wordsIn(inner)] : [inner];
+    if (inner !== undefined) return inner === "" ? [] : /\s/.test(inner) ? [word, ...splitWords(inner)] : [inner];
     return withAndWithoutPunctuation(word);
   });
   return [...new Set(all.filter((word) => word !== ""))];
@@ -90,15 +90,15 @@ function withAndWithoutPunctuation(word: string): readonly string[] {
   return bare === word ? [word] : [word, bare];
 }
 
-function keysIn(text: string, words: readonly string[]): readonly string[] {
+function candidateKeys(text: string, words: readonly string[]): readonly string[] {
   const paths = [...text.matchAll(/\/(?:kv|raw\/[^/\s]+)\/([^\s?#"'<>]+)/g)].map(([, key]) => key);
   const named = [...text.matchAll(/\bkey"?\s*[:=]?\s*("(?:[^"\\]|\\.)*"|'[^']*'|[^\s,;)}]+)/gi)].flatMap(([, key]) =>
     withAndWithoutPunctuation(key)
   );
-  const behind = words.filter((word, i) => i > 0 && COMMAND.test(words[i - 1]) && !COMMAND.test(word));
+  const behind = words.filter((word, i) => i > 0 && COMMAND_PATTERN.test(words[i - 1]) && !COMMAND_PATTERN.test(word));
   const likeNames = words.filter((word) => /^(?=.*\d)(?=.*\p{L})[^\s/]+$/u.test(word));
   return [...new Set([...paths, ...behind, ...named, ...likeNames])];
 }
 
 /** An upper-case command name, such as SET. */
-const COMMAND = /^[A-Z]{3,12}$/;
+const COMMAND_PATTERN = /^[A-Z]{3,12}$/;

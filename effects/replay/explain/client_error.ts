@@ -6,23 +6,23 @@
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";
 import { many } from "../timeline/describe.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
-import { type ClientClues, cluesIn } from "./client_clues.ts";
+import { type ClientClues, extractClues } from "./client_clues.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { explainIndex, knowsIndex } from "./entry.ts";
-import { historyOf } from "./entry_history.ts";
-import { explainKey, outcomeOf, SLOW_WRITE_MS } from "./key.ts";
-import { type KeyWrite, writesOf } from "./key_writes.ts";
+import { indexHistory } from "./entry_history.ts";
+import { explainKey, SLOW_WRITE_MS, writeOutcome } from "./key.ts";
+import { findKeyWrites, type KeyWrite } from "./key_writes.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 import { explainRange } from "./time_range.ts";
-import { stepInWords } from "./step.ts";
-import { extentOf, extentText, type TimeRange } from "./times.ts";
-import { rangesOf } from "./typed_time.ts";
+import { describeStep } from "./step.ts";
+import { formatExtent, type TimeRange, timeRangeOf } from "./times.ts";
+import { matchingRanges } from "./typed_time.ts";
 
 /** The tolerated clock skew between clients and nodes. */
 const CLOCK_SKEW_MS = 2_000;
 /** The assumed duration of a request when the error gives none. */
 const MAX_REQUEST_MS = 30_000;
-const HOUR = 3_600_000;
+const HOUR_MS = 3_600_000;
 
 /** The explanation of a client error. */
 export interface ClientErrorExplanation {
@@ -40,10 +40,10 @@ export function explainClientError(
   text: string,
   options: DescribeOptions = {},
 ): ClientErrorExplanation {
-  const clues = cluesIn(text);
+  const clues = extractClues(text);
   const { executed, index, isRead, node, reason, time, tookMs } = clues;
-  const times = timesOf(timeline, clues);
-  const meaning = isRead ? MEANINGS.read : executed === null ? "" : MEANINGS[executed];
+  const times = candidateTimes(timeline, clues);
+  const meaning = isRead ? OUTCOME_SENTENCES.read : executed === null ? "" : OUTCOME_SENTENCES[executed];
   const narrator = new Narrator();
   if (meaning !== "") narrator.say(0, meaning);
   const found = time === null ? [] : [...node === null ? [] : [`node ${node}`], time.text];
@@ -60,14 +60,14 @@ export function explainClientError(
     return tell([`index ${index}`, ...found], story);
   }
   if (index !== null) narrator.say(0, `No recorded node held index ${index} in these recordings.`);
-  const extent = extentOf(timeline);
+  const extent = timeRangeOf(timeline);
   if (time !== null && times.length === 0 && extent !== null) {
-    narrator.say(0, `${time.text} is not in these recordings, which run ${extentText(extent)}.`);
+    narrator.say(0, `${time.text} is not in these recordings, which run ${formatExtent(extent)}.`);
   }
   if (!isRead) {
-    const named = writesOf(timeline, clues.keys, options);
-    const all = named.writes.length > 0 ? named : writesOf(timeline, clues.words, { ...options, onlyKeys: true });
-    const writes = likeliest(timeline, all.writes, times, clues);
+    const named = findKeyWrites(timeline, clues.keys, options);
+    const all = named.writes.length > 0 ? named : findKeyWrites(timeline, clues.words, { ...options, onlyKeys: true });
+    const writes = likeliestWrites(timeline, all.writes, times, clues);
     if (writes.length > 0) return tell([`key ${all.key}`, ...found], explainKey(timeline, { ...all, writes }, options));
     if (all.writes.length > 0) {
       narrator.say(0, `No write of ${all.key} is recorded at that time: the request did not reach a recorded leader.`);
@@ -82,7 +82,7 @@ export function explainClientError(
   return tell([...index === null ? [] : [`index ${index}`], ...found], []);
 }
 
-const MEANINGS = {
+const OUTCOME_SENTENCES = {
   no: "The error says that the request was not executed.",
   perhaps: "The error does not say whether the request was executed. The recordings say:",
   read: "The request was a read, so it changed nothing and is not in the log.",
@@ -90,7 +90,7 @@ const MEANINGS = {
 
 /** Every entry that any node held at `index`. */
 function writesAt(timeline: Timeline, index: number, options: DescribeOptions): readonly KeyWrite[] {
-  return historyOf(timeline, index).entries.map(({ appended, entry }) => {
+  return indexHistory(timeline, index).entries.map(({ appended, entry }) => {
     const step = appended?.step ?? null;
     const at = step === null ? null : timeline.step(step).at;
     return { what: describeEntry(entry, options), id: entry, step, at, failure: null };
@@ -109,7 +109,7 @@ function rejectionsFor(timeline: Timeline, reason: string): readonly Sentence[] 
   }
   if (steps.length === 0) return [];
   narrator.say(0, `${many(steps.length, "request was", "requests were")} rejected for this reason:`);
-  for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, stepInWords(timeline, step), [step]);
+  for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, describeStep(timeline, step), [step]);
   if (steps.length > MAX_LISTED) {
     narrator.say(1, `And ${steps.length - MAX_LISTED} more, up to step ${steps[steps.length - 1]}.`);
   }
@@ -121,19 +121,22 @@ const MAX_LISTED = 10;
 /**
  * Candidate failure times: the timestamp read as UTC, or else in the only time zone that puts it inside the recordings.
  */
-function timesOf(timeline: Timeline, { time }: ClientClues): readonly TimeRange[] {
-  const extent = extentOf(timeline);
+function candidateTimes(timeline: Timeline, { time }: ClientClues): readonly TimeRange[] {
+  const extent = timeRangeOf(timeline);
   if (time === null || extent === null) return [];
   const wide = { from: extent.from - CLOCK_SKEW_MS, to: extent.to + CLOCK_SKEW_MS };
-  const ranges = rangesOf(time, wide);
+  const ranges = matchingRanges(time, wide);
   if (ranges.length > 0 || /(?:Z|UTC|GMT|[+-]\d\d:?\d\d)$/i.test(time.text)) return ranges;
-  const shifted = Array.from({ length: 27 }, (_, i) => rangesOf({ ...time, ms: time.ms - (i - 12) * HOUR }, wide))
+  const shifted = Array.from(
+    { length: 27 },
+    (_, i) => matchingRanges({ ...time, ms: time.ms - (i - 12) * HOUR_MS }, wide),
+  )
     .flat();
   return shifted.length === 1 ? shifted : [];
 }
 
 /** Narrows `writes` by failure time and duration. If the client timed out, slow writes are preferred. */
-function likeliest(
+function likeliestWrites(
   timeline: Timeline,
   writes: readonly KeyWrite[],
   times: readonly TimeRange[],
@@ -149,6 +152,6 @@ function likeliest(
   const fitting = before.length > 0 ? before : inTime;
   if (fitting.length < 2 || (tookMs === null && executed !== "perhaps")) return fitting;
   const least = tookMs === null ? SLOW_WRITE_MS : tookMs / 2;
-  const slow = fitting.filter((write) => (outcomeOf(timeline, write).took ?? Infinity) >= least);
+  const slow = fitting.filter((write) => (writeOutcome(timeline, write).took ?? Infinity) >= least);
   return slow.length > 0 ? slow : fitting;
 }

@@ -8,24 +8,24 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeConfiguration, many } from "../timeline/describe.ts";
-import type { Copy, EntryHistory, IndexHistory } from "./entry_history.ts";
+import type { EntryCopy, EntryHistory, IndexHistory } from "./entry_history.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
-import { type Narrator, when } from "./sentence.ts";
+import { formatStepTime, type Narrator } from "./sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
 export function narrateCommit(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
   const committed = history.copies.filter((copy) => copy.committed !== null);
-  if (committed.length === 0) return narrateWhyNot(timeline, history, all, narrator);
-  const inSteps = committed.filter((copy): copy is Copy & { committed: number } => (copy.committed ?? 0) > 0)
+  if (committed.length === 0) return narrateUncommitted(timeline, history, all, narrator);
+  const inSteps = committed.filter((copy): copy is EntryCopy & { committed: number } => (copy.committed ?? 0) > 0)
     .sort((a, b) => a.committed - b.committed);
   const [first, ...others] = inSteps;
   if (first === undefined) return narrator.say(1, "The entry was committed before the recordings begin.");
   const { message } = timeline.step(first.committed);
   const after = timeline.after(first.committed);
   const how = after.role === "leader"
-    ? `${majorityIn(after.configuration)} the log up to this index: ${
-      nodesInWords(holdersIn(after, history.entry.index))
+    ? `${majorityHoldsPhrase(after.configuration)} the log up to this index: ${
+      nodesInWords(matchedVoters(after, history.entry.index))
     }`
     : "from" in message
     ? `leader ${message.from} sent its commit index`
@@ -33,36 +33,38 @@ export function narrateCommit(timeline: Timeline, history: EntryHistory, all: In
   narrator.say(
     1,
     `The entry is committed: node ${first.node} learns this in step ${first.committed}${
-      when(timeline, first.committed)
+      formatStepTime(timeline, first.committed)
     }, because ${how}.`,
     [first.committed],
   );
   for (const { committed: step, node } of others) narrator.say(2, `Node ${node} learns this in step ${step}.`, [step]);
 }
 
-function holdersIn(node: Node, index: number): readonly NodeId[] {
+function matchedVoters(node: Node, index: number): readonly NodeId[] {
   if (node.role !== "leader") return [];
   const { configuration, own: { progress } } = node;
-  const voters = votersIn(configuration);
+  const voters = allVoters(configuration);
   return configuration.members.filter((id, i) => voters.includes(id) && progress[i].match >= index);
 }
 
 /** All voters, including the outgoing ones of a joint configuration (§6). */
-function votersIn({ voters, votersOutgoing }: ConfigurationIds): readonly NodeId[] {
+function allVoters({ voters, votersOutgoing }: ConfigurationIds): readonly NodeId[] {
   return [...new Set([...voters, ...votersOutgoing])].sort((a, b) => a - b);
 }
 
-function majorityIn(configuration: ConfigurationIds): string {
+function majorityHoldsPhrase(configuration: ConfigurationIds): string {
   const isJoint = configuration.votersOutgoing.length > 0;
-  return isJoint ? "majorities of both halves of the joint configuration hold" : `a ${majorityOf(configuration)} holds`;
+  return isJoint
+    ? "majorities of both halves of the joint configuration hold"
+    : `a ${describeMajority(configuration)} holds`;
 }
 
-function majorityOf({ voters, votersOutgoing }: ConfigurationIds): string {
+function describeMajority({ voters, votersOutgoing }: ConfigurationIds): string {
   if (votersOutgoing.length > 0) return "majority of both halves of the joint configuration";
   return `majority of ${many(voters.length, "voter")}`;
 }
 
-function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
+function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
   const { entry: { index, term }, copies } = history;
   narrator.say(1, "The entry is not committed anywhere in these recordings.");
   const states = timeline.state(timeline.length);
@@ -96,8 +98,8 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
       } the entry, but there is no leader to commit it when the recordings end.`,
     );
   }
-  const known = holdersIn(leader, index);
-  const voters = votersIn(leader.configuration);
+  const known = matchedVoters(leader, index);
+  const voters = allVoters(leader.configuration);
   if (!holders.includes(leader.id)) {
     return narrator.say(
       2,
@@ -119,7 +121,9 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
     2,
     `Leader ${leader.id} knows that ${
       known.length === 0 ? "no voter holds" : `${nodesInWords(known)} ${known.length === 1 ? "holds" : "hold"}`
-    } the entry, which is not a ${majorityOf(leader.configuration)}: no acknowledgement from ${nodesInWords(missing)}.`,
+    } the entry, which is not a ${describeMajority(leader.configuration)}: no acknowledgement from ${
+      nodesInWords(missing)
+    }.`,
   );
   const silent = holders.filter((id) => id !== leader.id && !known.includes(id));
   if (silent.length > 0) {
@@ -134,7 +138,7 @@ function narrateWhyNot(timeline: Timeline, history: EntryHistory, all: IndexHist
 
 /** Reports which nodes applied the entry. */
 export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHistory, narrator: Narrator): void {
-  const done = copies.filter((copy): copy is Copy & { applied: number } => (copy.applied ?? 0) > 0);
+  const done = copies.filter((copy): copy is EntryCopy & { applied: number } => (copy.applied ?? 0) > 0);
   if (done.length > 0) {
     narrator.say(
       1,

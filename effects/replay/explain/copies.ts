@@ -6,12 +6,12 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { many, position } from "../timeline/describe.ts";
-import type { Copy, EntryHistory, EntryMessage } from "./entry_history.ts";
-import { type Narrator, stepsInWords } from "./sentence.ts";
+import type { EntryCopy, EntryHistory, EntryMessage } from "./entry_history.ts";
+import { formatSteps, type Narrator } from "./sentence.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
 import { listInWords } from "../../runtime/words.ts";
 
-export function narrateCopies(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
+export function narrateReplication(timeline: Timeline, history: EntryHistory, narrator: Narrator): void {
   const { copies, sends, acks, appended } = history;
   for (const copy of copies) narrateCopy(timeline, copy, history, narrator);
   const holders = new Set(copies.map(({ node }) => node));
@@ -21,7 +21,7 @@ export function narrateCopies(timeline: Timeline, history: EntryHistory, narrato
     if (!timeline.nodes.includes(id)) {
       const heard = acks.filter(({ from }) => from === id);
       const known = heard.length > 0 ? "" : `; its recording is missing`;
-      narrator.say(1, `Node ${id} was sent the entry in ${stepsInWords(mine.map(({ sent }) => sent))}${known}.`);
+      narrator.say(1, `Node ${id} was sent the entry in ${formatSteps(mine.map(({ sent }) => sent))}${known}.`);
     } else if (mine.length === 0) {
       if (appended !== null) {
         narrator.say(
@@ -29,7 +29,7 @@ export function narrateCopies(timeline: Timeline, history: EntryHistory, narrato
           `Node ${id} does not have the entry, and was never sent it${whyNotSent(timeline, id, appended)}.`,
         );
       } else narrator.say(1, `Node ${id} does not have the entry.`);
-    } else narrateRefusal(timeline, id, mine, narrator);
+    } else narrateMissingCopy(timeline, id, mine, narrator);
   }
 }
 
@@ -57,13 +57,13 @@ function whyNotSent(timeline: Timeline, id: NodeId, { leader, step }: NonNullabl
   }
 }
 
-function narrateRefusal(timeline: Timeline, id: NodeId, sends: readonly EntryMessage[], narrator: Narrator): void {
+function narrateMissingCopy(timeline: Timeline, id: NodeId, sends: readonly EntryMessage[], narrator: Narrator): void {
   const arrived = sends.flatMap(({ received }) => received === null ? [] : [received]);
   if (arrived.length === 0) {
     const lost = sends.map(({ sent }) => sent);
     const why = whyNoneReceived(timeline, sends);
     const verdict = sends.some(({ fate }) => fate === "unknown") ? "may not have the entry" : "does not have the entry";
-    return narrator.say(1, `Node ${id} ${verdict}: it was sent in ${stepsInWords(lost)}, but ${why}.`, lost);
+    return narrator.say(1, `Node ${id} ${verdict}: it was sent in ${formatSteps(lost)}, but ${why}.`, lost);
   }
   const [first] = arrived;
   const { log, term } = timeline.before(first);
@@ -82,7 +82,7 @@ function narrateRefusal(timeline: Timeline, id: NodeId, sends: readonly EntryMes
 
 function narrateCopy(
   timeline: Timeline,
-  copy: Copy,
+  copy: EntryCopy,
   { acks, sends, appended }: EntryHistory,
   narrator: Narrator,
 ): void {
@@ -112,7 +112,7 @@ function narrateCopy(
       parts.push(`acknowledged it to leader ${heard.to}, which received that in step ${heard.received}`);
       steps.push(heard.received);
     } else if (mine.length > 0) {
-      const sentIn = stepsInWords(mine.map(({ sent }) => sent));
+      const sentIn = formatSteps(mine.map(({ sent }) => sent));
       parts.push(
         mine.some(({ fate }) => fate === "unknown")
           ? `acknowledged it in ${sentIn} (delivery unknown: ${whyNoneReceived(timeline, mine)})`
@@ -120,12 +120,14 @@ function narrateCopy(
       );
     }
   }
-  if (replaced !== null) parts.push(`overwrote it with another entry in step ${replaced}${byWhom(timeline, replaced)}`);
+  if (replaced !== null) {
+    parts.push(`overwrote it with another entry in step ${replaced}${describeSender(timeline, replaced)}`);
+  }
   if (lost !== null) parts.push(`lost it in a crash: it was missing from the log in step ${lost}`);
   narrator.say(1, `${isLeader ? `Leader ${node} itself` : `Node ${node}`} ${listInWords(parts)}.`, steps);
 }
 
-function byWhom(timeline: Timeline, step: number): string {
+function describeSender(timeline: Timeline, step: number): string {
   const { message } = timeline.step(step);
   return message.type === "Append" ? ` (sent by leader ${message.from} of term ${message.term})` : "";
 }

@@ -7,13 +7,13 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Fate, Timeline } from "../timeline/timeline.ts";
 
 /** The receiver of a message and its delivery outcome. */
-export interface Sent {
+export interface DeliveryOutcome {
   readonly to: NodeId;
   readonly fate: Fate;
 }
 
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
-export function whyNotReceived({ nodes }: Timeline, { fate, to }: Sent): string {
+export function whyNotReceived({ nodes }: Timeline, { fate, to }: DeliveryOutcome): string {
   if (fate === "down") return `node ${to} was down`;
   if (fate !== "unknown") return "it never arrived";
   return nodes.includes(to)
@@ -22,7 +22,7 @@ export function whyNotReceived({ nodes }: Timeline, { fate, to }: Sent): string 
 }
 
 /** Why several messages to one node have no recorded receipt. Claims a loss only if every outcome is known. */
-export function whyNoneReceived(timeline: Timeline, sent: readonly Sent[]): string {
+export function whyNoneReceived(timeline: Timeline, sent: readonly DeliveryOutcome[]): string {
   const unknown = sent.find(({ fate }) => fate === "unknown");
   if (unknown !== undefined) return whyNotReceived(timeline, unknown);
   const lost = sent.find(({ fate }) => fate === "lost");

@@ -7,18 +7,18 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { describeObjection, describeRejection } from "../timeline/describe.ts";
 import { narrateAttempts, otherAttempts } from "./attempts.ts";
 import { narrateOutcome } from "./entry.ts";
-import { historyOf } from "./entry_history.ts";
+import { indexHistory } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { proposalAt, type ProposalEnd, type ProposalHistory } from "./proposal.ts";
-import { type Narrator, when } from "./sentence.ts";
-import { narrateLost, narrateSubmitter, NO_ANSWER, routeInWords } from "./describe_route.ts";
+import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
+import { formatStepTime, type Narrator } from "./sentence.ts";
+import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital } from "../../runtime/words.ts";
 
 /** The maximum number of entries described per proposal. */
 const MAX_LISTED = 3;
 
 /** Reports the content and origin of the proposal in step `number`. Does nothing for other steps. */
-export function narrateProposed(
+export function narrateProposalOrigin(
   timeline: Timeline,
   number: number,
   narrator: Narrator,
@@ -35,24 +35,29 @@ export function narrateProposed(
 }
 
 /** Reports the outcome of the proposal in step `number`. Does nothing for other steps. */
-export function narrateProposal(timeline: Timeline, number: number, narrator: Narrator): void {
+export function narrateProposalOutcome(timeline: Timeline, number: number, narrator: Narrator): void {
   const proposal = proposalAt(timeline, number);
   if (proposal === null) return;
   const { ends, entries: [entry], first } = proposal;
   narrator.say(1, "Outcome of the proposal:");
-  for (const end of ends) narrateEnd(timeline, proposal, end, narrator.deeper(1));
+  for (const end of ends) narrateRouteOutcome(timeline, proposal, end, narrator.deeper(1));
   if (entry === undefined) return;
   const place = ends.find(({ appended }) => appended !== null)?.appended ?? null;
   const own = place === null ? null : { index: place.first, term: place.term };
   narrateAttempts(otherAttempts(timeline, entry, { first, own }), narrator.deeper(1));
 }
 
-function narrateEnd(timeline: Timeline, proposal: ProposalHistory, end: ProposalEnd, narrator: Narrator): void {
+function narrateRouteOutcome(
+  timeline: Timeline,
+  proposal: ProposalHistory,
+  end: ProposalOutcome,
+  narrator: Narrator,
+): void {
   const { appended, hops, lost, node, refused, rejected, step } = end;
   if (appended !== null) return narrateAppended(timeline, proposal, end, narrator);
   if (lost !== null) return narrateLost(timeline, hops, lost, narrator);
-  const who = hops.length === 0 ? `node ${node}` : `${routeInWords(hops, "node")}, which`;
-  const told = hops.length > 0 ? NO_ANSWER : "Its host is notified immediately and may retry.";
+  const who = hops.length === 0 ? `node ${node}` : `${describeRoute(hops, "node")}, which`;
+  const told = hops.length > 0 ? HOST_NOT_NOTIFIED : "Its host is notified immediately and may retry.";
   const why = rejected !== null
     ? `rejected it in step ${step}, because ${describeRejection(rejected)}. ${told}`
     : refused !== null
@@ -61,24 +66,29 @@ function narrateEnd(timeline: Timeline, proposal: ProposalHistory, end: Proposal
   narrator.say(1, capital(`${who} ${why}`), [step]);
 }
 
-function narrateAppended(timeline: Timeline, proposal: ProposalHistory, end: ProposalEnd, narrator: Narrator): void {
+function narrateAppended(
+  timeline: Timeline,
+  proposal: ProposalHistory,
+  end: ProposalOutcome,
+  narrator: Narrator,
+): void {
   const { again, appended, hops, node, rejected, step } = end;
   if (appended === null) return;
   const { first, term } = appended;
-  const who = hops.length === 0 ? `leader ${node}` : `${routeInWords(hops)}, which`;
+  const who = hops.length === 0 ? `leader ${node}` : `${describeRoute(hops)}, which`;
   const count = proposal.entries.length;
   const where = count === 1 ? `entry ${first}` : `entries ${first} to ${first + count - 1}`;
   const once = again ? ", since the message was duplicated" : "";
   narrator.say(
     1,
-    capital(`${who} appended it in step ${step}${when(timeline, step)} as ${where} of term ${term}${once}.`),
+    capital(`${who} appended it in step ${step}${formatStepTime(timeline, step)} as ${where} of term ${term}${once}.`),
     [step],
   );
   if (rejected !== null) {
     const why = describeRejection(rejected);
     narrator.say(2, `Its configuration change was rejected: ${why}. An empty entry was appended instead.`);
   }
-  const all = historyOf(timeline, first);
+  const all = indexHistory(timeline, first);
   const entry = all.entries.find((one) => one.entry.term === term);
   if (entry === undefined) return;
   if (count > 1) narrator.say(2, `Entry ${first} (use --index for the others):`);

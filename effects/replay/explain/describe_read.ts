@@ -7,32 +7,32 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeRejection, many } from "../timeline/describe.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
-import { readAt, type ReadEnd, type ReadHistory, type SentHeartbeat } from "./read.ts";
-import { type Narrator, stepsInWords, when } from "./sentence.ts";
-import { narrateLost, narrateSubmitter, NO_ANSWER, routeInWords } from "./describe_route.ts";
+import { readAt, type ReadHistory, type ReadOutcome, type SentHeartbeat } from "./read.ts";
+import { formatSteps, formatStepTime, type Narrator } from "./sentence.ts";
+import { describeRoute, HOST_NOT_NOTIFIED, narrateLost, narrateSubmitter } from "./describe_route.ts";
 import { capital, nodesInWords } from "../../runtime/words.ts";
 
 /** Reports the origin of the read in step `number`. Does nothing for other steps. */
-export function narrateReader(timeline: Timeline, number: number, narrator: Narrator): void {
+export function narrateReadOrigin(timeline: Timeline, number: number, narrator: Narrator): void {
   const read = readAt(timeline, number);
   if (read !== null) narrateSubmitter(read, number, narrator);
 }
 
 /** Reports the outcome of the read in step `number`. Does nothing for other steps. */
-export function narrateRead(timeline: Timeline, number: number, narrator: Narrator): void {
+export function narrateReadOutcome(timeline: Timeline, number: number, narrator: Narrator): void {
   const read = readAt(timeline, number);
   if (read === null) return;
   narrator.say(1, "Outcome of the read:");
-  for (const end of read.ends) narrateEnd(timeline, read, end, narrator.deeper(1));
+  for (const end of read.ends) narrateRouteOutcome(timeline, read, end, narrator.deeper(1));
 }
 
-function narrateEnd(timeline: Timeline, read: ReadHistory, end: ReadEnd, narrator: Narrator): void {
+function narrateRouteOutcome(timeline: Timeline, read: ReadHistory, end: ReadOutcome, narrator: Narrator): void {
   const { answered, dropped, hops, lost, node, rejected, step } = end;
   if (lost !== null) return narrateLost(timeline, hops, lost, narrator);
   if (hops.length > 0) {
-    narrator.say(1, `${capital(routeInWords(hops, "node"))}, which received it in step ${step}.`, [step]);
+    narrator.say(1, `${capital(describeRoute(hops, "node"))}, which received it in step ${step}.`, [step]);
   }
-  narrateRound(timeline, end, narrator);
+  narrateHeartbeatRound(timeline, end, narrator);
   if (answered !== null) return narrateAnswered(timeline, read, end, answered, narrator);
   if (rejected !== null) {
     const why = describeRejection(rejected.reason);
@@ -43,19 +43,25 @@ function narrateEnd(timeline: Timeline, read: ReadHistory, end: ReadEnd, narrato
     );
   }
   if (dropped !== null) {
-    return narrator.say(1, `Leader ${node} stepped down in step ${dropped} and dropped the read. ${NO_ANSWER}`, [
-      dropped,
-    ]);
+    return narrator.say(
+      1,
+      `Leader ${node} stepped down in step ${dropped} and dropped the read. ${HOST_NOT_NOTIFIED}`,
+      [
+        dropped,
+      ],
+    );
   }
   const waits = end.held || end.round !== null;
   if (!waits) {
-    narrator.say(1, `Node ${node} knew of no leader in step ${step}, and dropped the read. ${NO_ANSWER}`, [step]);
+    narrator.say(1, `Node ${node} knew of no leader in step ${step}, and dropped the read. ${HOST_NOT_NOTIFIED}`, [
+      step,
+    ]);
   } else narrator.say(1, "There is no answer in these recordings.");
 }
 
-function narrateRound(
+function narrateHeartbeatRound(
   timeline: Timeline,
-  { answered, confirmed, heartbeats, held, node, round }: ReadEnd,
+  { answered, confirmed, heartbeats, held, node, round }: ReadOutcome,
   narrator: Narrator,
 ): void {
   if (held) {
@@ -73,7 +79,7 @@ function narrateRound(
   narrator.say(
     1,
     `Leader ${node} sent heartbeats to ${nodesInWords(asked)} in step ${round}${
-      when(timeline, round)
+      formatStepTime(timeline, round)
     } to confirm its leadership.`,
     [round],
   );
@@ -81,18 +87,18 @@ function narrateRound(
     const who = nodesInWords(confirmed.map(({ from }) => from));
     narrator.say(
       2,
-      `${capital(who)} confirmed the leadership (received in ${stepsInWords(confirmed.map((one) => one.step))}).`,
+      `${capital(who)} confirmed the leadership (received in ${formatSteps(confirmed.map((one) => one.step))}).`,
       confirmed.map((one) => one.step),
     );
   }
   if (answered !== null) return;
   for (const id of asked) {
-    if (!confirmed.some(({ from }) => from === id)) narrateSilent(id, heartbeats, narrator);
+    if (!confirmed.some(({ from }) => from === id)) narrateMissingResponse(id, heartbeats, narrator);
   }
 }
 
 /** Explains why the leader got no heartbeat response from node `id`. */
-function narrateSilent(id: NodeId, heartbeats: readonly SentHeartbeat[], narrator: Narrator): void {
+function narrateMissingResponse(id: NodeId, heartbeats: readonly SentHeartbeat[], narrator: Narrator): void {
   const mine = heartbeats.filter(({ to }) => to === id);
   const steps = mine.map(({ sent }) => sent);
   const arrived = mine.find(({ received }) => received !== null);
@@ -101,7 +107,7 @@ function narrateSilent(id: NodeId, heartbeats: readonly SentHeartbeat[], narrato
   }
   if (arrived === undefined) {
     const all = mine.length === 1 ? "the heartbeat never" : `none of ${many(mine.length, "heartbeat")}`;
-    return narrator.say(2, `Node ${id} did not respond: ${all} arrived (sent in ${stepsInWords(steps)}).`, steps);
+    return narrator.say(2, `Node ${id} did not respond: ${all} arrived (sent in ${formatSteps(steps)}).`, steps);
   }
   narrator.say(2, `Node ${id} got the heartbeat in step ${arrived.received}, but no answer arrived.`, [
     arrived.received,
@@ -111,12 +117,12 @@ function narrateSilent(id: NodeId, heartbeats: readonly SentHeartbeat[], narrato
 function narrateAnswered(
   timeline: Timeline,
   { asked, node: asker, ticket }: ReadHistory,
-  { back, hops, node, round }: ReadEnd,
+  { back, hops, node, round }: ReadOutcome,
   { index, step }: { readonly index: number; readonly step: number },
   narrator: Narrator,
 ): void {
   const why = round === null ? whyNoHeartbeatRound(timeline, step) : "a majority confirmed its leadership";
-  const at = `in step ${step}${when(timeline, step)}`;
+  const at = `in step ${step}${formatStepTime(timeline, step)}`;
   narrator.say(1, `Leader ${node} answered ${at}: ${why}, and the read may be served once index ${index} is applied.`, [
     step,
   ]);
@@ -126,13 +132,13 @@ function narrateAnswered(
     return narrator.say(1, `Whether the answer arrived is unknown: ${whyNotReceived(timeline, back)}.`);
   }
   if (back.received === null) {
-    return narrator.say(1, `Node ${asker} got no answer: ${whyNotReceived(timeline, back)}. ${NO_ANSWER}`);
+    return narrator.say(1, `Node ${asker} got no answer: ${whyNotReceived(timeline, back)}. ${HOST_NOT_NOTIFIED}`);
   }
   const ready = timeline.step(back.received).outbox.some(({ type }) => type === "ForwardedReadReady");
   if (!ready) {
     return narrator.say(
       1,
-      `Node ${asker} got the answer in step ${back.received}, but was no longer a follower in that term. ${NO_ANSWER}`,
+      `Node ${asker} got the answer in step ${back.received}, but was no longer a follower in that term. ${HOST_NOT_NOTIFIED}`,
       [back.received],
     );
   }

@@ -19,7 +19,7 @@ import { laterRun } from "./run_end.ts";
 import { unrecordedMembers } from "./unrecorded.ts";
 
 /** One voter's response to a vote request. */
-export interface Answer {
+export interface VoteResponse {
   readonly voter: NodeId;
   /** The step in which the voter received the request, or null. */
   readonly asked: number | null;
@@ -38,7 +38,7 @@ export interface Answer {
 }
 
 /** The outcome of a campaign. */
-export type CampaignEnd =
+export type CampaignOutcome =
   | { readonly how: "won"; readonly step: number }
   | { readonly how: "lost"; readonly step: number }
   | { readonly how: "again"; readonly step: number }
@@ -57,8 +57,8 @@ export interface Campaign {
   readonly reason: RoleChangeReason;
   /** The candidate's last log position, as `index/term`. */
   readonly last: string;
-  readonly answers: readonly Answer[];
-  readonly end: CampaignEnd;
+  readonly answers: readonly VoteResponse[];
+  readonly end: CampaignOutcome;
 }
 
 export interface Leadership {
@@ -101,7 +101,7 @@ interface RoleChangeStep {
   readonly change: RoleChanged;
 }
 
-export function electionsOf(timeline: Timeline): Elections {
+export function collectElections(timeline: Timeline): Elections {
   const all = roleChangesOf(timeline);
   const roleChanges = groupBy(all, ({ node }) => node);
   const campaigns = all.filter(({ change }) => change.to === "candidate" || change.to === "preCandidate")
@@ -173,11 +173,11 @@ function nextRoleChange(
   after: number,
 ): RoleChangeStep | null {
   const own = roleChanges.get(node) ?? [];
-  const roleChange = own[firstAfter(own, after)];
+  const roleChange = own[firstChangeAfter(own, after)];
   return roleChange !== undefined && roleChange.step <= last ? roleChange : null;
 }
 
-function firstAfter(roleChanges: readonly RoleChangeStep[], after: number): number {
+function firstChangeAfter(roleChanges: readonly RoleChangeStep[], after: number): number {
   return countUpTo(roleChanges.length, (i) => roleChanges[i].step, after);
 }
 
@@ -189,11 +189,11 @@ function campaignOf(
   const preVote = change.to === "preCandidate";
   const after = timeline.after(step);
   const type = preVote ? "RequestPreVote" : "RequestVote";
-  const end = endOf(timeline, step, nextRoleChange(runAt(timeline, step), roleChanges, step));
-  const answers: Answer[] = [];
+  const end = campaignOutcome(timeline, step, nextRoleChange(runAt(timeline, step), roleChanges, step));
+  const answers: VoteResponse[] = [];
   for (const { message, received, to, fate } of timeline.step(step).deliveries) {
     if (message.type !== type) continue;
-    const answer = answerOf(timeline, node, { message, to, received, known: fate !== "unknown", fate });
+    const answer = voteResponseOf(timeline, node, { message, to, received, known: fate !== "unknown", fate });
     answers.push(
       answer.known ? answer : { ...answer, ...responseSeenByCandidate(timeline, { node, voter: to, type, step, end }) },
     );
@@ -213,22 +213,22 @@ function campaignOf(
 /** Finds a voter's response in the candidate's recording, for voters that have no recording. */
 function responseSeenByCandidate(
   timeline: Timeline,
-  { end, node, step, type, voter }: Pick<Campaign, "end" | "node" | "step"> & Pick<Answer, "voter"> & {
+  { end, node, step, type, voter }: Pick<Campaign, "end" | "node" | "step"> & Pick<VoteResponse, "voter"> & {
     readonly type: VoteRequest["message"]["type"];
   },
-): Pick<Answer, "granted" | "heard"> {
+): Pick<VoteResponse, "granted" | "heard"> {
   const { columns, nodes } = timeline;
   const [own, answer] = [nodes.indexOf(node), MESSAGE_TYPES.code(`${type}Response`)];
   const last = end.how === "open" ? timeline.length : end.step;
   for (let number = step + 1; number <= last; number++) {
     if (columns.message[number - 1] !== answer || columns.node[number - 1] !== own) continue;
     const { message } = timeline.step(number);
-    if (isAnswer(message) && message.from === voter) return { granted: message.granted, heard: number };
+    if (isVoteResponse(message) && message.from === voter) return { granted: message.granted, heard: number };
   }
   return { granted: null, heard: null };
 }
 
-function endOf(timeline: Timeline, step: number, roleChange: RoleChangeStep | null): CampaignEnd {
+function campaignOutcome(timeline: Timeline, step: number, roleChange: RoleChangeStep | null): CampaignOutcome {
   if (roleChange === null) {
     const run = runAt(timeline, step);
     return laterRun(timeline, run) !== undefined ? { how: "stopped", step: run.last } : { how: "open" };
@@ -258,7 +258,7 @@ function leadershipOf(
 /** Whether a leader of a later term was elected after the run ended. */
 function hasSuccessor({ last }: TimelineRun, term: number, roleChanges: RoleChangesByNode): boolean {
   for (const own of roleChanges.values()) {
-    for (const { change } of own.slice(firstAfter(own, last))) {
+    for (const { change } of own.slice(firstChangeAfter(own, last))) {
       if (change.to === "leader" && change.term > term) return true;
     }
   }
@@ -274,15 +274,19 @@ interface VoteRequest {
   readonly fate: Fate;
 }
 
-function answerOf(timeline: Timeline, candidate: NodeId, { fate, known, message, received, to }: VoteRequest): Answer {
+function voteResponseOf(
+  timeline: Timeline,
+  candidate: NodeId,
+  { fate, known, message, received, to }: VoteRequest,
+): VoteResponse {
   const nothing = { voter: to, asked: received, known, fate, granted: null, heard: null, isResponseLost: false };
   if (received === null) return { ...nothing, why: "" };
   const before = timeline.before(received);
   const response = timeline.step(received).deliveries.find((delivery) => {
-    return delivery.to === candidate && isAnswer(delivery.message);
+    return delivery.to === candidate && isVoteResponse(delivery.message);
   });
-  if (response === undefined || !isAnswer(response.message)) {
-    return { ...nothing, why: whySilent(before, message) };
+  if (response === undefined || !isVoteResponse(response.message)) {
+    return { ...nothing, why: whyVoteIgnored(before, message) };
   }
   const { granted } = response.message;
   const isResponseLost = response.fate === "lost" || response.fate === "down";
@@ -291,16 +295,18 @@ function answerOf(timeline: Timeline, candidate: NodeId, { fate, known, message,
     granted,
     isResponseLost,
     heard: response.received,
-    why: granted ? "" : whyRefused(before, message),
+    why: granted ? "" : whyVoteRefused(before, message),
   };
 }
 
-function isAnswer(message: { readonly type: string }): message is Extract<PeerMessage, { readonly granted: boolean }> {
+function isVoteResponse(
+  message: { readonly type: string },
+): message is Extract<PeerMessage, { readonly granted: boolean }> {
   return message.type === "RequestVoteResponse" || message.type === "RequestPreVoteResponse";
 }
 
 /** Why a voter ignores a vote request. */
-export function whySilent(before: Node, message: RequestVote | RequestPreVote): string {
+export function whyVoteIgnored(before: Node, message: RequestVote | RequestPreVote): string {
   const { term, lead, electionElapsed, options } = before;
   if (message.term < term) return `it is already in term ${term}`;
   if (O.isSome(lead) && options.checkQuorum && !message.transfer && electionElapsed < options.electionTick) {
@@ -313,7 +319,7 @@ export function whySilent(before: Node, message: RequestVote | RequestPreVote): 
 }
 
 /** Why a voter refuses its vote. */
-export function whyRefused(before: Node, message: RequestVote | RequestPreVote): string {
+export function whyVoteRefused(before: Node, message: RequestVote | RequestPreVote): string {
   if (message.term < before.term) return `it is already in term ${before.term}`;
   const newTerm = message.term > before.term && message.type === "RequestVote";
   const voter = newTerm ? { ...before, term: message.term, vote: O.none, lead: O.none } : before;

@@ -6,19 +6,19 @@
 import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { position } from "../timeline/describe.ts";
-import { narrateAnswer } from "./client_answer.ts";
+import { narrateClientReply } from "./client_answer.ts";
 import { narrateApplied, narrateCommit } from "./commitment.ts";
-import { narrateCopies } from "./copies.ts";
-import { type EntryHistory, historyOf, type IndexHistory } from "./entry_history.ts";
+import { narrateReplication } from "./copies.ts";
+import { type EntryHistory, type IndexHistory, indexHistory } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { narrateOrigin, type Origin } from "./origin.ts";
+import { type EntryOrigin, narrateOrigin } from "./origin.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 
 /** Explains every entry that any node held at `index`: its origin, replication, commit and application. */
 export function explainIndex(timeline: Timeline, index: number, options: DescribeOptions = {}): readonly Sentence[] {
-  const history = historyOf(timeline, index);
+  const history = indexHistory(timeline, index);
   const narrator = new Narrator();
-  if (history.entries.length === 0) narrateNothing(timeline, index, history, narrator);
+  if (history.entries.length === 0) narrateMissingIndex(timeline, index, history, narrator);
   for (const entry of history.entries) narrateEntry(timeline, entry, history, { options, narrator });
   for (const { node, step } of history.covered) {
     narrator.say(
@@ -37,11 +37,11 @@ export function knowsIndex(timeline: Timeline, index: number): boolean {
   const reaches = ({ log }: Node): boolean => log.last.index >= index;
   const ends = [...timeline.state(0).values(), ...timeline.state(timeline.length).values()];
   if (ends.some(reaches)) return true;
-  const { covered, entries } = historyOf(timeline, index);
+  const { covered, entries } = indexHistory(timeline, index);
   return entries.length + covered.length > 0;
 }
 
-function narrateNothing(timeline: Timeline, index: number, { covered }: IndexHistory, narrator: Narrator): void {
+function narrateMissingIndex(timeline: Timeline, index: number, { covered }: IndexHistory, narrator: Narrator): void {
   if (covered.length > 0) return;
   const ends = [...timeline.state(timeline.length)].map(([node, { log }]) => `node ${node} to ${position(log.last)}`);
   const begins = [...timeline.state(0).values()].filter(({ log }) => log.snapshot.index >= index);
@@ -72,11 +72,15 @@ function narrateEntry(
 /** Reports an entry's replication, commit and application, and the reply to its client. */
 export function narrateOutcome(
   timeline: Timeline,
-  { all, entry, origin }: { readonly all: IndexHistory; readonly entry: EntryHistory; readonly origin: Origin | null },
+  { all, entry, origin }: {
+    readonly all: IndexHistory;
+    readonly entry: EntryHistory;
+    readonly origin: EntryOrigin | null;
+  },
   narrator: Narrator,
 ): void {
-  narrateCopies(timeline, entry, narrator);
+  narrateReplication(timeline, entry, narrator);
   narrateCommit(timeline, entry, all, narrator);
   narrateApplied(timeline, entry, narrator);
-  if (origin !== null) narrateAnswer(timeline, origin, { all, entry }, narrator);
+  if (origin !== null) narrateClientReply(timeline, origin, { all, entry }, narrator);
 }

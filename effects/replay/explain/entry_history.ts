@@ -23,7 +23,7 @@ export interface EntryMessage {
 /**
  * One node's copy of the entry. Each event is a step number: 0 if it precedes the recording, null if it never happened.
  */
-export interface Copy {
+export interface EntryCopy {
   readonly node: NodeId;
   /** When the node appended the entry; null if the run started with it. */
   readonly written: number | null;
@@ -47,7 +47,7 @@ export interface EntryHistory {
   /** The leader and step that created the entry; null if that step is not recorded. */
   readonly appended: { readonly step: number; readonly leader: NodeId } | null;
   /** One copy for each time a node appended the entry. */
-  readonly copies: Copy[];
+  readonly copies: EntryCopy[];
   /** The appends that carried the entry. */
   readonly sends: EntryMessage[];
   /** The responses that acknowledged the entry. */
@@ -62,22 +62,22 @@ export interface IndexHistory {
   readonly covered: readonly { readonly node: NodeId; readonly step: number }[];
 }
 
-export function historyOf(timeline: Timeline, index: number): IndexHistory {
-  const collector = new Collector(index);
+export function indexHistory(timeline: Timeline, index: number): IndexHistory {
+  const collector = new HistoryCollector(index);
   for (const node of timeline.nodes) collector.begin(timeline.state(0).get(node));
   for (let number = 1; number <= timeline.length; number++) {
-    if (timeline.columns.commit[number - 1] < index && !mayConcern(timeline.after(number), index)) continue;
+    if (timeline.columns.commit[number - 1] < index && !mayInvolveIndex(timeline.after(number), index)) continue;
     collector.step(timeline.step(number), timeline.before(number), timeline.after(number));
   }
   return collector;
 }
 
 /** Whether the node's log is long enough for its step to involve `index`. */
-function mayConcern({ log }: Node, index: number): boolean {
+function mayInvolveIndex({ log }: Node, index: number): boolean {
   return log.last.index >= index || log.snapshot.index >= index || log.last.index + 1 >= index;
 }
 
-class Collector implements IndexHistory {
+class HistoryCollector implements IndexHistory {
   readonly entries: EntryHistory[] = [];
   readonly covered: { node: NodeId; step: number }[] = [];
   readonly #index: number;
@@ -92,7 +92,7 @@ class Collector implements IndexHistory {
     if (state === undefined) return;
     this.#last.set(state.id, { run: null, entry: this.#entryIn(state) });
     const entry = this.#entryIn(state);
-    if (entry !== null) this.#add(entry, foundOn(state, this.#index), null);
+    if (entry !== null) this.#add(entry, initialCopy(state, this.#index), null);
   }
 
   step(step: TimelineStep, before: Node, after: Node): void {
@@ -120,10 +120,10 @@ class Collector implements IndexHistory {
       const copy = this.#copyOn(node, last.entry);
       if (copy !== null) copy.lost = number;
     }
-    if (entry !== null) this.#add(entry, foundOn(before, this.#index), null);
+    if (entry !== null) this.#add(entry, initialCopy(before, this.#index), null);
   }
 
-  #add(entry: Entry, copy: Copy, appended: EntryHistory["appended"]): void {
+  #add(entry: Entry, copy: EntryCopy, appended: EntryHistory["appended"]): void {
     const known = this.#of(entry);
     if (known === null) this.entries.push({ entry, appended, copies: [copy], sends: [], acks: [] });
     else known.copies.push(copy);
@@ -136,7 +136,7 @@ class Collector implements IndexHistory {
 
   #write({ message, node, number }: TimelineStep, entry: Entry, before: Node): void {
     const appended = message.type === "Append" ? null : { step: number, leader: before.id };
-    this.#add(entry, { ...NOTHING, node, written: number }, appended);
+    this.#add(entry, { ...NO_EVENTS, node, written: number }, appended);
   }
 
   #progress({ node, number, outbox }: TimelineStep, entry: Entry, before: Node, after: Node): void {
@@ -184,12 +184,12 @@ class Collector implements IndexHistory {
     return this.entries.find(({ entry }) => entry.term === term) ?? null;
   }
 
-  #copyOn(node: NodeId, entry: Entry): Copy | null {
+  #copyOn(node: NodeId, entry: Entry): EntryCopy | null {
     return this.#of(entry)?.copies.findLast((copy) => copy.node === node) ?? null;
   }
 }
 
-const NOTHING = {
+const NO_EVENTS = {
   written: null,
   durable: null,
   committed: null,
@@ -200,10 +200,10 @@ const NOTHING = {
 };
 
 /** The copy that a node holds at the start of a run. */
-function foundOn({ applied, commit, id, stable }: Node, index: number): Copy {
+function initialCopy({ applied, commit, id, stable }: Node, index: number): EntryCopy {
   const done = (upTo: number): number | null => upTo >= index ? 0 : null;
   return {
-    ...NOTHING,
+    ...NO_EVENTS,
     node: id,
     durable: done(stable),
     committed: done(commit),

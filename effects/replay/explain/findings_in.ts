@@ -10,7 +10,7 @@ import type { TimeRange } from "./times.ts";
 import { overlap } from "./typed_time.ts";
 
 /** The findings that overlap with any of `ranges`. */
-export function findingsIn(timeline: Timeline, ranges: readonly TimeRange[]): readonly Finding[] {
+export function findingsInRanges(timeline: Timeline, ranges: readonly TimeRange[]): readonly Finding[] {
   if (ranges.length === 0) return [];
   return findingsOf(timeline).filter(({ from, to }) =>
     ranges.some((range) => overlap({ from, to: to ?? Infinity }, range))

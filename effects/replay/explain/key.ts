@@ -10,9 +10,9 @@ import type { Timeline } from "../timeline/timeline.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { explainIndex } from "./entry.ts";
 import type { KeyWrite, KeyWrites } from "./key_writes.ts";
-import { findingsIn } from "./findings_in.ts";
+import { findingsInRanges } from "./findings_in.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
-import { extentOf, type TimeRange, timeText } from "./times.ts";
+import { formatTime, type TimeRange, timeRangeOf } from "./times.ts";
 
 const MAX_LISTED = 20;
 /** Writes that take at least this long count as slow, and their cause is looked up. */
@@ -31,19 +31,19 @@ export function explainKey(
   const waits: TimeRange[] = [];
   if (!isOnly) narrator.say(0, `${writes.length} writes, the newest first (use --index for details):`);
   for (const write of writes.slice(0, MAX_LISTED)) {
-    const { step, text, took } = outcomeOf(timeline, write);
+    const { step, text, took } = writeOutcome(timeline, write);
     if (write.at !== null && took !== null && took >= SLOW_WRITE_MS) {
       waits.push({
         from: write.at,
         to: step === null ? write.at + SLOW_WRITE_MS : Math.max(write.at, timeline.step(step).at ?? 0),
       });
     }
-    narrator.say(isOnly ? 0 : 1, `${placeOf(timeline, write)}: ${write.what}. ${text}`, [write.step, step]);
+    narrator.say(isOnly ? 0 : 1, `${formatWritePosition(timeline, write)}: ${write.what}. ${text}`, [write.step, step]);
   }
   if (writes.length > MAX_LISTED) {
     narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier write")}: filter with --from and --to.`);
   }
-  for (const finding of findingsIn(timeline, waits).slice(0, MAX_CAUSES)) {
+  for (const finding of findingsInRanges(timeline, waits).slice(0, MAX_CAUSES)) {
     narrator.say(isOnly ? 1 : 0, describeFinding(finding));
   }
   if (isOnly && only.id !== null) {
@@ -70,13 +70,13 @@ export interface WriteOutcome {
 }
 
 /** Formats a write's time and position: `00:46:16.079 index 80`. */
-function placeOf(timeline: Timeline, { at, id }: KeyWrite): string {
-  const extent = extentOf(timeline);
-  const time = at === null || extent === null ? "" : `${timeText(at, extent)} `;
+function formatWritePosition(timeline: Timeline, { at, id }: KeyWrite): string {
+  const extent = timeRangeOf(timeline);
+  const time = at === null || extent === null ? "" : `${formatTime(at, extent)} `;
   return `${time}${id === null ? "not appended" : `index ${id.index}`}`;
 }
 
-export function outcomeOf(timeline: Timeline, { at, id, step, failure }: Omit<KeyWrite, "what">): WriteOutcome {
+export function writeOutcome(timeline: Timeline, { at, id, step, failure }: Omit<KeyWrite, "what">): WriteOutcome {
   const never = (text: string, step: number | null = null): WriteOutcome => ({ text, step, took: Infinity });
   if (id === null) {
     return never(failure === null ? "The outcome of the write is not recorded." : `The write failed: ${failure}.`);

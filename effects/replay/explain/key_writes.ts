@@ -9,10 +9,10 @@ import { position } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
-import { describeKvCommand, kvCommandIn, quoted } from "./kv_data.ts";
-import { keysChangedBy, partAbout } from "./kv_keys.ts";
+import { decodeKvEntry, describeKvCommand, quoted } from "./kv_data.ts";
+import { keysChangedBy, partAffectingKey } from "./kv_keys.ts";
 import { proposalAt } from "./proposal.ts";
-import { everyProposed, type Proposed } from "./proposed.ts";
+import { allProposedEntries, type ProposedEntry } from "./proposed.ts";
 import { keyInterpretations, keyText } from "./typed_key.ts";
 
 const UTF_8 = new TextEncoder();
@@ -45,7 +45,7 @@ export interface KeyWrites {
 }
 
 /** A match between an entry and the requested key. */
-interface Mention {
+interface KeyMatch {
   /**
    * The rank of the matching interpretation of the typed key (0 is the likeliest); `Infinity` for commands that affect
    * all keys.
@@ -65,17 +65,17 @@ export interface KeyOptions extends DescribeOptions {
  * Finds the recorded writes to a key as a user typed it. If the input has several interpretations, the first one that
  * was written is used.
  */
-export function writesOf(
+export function findKeyWrites(
   timeline: Timeline,
   typed: string | readonly string[],
   options: KeyOptions = {},
 ): KeyWrites {
   const texts = typeof typed === "string" ? [typed] : typed;
-  const mentionIn = mentionsOf(texts, options);
-  const found: { readonly mention: Mention; readonly write: KeyWrite }[] = [];
+  const mentionIn = keyMatcher(texts, options);
+  const found: { readonly mention: KeyMatch; readonly write: KeyWrite }[] = [];
   const known = new Set<string>();
   let leftOut = 0;
-  for (const one of everyProposed(timeline)) {
+  for (const one of allProposedEntries(timeline)) {
     const { data, type } = one.entry;
     if (type !== "normal" || data.length === 0) continue;
     if (data instanceof LeftOut) {
@@ -84,7 +84,7 @@ export function writesOf(
     }
     const mention = mentionIn(data);
     if (mention === null) continue;
-    for (const write of writesIn(timeline, one, mention.what)) {
+    for (const write of proposalPositions(timeline, one, mention.what)) {
       const place = write.id === null ? null : position(write.id);
       if (place !== null && known.has(place)) continue;
       if (place !== null) known.add(place);
@@ -106,8 +106,8 @@ export function writesOf(
 export function similarKeys(timeline: Timeline, typed: string, limit: number): readonly string[] {
   const wanted = keyInterpretations(typed).map((key) => key.toLowerCase());
   const similar = new Set<string>();
-  for (const { entry: { data, type } } of everyProposed(timeline)) {
-    const command = type !== "normal" || data instanceof LeftOut ? null : kvCommandIn(data);
+  for (const { entry: { data, type } } of allProposedEntries(timeline)) {
+    const command = type !== "normal" || data instanceof LeftOut ? null : decodeKvEntry(data);
     for (const key of command === null ? [] : keysChangedBy(command)) {
       const text = keyText(key).toLowerCase();
       const isSimilar = (one: string): boolean =>
@@ -120,7 +120,7 @@ export function similarKeys(timeline: Timeline, typed: string, limit: number): r
 }
 
 /** The log positions of a proposal, or the reason why it was not appended. */
-function writesIn(timeline: Timeline, { id, nth, step }: Proposed, what: string): readonly KeyWrite[] {
+function proposalPositions(timeline: Timeline, { id, nth, step }: ProposedEntry, what: string): readonly KeyWrite[] {
   const at = step === null ? null : timeline.step(step).at;
   const proposal = step === null || id !== null ? null : proposalAt(timeline, step);
   if (proposal === null) return [{ what, id, step, at, failure: null }];
@@ -133,10 +133,10 @@ function writesIn(timeline: Timeline, { id, nth, step }: Proposed, what: string)
 }
 
 /** Returns a matcher that finds the keys in RaftKV commands, in `describe` output, or in text payloads. */
-function mentionsOf(
+function keyMatcher(
   typed: readonly string[],
   { describe, onlyKeys = false }: KeyOptions,
-): (data: Bytes) => Mention | null {
+): (data: Bytes) => KeyMatch | null {
   const readings = typed.flatMap(keyInterpretations);
   const firstReadings = typed.map((text) => readings.indexOf(keyInterpretations(text)[0]));
   const readingOf = (key: Bytes): number => {
@@ -151,17 +151,17 @@ function mentionsOf(
     const text = onlyKeys ? "" : LATIN_1.decode(data);
     return needles.some((needle) => text.includes(needle));
   };
-  const inWords = (words: string | null): Mention | null => {
+  const inWords = (words: string | null): KeyMatch | null => {
     const at = words === null || onlyKeys ? -1 : typed.findIndex((text) => hasWord(words, text));
     return words === null || at < 0
       ? null
-      : { reading: firstReadings[at], key: quoted(UTF_8.encode(typed[at])), what: cut(words) };
+      : { reading: firstReadings[at], key: quoted(UTF_8.encode(typed[at])), what: truncate(words) };
   };
   return (data) => {
-    const command = kvCommandIn(data);
-    if (command === null) return inWords(describe?.(data) ?? (mayName(data) ? textIn(data) : null));
+    const command = decodeKvEntry(data);
+    if (command === null) return inWords(describe?.(data) ?? (mayName(data) ? printableText(data) : null));
     let [reading, key] = [Infinity, ""];
-    const part = partAbout(command, (one) => {
+    const part = partAffectingKey(command, (one) => {
       const found = readingOf(one);
       if (found >= 0 && found < reading) [reading, key] = [found, quoted(one)];
       return found >= 0;
@@ -179,15 +179,15 @@ function mentionsOf(
 /** Whether `word` is in `text`, and not only as a part of another word. */
 function hasWord(text: string, word: string): boolean {
   for (let at = text.indexOf(word); at >= 0; at = text.indexOf(word, at + 1)) {
-    if (!WORD.test(text.charAt(at - 1)) && !WORD.test(text.charAt(at + word.length))) return true;
+    if (!WORD_PATTERN.test(text.charAt(at - 1)) && !WORD_PATTERN.test(text.charAt(at + word.length))) return true;
   }
   return false;
 }
 
-const WORD = /[\p{L}\p{N}_]/u;
+const WORD_PATTERN = /[\p{L}\p{N}_]/u;
 
 /** Returns the data as a quoted string, or null if it is not printable UTF-8. */
-function textIn(data: Bytes): string | null {
+function printableText(data: Bytes): string | null {
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(data);
     return /[^\P{Cc}\s]/u.test(text) ? null : `"${text.replaceAll(/\s+/g, " ")}"`;
@@ -196,7 +196,7 @@ function textIn(data: Bytes): string | null {
   }
 }
 
-function cut(words: string): string {
+function truncate(words: string): string {
   return words.length > MAX_SHOWN_CHARS ? `${words.slice(0, MAX_SHOWN_CHARS)}…` : words;
 }
 

@@ -14,15 +14,15 @@ import { isStamped, readStamp } from "../../runtime/session/stamp.ts";
 import { many } from "../timeline/describe.ts";
 
 /** Keys and values are truncated to this length. */
-const SHOWN_BYTES = 32;
+const MAX_SHOWN_BYTES = 32;
 /** The maximum number of keys shown per command. */
-const SHOWN_KEYS = 3;
+const MAX_SHOWN_KEYS = 3;
 /** The length of the nonce in a request to open a session. */
 const NONCE_LENGTH = 8;
 /** The length of the serial number that the simulator prefixes to each command. */
-const NUMBER_LENGTH = 4;
+const SERIAL_NUMBER_LENGTH = 4;
 /** Opcodes of commands in the default column family are below this value. */
-const KINDS = 16;
+const OPCODE_LIMIT = 16;
 
 /**
  * Describes the RaftKV command in `data` and its session. Returns null if `data` is not a RaftKV entry.
@@ -43,7 +43,7 @@ const KINDS = 16;
 export function describeKvData(data: Bytes): string | null {
   const stamped = isStamped(data) ? readStamp(data) : null;
   if (stamped !== null && E.isRight(stamped) && stamped.right.data.length === 0) return "advance the clock";
-  const envelope = envelopeOf(data);
+  const envelope = decodeValidEnvelope(data);
   switch (envelope?.type) {
     case undefined:
       return null;
@@ -52,11 +52,11 @@ export function describeKvData(data: Bytes): string | null {
     case "Close":
       return `close session ${envelope.session}`;
     case "Plain":
-      return commandOf(envelope.command);
+      return decodeCommand(envelope.command);
     case "InSession":
     case "Keyed": {
-      const command = commandOf(envelope.command);
-      return command === null ? null : `${command} for ${forWhom(envelope)}`;
+      const command = decodeCommand(envelope.command);
+      return command === null ? null : `${command} for ${describeRequestId(envelope)}`;
     }
   }
 }
@@ -66,8 +66,8 @@ export function describeKvData(data: Bytes): string | null {
  * key), or null if it has none.
  */
 export function kvRequestIn(data: Bytes): string | null {
-  const envelope = envelopeOf(data);
-  if (envelope === null || commandIn(envelope) === null) return null;
+  const envelope = decodeValidEnvelope(data);
+  if (envelope === null || envelopeCommand(envelope) === null) return null;
   switch (envelope.type) {
     case "InSession":
       return `request ${envelope.sequence} of session ${envelope.session}`;
@@ -79,9 +79,11 @@ export function kvRequestIn(data: Bytes): string | null {
 }
 
 /** Decodes the RaftKV command in `data`, or returns null. */
-export function kvCommandIn(data: Bytes): KvCommand | null {
-  const envelope = envelopeOf(data);
-  return envelope !== null && "command" in envelope ? numbered(envelope.command) ?? read(envelope.command) : null;
+export function decodeKvEntry(data: Bytes): KvCommand | null {
+  const envelope = decodeValidEnvelope(data);
+  return envelope !== null && "command" in envelope
+    ? decodeAfterSerialNumber(envelope.command) ?? decodePlainCommand(envelope.command)
+    : null;
 }
 
 /** A short description of a RaftKV command. */
@@ -91,20 +93,20 @@ export function describeKvCommand(command: KvCommand): string {
 
 /** Quotes bytes for display, escaping unprintable characters and truncating long input. */
 export function quoted(bytes: Bytes): string {
-  const cut = bytes.length > SHOWN_BYTES;
-  const begin = bytes.subarray(0, SHOWN_BYTES);
+  const cut = bytes.length > MAX_SHOWN_BYTES;
+  const begin = bytes.subarray(0, MAX_SHOWN_BYTES);
   // Streaming mode drops a character that the truncation split.
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(begin, { stream: cut });
-  const signs = text.includes("\u{fffd}") ? [...begin].map(byteShown) : [...text].map(signShown);
+  const signs = text.includes("\u{fffd}") ? [...begin].map(escapeByte) : [...text].map(escapeCharacter);
   return `"${signs.join("")}${cut ? "…" : ""}"${cut ? ` (${many(bytes.length, "byte")})` : ""}`;
 }
 
-function byteShown(byte: number): string {
-  return byte < 0x80 ? signShown(String.fromCharCode(byte)) : hexadecimal(byte);
+function escapeByte(byte: number): string {
+  return byte < 0x80 ? escapeCharacter(String.fromCharCode(byte)) : hexadecimal(byte);
 }
 
 /** Escapes invisible characters, and those that affect how their neighbours render. */
-function signShown(sign: string): string {
+function escapeCharacter(sign: string): string {
   if (sign === '"' || sign === "\\") return `\\${sign}`;
   if (sign === " " || !/[\p{C}\p{Z}]/u.test(sign)) return sign;
   if (sign === "\n") return "\\n";
@@ -117,7 +119,7 @@ function hexadecimal(byte: number): string {
 }
 
 /** Decodes a session envelope. Returns null for values that a node never produces. */
-function envelopeOf(data: Bytes): Envelope | null {
+function decodeValidEnvelope(data: Bytes): Envelope | null {
   if (data.length === 0 || data[0] > MAX_ENTRY_KIND) return null; // avoids building a decode error for every foreign entry
   const stamped = isStamped(data) ? readStamp(data) : null;
   const read = decodeEnvelope(stamped !== null && E.isRight(stamped) ? stamped.right.data : data);
@@ -138,18 +140,18 @@ function envelopeOf(data: Bytes): Envelope | null {
   }
 }
 
-function commandIn(envelope: Envelope): string | null {
-  return "command" in envelope ? commandOf(envelope.command) : null;
+function envelopeCommand(envelope: Envelope): string | null {
+  return "command" in envelope ? decodeCommand(envelope.command) : null;
 }
 
-function forWhom(envelope: Extract<Envelope, { readonly type: "InSession" | "Keyed" }>): string {
+function describeRequestId(envelope: Extract<Envelope, { readonly type: "InSession" | "Keyed" }>): string {
   return envelope.type === "InSession"
     ? `session ${envelope.session}, request ${envelope.sequence}`
     : `the request with idempotency key ${quoted(new TextEncoder().encode(envelope.key))}`;
 }
 
-function commandOf(bytes: Bytes): string | null {
-  const command = numbered(bytes) ?? read(bytes);
+function decodeCommand(bytes: Bytes): string | null {
+  const command = decodeAfterSerialNumber(bytes) ?? decodePlainCommand(bytes);
   return command === null ? null : describeKvCommand(command);
 }
 
@@ -157,11 +159,13 @@ function commandOf(bytes: Bytes): string | null {
  * Decodes a command after the simulator's serial number. Tried first, because the same bytes can also decode as a plain
  * command with an unprintable key or value.
  */
-function numbered(bytes: Bytes): KvCommand | null {
-  return bytes.length > NUMBER_LENGTH && bytes[NUMBER_LENGTH] < KINDS ? read(bytes.subarray(NUMBER_LENGTH)) : null;
+function decodeAfterSerialNumber(bytes: Bytes): KvCommand | null {
+  return bytes.length > SERIAL_NUMBER_LENGTH && bytes[SERIAL_NUMBER_LENGTH] < OPCODE_LIMIT
+    ? decodePlainCommand(bytes.subarray(SERIAL_NUMBER_LENGTH))
+    : null;
 }
 
-function read(bytes: Bytes): KvCommand | null {
+function decodePlainCommand(bytes: Bytes): KvCommand | null {
   const command = kvCommandCodec.decode(bytes);
   return E.isRight(command) && hasKeys(command.right) ? command.right : null;
 }
@@ -191,11 +195,11 @@ function hasKeys(command: KvCommand): boolean {
 function describeCommand(command: KvCommand): string {
   switch (command.type) {
     case "Set":
-      return `put ${pair(command)}${condition(command)}`;
+      return `put ${formatPair(command)}${describeCondition(command)}`;
     case "SetMany":
-      return `put ${some(command.pairs.map(pair))}`;
+      return `put ${formatTruncatedList(command.pairs.map(formatPair))}`;
     case "Delete":
-      return `delete ${some(command.keys.map(quoted))}`;
+      return `delete ${formatTruncatedList(command.keys.map(quoted))}`;
     case "AppendValue":
       return `append ${quoted(command.value)} to ${quoted(command.key)}`;
     case "Increment":
@@ -204,12 +208,12 @@ function describeCommand(command: KvCommand): string {
       const expected = O.isSome(command.expected)
         ? `its value is ${quoted(command.expected.value)}`
         : "the key does not exist";
-      return `put ${pair(command)} if ${expected}`;
+      return `put ${formatPair(command)} if ${expected}`;
     }
     case "Take":
       return `get and delete ${quoted(command.key)}`;
     case "SetNew":
-      return `put ${some(command.pairs.map(pair))} if none of the keys exists`;
+      return `put ${formatTruncatedList(command.pairs.map(formatPair))} if none of the keys exists`;
     case "SetRange":
       return `put ${quoted(command.value)} into ${quoted(command.key)} from byte ${command.offset} on`;
     case "SetBit":
@@ -221,13 +225,13 @@ function describeCommand(command: KvCommand): string {
       return command.replace ? what : `${what} if the target does not exist`;
     }
     case "SetLiving":
-      return `put ${pair(command)}${condition(command)}${describeLifetime(command.lifetime)}`;
+      return `put ${formatPair(command)}${describeCondition(command)}${describeTtl(command.lifetime)}`;
     case "Expire":
-      return `update ${quoted(command.key)}${describeLifetime(command.lifetime)}`;
+      return `update ${quoted(command.key)}${describeTtl(command.lifetime)}`;
     case "Transaction":
-      return `transaction: ${some(command.steps.map(describeStep))}`;
+      return `transaction: ${formatTruncatedList(command.steps.map(describeStep))}`;
     case "Run":
-      return `run ${some(command.calls.flatMap(({ requests }) => requests.map(describeRequest)))}`;
+      return `run ${formatTruncatedList(command.calls.flatMap(({ requests }) => requests.map(describeRequest)))}`;
     case "Clear":
       return "delete every key";
     case "Publish":
@@ -247,13 +251,13 @@ function describeStep(step: TransactionStep): string {
     case "Get":
     case "GetLengths":
     case "GetDeadlines":
-      return `read ${some(step.keys.map(quoted))}`;
+      return `read ${formatTruncatedList(step.keys.map(quoted))}`;
     default:
       return describeCommand(step);
   }
 }
 
-function describeLifetime(lifetime: Lifetime): string {
+function describeTtl(lifetime: Lifetime): string {
   switch (lifetime.type) {
     case "Kept":
       return " with its current TTL";
@@ -266,15 +270,15 @@ function describeLifetime(lifetime: Lifetime): string {
   }
 }
 
-function condition({ condition }: Pick<Set, "condition">): string {
+function describeCondition({ condition }: Pick<Set, "condition">): string {
   return condition === "always" ? "" : condition === "ifAbsent" ? " if the key does not exist" : " if the key exists";
 }
 
-function pair({ key, value }: Pair): string {
+function formatPair({ key, value }: Pair): string {
   return `${quoted(key)} = ${quoted(value)}`;
 }
 
-function some(list: readonly string[]): string {
-  const rest = list.length - SHOWN_KEYS;
-  return `${list.slice(0, SHOWN_KEYS).join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
+function formatTruncatedList(list: readonly string[]): string {
+  const rest = list.length - MAX_SHOWN_KEYS;
+  return `${list.slice(0, MAX_SHOWN_KEYS).join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
 }

@@ -11,7 +11,7 @@ import { fitsArity, keysIn } from "../../kv/engine/command_table.ts";
 import { isQuery } from "../../kv/machine/transaction_codec.ts";
 
 /** Returns the part of `command` that may change a key accepted by `meant`, or null. */
-export function partAbout(command: KvCommand, meant: (key: Bytes) => boolean): KvCommand | null {
+export function partAffectingKey(command: KvCommand, meant: (key: Bytes) => boolean): KvCommand | null {
   switch (command.type) {
     case "SetMany":
     case "SetNew": {
@@ -24,7 +24,7 @@ export function partAbout(command: KvCommand, meant: (key: Bytes) => boolean): K
     }
     case "Transaction": {
       const steps = command.steps.flatMap((step) => {
-        const part = isQuery(step) ? null : partAbout(step, meant);
+        const part = isQuery(step) ? null : partAffectingKey(step, meant);
         return part === null || part.type === "Transaction" || part.type === "Run" ? [] : [part];
       });
       return steps.length === 0 ? null : { ...command, steps };
@@ -49,7 +49,7 @@ export function partAbout(command: KvCommand, meant: (key: Bytes) => boolean): K
 /** The keys that `command` may change. */
 export function keysChangedBy(command: KvCommand): readonly Bytes[] {
   const keys: Bytes[] = [];
-  partAbout(command, (key) => keys.push(key) === 0);
+  partAffectingKey(command, (key) => keys.push(key) === 0);
   return keys;
 }
 

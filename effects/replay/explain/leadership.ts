@@ -7,24 +7,31 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeReason, many } from "../timeline/describe.ts";
 import {
-  type Answer,
   type Campaign,
-  type CampaignEnd,
+  type CampaignOutcome,
+  collectElections,
   type Elections,
-  electionsOf,
   type Leadership,
+  type VoteResponse,
 } from "./elections.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
-import { runEndInWords } from "./run_end.ts";
-import { beginning, between, Narrator, type Sentence, stepsInWords, when } from "./sentence.ts";
-import { narrateSilence } from "./silence.ts";
+import { describeRunEnd } from "./run_end.ts";
+import {
+  formatStartTime,
+  formatStepDistance,
+  formatSteps,
+  formatStepTime,
+  Narrator,
+  type Sentence,
+} from "./sentence.ts";
+import { narrateElectionTimeout } from "./silence.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.
  */
 export function explainLeadership(timeline: Timeline, limit = Infinity): readonly Sentence[] {
-  const elections = electionsOf(timeline);
+  const elections = collectElections(timeline);
   const narrator = new Narrator();
   summarize(timeline, elections, narrator);
   const groups = groupTerms(elections);
@@ -75,7 +82,7 @@ function narrateLeaderlessTerms(
     `${isComplete ? "No leader was elected" : "No leader is known"}: ${many(failed.length, "campaign")} of ${
       nodesInWords([...new Set(failed.map(({ node }) => node))].sort((a, b) => a - b))
     } ` +
-      `failed, from step ${from} to step ${to}${when(timeline, to)} (use --term for details).`,
+      `failed, from step ${from} to step ${to}${formatStepTime(timeline, to)} (use --term for details).`,
     [from, to],
   );
   const answers = failed.flatMap((campaign) => campaign.answers);
@@ -94,13 +101,13 @@ function narrateLeaderlessTerms(
 }
 
 /** The terms with a campaign or a leader, in order. */
-export function termsIn(timeline: Timeline): readonly number[] {
-  return termsOf(electionsOf(timeline));
+export function activeTerms(timeline: Timeline): readonly number[] {
+  return termsOf(collectElections(timeline));
 }
 
 /** Explains the campaigns, votes and leader of one term. */
 export function explainTerm(timeline: Timeline, term: number): readonly Sentence[] {
-  const elections = electionsOf(timeline);
+  const elections = collectElections(timeline);
   const narrator = new Narrator();
   if (termsOf(elections).includes(term)) narrateTerm(timeline, elections, term, narrator);
   else {
@@ -128,7 +135,7 @@ function summarize(
   const changes = leaderships.filter(({ from }) => from !== null).length + unrecorded;
   narrator.say(
     0,
-    `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${beginning(timeline)}: ${
+    `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${formatStartTime(timeline)}: ${
       many(changes, "leader was", "leaders were")
     } elected, in ` +
       `${many(campaigns.filter(({ preVote }) => !preVote).length + unrecorded, "election")}.`,
@@ -174,7 +181,7 @@ function narrateTerm(
   const inferred = elections.inferred.find((leader) => leader.term === term);
   if (inferred !== undefined) {
     const { follower, node, step } = inferred;
-    const since = step === null ? "the start of its recording" : `step ${step}${when(timeline, step)}`;
+    const since = step === null ? "the start of its recording" : `step ${step}${formatStepTime(timeline, step)}`;
     narrator.say(
       1,
       `Node ${node} led term ${term}: node ${follower} followed it from ${since}. The election is not recorded.`,
@@ -191,23 +198,29 @@ const MAX_CAMPAIGNS = 4;
 function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator): void {
   const { node, preVote, reason, step, last, answers, end } = campaign;
   const what = preVote ? "starts a pre-vote" : "campaigns";
-  const why = reason.type === "ElectionTimeout" && !isFirstTry(timeline, step)
+  const why = reason.type === "ElectionTimeout" && !isFirstCampaign(timeline, step)
     ? "its previous campaign timed out"
     : describeReason(reason);
-  narrator.say(1, `Node ${node} ${what} in step ${step}${when(timeline, step)}: ${why}. Its log ends at ${last}.`, [
-    step,
-  ]);
-  if (reason.type === "ElectionTimeout" && isFirstTry(timeline, step)) narrateSilence(timeline, node, step, narrator);
-  narrateAnswers(timeline, { answers, preVote }, narrator);
-  narrateEnd(timeline, node, end, narrator);
+  narrator.say(
+    1,
+    `Node ${node} ${what} in step ${step}${formatStepTime(timeline, step)}: ${why}. Its log ends at ${last}.`,
+    [
+      step,
+    ],
+  );
+  if (reason.type === "ElectionTimeout" && isFirstCampaign(timeline, step)) {
+    narrateElectionTimeout(timeline, node, step, narrator);
+  }
+  narrateVotes(timeline, { answers, preVote }, narrator);
+  narrateCampaignOutcome(timeline, node, end, narrator);
 }
 
 /** Whether the node was a follower before, and not a candidate that tries again. */
-function isFirstTry(timeline: Timeline, step: number): boolean {
+function isFirstCampaign(timeline: Timeline, step: number): boolean {
   return timeline.before(step).role === "follower";
 }
 
-function narrateAnswers(
+function narrateVotes(
   timeline: Timeline,
   { answers, preVote }: Pick<Campaign, "answers" | "preVote">,
   narrator: Narrator,
@@ -220,7 +233,7 @@ function narrateAnswers(
     narrator.say(
       2,
       `${capital(nodesInWords(voters))} ${votes[voters.length === 1 ? 0 : 1]} for it (received in ${
-        stepsInWords(steps)
+        formatSteps(steps)
       }).`,
       steps,
     );
@@ -245,7 +258,7 @@ function narrateAnswers(
 }
 
 /** Reports the voters with no recorded receipt of the vote request, grouped by reason. */
-function narrateUnreachedVoters(timeline: Timeline, answers: readonly Answer[], narrator: Narrator): void {
+function narrateUnreachedVoters(timeline: Timeline, answers: readonly VoteResponse[], narrator: Narrator): void {
   const unknown = answers.filter(({ heard, known }) => !known && heard === null);
   for (const { fate, voter } of unknown) {
     const why = whyNotReceived(timeline, { to: voter, fate }).replace(
@@ -263,7 +276,7 @@ function narrateUnreachedVoters(timeline: Timeline, answers: readonly Answer[], 
   }
 }
 
-function narrateEnd(timeline: Timeline, node: NodeId, end: CampaignEnd, narrator: Narrator): void {
+function narrateCampaignOutcome(timeline: Timeline, node: NodeId, end: CampaignOutcome, narrator: Narrator): void {
   switch (end.how) {
     case "won": // reported with the next campaign or the leadership
       return;
@@ -274,7 +287,7 @@ function narrateEnd(timeline: Timeline, node: NodeId, end: CampaignEnd, narrator
     case "gave way":
       return narrator.say(
         2,
-        `It gives up in step ${end.step}${when(timeline, end.step)}: ${describeReason(end.reason)}.`,
+        `It gives up in step ${end.step}${formatStepTime(timeline, end.step)}: ${describeReason(end.reason)}.`,
         [end.step],
       );
     case "stopped":
@@ -290,13 +303,13 @@ function narrateLeadership(timeline: Timeline, elections: Elections, leadership:
   const { from, node, term, until } = leadership;
   if (from === null) narrator.say(1, `Node ${node} led term ${term} when the recordings begin.`);
   else {
-    narrator.say(1, `Node ${node} leads term ${term} from step ${from} on${when(timeline, from)}.`, [from]);
+    narrator.say(1, `Node ${node} leads term ${term} from step ${from} on${formatStepTime(timeline, from)}.`, [from]);
     narrateLeaderlessTime(timeline, elections, leadership, from, narrator);
   }
   if (until === null) return narrator.say(1, "It still leads at the end.");
   const { step, why, run } = until;
-  const how = why === "stopped" ? `it ${runEndInWords(timeline, run)}` : describeReason(why);
-  narrator.say(1, `It leads until step ${step}${when(timeline, step)}: ${how}.`, [step]);
+  const how = why === "stopped" ? `it ${describeRunEnd(timeline, run)}` : describeReason(why);
+  narrator.say(1, `It leads until step ${step}${formatStepTime(timeline, step)}: ${how}.`, [step]);
 }
 
 /** How long there was no leader before `leadership`. */
@@ -317,7 +330,7 @@ function narrateLeaderlessTime(
     return narrator.say(
       2,
       `There had been no leader since step ${step}, when leader ${last.node} of term ${last.term} stopped leading: ${
-        between(timeline, step, from)
+        formatStepDistance(timeline, step, from)
       }.`,
       [step],
     );

@@ -6,7 +6,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import { type LogEvent, parseLogLine } from "./log_line.ts";
-import { type TimeRange, timeText } from "./times.ts";
+import { formatTime, type TimeRange } from "./times.ts";
 import { overlap } from "./typed_time.ts";
 
 /** A log message and its repetitions. */
@@ -32,7 +32,7 @@ const MARGIN_MS = 1_000;
 const MAX_SHOWN_CHARS = 500;
 
 /** An incident: its time range and the affected nodes. */
-export interface LogSubject extends TimeRange {
+export interface LogIncident extends TimeRange {
   readonly nodes: readonly NodeId[];
   /** The type of the finding. */
   readonly finding: string;
@@ -46,13 +46,13 @@ export class LogNotes {
   foreign = 0;
   /** From the earliest to the latest line read. */
   extent: TimeRange | null = null;
-  readonly #subjects: readonly LogSubject[];
+  readonly #subjects: readonly LogIncident[];
   readonly #notes: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
   readonly #whole: TimeRange;
 
   /** Lines outside the time range `whole` are ignored. */
-  constructor(subjects: readonly LogSubject[], whole: TimeRange) {
+  constructor(subjects: readonly LogIncident[], whole: TimeRange) {
     this.#subjects = subjects;
     this.#whole = whole;
     this.#notes = subjects.map(() => new Map());
@@ -60,12 +60,12 @@ export class LogNotes {
 
   /** The messages for incident `index`: errors first, then those of the affected nodes. */
   of(index: number): readonly LogNote[] {
-    return sorted(this.#notes[index], this.#subjects[index].nodes);
+    return sortNotes(this.#notes[index], this.#subjects[index].nodes);
   }
 
   /** Incidents that appear only in the logs, and messages that match no incident. */
   get elsewhere(): readonly LogNote[] {
-    return sorted(this.#elsewhere, []);
+    return sortNotes(this.#elsewhere, []);
   }
 
   /** Reads the lines of one file, in order. */
@@ -104,11 +104,11 @@ export class LogNotes {
     const since = typeof fields.since === "string" ? Date.parse(fields.since) : NaN;
     const from = Number.isNaN(since) ? at : since;
     const range = { from, to: typeof fields.ms === "number" && finding !== null ? from + fields.ms : at };
-    const details = finding === null ? detailsOf(fields) : "";
+    const details = finding === null ? formatFields(fields) : "";
     this.#note({
       node,
       level,
-      text: shown(details === "" ? message : `${message.replace(/\.$/, "")}${details}`),
+      text: displayText(details === "" ? message : `${message.replace(/\.$/, "")}${details}`),
       at,
       finding,
       range,
@@ -117,7 +117,7 @@ export class LogNotes {
   }
 
   #died(text: string, node: NodeId | null, range: TimeRange): void {
-    this.#note({ node, level: "error", text: shown(text), at: range.from, finding: null, range, count: 1 }, text);
+    this.#note({ node, level: "error", text: displayText(text), at: range.from, finding: null, range, count: 1 }, text);
   }
 
   #note(note: LogNote, kind: string): void {
@@ -130,41 +130,41 @@ export class LogNotes {
     if (note.finding !== null && own.some(({ finding }) => finding === note.finding)) return;
     // A finding about an otherwise unaffected node is a separate incident.
     const [subject] = own.length > 0 || note.finding !== null ? own : then;
-    count(subject === undefined ? this.#elsewhere : this.#notes[subject.i], note, kind);
+    countNote(subject === undefined ? this.#elsewhere : this.#notes[subject.i], note, kind);
   }
 }
 
 /** Formats a note: `00:46:16.163 log of node 1: <message> (ms 227), 3 times.` */
-export function noteInWords({ at, count, node, text }: LogNote, extent: TimeRange): string {
+export function formatNote({ at, count, node, text }: LogNote, extent: TimeRange): string {
   const whose = node === null ? "a log" : `log of node ${node}`;
   const times = count === 1 ? "" : `, ${count} times`;
-  return `${timeText(at, extent)} ${whose}: ${text.replace(/\.$/, "")}${times}${text.endsWith("…") ? "" : "."}`;
+  return `${formatTime(at, extent)} ${whose}: ${text.replace(/\.$/, "")}${times}${text.endsWith("…") ? "" : "."}`;
 }
 
 /** Matches the output of a crashing process. A node's own stop error is excluded, because the node also logs it. */
 const CRASH_MESSAGE =
   /\b(?:uncaught|fatal|panic|out of memory|heap limit|segmentation fault|killed|core dumped|oom)\b|^error: (?!The node has stopped)/i;
 
-function count(notes: Map<string, LogNote>, note: LogNote, kind: string): void {
+function countNote(notes: Map<string, LogNote>, note: LogNote, kind: string): void {
   const key = `${note.node} ${note.level} ${note.finding === null ? kind : `${note.finding} ${note.range.from}`}`;
   const known = notes.get(key);
   if (known !== undefined) known.count++;
   else if (notes.size < MAX_DISTINCT_MESSAGES) notes.set(key, { ...note });
 }
 
-function sorted(notes: ReadonlyMap<string, LogNote>, nodes: readonly NodeId[]): readonly LogNote[] {
+function sortNotes(notes: ReadonlyMap<string, LogNote>, nodes: readonly NodeId[]): readonly LogNote[] {
   const rank = ({ finding, level, node }: LogNote): number =>
     level === "error" ? 0 : finding !== null ? 1 : node !== null && nodes.includes(node) ? 2 : 3;
   return [...notes.values()].sort((a, b) => rank(a) - rank(b) || a.at - b.at);
 }
 
-function detailsOf(fields: LogEvent["fields"]): string {
+function formatFields(fields: LogEvent["fields"]): string {
   const all = Object.entries(fields).map(([name, value]) =>
     `${name} ${typeof value === "string" ? value : JSON.stringify(value)}`
   );
   return all.length === 0 ? "" : ` (${all.join(", ")})`;
 }
 
-function shown(text: string): string {
+function displayText(text: string): string {
   return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
 }

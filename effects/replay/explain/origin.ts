@@ -9,19 +9,19 @@ import { describeRejection, position } from "../timeline/describe.ts";
 import { narrateAttempts, otherAttempts } from "./attempts.ts";
 import type { EntryHistory } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { proposalAt, type ProposalEnd, type ProposalHistory } from "./proposal.ts";
-import { type Narrator, when } from "./sentence.ts";
-import { routeInWords } from "./describe_route.ts";
+import { proposalAt, type ProposalHistory, type ProposalOutcome } from "./proposal.ts";
+import { formatStepTime, type Narrator } from "./sentence.ts";
+import { describeRoute } from "./describe_route.ts";
 
 /** The proposal that produced an entry. */
-export interface Origin {
+export interface EntryOrigin {
   readonly proposal: ProposalHistory;
   /** The proposal's outcome on the leader that appended the entry. */
-  readonly end: ProposalEnd;
+  readonly end: ProposalOutcome;
 }
 
 /** The proposal appended in `step`; null if the leader created the entry itself. */
-export function originIn(timeline: Timeline, step: number): Origin | null {
+export function findOrigin(timeline: Timeline, step: number): EntryOrigin | null {
   const proposal = proposalAt(timeline, step);
   const end = proposal?.ends.find((one) => one.step === step);
   return proposal === null || end === undefined ? null : { proposal, end };
@@ -33,14 +33,14 @@ export function narrateOrigin(
   { appended, entry }: EntryHistory,
   narrator: Narrator,
   options: DescribeOptions,
-): Origin | null {
+): EntryOrigin | null {
   if (appended === null) {
     narrator.say(1, "The step in which the leader appended the entry is not recorded.");
     return null;
   }
   const { leader, step } = appended;
-  const origin = originIn(timeline, step);
-  const at = `in step ${step}${when(timeline, step)}`;
+  const origin = findOrigin(timeline, step);
+  const at = `in step ${step}${formatStepTime(timeline, step)}`;
   if (origin === null) {
     const how = timeline.step(step).message.type === "RequestVoteResponse" || entry.type === "normal"
       ? `Leader ${leader} appended it as the no-op entry of term ${entry.term} ${at}: a leader commits an entry of its own term first.`
@@ -49,12 +49,12 @@ export function narrateOrigin(
     return null;
   }
   const { end, proposal } = origin;
-  const batch = batchOf(origin);
+  const batch = describeBatch(origin);
   if (end.hops.length === 0) {
     narrator.say(1, `The host of leader ${leader} proposed it ${at}, with ticket ${proposal.ticket}${batch}.`, [step]);
   } else {
     const asked = proposal.asked === null ? "" : ` in step ${proposal.asked}, with ticket ${proposal.ticket}`;
-    const way = routeInWords(end.hops);
+    const way = describeRoute(end.hops);
     narrator.say(
       1,
       `The host of node ${proposal.node} proposed it${asked}${batch}; ${way}, which appended it ${at}.`,
@@ -67,7 +67,7 @@ export function narrateOrigin(
   return origin;
 }
 
-function batchOf({ end: { appended }, proposal: { entries } }: Origin): string {
+function describeBatch({ end: { appended }, proposal: { entries } }: EntryOrigin): string {
   if (entries.length < 2 || appended === null) return "";
   return `, as one of ${entries.length} entries, ${appended.first} to ${appended.first + entries.length - 1}`;
 }
@@ -75,7 +75,7 @@ function batchOf({ end: { appended }, proposal: { entries } }: Origin): string {
 /** A rejected configuration change leaves an empty entry in the log. */
 function narrateReplaced(
   timeline: Timeline,
-  { end, proposal }: Origin,
+  { end, proposal }: EntryOrigin,
   entry: Entry,
   narrator: Narrator,
   options: DescribeOptions,
@@ -88,7 +88,7 @@ function narrateReplaced(
 }
 
 /** A forwarded proposal that the network duplicated is appended twice. */
-function narrateDuplicates({ end, proposal: { ends } }: Origin, { index }: EntryId, narrator: Narrator): void {
+function narrateDuplicates({ end, proposal: { ends } }: EntryOrigin, { index }: EntryId, narrator: Narrator): void {
   for (const other of ends) {
     if (other === end || other.appended === null || end.appended === null) continue;
     const twin = { index: other.appended.first + index - end.appended.first, term: other.appended.term };

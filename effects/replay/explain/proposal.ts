@@ -8,7 +8,7 @@ import type { NodeId, Proposal } from "../../../core/entry.ts";
 import type { ForwardedPropose, Message, Propose, Ticket } from "../../../core/message.ts";
 import type { RefusedReason, RejectReason } from "../../../core/outbox.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { arrivalsOf, firstStepOf, type Hop, submitterOf } from "./route.ts";
+import { firstStepOf, type Hop, submitterOf, traceRoutes } from "./route.ts";
 
 /** The history of one proposal. */
 export interface ProposalHistory {
@@ -22,11 +22,11 @@ export interface ProposalHistory {
   readonly first: number;
   readonly entries: readonly Proposal[];
   /** One outcome, or several if the network duplicated a forwarding message. */
-  readonly ends: readonly ProposalEnd[];
+  readonly ends: readonly ProposalOutcome[];
 }
 
 /** The outcome of a proposal, and its route. */
-export interface ProposalEnd {
+export interface ProposalOutcome {
   /** The forwarding messages, in order. */
   readonly hops: readonly Hop[];
   /** Whether this outcome results from a duplicated message. */
@@ -61,22 +61,24 @@ export function proposalAt(timeline: Timeline, number: number): ProposalHistory 
     ticket: own ? message.ticket : null,
     first: first.number,
     entries: message.entries,
-    ends: endsOf(timeline, first.number),
+    ends: traceOutcomes(timeline, first.number),
   };
 }
 
-function endsOf(timeline: Timeline, first: number): readonly ProposalEnd[] {
-  return arrivalsOf(timeline, first, "ForwardedPropose").map(({ again, hops, step }) => {
+function traceOutcomes(timeline: Timeline, first: number): readonly ProposalOutcome[] {
+  return traceRoutes(timeline, first, "ForwardedPropose").map(({ again, hops, step }) => {
     const { node, outbox } = timeline.step(step);
     const last = hops[hops.length - 1];
-    const rejected = outbox.find((effect) => effect.type === "Rejected" && isOf(timeline, step, effect.ticket));
+    const rejected = outbox.find((effect) =>
+      effect.type === "Rejected" && matchesTicket(timeline, step, effect.ticket)
+    );
     const refused = outbox.find((effect) => effect.type === "Refused");
     return {
       hops,
       again,
       step,
       node,
-      appended: appendedIn(timeline, step),
+      appended: appendedPosition(timeline, step),
       rejected: rejected?.type === "Rejected" ? rejected.reason : null,
       refused: refused?.type === "Refused" ? refused.reason : null,
       lost: last !== undefined && last.received === null ? last : null,
@@ -84,13 +86,13 @@ function endsOf(timeline: Timeline, first: number): readonly ProposalEnd[] {
   });
 }
 
-function isOf(timeline: Timeline, step: number, ticket: O.Option<Ticket>): boolean {
+function matchesTicket(timeline: Timeline, step: number, ticket: O.Option<Ticket>): boolean {
   const { message } = timeline.step(step);
   return message.type === "Propose" ? O.isSome(ticket) && ticket.value === message.ticket : O.isNone(ticket);
 }
 
 /** The position at which the leader appended the proposal of `step`, or null. */
-function appendedIn(timeline: Timeline, step: number): ProposalEnd["appended"] {
+function appendedPosition(timeline: Timeline, step: number): ProposalOutcome["appended"] {
   const [before, after] = [timeline.before(step), timeline.after(step)];
   const first = before.log.last.index + 1;
   return after.log.last.index >= first ? { first, term: after.term } : null;

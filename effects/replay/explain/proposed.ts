@@ -9,7 +9,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { isProposal } from "./proposal.ts";
 
 /** A proposal or an existing log entry. */
-export interface Proposed {
+export interface ProposedEntry {
   readonly entry: Proposal;
   /** The log position; null for a proposal, which must be traced to find it. */
   readonly id: EntryId | null;
@@ -24,7 +24,7 @@ const FORWARDED = MESSAGE_TYPES.code("ForwardedPropose");
 const APPEND = MESSAGE_TYPES.code("Append");
 
 /** Yields proposals in step order, then the initial logs. An entry that several logs hold is yielded once per log. */
-export function* everyProposed(timeline: Timeline): Generator<Proposed> {
+export function* allProposedEntries(timeline: Timeline): Generator<ProposedEntry> {
   const { cause, message: types } = timeline.columns;
   for (let number = 1; number <= timeline.length; number++) {
     const type = types[number - 1];

@@ -11,7 +11,7 @@ import type { Node, ReadRequest } from "../../../core/node.ts";
 import type { Effect, RejectReason } from "../../../core/outbox.ts";
 import { equalBytes } from "../../runtime/bytes.ts";
 import type { Delivery, Timeline } from "../timeline/timeline.ts";
-import { arrivalsOf, firstStepOf, type Hop, submitterOf } from "./route.ts";
+import { firstStepOf, type Hop, submitterOf, traceRoutes } from "./route.ts";
 
 /** The history of one read. */
 export interface ReadHistory {
@@ -22,11 +22,11 @@ export interface ReadHistory {
   /** The ticket of the submission; null if not recorded. */
   readonly ticket: Ticket | null;
   /** One outcome, or several if the network duplicated a forwarding message. */
-  readonly ends: readonly ReadEnd[];
+  readonly ends: readonly ReadOutcome[];
 }
 
 /** The outcome of a read, and its route. */
-export interface ReadEnd {
+export interface ReadOutcome {
   /** The forwarding messages, in order. */
   readonly hops: readonly Hop[];
   /** The last step that received the request. */
@@ -69,7 +69,7 @@ export function isRead(message: Message): message is ReadIndex | ForwardedReadIn
 
 /** The history of the read whose request or response arrived in step `number`; null for other steps. */
 export function readAt(timeline: Timeline, number: number): ReadHistory | null {
-  const request = requestOf(timeline, number);
+  const request = readRequestStep(timeline, number);
   if (request === null) return null;
   const first = timeline.step(firstStepOf(timeline, request, "ForwardedReadIndex"));
   const { message } = first;
@@ -78,16 +78,16 @@ export function readAt(timeline: Timeline, number: number): ReadHistory | null {
     node: submitterOf(first),
     asked: message.type === "ReadIndex" ? first.number : null,
     ticket: message.type === "ReadIndex" ? message.ticket : null,
-    ends: arrivalsOf(timeline, first.number, "ForwardedReadIndex").map(({ hops, step }) => {
+    ends: traceRoutes(timeline, first.number, "ForwardedReadIndex").map(({ hops, step }) => {
       const last = hops[hops.length - 1];
-      if (last !== undefined && last.received === null) return { ...nothing(timeline, hops, step), lost: last };
-      return new Round(timeline, hops, step, message).follow();
+      if (last !== undefined && last.received === null) return { ...emptyOutcome(timeline, hops, step), lost: last };
+      return new ReadTracker(timeline, hops, step, message).follow();
     }),
   };
 }
 
 /** The step of the read request that step `number` received or got the response to. */
-function requestOf(timeline: Timeline, number: number): number | null {
+function readRequestStep(timeline: Timeline, number: number): number | null {
   const { message, node, run } = timeline.step(number);
   if (isRead(message)) return number;
   if (message.type !== "ReadIndexResponse") return null;
@@ -99,7 +99,7 @@ function requestOf(timeline: Timeline, number: number): number | null {
   return null;
 }
 
-function nothing(timeline: Timeline, hops: readonly Hop[], step: number): ReadEnd {
+function emptyOutcome(timeline: Timeline, hops: readonly Hop[], step: number): ReadOutcome {
   const { node } = timeline.step(step);
   return {
     hops,
@@ -118,13 +118,13 @@ function nothing(timeline: Timeline, hops: readonly Hop[], step: number): ReadEn
 }
 
 /** Follows a read through the leader's steps. */
-class Round {
+class ReadTracker {
   readonly #timeline: Timeline;
   readonly #request: ReadRequest;
   readonly #first: number;
   /** The read's sequence number in the leader's term; null until it is assigned. */
   #position: number | null = null;
-  #end: { -readonly [K in keyof ReadEnd]: ReadEnd[K] };
+  #end: { -readonly [K in keyof ReadOutcome]: ReadOutcome[K] };
   readonly #heartbeats: SentHeartbeat[] = [];
   readonly #confirmed: { from: NodeId; step: number }[] = [];
 
@@ -133,10 +133,10 @@ class Round {
     this.#first = step;
     const { message } = timeline.step(step);
     this.#request = isRead(message) ? message : asked;
-    this.#end = { ...nothing(timeline, hops, step), heartbeats: this.#heartbeats, confirmed: this.#confirmed };
+    this.#end = { ...emptyOutcome(timeline, hops, step), heartbeats: this.#heartbeats, confirmed: this.#confirmed };
   }
 
-  follow(): ReadEnd {
+  follow(): ReadOutcome {
     const timeline = this.#timeline;
     const { node, run } = timeline.step(this.#first);
     const position = timeline.nodes.indexOf(node);

@@ -8,17 +8,17 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { position } from "../timeline/describe.ts";
 
 /** An overwritten entry. */
-export interface Replaced {
+export interface OverwrittenEntry {
   readonly entry: EntryId;
   /** The first step after which a node knew that a different entry is committed at the index. */
   readonly step: number;
 }
 
 /** The overwritten entries, in log order. */
-export function replacedIn(timeline: Timeline): readonly Replaced[] {
+export function findOverwrittenEntries(timeline: Timeline): readonly OverwrittenEntry[] {
   const undecided = uncommittedEntries(timeline);
   const { commit } = timeline.columns;
-  const replaced: Replaced[] = [];
+  const replaced: OverwrittenEntry[] = [];
   let next = 0;
   for (let step = 1; step <= timeline.length && next < undecided.length; step++) {
     for (; next < undecided.length && undecided[next].index <= commit[step - 1]; next++) {
@@ -37,7 +37,7 @@ export function replacedIn(timeline: Timeline): readonly Replaced[] {
 function uncommittedEntries(timeline: Timeline): readonly EntryId[] {
   const found = new Map<string, EntryId>();
   const lasts = new Map<NodeId, EntryId>();
-  for (const step of endsOfTerms(timeline)) {
+  for (const step of lastStepsOfTerms(timeline)) {
     const { commit, id, log } = timeline.after(step);
     const last = lasts.get(id);
     lasts.set(id, log.last);
@@ -57,7 +57,7 @@ function isProposed({ data, type }: Entry): boolean {
 }
 
 /** The last step of each node in each term, and of each of its runs. */
-function* endsOfTerms({ columns: { node, term }, length, nodes, runs }: Timeline): Generator<number> {
+function* lastStepsOfTerms({ columns: { node, term }, length, nodes, runs }: Timeline): Generator<number> {
   const ends = new Set(runs.map(({ last }) => last));
   const latest = nodes.map(() => 0);
   for (let step = 1; step <= length; step++) {

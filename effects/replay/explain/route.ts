@@ -19,7 +19,7 @@ export interface Hop {
 }
 
 /** The end of a route: a step that handled the request, or whose forwarding message has no recorded receipt. */
-export interface Arrival {
+export interface RouteEnd {
   /** The forwarding messages, in order. */
   readonly hops: readonly Hop[];
   /** The last step that received the request. */
@@ -29,16 +29,16 @@ export interface Arrival {
 }
 
 /** The message types that forward a request. */
-export type Forwarded = "ForwardedPropose" | "ForwardedReadIndex";
+export type ForwardedType = "ForwardedPropose" | "ForwardedReadIndex";
 
 /** The ends of the routes of the request in step `first`. A duplicated message yields two. */
-export function arrivalsOf(timeline: Timeline, first: number, type: Forwarded): readonly Arrival[] {
-  const arrivals: Arrival[] = [];
-  follow(timeline, { hops: [], step: first, again: false }, type, arrivals);
+export function traceRoutes(timeline: Timeline, first: number, type: ForwardedType): readonly RouteEnd[] {
+  const arrivals: RouteEnd[] = [];
+  followRoute(timeline, { hops: [], step: first, again: false }, type, arrivals);
   return arrivals;
 }
 
-function follow(timeline: Timeline, here: Arrival, type: Forwarded, arrivals: Arrival[]): void {
+function followRoute(timeline: Timeline, here: RouteEnd, type: ForwardedType, arrivals: RouteEnd[]): void {
   const step = timeline.step(here.step);
   const passedOn = deliveriesOf(step, type);
   if (passedOn.length === 0) arrivals.push(here);
@@ -46,9 +46,9 @@ function follow(timeline: Timeline, here: Arrival, type: Forwarded, arrivals: Ar
     const hops = [...here.hops, hopOf(step, delivery)];
     if (delivery.received === null) arrivals.push({ ...here, hops });
     else {
-      follow(timeline, { hops, step: delivery.received, again: here.again }, type, arrivals);
+      followRoute(timeline, { hops, step: delivery.received, again: here.again }, type, arrivals);
       for (const again of delivery.duplicates) {
-        follow(
+        followRoute(
           timeline,
           { hops: [...here.hops, { ...hopOf(step, delivery), received: again }], step: again, again: true },
           type,
@@ -59,7 +59,7 @@ function follow(timeline: Timeline, here: Arrival, type: Forwarded, arrivals: Ar
   }
 }
 
-function deliveriesOf({ deliveries }: TimelineStep, type: Forwarded): readonly Delivery[] {
+function deliveriesOf({ deliveries }: TimelineStep, type: ForwardedType): readonly Delivery[] {
   return deliveries.filter(({ message }) => message.type === type);
 }
 
@@ -68,7 +68,7 @@ function hopOf({ node, number }: TimelineStep, { fate, received, to }: Delivery)
 }
 
 /** The earliest recorded step on the route of the request in step `number`. */
-export function firstStepOf(timeline: Timeline, number: number, type: Forwarded): number {
+export function firstStepOf(timeline: Timeline, number: number, type: ForwardedType): number {
   let first = timeline.step(number);
   while (first.message.type === type && first.cause !== null) first = timeline.step(first.cause);
   return first.number;

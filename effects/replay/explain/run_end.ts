@@ -18,7 +18,7 @@ export function laterRun(
  * Describes how a run ended: `crashed after step 54; it restarted in step 90`. Without a later run, a crash cannot be
  * distinguished from the end of the recording.
  */
-export function runEndInWords(
+export function describeRunEnd(
   { runs }: Pick<Timeline, "runs">,
   { end, last, leftOut, node }: TimelineRun,
   at = "",

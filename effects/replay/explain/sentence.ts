@@ -44,7 +44,7 @@ export function linesOfSentences(sentences: readonly Sentence[]): readonly strin
 }
 
 /** `step 12`, `steps 12 and 15`, `steps 1, 2, 3 and 20 more up to 99`. */
-export function stepsInWords(steps: readonly number[]): string {
+export function formatSteps(steps: readonly number[]): string {
   if (steps.length === 1) return `step ${steps[0]}`;
   if (steps.length <= 5) return `steps ${listInWords(steps)}`;
   return `steps ${steps.slice(0, 3).join(", ")} and ${steps.length - 3} more up to ${steps[steps.length - 1]}`;
@@ -54,7 +54,7 @@ export function stepsInWords(steps: readonly number[]): string {
 const MIN_UNIX_MS = 1e11;
 
 /** Formats the time of a step as ` (at 1.250 s)` or as a time of day. Empty if no times are recorded. */
-export function when(timeline: Timeline, step: number): string {
+export function formatStepTime(timeline: Timeline, step: number): string {
   const at = timeline.step(step).at;
   if (at === null || timeline.length === 0) return "";
   if (at > MIN_UNIX_MS) return ` (at ${new Date(at).toISOString().slice(11, 23)})`;
@@ -63,13 +63,13 @@ export function when(timeline: Timeline, step: number): string {
 }
 
 /** Formats the start of a timeline: ` from 2026-03-01T02:13:00.000Z on`. Empty if no dates are recorded. */
-export function beginning(timeline: Timeline): string {
+export function formatStartTime(timeline: Timeline): string {
   const at = timeline.length === 0 ? null : timeline.step(1).at;
   return at === null || at <= MIN_UNIX_MS ? "" : ` from ${new Date(at).toISOString()} on`;
 }
 
 /** Formats the distance between two steps: `12 steps, 0.310 s`. */
-export function between(timeline: Timeline, from: number, to: number): string {
+export function formatStepDistance(timeline: Timeline, from: number, to: number): string {
   const steps = `${(to - from).toLocaleString("en")} ${to - from === 1 ? "step" : "steps"}`;
   const [a, b] = [timeline.step(from).at, timeline.step(to).at];
   return a === null || b === null || a === b ? steps : `${steps}, ${((b - a) / 1000).toFixed(3)} s`;

@@ -8,18 +8,18 @@ import type { NodeId } from "../../../core/entry.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { many } from "../timeline/describe.ts";
-import { runEndInWords } from "./run_end.ts";
-import { between, type Narrator, stepsInWords } from "./sentence.ts";
+import { describeRunEnd } from "./run_end.ts";
+import { formatStepDistance, formatSteps, type Narrator } from "./sentence.ts";
 
-export function narrateSilence(timeline: Timeline, node: NodeId, step: number, narrator: Narrator): void {
+export function narrateElectionTimeout(timeline: Timeline, node: NodeId, step: number, narrator: Narrator): void {
   const { lead } = timeline.before(step);
   if (O.isNone(lead)) return narrator.say(2, "It knew of no leader.");
   const leader = lead.value;
-  const heard = lastHeard(timeline, node, leader, step);
+  const heard = lastLeaderContact(timeline, node, leader, step);
   if (heard !== null) {
     narrator.say(
       2,
-      `It had last heard from leader ${leader} in step ${heard}: ${between(timeline, heard, step)} before.`,
+      `It had last heard from leader ${leader} in step ${heard}: ${formatStepDistance(timeline, heard, step)} before.`,
       [
         heard,
       ],
@@ -28,7 +28,7 @@ export function narrateSilence(timeline: Timeline, node: NodeId, step: number, n
   if (!timeline.nodes.includes(leader)) {
     return narrator.say(2, `What leader ${leader} did meanwhile is not known: its recording is missing.`);
   }
-  narrateLeaderMeanwhile(timeline, { leader, node, from: heard ?? 0, to: step }, narrator);
+  narrateLeaderActivity(timeline, { leader, node, from: heard ?? 0, to: step }, narrator);
 }
 
 /** A range of steps in which a follower received nothing from its leader. */
@@ -39,7 +39,7 @@ interface Silence {
   readonly to: number;
 }
 
-function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: Silence, narrator: Narrator): void {
+function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: Silence, narrator: Narrator): void {
   const lost: number[] = [];
   const late: number[] = [];
   const down: number[] = [];
@@ -62,7 +62,7 @@ function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: 
     narrator.say(
       2,
       `${many(lost.length, "message")} that leader ${leader} sent to it meanwhile never arrived (${
-        stepsInWords(lost)
+        formatSteps(lost)
       }).`,
       lost,
     );
@@ -70,7 +70,7 @@ function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: 
   if (late.length > 0) {
     narrator.say(
       2,
-      `${many(late.length, "message")} from leader ${leader} arrived too late (sent in ${stepsInWords(late)}).`,
+      `${many(late.length, "message")} from leader ${leader} arrived too late (sent in ${formatSteps(late)}).`,
       late,
     );
   }
@@ -78,14 +78,14 @@ function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: 
     const what = many(down.length, "message");
     narrator.say(
       2,
-      `${what} from leader ${leader} arrived while the node was down (sent in ${stepsInWords(down)}).`,
+      `${what} from leader ${leader} arrived while the node was down (sent in ${formatSteps(down)}).`,
       down,
     );
   }
   if (ended !== null) {
-    const how = runEndInWords(timeline, ended, ` after step ${ended.last}`);
+    const how = describeRunEnd(timeline, ended, ` after step ${ended.last}`);
     narrator.say(2, `Leader ${leader} ${how}.`, [ended.last]);
-  } else if (!isTimed(timeline, from, to)) {
+  } else if (!hasTimestamps(timeline, from, to)) {
     return; // without timestamps, the steps of two nodes cannot be aligned
   } else if (taken === 0) {
     narrator.say(2, `Leader ${leader} took no steps meanwhile: its process or clock stalled.`);
@@ -94,24 +94,24 @@ function narrateLeaderMeanwhile(timeline: Timeline, { leader, node, from, to }: 
   }
 }
 
-function isTimed(timeline: Timeline, from: number, to: number): boolean {
+function hasTimestamps(timeline: Timeline, from: number, to: number): boolean {
   const [a, b] = [timeline.step(Math.max(from, 1)).at, timeline.step(to).at];
   return a !== null && b !== null && a < b;
 }
 
 /** The last step before `before` in which `node` got a message that only the leader sends. */
-export function lastHeard(timeline: Timeline, node: NodeId, leader: NodeId, before: number): number | null {
+export function lastLeaderContact(timeline: Timeline, node: NodeId, leader: NodeId, before: number): number | null {
   const position = timeline.nodes.indexOf(node);
   const { message, node: nodes } = timeline.columns;
   for (let number = before - 1; number > 0; number--) {
-    if (nodes[number - 1] !== position || !FROM_LEADER.has(message[number - 1])) continue;
+    if (nodes[number - 1] !== position || !LEADER_MESSAGE_TYPES.has(message[number - 1])) continue;
     const step = timeline.step(number);
     if ("from" in step.message && step.message.from === leader) return number;
   }
   return null;
 }
 
-const FROM_LEADER: ReadonlySet<number> = new Set([
+const LEADER_MESSAGE_TYPES: ReadonlySet<number> = new Set([
   MESSAGE_TYPES.code("Append"),
   MESSAGE_TYPES.code("Heartbeat"),
   MESSAGE_TYPES.code("InstallSnapshot"),

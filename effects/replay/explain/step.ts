@@ -18,12 +18,12 @@ import {
   position,
   roleInWords,
 } from "../timeline/describe.ts";
-import { whyRefused, whySilent } from "./elections.ts";
+import { whyVoteIgnored, whyVoteRefused } from "./elections.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { whyNotReceived } from "./describe_delivery.ts";
-import { narrateProposal, narrateProposed } from "./describe_proposal.ts";
-import { narrateRead, narrateReader } from "./describe_read.ts";
-import { Narrator, type Sentence, when } from "./sentence.ts";
+import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
+import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
+import { formatStepTime, Narrator, type Sentence } from "./sentence.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
 /** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
@@ -31,23 +31,23 @@ export function explainStep(timeline: Timeline, number: number, options: Describ
   const narrator = new Narrator();
   const step = timeline.step(number);
   const [before, after] = [timeline.before(number), timeline.after(number)];
-  narrator.say(0, stepInWords(timeline, number), [number]);
+  narrator.say(0, describeStep(timeline, number), [number]);
   narrateSender(timeline, step, narrator);
-  narrateProposed(timeline, number, narrator, options);
-  narrateReader(timeline, number, narrator);
+  narrateProposalOrigin(timeline, number, narrator, options);
+  narrateReadOrigin(timeline, number, narrator);
   narrator.say(1, `Before this step, the node was ${describeNode(before)}.`);
   narrateReasons(step, before, after, narrator);
   narrateChanges(before, after, narrator, options);
   narrateEffects(timeline, step, narrator);
-  narrateProposal(timeline, number, narrator);
-  narrateRead(timeline, number, narrator);
+  narrateProposalOutcome(timeline, number, narrator);
+  narrateReadOutcome(timeline, number, narrator);
   return narrator.sentences;
 }
 
 /** One sentence that identifies a step and its input. */
-export function stepInWords(timeline: Timeline, number: number): string {
+export function describeStep(timeline: Timeline, number: number): string {
   const { message, node, run, step } = timeline.step(number);
-  return `Step ${number}${when(timeline, number)} is step ${step} in run ${run} of node ${node}: ${
+  return `Step ${number}${formatStepTime(timeline, number)} is step ${step} in run ${run} of node ${node}: ${
     describeMessage(message)
   }.`;
 }
@@ -88,15 +88,15 @@ function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: 
     const turned = effect.from === effect.to ? `stays ${roleInWords(effect.to)}` : `becomes ${roleInWords(effect.to)}`;
     narrator.say(1, `It ${turned} in term ${effect.term}, because ${describeReason(effect.reason)}.`);
   }
-  const why = whyNot(message, before, outbox.length === 0);
+  const why = explainResponse(message, before, outbox.length === 0);
   if (why !== "") narrator.say(1, why);
   if (before === after && outbox.length === 0 && why === "") narrator.say(1, "The state is unchanged.");
 }
 
-function whyNot(message: Message, before: Node, silent: boolean): string {
+function explainResponse(message: Message, before: Node, silent: boolean): string {
   if (message.type === "RequestVote" || message.type === "RequestPreVote") {
-    if (silent) return `It ignores the request, because ${whySilent(before, message)}.`;
-    const why = whyRefused(before, message);
+    if (silent) return `It ignores the request, because ${whyVoteIgnored(before, message)}.`;
+    const why = whyVoteRefused(before, message);
     return why === "" ? "It grants its vote." : `It refuses its vote, because ${why}.`;
   }
   if ("from" in message && message.term !== 0 && message.term < before.term) {
@@ -150,11 +150,11 @@ function narrateEffects(timeline: Timeline, { deliveries, outbox }: TimelineStep
   if (messages.length === 0) return;
   narrator.say(1, "Delivery of its messages:");
   for (const delivery of messages) {
-    narrator.say(2, describeFate(timeline, delivery), [delivery.received, ...delivery.duplicates]);
+    narrator.say(2, describeDelivery(timeline, delivery), [delivery.received, ...delivery.duplicates]);
   }
 }
 
-function describeFate(timeline: Timeline, delivery: Delivery): string {
+function describeDelivery(timeline: Timeline, delivery: Delivery): string {
   const { duplicates, fate, message, received } = delivery;
   const what = "to" in message ? addressed(message) : describeMessage(message);
   switch (fate) {

@@ -10,11 +10,11 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { many } from "../timeline/describe.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
-import { explainStep, stepInWords } from "./step.ts";
+import { describeStep, explainStep } from "./step.ts";
 
 const MAX_LISTED = 20;
 
-const WITH_TICKET: ReadonlySet<number> = new Set([
+const TICKETED_TYPES: ReadonlySet<number> = new Set([
   MESSAGE_TYPES.code("Propose"),
   MESSAGE_TYPES.code("ReadIndex"),
   MESSAGE_TYPES.code("TransferLeader"),
@@ -26,7 +26,7 @@ export function stepsWithTicket(timeline: Timeline, ticket: Ticket, asked: NodeI
   const position = asked === null ? null : timeline.nodes.indexOf(asked);
   const steps: number[] = [];
   for (let number = 1; number <= timeline.length; number++) {
-    if (!WITH_TICKET.has(types[number - 1]) || (position !== null && nodes[number - 1] !== position)) continue;
+    if (!TICKETED_TYPES.has(types[number - 1]) || (position !== null && nodes[number - 1] !== position)) continue;
     const { message } = timeline.step(number);
     if ("ticket" in message && message.ticket === ticket) steps.push(number);
   }
@@ -42,7 +42,7 @@ export function explainTicket(
   if (steps.length === 1) return explainStep(timeline, steps[0], options);
   const narrator = new Narrator();
   narrator.say(0, `${many(steps.length, "request has", "requests have")} this ticket (use --step for details):`);
-  for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, stepInWords(timeline, step), [step]);
+  for (const step of steps.slice(0, MAX_LISTED)) narrator.say(1, describeStep(timeline, step), [step]);
   if (steps.length > MAX_LISTED) {
     narrator.say(1, `And ${steps.length - MAX_LISTED} more, up to step ${steps[steps.length - 1]}.`);
   }

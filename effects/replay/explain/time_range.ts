@@ -13,19 +13,19 @@ import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings, type KnownElsewhere } from "../findings/explain_findings.ts";
 import { hasTicks } from "../findings/recorded_cluster.ts";
-import { findingsIn } from "./findings_in.ts";
+import { findingsInRanges } from "./findings_in.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
-import { electionsOf, type Leadership } from "./elections.ts";
-import { outcomeOf, SLOW_WRITE_MS } from "./key.ts";
-import { Narrator, type Sentence, stepsInWords } from "./sentence.ts";
-import { extentOf, type TimeRange, timeText } from "./times.ts";
-import { type WriteWait, writeWaitsIn } from "./write_waits.ts";
+import { collectElections, type Leadership } from "./elections.ts";
+import { SLOW_WRITE_MS, writeOutcome } from "./key.ts";
+import { formatSteps, Narrator, type Sentence } from "./sentence.ts";
+import { formatTime, type TimeRange, timeRangeOf } from "./times.ts";
+import { writeLatenciesIn, type WriteLatency } from "./write_waits.ts";
 
 /** The maximum number of slow writes listed. */
 const MAX_LISTED = 5;
 
 /** Information about the range that the caller already has. */
-export interface KnownRange {
+export interface RangeContext {
   /** The findings in the range. Computed if omitted. */
   readonly findings?: readonly Finding[];
   /** Evidence from the nodes' logs. */
@@ -37,7 +37,7 @@ export function explainRange(
   timeline: Timeline,
   range: TimeRange,
   options: DescribeOptions = {},
-  { elsewhere, findings = findingsIn(timeline, [range]) }: KnownRange = {},
+  { elsewhere, findings = findingsInRanges(timeline, [range]) }: RangeContext = {},
 ): readonly Sentence[] {
   const narrator = new Narrator();
   if (findings.length + (elsewhere?.incidents.length ?? 0) > 0) {
@@ -50,27 +50,27 @@ export function explainRange(
 }
 
 function narrateLeaders(timeline: Timeline, range: TimeRange, narrator: Narrator): void {
-  const extent = extentOf(timeline) ?? range;
+  const extent = timeRangeOf(timeline) ?? range;
   const timeOf = (step: number | null | undefined, none: number): number => step ? timeline.columns.at[step - 1] : none;
-  const { leaderships } = electionsOf(timeline);
+  const { leaderships } = collectElections(timeline);
   const spans = leaderships
     .map((one) => ({ ...one, begin: timeOf(one.from, -Infinity), end: timeOf(one.until?.step, Infinity) }))
     .filter(({ begin, end }) => begin <= range.to && end >= range.from)
     .sort((a, b) => a.begin - b.begin);
-  const others = leadersHeardOf(timeline, range).filter(([term]) => leaderships.every((one) => one.term !== term));
+  const others = observedLeaders(timeline, range).filter(([term]) => leaderships.every((one) => one.term !== term));
   if (spans.length + others.length === 0) narrator.say(0, "No leader is recorded in this time range.");
   for (const [term, lead] of others) {
     narrator.say(0, `Node ${lead} led term ${term}, according to its followers. Its writes are not recorded.`);
   }
   for (const { begin, end, from, node, term, until } of spans) {
-    const since = begin >= range.from ? ` from ${timeText(begin, extent)} on` : "";
-    const to = end <= range.to ? ` until ${timeText(end, extent)}` : "";
-    narrator.say(0, `Node ${node} led term ${term}${since}${to}.`, stepsOf({ from, until }));
+    const since = begin >= range.from ? ` from ${formatTime(begin, extent)} on` : "";
+    const to = end <= range.to ? ` until ${formatTime(end, extent)}` : "";
+    narrator.say(0, `Node ${node} led term ${term}${since}${to}.`, boundarySteps({ from, until }));
   }
 }
 
 /** The leader of each term according to the nodes' states in `range`, including leaders without a recording. */
-function leadersHeardOf(timeline: Timeline, range: TimeRange): readonly (readonly [number, NodeId])[] {
+function observedLeaders(timeline: Timeline, range: TimeRange): readonly (readonly [number, NodeId])[] {
   const { at, marks } = timeline.columns;
   const begin = countUpTo(timeline.length, (i) => at[i], range.from - 1);
   const end = countUpTo(timeline.length, (i) => at[i], range.to);
@@ -79,7 +79,7 @@ function leadersHeardOf(timeline: Timeline, range: TimeRange): readonly (readonl
   return [...new Map(states.flatMap(({ lead, term }) => O.isSome(lead) ? [[term, lead.value] as const] : []))];
 }
 
-function stepsOf({ from, until }: Pick<Leadership, "from" | "until">): readonly (number | null)[] {
+function boundarySteps({ from, until }: Pick<Leadership, "from" | "until">): readonly (number | null)[] {
   return [from, until?.step ?? null];
 }
 
@@ -94,35 +94,35 @@ function narrateRejected(timeline: Timeline, range: TimeRange, narrator: Narrato
   }
   for (const [why, steps] of byReason) {
     const what = many(steps.length, "request was", "requests were");
-    narrator.say(0, `${what} rejected, because ${why} (${stepsInWords(steps)}).`, steps);
+    narrator.say(0, `${what} rejected, because ${why} (${formatSteps(steps)}).`, steps);
   }
 }
 
 function narrateWrites(timeline: Timeline, range: TimeRange, narrator: Narrator, options: DescribeOptions): void {
-  const waits = writeWaitsIn(timeline, range);
+  const waits = writeLatenciesIn(timeline, range);
   if (waits.length === 0) return narrator.say(0, "No writes are recorded.");
-  const lengthOf = ({ from, isReplaced, to }: WriteWait): number => to === null || isReplaced ? Infinity : to - from;
+  const lengthOf = ({ from, isReplaced, to }: WriteLatency): number => to === null || isReplaced ? Infinity : to - from;
   const sorted = [...waits].sort((a, b) => lengthOf(b) - lengthOf(a));
   const long = sorted.filter((wait) => lengthOf(wait) >= SLOW_WRITE_MS);
-  const count = countOf(waits);
+  const count = countWrites(waits);
   const usual = durationInWords(lengthOf(sorted[long.length] ?? sorted[0]));
   if (long.length === 0) return narrator.say(0, `${many(count, "write")} took at most ${usual} each.`);
-  const others = count === countOf(long) ? "" : `; the others took at most ${usual} each`;
+  const others = count === countWrites(long) ? "" : `; the others took at most ${usual} each`;
   const colon = long.length > MAX_LISTED ? ". The longest:" : ":";
   const lost = long.some((wait) => lengthOf(wait) === Infinity) ? ", or were not committed" : "";
   narrator.say(
     0,
-    `${countOf(long)} of ${many(count, "write")} waited for more than ${SLOW_WRITE_MS} ms${lost}${others}${colon}`,
+    `${countWrites(long)} of ${many(count, "write")} waited for more than ${SLOW_WRITE_MS} ms${lost}${others}${colon}`,
   );
-  const extent = extentOf(timeline) ?? range;
+  const extent = timeRangeOf(timeline) ?? range;
   for (const { count, from, id, step } of long.slice(0, MAX_LISTED)) {
     const more = count === 1 ? "" : ` and ${count - 1} more in the same batch`;
-    const { text, step: end } = outcomeOf(timeline, { id, step, at: from, failure: null });
+    const { text, step: end } = writeOutcome(timeline, { id, step, at: from, failure: null });
     const what = describeEntry(timeline.after(step).log.at(id.index), options);
-    narrator.say(1, `${timeText(from, extent)} index ${id.index}: ${what}${more}. ${text}`, [step, end]);
+    narrator.say(1, `${formatTime(from, extent)} index ${id.index}: ${what}${more}. ${text}`, [step, end]);
   }
 }
 
-function countOf(waits: readonly WriteWait[]): number {
+function countWrites(waits: readonly WriteLatency[]): number {
   return waits.reduce((sum, { count }) => sum + count, 0);
 }

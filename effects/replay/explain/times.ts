@@ -16,7 +16,7 @@ export interface TimeRange {
 const MIN_UNIX_MS = 1e11;
 
 /** The time range from the first step to the last; null if no times are recorded. */
-export function extentOf(timeline: Timeline): TimeRange | null {
+export function timeRangeOf(timeline: Timeline): TimeRange | null {
   if (timeline.length === 0) return null;
   const [from, to] = [timeline.step(1).at, timeline.step(timeline.length).at];
   return from === null || to === null ? null : { from, to };
@@ -28,20 +28,20 @@ export function isDated({ from }: TimeRange): boolean {
 }
 
 /** `00:46:16.147`; with the date if the recordings span several days; `1.250 s` if they have no date. */
-export function timeText(at: number, extent: TimeRange): string {
+export function formatTime(at: number, extent: TimeRange): string {
   if (!isDated(extent)) return `${((at - extent.from) / 1000).toFixed(3)} s`;
   const text = new Date(at).toISOString().replace("Z", "");
-  return text.slice(dayOf(extent.from) === dayOf(extent.to) ? 11 : 0);
+  return text.slice(formatDate(extent.from) === formatDate(extent.to) ? 11 : 0);
 }
 
 /** `from 2026-12-18T00:46:05.068Z to 00:46:25.285Z`. */
-export function extentText(extent: TimeRange): string {
-  if (!isDated(extent)) return `from 0 to ${timeText(extent.to, extent)}`;
+export function formatExtent(extent: TimeRange): string {
+  if (!isDated(extent)) return `from 0 to ${formatTime(extent.to, extent)}`;
   const [from, to] = [extent.from, extent.to].map((at) => new Date(at).toISOString());
-  return `from ${from} to ${dayOf(extent.from) === dayOf(extent.to) ? to.slice(11) : to}`;
+  return `from ${from} to ${formatDate(extent.from) === formatDate(extent.to) ? to.slice(11) : to}`;
 }
 
 /** The date of an instant: `2026-12-18`. */
-export function dayOf(at: number): string {
+export function formatDate(at: number): string {
   return new Date(at).toISOString().slice(0, 10);
 }

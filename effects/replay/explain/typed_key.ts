@@ -14,13 +14,13 @@ export function keyInterpretations(typed: string): readonly string[] {
   const inner = /^(["'`“„«‘‚])(.*)["'`”“»’‘]$/su.exec(trimmed)?.[2];
   const readings = [
     typed,
-    unescaped(trimmed),
-    ...(inner === undefined ? [] : [unescaped(`"${inner}"`), inner]),
+    parseQuoted(trimmed),
+    ...(inner === undefined ? [] : [parseQuoted(`"${inner}"`), inner]),
     trimmed,
   ];
-  readings.push(...[typed, trimmed].flatMap((text) => [text.normalize("NFC"), text.normalize("NFD"), fromUrl(text)]));
-  readings.push(unescaped(`"${trimmed}"`));
-  return [...new Set(readings.flatMap((key) => key === null || key.length === 0 ? [] : [asCharacters(key)]))];
+  readings.push(...[typed, trimmed].flatMap((text) => [text.normalize("NFC"), text.normalize("NFD"), urlDecode(text)]));
+  readings.push(parseQuoted(`"${trimmed}"`));
+  return [...new Set(readings.flatMap((key) => key === null || key.length === 0 ? [] : [toLatin1(key)]))];
 }
 
 /** Converts a key to a Latin-1 string, for comparison and lookup. */
@@ -30,14 +30,14 @@ export function keyText(key: Bytes): string {
 
 const UTF_8 = new TextEncoder();
 
-function asCharacters(key: string | Bytes): string {
+function toLatin1(key: string | Bytes): string {
   return keyText(typeof key === "string" ? UTF_8.encode(key) : key);
 }
 
 /**
  * Parses one quoted word as `redis-cli` does. Also accepts `\u{…}`, which `explain` prints for invisible characters.
  */
-function unescaped(text: string): Bytes | null {
+function parseQuoted(text: string): Bytes | null {
   if (!text.startsWith('"')) return null;
   const line = text.replaceAll(/\\u\{([0-9a-f]{1,6})\}/gi, (escape, code) => {
     const point = parseInt(code, 16);
@@ -47,7 +47,7 @@ function unescaped(text: string): Bytes | null {
   return O.isSome(words) && words.value.length === 1 ? words.value[0] : null;
 }
 
-function fromUrl(text: string): string | null {
+function urlDecode(text: string): string | null {
   try {
     return decodeURIComponent(text);
   } catch {

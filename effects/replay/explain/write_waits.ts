@@ -11,7 +11,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import type { TimeRange } from "./times.ts";
 
 /** Writes that a leader appended together. */
-export interface WriteWait {
+export interface WriteLatency {
   /** The position of the first entry. */
   readonly id: EntryId;
   readonly count: number;
@@ -25,24 +25,27 @@ export interface WriteWait {
   readonly isReplaced: boolean;
 }
 
-const PROPOSALS: ReadonlySet<number> = new Set([MESSAGE_TYPES.code("Propose"), MESSAGE_TYPES.code("ForwardedPropose")]);
+const PROPOSAL_TYPES: ReadonlySet<number> = new Set([
+  MESSAGE_TYPES.code("Propose"),
+  MESSAGE_TYPES.code("ForwardedPropose"),
+]);
 const LEADER = ROLE_NAMES.code("leader");
 
 /** The writes that were in flight during `range`, in append order. */
-export function writeWaitsIn(timeline: Timeline, range: TimeRange): readonly WriteWait[] {
+export function writeLatenciesIn(timeline: Timeline, range: TimeRange): readonly WriteLatency[] {
   const { at, message, role } = timeline.columns;
-  const isAppending = (i: number): boolean => PROPOSALS.has(message[i]) && role[i] === LEADER;
-  const committed = commitsOf(timeline);
+  const isAppending = (i: number): boolean => PROPOSAL_TYPES.has(message[i]) && role[i] === LEADER;
+  const committed = findCommitSteps(timeline);
   const begin = countUpTo(timeline.length, (i) => at[i], range.from - 1);
   const end = countUpTo(timeline.length, (i) => at[i], range.to);
-  const waits: WriteWait[] = [];
+  const waits: WriteLatency[] = [];
   for (let i = begin; i < end; i++) {
-    const wait = isAppending(i) ? waitIn(timeline, i + 1, committed) : null;
+    const wait = isAppending(i) ? latencyOfStep(timeline, i + 1, committed) : null;
     if (wait !== null) waits.push(wait);
   }
   // Add earlier writes that were still pending. Entries commit in order, so stop at the first committed one.
   for (let i = begin - 1; i >= 0; i--) {
-    const wait = isAppending(i) ? waitIn(timeline, i + 1, committed) : null;
+    const wait = isAppending(i) ? latencyOfStep(timeline, i + 1, committed) : null;
     if (wait === null) continue;
     if (wait.to !== null && wait.to < range.from) break;
     waits.unshift(wait);
@@ -51,12 +54,12 @@ export function writeWaitsIn(timeline: Timeline, range: TimeRange): readonly Wri
 }
 
 /** The steps that raised the highest commit index in the cluster. */
-interface Commits {
+interface CommitSteps {
   readonly steps: readonly number[];
   readonly indexes: readonly number[];
 }
 
-function commitsOf({ columns: { commit }, length }: Timeline): Commits {
+function findCommitSteps({ columns: { commit }, length }: Timeline): CommitSteps {
   const commits = { steps: [] as number[], indexes: [] as number[] };
   let max = 0;
   for (let i = 0; i < length; i++) {
@@ -68,7 +71,7 @@ function commitsOf({ columns: { commit }, length }: Timeline): Commits {
   return commits;
 }
 
-function waitIn(timeline: Timeline, step: number, { indexes, steps }: Commits): WriteWait | null {
+function latencyOfStep(timeline: Timeline, step: number, { indexes, steps }: CommitSteps): WriteLatency | null {
   const [before, after] = [timeline.before(step), timeline.after(step)];
   const count = after.log.last.index - before.log.last.index;
   if (count <= 0) return null;

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Timeline, TimelineEvidence } from "../timeline/timeline.ts";
-import { eachSent } from "../timeline/track.ts";
+import { forEachSent } from "../timeline/track.ts";
 
 /** Returns the timeline's precomputed data, or computes it by replaying every step. */
 export function evidenceIn(timeline: Timeline): TimelineEvidence {
@@ -18,7 +18,7 @@ export function evidenceIn(timeline: Timeline): TimelineEvidence {
     from[number - 1] = "from" in message && message.from !== node ? message.from : 0;
     unapplied[number - 1] = log.last.index - applied;
     const waiting = new Set<unknown>();
-    eachSent(outbox, (message, waits) => waits && waiting.add(message));
+    forEachSent(outbox, (message, waits) => waits && waiting.add(message));
     for (const delivery of deliveries) {
       sent.push(number);
       to.push(delivery.message.type === "Persisted" ? 0 : delivery.to);

@@ -8,7 +8,7 @@ import type { Finding } from "../../runtime/findings/finding.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { linkFacts, unrecordedSilences } from "./network_facts.ts";
 import { invalidInputs, processFacts, slowSyncs, transfers } from "./node_facts.ts";
-import { backlogs, lags, leaderless, slowWrites } from "./progress_facts.ts";
+import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
 import { hasTicks, indexCluster } from "./recorded_cluster.ts";
 
 /** Returns the incidents in a timeline, the most important first. */
@@ -25,7 +25,7 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
   const collectors = [
     ...[invalidInputs, transfers, linkFacts, slowSyncs],
     ...isTimed ? [slowWrites, backlogs, lags, unrecordedSilences] : [],
-    ...isTimed && isComplete ? [leaderless] : [],
+    ...isTimed && isComplete ? [leaderlessFacts] : [],
   ];
   const facts = [...processFacts(cluster, members), ...collectors.flatMap((collect) => [...collect(cluster)])];
   return diagnose({ ...cluster, elections: isTimed ? cluster.elections : [], facts, voters, end: cluster.span.to });

@@ -31,7 +31,7 @@ export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
   for (const link of linksOf(steps.messages, timeline.columns, timeline.nodes)) {
     const { received, sent } = link;
     const ways = { senders: [link.from], receivers: [link.to], bothWays: false };
-    const bothUp = intersect(responsive(cluster, link.from), responsive(cluster, link.to));
+    const bothUp = intersect(responsiveSpans(cluster, link.from), responsiveSpans(cluster, link.to));
     const arrivalsOf = ({ from, to }: Span): readonly number[] =>
       received.slice(...[from - 1, to].map((at) => countUpTo(sent.length, (i) => sent[i], at)));
 
@@ -67,7 +67,7 @@ export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
 }
 
 /** When a node ran, was not paused, and had had time to reconnect after a restart. */
-function responsive({ span, timeoutMs, uptimes }: RecordedCluster, node: NodeId): readonly Span[] {
+function responsiveSpans({ span, timeoutMs, uptimes }: RecordedCluster, node: NodeId): readonly Span[] {
   return (uptimes.get(node) ?? []).flatMap(({ from, stalls, to }) =>
     subtract(
       [{ from: from <= span.from ? span.from : from + 2 * timeoutMs, to: Math.min(to, span.to) }],

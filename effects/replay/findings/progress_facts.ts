@@ -9,7 +9,7 @@ import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { LEADER, type RecordedCluster } from "./recorded_cluster.ts";
 
 /** Times without an active leader. Recordings do not show requests that wait for one. */
-export function* leaderless({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
+export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster): Iterable<Fact> {
   const { at, role } = timeline.columns;
   let led = span.from;
   for (let i = 0; i < at.length && at[i] <= span.to; i++) {

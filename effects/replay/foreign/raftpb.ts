@@ -42,14 +42,14 @@ const ERAFTPB: TypeTable = [
 ];
 
 /** Names are unambiguous, but numbers above 9 depend on the dialect. */
-function typesOf(table: TypeTable): ReadonlyMap<string, MessageType> {
+function typeTableOf(table: TypeTable): ReadonlyMap<string, MessageType> {
   return new Map([
     ...[...RAFTPB, ...ERAFTPB].map(([, name, type]) => [name, type] as const),
     ...table.map(([number, , type]) => [String(number), type] as const),
   ]);
 }
 
-const TYPES = { etcd: typesOf(RAFTPB), tinykv: typesOf(ERAFTPB) };
+const TYPES = { etcd: typeTableOf(RAFTPB), tinykv: typeTableOf(ERAFTPB) };
 
 /** The dialect of a message, or null if `fields` is not a message. */
 export function dialectOf(fields: Fields): "etcd" | "tinykv" | null {

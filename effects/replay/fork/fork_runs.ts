@@ -52,19 +52,19 @@ export function runsOfFork(timeline: Timeline, fork: ForkedTimeline): ReadonlyMa
     if (recorded !== null) now = timeline.step(recorded).at ?? now;
     if (message !== null) record(node, message);
     else {
-      pushTo(runs, node, { node: after, before: 0, applies: appliedBy(after), began: now, inputs: [] });
+      pushTo(runs, node, { node: after, before: 0, applies: startupAppliedIndex(after), began: now, inputs: [] });
       current.set(node, (runs.get(node)?.length ?? 1) - 1);
     }
   }
-  return new Map([...runs].map(([id, mine]) => [id, mine.map((run, i) => finished(run, i, i + 1 < mine.length))]));
+  return new Map([...runs].map(([id, mine]) => [id, mine.map((run, i) => finishRun(run, i, i + 1 < mine.length))]));
 }
 
 /** The index up to which a starting node applies its log, or 0. */
-function appliedBy({ applied, commit }: Node): number {
+function startupAppliedIndex({ applied, commit }: Node): number {
   return commit > applied ? commit : 0;
 }
 
-function finished({ applies, before, began, inputs, node }: RunBuilder, i: number, again: boolean): Run {
+function finishRun({ applies, before, began, inputs, node }: RunBuilder, i: number, again: boolean): Run {
   const time = began !== null && began > MIN_UNIX_MS ? O.some(new Date(began).toISOString()) : O.none;
   const run = runOf(node, [], { sequence: i + 1, run: i + 1, began: time });
   return { ...run, applies, before, inputs, ended: !again };

@@ -7,7 +7,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { RecordedNetwork } from "./recorded_network.ts";
-import { isFromPeer, isOwn } from "../run/message_origin.ts";
+import { isFromPeer, isSelfAddressed } from "../run/message_origin.ts";
 import { ForkedNode, type SentMessage } from "./forked_node.ts";
 import type { Timeline, TimelineRun, TimelineStep } from "../timeline/timeline.ts";
 
@@ -89,7 +89,7 @@ export class ForkSimulation {
     if (isFromPeer(message)) {
       return this.#fates.arrives(step) ? this.#step(node, message, "recorded", number) : this.vanish(step);
     }
-    if (this.#diverged.has(node) && isReport(message)) return void this.#vanished.push(number);
+    if (this.#diverged.has(node) && isCompletion(message)) return void this.#vanished.push(number);
     this.#step(node, message, "recorded", number);
   }
 
@@ -185,8 +185,8 @@ export class ForkSimulation {
 }
 
 /** Whether a message reports completed work of the disk or state machine. */
-function isReport(message: Message): boolean {
-  if (isOwn(message)) return true;
+function isCompletion(message: Message): boolean {
+  if (isSelfAddressed(message)) return true;
   switch (message.type) {
     case "Applied":
     case "ApplyConfChange":

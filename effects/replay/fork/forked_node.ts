@@ -43,7 +43,7 @@ export class ForkedNode {
   /** The entries of `node` up to its stable index count as durable. */
   constructor(node: Node, reducer: Reducer) {
     this.#reducer = reducer;
-    this.#host = hostOf(node);
+    this.#host = buildHost(node);
   }
 
   get node(): Node {
@@ -68,7 +68,7 @@ export class ForkedNode {
     const before = this.node;
     const [after, outbox] = this.#reducer(before, message);
     const [host] = runEffects({ ...this.#host, node: after }, outbox);
-    this.#host = after.applied > before.applied ? { ...host, ...restOf(after, host.pending) } : host;
+    this.#host = after.applied > before.applied ? { ...host, ...stateMachineOf(after, host.pending) } : host;
     const sent = outbox.flatMap((effect): readonly SentMessage[] => {
       if (effect.type === "Send") return [{ message: effect.message, waitsFor: null }];
       return effect.type === "Persist" ? effect.then.map((message) => ({ message, waitsFor: effect })) : [];
@@ -84,7 +84,7 @@ export class ForkedNode {
   /** Makes the node's whole state durable. */
   flush(): void {
     const { log } = this.node;
-    this.#host = { ...this.#host, queue: [], disk: { ...diskOf(this.node), log } };
+    this.#host = { ...this.#host, queue: [], disk: { ...buildDisk(this.node), log } };
   }
 
   /**
@@ -107,13 +107,13 @@ export class ForkedNode {
 
   /** Resets the node to a state, with a matching disk. */
   begin(node: Node): void {
-    this.#host = hostOf(node);
+    this.#host = buildHost(node);
   }
 
   /** Restarts the node: in the `recorded` state if the disk matches it, and otherwise from the disk. */
   restart(recorded: Node): void {
     const { disk: { hardState, log, snapshot }, machine: { index: _, ...machine } } = this.#host;
-    const was = diskOf(recorded);
+    const was = buildDisk(recorded);
     const isAsRecorded = differencesOf(
       [was.hardState?.term, was.hardState?.vote, was.log],
       [hardState?.term, hardState?.vote, log],
@@ -149,26 +149,29 @@ export class ForkedNode {
 }
 
 /** A map key that is equal for equal messages. */
-export function keyOf(message: Message): string {
+export function messageKey(message: Message): string {
   return toBase64(encode(message, writeMessage));
 }
 
 /** Builds a host for `node`: stable entries are on disk, and those also committed are queued for the state machine. */
-function hostOf(node: Node): Host {
+function buildHost(node: Node): Host {
   const { id, applied, commit, stable, log } = node;
   const first = Math.max(applied, log.snapshot.index) + 1;
   const handed = log.slice(first, Math.min(commit, stable)).map((entry) => ({ entry }));
-  return { id, node, disk: diskOf(node), queue: [], ...restOf(node, handed) };
+  return { id, node, disk: buildDisk(node), queue: [], ...stateMachineOf(node, handed) };
 }
 
-function diskOf({ term, vote, commit, log, stable, snapshot }: Node): DurableState {
+function buildDisk({ term, vote, commit, log, stable, snapshot }: Node): DurableState {
   const durable = stable >= log.last.index ? log : Log.of(log.snapshot, log.slice(log.first, stable));
   const hardState = { term, vote, commit: Math.min(commit, durable.last.index) };
   return { hardState, log: durable, snapshot: O.toNullable(snapshot) };
 }
 
 /** The state machine at the node's applied index, and its remaining work. */
-function restOf({ applied, configuration, log }: Node, pending: readonly Work[]): Pick<Host, "machine" | "pending"> {
+function stateMachineOf(
+  { applied, configuration, log }: Node,
+  pending: readonly Work[],
+): Pick<Host, "machine" | "pending"> {
   return {
     machine: { index: applied, term: log.termAt(applied), configuration: idsOf(configuration) },
     pending: pending.filter((work) => ("entry" in work ? work.entry : work.snapshot).index > applied),

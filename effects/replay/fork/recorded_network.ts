@@ -5,13 +5,13 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
-import { isFromPeer, isOwn } from "../run/message_origin.ts";
-import { keyOf } from "./forked_node.ts";
+import { isFromPeer, isSelfAddressed } from "../run/message_origin.ts";
+import { messageKey } from "./forked_node.ts";
 import { pushTo } from "../timeline/push_to.ts";
 import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
 
 /** A message that was sent in the recording. */
-interface Sent {
+interface RecordedSend {
   /** The sending step. */
   readonly at: number;
   /** The receiving steps; empty if the message was lost. */
@@ -28,9 +28,9 @@ export class RecordedNetwork {
   /** Recorded receipts whose message the fork has also sent. */
   readonly #arriving = new Set<number>();
   /** Recorded sends that the fork has not repeated yet, by sender and content, oldest first. */
-  readonly #expected = new Map<string, Sent[]>();
+  readonly #expected = new Map<string, RecordedSend[]>();
   /** The recorded sends on each link, oldest first. */
-  readonly #sendsByLink = new Map<string, Sent[]>();
+  readonly #sendsByLink = new Map<string, RecordedSend[]>();
 
   /** `at` is the last step before the fork. */
   constructor(timeline: Timeline, at: number) {
@@ -51,7 +51,7 @@ export class RecordedNetwork {
    * result is empty if the message is lost, or if a recorded step delivers it.
    */
   send(from: NodeId, message: PeerMessage, now: number): readonly number[] {
-    const [sent] = this.#expected.get(`${from} ${keyOf(message)}`)?.splice(0, 1) ?? [];
+    const [sent] = this.#expected.get(`${from} ${messageKey(message)}`)?.splice(0, 1) ?? [];
     if (sent === undefined) return this.#imitateNearestSend(from, message.to, now);
     const delays: number[] = [];
     for (const received of sent.received) {
@@ -70,7 +70,7 @@ export class RecordedNetwork {
     for (let number = besides + 1; number <= (run?.last ?? 0); number++) {
       if (nodes[number - 1] !== position || cause[number - 1] === 0 || cause[number - 1] > last) continue;
       const { message } = this.#timeline.step(number);
-      if (isOwn(message)) messages.push(message);
+      if (isSelfAddressed(message)) messages.push(message);
     }
     return messages;
   }
@@ -78,9 +78,9 @@ export class RecordedNetwork {
   #take({ deliveries, node, number }: TimelineStep): void {
     for (const { duplicates, fate, message, received, to } of deliveries) {
       if (!isFromPeer(message) || fate === "unknown") continue;
-      const sent: Sent = { at: number, received: received === null ? [] : [received, ...duplicates] };
+      const sent: RecordedSend = { at: number, received: received === null ? [] : [received, ...duplicates] };
       pushTo(this.#sendsByLink, `${node} ${to}`, sent);
-      if (number > this.#at) pushTo(this.#expected, `${node} ${keyOf(message)}`, sent);
+      if (number > this.#at) pushTo(this.#expected, `${node} ${messageKey(message)}`, sent);
     }
   }
 
@@ -88,7 +88,7 @@ export class RecordedNetwork {
    * Copies the delay or loss of the nearest recorded message on the same link. Without one, delivers at the next step.
    */
   #imitateNearestSend(from: NodeId, to: NodeId, now: number): readonly number[] {
-    let nearest: Sent | null = null;
+    let nearest: RecordedSend | null = null;
     for (const sent of this.#sendsByLink.get(`${from} ${to}`) ?? []) {
       if (nearest === null || Math.abs(sent.at - now) < Math.abs(nearest.at - now)) nearest = sent;
     }

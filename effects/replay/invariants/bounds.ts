@@ -42,9 +42,14 @@ export function queuesEnd(bounds: Bounds = {}): Check {
 
   function verify(node: Node): void {
     const { log, commit, applied } = node;
-    limit(node, "entries in its log", log.length, logLength);
-    limit(node, "committed entries to apply", toApply(commit, applied, log.snapshot.index), unapplied);
-    limit(node, "uncommitted entries", log.last.index - commit, uncommitted);
+    assertWithinLimit(node, "entries in its log", log.length, logLength);
+    assertWithinLimit(
+      node,
+      "committed entries to apply",
+      unappliedCount(commit, applied, log.snapshot.index),
+      unapplied,
+    );
+    assertWithinLimit(node, "uncommitted entries", log.last.index - commit, uncommitted);
   }
 
   function checkCompaction({ host, after: { log }, outbox }: Stepped, index: number): void {
@@ -57,7 +62,7 @@ export function queuesEnd(bounds: Bounds = {}): Check {
 
   function checkReads(node: Node): void {
     const pending = node.role === "leader" ? node.own.reads.pending.length : 0;
-    limit(node, "reads", node.heldReads.length + pending, reads);
+    assertWithinLimit(node, "reads", node.heldReads.length + pending, reads);
   }
 
   function checkLeader(leader: Leader, { before }: Stepped): void {
@@ -66,7 +71,7 @@ export function queuesEnd(bounds: Bounds = {}): Check {
     if (old === null || own.reads !== old.reads) checkReads(leader);
     // A single proposal may exceed the limit, but no further proposal may be accepted after it.
     if (old !== null && old.uncommittedSize > 0 && own.uncommittedSize > old.uncommittedSize) {
-      limit(leader, "bytes of proposals", own.uncommittedSize, options.maxUncommittedSize);
+      assertWithinLimit(leader, "bytes of proposals", own.uncommittedSize, options.maxUncommittedSize);
     }
     if (old !== null && own.progress === old.progress) return;
     for (const progress of own.progress) {
@@ -77,20 +82,25 @@ export function queuesEnd(bounds: Bounds = {}): Check {
 
 /** Throws a `Violation` if a running node's status exceeds `bounds`. */
 export function judgeStatus(status: Status, bounds: Bounds): void {
-  limit(status, "pending requests", status.waiting, bounds.waiting ?? Infinity);
-  limit(status, "entries in its log", status.last - status.first + 1, bounds.logLength ?? Infinity);
+  assertWithinLimit(status, "pending requests", status.waiting, bounds.waiting ?? Infinity);
+  assertWithinLimit(status, "entries in its log", status.last - status.first + 1, bounds.logLength ?? Infinity);
   const { applied, commit, first } = status;
-  limit(status, "committed entries to apply", toApply(commit, applied, first - 1), bounds.unapplied ?? Infinity);
+  assertWithinLimit(
+    status,
+    "committed entries to apply",
+    unappliedCount(commit, applied, first - 1),
+    bounds.unapplied ?? Infinity,
+  );
 }
 
 // Entries covered by a snapshot are not held in memory or applied individually.
-function toApply(commit: number, applied: number, snapshot: number): number {
+function unappliedCount(commit: number, applied: number, snapshot: number): number {
   return commit - Math.max(applied, snapshot);
 }
 
 function checkWindow(leader: Leader, { count, bytes, front, back }: Inflights): void {
   const { maxInflightMsgs, maxInflightBytes } = leader.options;
-  limit(leader, "messages in flight to a peer", count, maxInflightMsgs);
+  assertWithinLimit(leader, "messages in flight to a peer", count, maxInflightMsgs);
   // The last message may exceed the limit. If it is not at the head of a list, it was checked when it was added.
   const last = back ?? (count === 1 ? front : null);
   if (last !== null && count > 1 && bytes - last.bytes >= maxInflightBytes) {
@@ -98,6 +108,6 @@ function checkWindow(leader: Leader, { count, bytes, front, back }: Inflights): 
   }
 }
 
-function limit({ id }: Pick<Common, "id">, what: string, amount: number, max: number): void {
+function assertWithinLimit({ id }: Pick<Common, "id">, what: string, amount: number, max: number): void {
   if (amount > max) violated(NAME, `node ${id} holds ${amount} ${what}; the limit is ${max}`);
 }

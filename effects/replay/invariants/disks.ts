@@ -34,7 +34,7 @@ export const DISK_INVARIANTS = {
 } as const;
 
 /** Asserts that a granted vote or an acknowledged log prefix is on the sender's disk. */
-export function demandDurablePromise(message: PeerMessage, { hardState, log }: DurableState): void {
+export function assertDurablePromise(message: PeerMessage, { hardState, log }: DurableState): void {
   const { from, to, term } = message;
   if (message.type === "RequestVoteResponse" && message.granted) {
     if (hardState !== null && hardState.term > term) return; // it can no longer vote in that term
@@ -60,7 +60,7 @@ export function demandDurablePromise(message: PeerMessage, { hardState, log }: D
 }
 
 /** Asserts that the entry at `stable` is on disk. A stale `Persisted` for overwritten entries must not advance it. */
-export function demandDurableLog(before: Node, { id, log, stable }: Node, disk: DurableState): void {
+export function assertDurableLog(before: Node, { id, log, stable }: Node, disk: DurableState): void {
   if (stable === before.stable && log === before.log) return;
   if (stable <= Math.max(disk.log.snapshot.index, log.snapshot.index) || stable > log.last.index) return;
   if (holds(disk.log, log.at(stable))) return;
@@ -72,7 +72,7 @@ export function demandDurableLog(before: Node, { id, log, stable }: Node, disk: 
 }
 
 /** Asserts that a write leaves no gap in the log, lowers no term and changes no vote. */
-export function demandSoundWrite(id: NodeId, { hardState: before, log }: DurableState, persist: Persist): void {
+export function assertValidWrite(id: NodeId, { hardState: before, log }: DurableState, persist: Persist): void {
   const { hardState, entries, snapshot } = persist;
   const last = O.isSome(snapshot) ? snapshot.value.index : log.last.index;
   if (entries.length > 0 && entries[0].index > last + 1) {
@@ -90,8 +90,8 @@ export function demandSoundWrite(id: NodeId, { hardState: before, log }: Durable
 }
 
 /** Asserts that a new leader has durable votes from a quorum (§5.2, §6). */
-export function demandDurableVotes({ id, term, configuration }: Node, diskOf: DiskOf): void {
-  const missing = withoutMajority(configuration, diskOf, ({ hardState }) =>
+export function assertDurableVotes({ id, term, configuration }: Node, diskOf: DiskLookup): void {
+  const missing = describeMissingMajority(configuration, diskOf, ({ hardState }) =>
     // A node in a later term has overwritten its vote, so assume that it granted it.
     hardState !== null &&
     (hardState.term > term || (hardState.term === term && O.isSome(hardState.vote) && hardState.vote.value === id)));
@@ -103,25 +103,25 @@ export function demandDurableVotes({ id, term, configuration }: Node, diskOf: Di
 }
 
 /** Asserts that a committed entry is on the disks of a quorum (§5.3, §6). */
-export function demandDurableCommit(
+export function assertDurableCommit(
   id: NodeId,
   configuration: ConfigurationIds,
   entry: Entry | EntryId,
-  diskOf: DiskOf,
+  diskOf: DiskLookup,
 ): void {
-  const missing = withoutMajority(configuration, diskOf, ({ log }) => holds(log, entry));
+  const missing = describeMissingMajority(configuration, diskOf, ({ log }) => holds(log, entry));
   if (missing === null) return;
   const what = `node ${id} committed entry ${describeEntry(entry)}`;
   violated(DISK_INVARIANTS.commits, `${what}, which is not on the disks of a majority of ${missing}`);
 }
 
 /** The disk of a node; undefined if there is no such node. */
-export type DiskOf = (id: NodeId) => DurableState | undefined;
+export type DiskLookup = (id: NodeId) => DurableState | undefined;
 
 /** Describes the voter set in which no majority satisfies the predicate, or returns null. */
-function withoutMajority(
+function describeMissingMajority(
   { voters, votersOutgoing }: ConfigurationIds,
-  diskOf: DiskOf,
+  diskOf: DiskLookup,
   predicate: (disk: DurableState) => boolean,
 ): string | null {
   for (const part of [voters, votersOutgoing]) {

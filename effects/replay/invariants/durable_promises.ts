@@ -16,7 +16,7 @@ import { describeEntry, position } from "./entries.ts";
 import { holds } from "./logs.ts";
 
 /** A node's latest promises, which subsume its earlier ones. */
-interface Promised {
+interface NodePromises {
   /** Its latest vote. Requesting votes implies a vote for itself. */
   vote: { readonly term: number; readonly candidate: NodeId };
   /** The highest index that it acknowledged, and the term of that acknowledgement. */
@@ -29,7 +29,7 @@ interface Promised {
  */
 export function promisesAreKept(committed: CommittedEntries = new CommittedEntries()): Check {
   const name = "Promises are kept across crashes";
-  const promises = new Map<NodeId, Promised>();
+  const promises = new Map<NodeId, NodePromises>();
   const logs = new Map<number, Log>();
   return {
     name,
@@ -48,7 +48,7 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
       if ("from" in message && message.from === host.id) record(message);
     },
     wiped: ({ id }) => void promises.delete(id),
-    audited: ({ hardState, log }, { id }) => verify(id, O.isSome(hardState) ? hardState.value : NOTHING, log),
+    audited: ({ hardState, log }, { id }) => verify(id, O.isSome(hardState) ? hardState.value : NO_PROMISES, log),
   };
 
   function record(message: PeerMessage): void {
@@ -68,7 +68,7 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
     }
   }
 
-  function promised(id: NodeId): Promised {
+  function promised(id: NodeId): NodePromises {
     let known = promises.get(id);
     if (known === undefined) promises.set(id, known = { vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } });
     return known;
@@ -118,4 +118,4 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
   }
 }
 
-const NOTHING: Pick<HardState, "term" | "vote"> = { term: 0, vote: O.none };
+const NO_PROMISES: Pick<HardState, "term" | "vote"> = { term: 0, vote: O.none };

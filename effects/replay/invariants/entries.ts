@@ -14,7 +14,7 @@ export function isSameEntry(a: Entry, b: Entry): boolean {
 }
 
 /** Like `isSameEntry`, but compares only index and term if either entry has been compacted. */
-export function agrees(a: Entry | EntryId, b: Entry | EntryId): boolean {
+export function entriesMatch(a: Entry | EntryId, b: Entry | EntryId): boolean {
   if (a === b) return true;
   if (a.index !== b.index || a.term !== b.term) return false;
   return !("data" in a && "data" in b) || isSameEntry(a, b);

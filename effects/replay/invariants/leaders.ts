@@ -41,13 +41,13 @@ export function leaderCompleteness(committed: CommittedEntries = new CommittedEn
     stepped(step, { hosts }) {
       const { before, after } = step;
       // Check a new leader against earlier commits, and a new commit against the leaders of later terms.
-      if (after.role === "leader" && before.role !== "leader") demandCommits(after, committed, 0);
+      if (after.role === "leader" && before.role !== "leader") assertHasCommittedEntries(after, committed, 0);
       if (after.commit === before.commit) return;
       committed.learn(step);
       for (let i = 0; i < hosts.length; i++) {
         const { node } = hosts[i];
         if (node !== null && node.role === "leader" && node.term > after.term) {
-          demandCommits(node, committed, before.commit);
+          assertHasCommittedEntries(node, committed, before.commit);
         }
       }
     },
@@ -55,7 +55,11 @@ export function leaderCompleteness(committed: CommittedEntries = new CommittedEn
 }
 
 /** Asserts that a leader has every entry after index `from` that was committed in an earlier term. */
-export function demandCommits({ log, term }: Pick<Node, "log" | "term">, committed: Commits, from: number): void {
+export function assertHasCommittedEntries(
+  { log, term }: Pick<Node, "log" | "term">,
+  committed: Commits,
+  from: number,
+): void {
   for (let index = Math.max(from, log.snapshot.index) + 1; index <= committed.highest; index++) {
     const known = committed.at(index);
     if (known === undefined || known.term >= term || holds(log, known.entry)) continue;

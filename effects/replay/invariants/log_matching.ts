@@ -9,14 +9,14 @@ import { type Check, violated } from "../check.ts";
 import { describeEntry, isSameEntry } from "./entries.ts";
 
 /** An entry that was once in a log. */
-interface Seen {
+interface SeenEntry {
   readonly entry: Entry;
   /** The term of the entry before it. */
   readonly previousTerm: number;
   /** The first node whose log contained the entry. */
   readonly by: NodeId;
   /** The next entry seen at the same index with a different term. */
-  readonly next: Seen | undefined;
+  readonly next: SeenEntry | undefined;
 }
 
 /**
@@ -27,7 +27,7 @@ interface Seen {
  */
 export function logMatching(): Check {
   const name = "Log Matching";
-  const seen = new Map<number, Seen>();
+  const seen = new Map<number, SeenEntry>();
   return {
     name,
     started: ({ id }, { log }) => verify(id, log, log.slice(log.first, log.last.index)),

@@ -6,7 +6,7 @@
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
-import { agrees, isSameEntry } from "./entries.ts";
+import { entriesMatch, isSameEntry } from "./entries.ts";
 
 /** Log Matching (§5.3): the first index at which two logs differ although their terms match there or later, or 0. */
 export function firstMismatch(a: Log, b: Log): number {
@@ -34,7 +34,7 @@ export function isAppendOnly(before: Log, after: Log): boolean {
 export function holds(log: Log, entry: Entry | EntryId): boolean {
   const { index, term } = entry;
   if (index <= log.snapshot.index) return index < log.snapshot.index || term === log.snapshot.term;
-  return index <= log.last.index && agrees(log.at(index), entry);
+  return index <= log.last.index && entriesMatch(log.at(index), entry);
 }
 
 /** State Machine Safety (§5.4.3): the first index at which two nodes committed different entries, or 0. */

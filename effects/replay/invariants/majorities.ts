@@ -22,10 +22,10 @@ export function electionsHaveMajorities(): Check {
     },
     stepped(step) {
       const { before, after } = step;
-      if (isOwn(step) && step.message.type === "RequestVoteResponse") record(step.message);
+      if (isSelfAddressed(step) && step.message.type === "RequestVoteResponse") record(step.message);
       if (after.role !== "leader" || before.role === "leader") return;
       const given = votes.get(after.term);
-      const missing = withoutMajority(after, (id) => given?.get(id) === after.id);
+      const missing = describeMissingMajority(after, (id) => given?.get(id) === after.id);
       if (missing !== null) violated(name, `node ${after.id} leads term ${after.term} without votes from ${missing}`);
     },
   };
@@ -56,7 +56,7 @@ export function commitsHaveMajorities(): Check {
     stepped(step) {
       const { before, after, message } = step;
       if (message.type === "AppendResponse") {
-        if (isOwn(step)) record(message);
+        if (isSelfAddressed(step)) record(message);
         checkMatch(step, message.from);
       }
       if (after.commit === before.commit) return;
@@ -91,18 +91,18 @@ export function commitsHaveMajorities(): Check {
   function verify(leader: Leader): void {
     const { id, term, commit } = leader;
     const indexes = acknowledged.get(term);
-    const missing = withoutMajority(leader, (peer) => (indexes?.get(peer) ?? 0) >= commit);
+    const missing = describeMissingMajority(leader, (peer) => (indexes?.get(peer) ?? 0) >= commit);
     if (missing !== null) violated(name, `leader ${id} committed index ${commit} in term ${term} without ${missing}`);
   }
 }
 
 // Self-addressed messages bypass the network, so they are recorded on delivery.
-function isOwn({ host, message }: Stepped): boolean {
+function isSelfAddressed({ host, message }: Stepped): boolean {
   return "from" in message && message.from === host.id;
 }
 
 /** Describes the voter set in which no majority satisfies the predicate, or returns null. */
-function withoutMajority({ configuration }: Leader, predicate: (id: NodeId) => boolean): string | null {
+function describeMissingMajority({ configuration }: Leader, predicate: (id: NodeId) => boolean): string | null {
   const { voters, votersOutgoing } = configuration;
   for (const part of [voters, votersOutgoing]) {
     let count = 0;

@@ -7,7 +7,7 @@ import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, type HostView, violated } from "../check.ts";
 import { type Commits, CommittedEntries } from "./committed.ts";
-import { agrees, describeEntry, position } from "./entries.ts";
+import { describeEntry, entriesMatch, position } from "./entries.ts";
 
 /** The name of {@linkcode nothingGoesBack}. */
 export const NOTHING_GOES_BACK = "Term, commit and applied never go back";
@@ -65,7 +65,7 @@ export function committedStays(committed: CommittedEntries = new CommittedEntrie
       }
       if (log === before.log) return;
       if (log.last.index < commit) reportMismatch(host, log.last.index + 1, "nothing", committed);
-      for (const entry of log.written) if (entry.index <= commit) demandCommitted(host, entry, committed);
+      for (const entry of log.written) if (entry.index <= commit) assertMatchesCommitted(host, entry, committed);
       if (log.snapshot !== before.log.snapshot) checkSnapshot(host, log);
     },
   };
@@ -73,7 +73,7 @@ export function committedStays(committed: CommittedEntries = new CommittedEntrie
   function verify(host: HostView, log: Log, from: number, to: number): void {
     for (let index = from; index <= to; index++) {
       if (index > log.last.index) reportMismatch(host, index, "nothing", committed);
-      demandCommitted(host, log.at(index), committed);
+      assertMatchesCommitted(host, log.at(index), committed);
     }
   }
 
@@ -86,9 +86,9 @@ export function committedStays(committed: CommittedEntries = new CommittedEntrie
 }
 
 /** Asserts that `entry` equals the entry already committed at its index. */
-export function demandCommitted(node: Pick<HostView, "id">, entry: Entry | EntryId, committed: Commits): void {
+export function assertMatchesCommitted(node: Pick<HostView, "id">, entry: Entry | EntryId, committed: Commits): void {
   const known = committed.at(entry.index);
-  if (known === undefined || !agrees(entry, known.entry)) {
+  if (known === undefined || !entriesMatch(entry, known.entry)) {
     reportMismatch(node, entry.index, describeEntry(entry), committed);
   }
 }

@@ -45,10 +45,10 @@ export function readsAreLinearizable(
       committed.learn(step);
       for (let i = 0; i < outbox.length; i++) {
         const effect = outbox[i];
-        if (effect.type === "ReadReady") verify(step.after, byTicket(host, effect.ticket), effect.index);
-        else if (effect.type === "ForwardedReadReady") verify(step.after, byContext(effect.context), effect.index);
+        if (effect.type === "ReadReady") verify(step.after, ticketKey(host, effect.ticket), effect.index);
+        else if (effect.type === "ForwardedReadReady") verify(step.after, contextKey(effect.context), effect.index);
         else if (effect.type === "Send" && effect.message.type === "ReadIndexResponse") {
-          verify(step.after, byContext(effect.message.context), effect.message.index);
+          verify(step.after, contextKey(effect.message.context), effect.message.index);
         }
       }
     },
@@ -56,21 +56,21 @@ export function readsAreLinearizable(
 
   function ask({ host, before }: Stepped, { ticket, context }: ReadIndex): void {
     const floor = before.options.readOnlyOption === "safe" ? committed.highest : before.commit;
-    floors.set(byTicket(host, ticket), floor);
-    floors.set(byContext(context), floor);
+    floors.set(ticketKey(host, ticket), floor);
+    floors.set(contextKey(context), floor);
   }
 
   function verify(by: Node, read: string, index: number): void {
     if (!loneVoters && by.role === "leader" && isSingleton(by.configuration)) floors.set(read, 0);
     const floor = floors.get(read);
     if (floor === undefined) return violated(name, `node ${by.id} served a read that was never requested: ${read}`);
-    demandFreshRead(by.id, index, floor);
+    assertFreshRead(by.id, index, floor);
     if (index > committed.highest) violated(name, `node ${by.id} served a read at uncommitted index ${index}`);
   }
 }
 
 /** Asserts that a read index is at least `floor`, the commit index when the read was requested. */
-export function demandFreshRead(id: NodeId, index: number, floor: number): void {
+export function assertFreshRead(id: NodeId, index: number, floor: number): void {
   if (index >= floor) return;
   violated(
     LINEARIZABLE_READS,
@@ -78,10 +78,10 @@ export function demandFreshRead(id: NodeId, index: number, floor: number): void 
   );
 }
 
-function byTicket({ id, incarnation }: HostView, ticket: number): string {
+function ticketKey({ id, incarnation }: HostView, ticket: number): string {
   return `ticket ${ticket} of node ${id} (start ${incarnation})`;
 }
 
-function byContext(context: Bytes): string {
+function contextKey(context: Bytes): string {
   return `context ${context}`;
 }

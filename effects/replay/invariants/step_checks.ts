@@ -10,16 +10,16 @@ import { leaderAppendOnly, leadersCountTheirOwnTerm, matchesOnlyGrow, oneChangeA
 import { nothingGoesBack, onlyDurableIsApplied } from "./monotonic.ts";
 import { acknowledgementsAreVerified, everyRoleChangeIsExplained, nobodyObjects } from "./outboxes.ts";
 import { onlyVotersCampaign, votersAreLoyal, votersWait } from "./voters.ts";
-import { logsSayWhatTheyWrote, ownCommitsStay } from "./whole_logs.ts";
+import { logWritesAreReported, ownCommitsAreImmutable } from "./whole_logs.ts";
 
 /** Checks whose `stepped` is stateless, so it can be called for steps of any run in any order. */
 export const STEP_CHECKS: readonly Check[] = [
   nobodyObjects(),
   nothingGoesBack(),
   oneVotePerTerm(),
-  ownCommitsStay(),
+  ownCommitsAreImmutable(),
   leaderAppendOnly(),
-  logsSayWhatTheyWrote(),
+  logWritesAreReported(),
   onlyDurableIsApplied(),
   leadersCountTheirOwnTerm(),
   matchesOnlyGrow(),

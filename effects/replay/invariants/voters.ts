@@ -15,7 +15,7 @@ export function votersWait(): Check {
   return {
     name,
     stepped({ host, message, after, outbox }) {
-      if (message.type !== "RequestVote" || after.electionElapsed === 0 || !grants(message, outbox)) return;
+      if (message.type !== "RequestVote" || after.electionElapsed === 0 || !grantsVote(message, outbox)) return;
       violated(
         name,
         `node ${host.id} voted for node ${message.from} without resetting its election timer (${after.electionElapsed} ticks)`,
@@ -31,7 +31,7 @@ export function votersAreLoyal(): Check {
     name,
     stepped({ host, before, message, outbox }) {
       if (message.type !== "RequestVote" || message.term !== before.term) return;
-      if (O.isNone(before.lead) || O.isSome(before.vote) || !grants(message, outbox)) return;
+      if (O.isNone(before.lead) || O.isSome(before.vote) || !grantsVote(message, outbox)) return;
       violated(
         name,
         `node ${host.id} voted for node ${message.from} while following node ${before.lead.value} in term ${before.term}`,
@@ -54,11 +54,11 @@ export function onlyVotersCampaign(): Check {
 }
 
 /** Whether the outbox grants the requested vote. */
-function grants(request: RequestVote, outbox: Outbox): boolean {
-  return outbox.some((effect) => grantsIn(request, effect));
+function grantsVote(request: RequestVote, outbox: Outbox): boolean {
+  return outbox.some((effect) => effectGrantsVote(request, effect));
 }
 
-function grantsIn({ from }: RequestVote, effect: Effect): boolean {
+function effectGrantsVote({ from }: RequestVote, effect: Effect): boolean {
   const emitted = effect.type === "Persist" ? effect.then : effect.type === "Send" ? [effect.message] : [];
   return emitted.some((message) => message.type === "RequestVoteResponse" && message.granted && message.to === from);
 }

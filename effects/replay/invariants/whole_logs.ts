@@ -19,13 +19,13 @@ export function wholeLogsMatch(): Check {
     name: WHOLE_LOGS_MATCH,
     stepped({ host, before, after }, { hosts }) {
       if (before.log === after.log) return;
-      for (const other of hosts) if (other !== host) demandMatch(host.id, after.log, other.id, other.log());
+      for (const other of hosts) if (other !== host) assertLogsMatch(host.id, after.log, other.id, other.log());
     },
   };
 }
 
 /** Asserts Log Matching for two nodes. */
-export function demandMatch(id: NodeId, log: Log, otherId: NodeId, other: Log): void {
+export function assertLogsMatch(id: NodeId, log: Log, otherId: NodeId, other: Log): void {
   const index = firstMismatch(log, other);
   if (index === 0) return;
   const entries = `${describeEntry(log.at(index))} and ${describeEntry(other.at(index))}`;
@@ -33,7 +33,7 @@ export function demandMatch(id: NodeId, log: Log, otherId: NodeId, other: Log): 
 }
 
 /** A log changes only where it reports that it was written. */
-export function logsSayWhatTheyWrote(): Check {
+export function logWritesAreReported(): Check {
   const name = "A log says what was written";
   return {
     name,
@@ -63,7 +63,7 @@ export function logsSayWhatTheyWrote(): Check {
 }
 
 /** A node never overwrites entries up to its own commit index. This is the stateless part of `committedStays`. */
-export function ownCommitsStay(): Check {
+export function ownCommitsAreImmutable(): Check {
   return {
     name: COMMITTED_STAYS,
     stepped({ host, before, after }) {

@@ -11,6 +11,6 @@ import { message as recorded } from "../recording/json_message.ts";
 import { Message } from "./message.ts";
 
 /** Accepts a message copied from a recording or written as in a message log. A `Left` describes the error. */
-export function messageIn(json: unknown): Either<string, Message> {
+export function decodeAnyMessage(json: unknown): Either<string, Message> {
   return pipe(recorded.decode(json), E.orElse(() => Message.decode(json)), E.mapLeft(describeErrors));
 }

@@ -17,7 +17,7 @@ import { addressed } from "../timeline/describe.ts";
 import type { LogEvent } from "./log_event.ts";
 import { LogFold, type LogStep } from "./log_fold.ts";
 import type { LogOutline } from "./outline.ts";
-import { contradiction, LatestSends, ReducerCheck } from "./reducer_check.ts";
+import { LatestSends, ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
 import type { LogReport, LogViolation } from "./report.ts";
 
 /** Checking stops after this many violations. */
@@ -111,7 +111,7 @@ export class ClusterReplay {
   finish(): void {
     if (this.#unexplained === null || this.#reducerCheck?.hasWrongStart !== false) return;
     const { line, message } = this.#unexplained;
-    if (this.#reducerCheck.isUnsent(message)) this.#report(contradiction(message, line));
+    if (this.#reducerCheck.isUnsent(message)) this.#report(unsentMessageViolation(message, line));
     this.#results.violations.sort((a, b) => a.line - b.line);
   }
 

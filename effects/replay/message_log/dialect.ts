@@ -22,7 +22,7 @@ import { isObject, required, struct } from "../recording/json_struct.ts";
 import { type JsonCodec, option } from "../recording/json_values.ts";
 import { bytes, payload } from "./text_bytes.ts";
 
-export const LOGGED: MessageCodecs = messageCodecs({
+export const LOG_CODECS: MessageCodecs = messageCodecs({
   struct,
   option: nullOrOption,
   bytes,
@@ -48,7 +48,7 @@ function shortProposal(full: JsonCodec<Proposal>, confChange: JsonCodec<ConfChan
     (value, context) =>
       isObject(value) && "change" in value
         ? pipe(withChange.validate(value, context), E.map(({ change }) => proposeConfChange(change)))
-        : pipe(full.validate(expandString(value), context), E.map(sized)),
+        : pipe(full.validate(expandString(value), context), E.map(withProposalSize)),
     (value) => withoutSize(full.encode(value), value.size === proposalOf(value.data, value.type).size),
   );
 }
@@ -61,9 +61,9 @@ function shortEntry(full: JsonCodec<Entry>): JsonCodec<Entry> {
     (value, context) =>
       pipe(
         full.validate(expandString(value), context),
-        E.map((entry) => entry.index > 0 && entry.term > 0 ? sizedEntry(entry) : entry),
+        E.map((entry) => entry.index > 0 && entry.term > 0 ? withEntrySize(entry) : entry),
       ),
-    (value) => withoutSize(full.encode(value), value.size === sizedEntry({ ...value, size: UNKNOWN_SIZE }).size),
+    (value) => withoutSize(full.encode(value), value.size === withEntrySize({ ...value, size: UNKNOWN_SIZE }).size),
   );
 }
 
@@ -74,15 +74,15 @@ export function withPositions(
   term: number = prev.term,
 ): readonly Entry[] {
   return entries.map((entry, i) =>
-    sizedEntry({ ...entry, index: entry.index || prev.index + 1 + i, term: entry.term || term })
+    withEntrySize({ ...entry, index: entry.index || prev.index + 1 + i, term: entry.term || term })
   );
 }
 
-function sized(proposal: Proposal): Proposal {
+function withProposalSize(proposal: Proposal): Proposal {
   return proposal.size === UNKNOWN_SIZE ? proposalOf(proposal.data, proposal.type) : proposal;
 }
 
-function sizedEntry(entry: Entry): Entry {
+function withEntrySize(entry: Entry): Entry {
   return entry.size === UNKNOWN_SIZE ? entryAt(proposalOf(entry.data, entry.type), entry.index, entry.term) : entry;
 }
 

@@ -10,8 +10,8 @@ import { type Codec, REAL, type UnionCodec, WHOLE } from "../../runtime/wire/cod
 import { Enumeration } from "../../runtime/wire/enumeration.ts";
 import { REJECT_REASONS, ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../runtime/wire/reasons.ts";
-import { type JsonCodec, option, real, tagged, whole } from "../recording/json_values.ts";
-import { LOGGED } from "./dialect.ts";
+import { anyNumber, type JsonCodec, nonNegativeInteger, option, taggedUnion } from "../recording/json_values.ts";
+import { LOG_CODECS } from "./dialect.ts";
 import { Message } from "./message.ts";
 import { type FieldsOf, required, struct } from "../recording/json_struct.ts";
 import { bytes } from "./text_bytes.ts";
@@ -24,48 +24,52 @@ type Variants<A extends Tagged<string>> = {
   readonly [T in A["type"]]: FieldsOf<Omit<Extract<A, Tagged<T>>, "type">>;
 };
 
-const { entries, snapshot } = LOGGED;
+const { entries, snapshot } = LOG_CODECS;
 
 const hardState: JsonCodec<core.HardState> = struct("a hard state", {
-  term: required(whole),
-  vote: required(option(whole)),
-  commit: required(whole),
+  term: required(nonNegativeInteger),
+  vote: required(option(nonNegativeInteger)),
+  commit: required(nonNegativeInteger),
 });
 
 /** The codec of an effect: `outbox.map(Effect.encode)` is JSON. */
-export const Effect: t.Type<Effect, unknown> = union("an effect", {
+export const Effect: t.Type<Effect, unknown> = unionCodec("an effect", {
   Persist: {
     hardState: required(option(hardState)),
     entries: required(entries),
     snapshot: required(option(snapshot)),
     sync: required(t.boolean),
-    then: required(t.readonlyArray(only<core.Persist["then"][number]>(isSent))),
+    then: required(t.readonlyArray(restrictedMessageCodec<core.Persist["then"][number]>(isSendable))),
   },
-  Send: { message: required(only<core.Send["message"]>((message) => "from" in message)) },
+  Send: { message: required(restrictedMessageCodec<core.Send["message"]>((message) => "from" in message)) },
   Apply: { entries: required(entries) },
   RestoreSnapshot: { snapshot: required(snapshot) },
-  SnapshotWanted: { to: required(whole) },
-  ReadReady: { ticket: required(whole), index: required(whole) },
-  ForwardedReadReady: { context: required(bytes), index: required(whole) },
-  Appended: { ticket: required(whole), first: required(whole), count: required(whole) },
-  Rejected: { ticket: required(option(whole)), reason: required(named(REJECT_REASONS)) },
-  RoleChanged: {
-    from: required(named(ROLE_NAMES)),
-    to: required(named(ROLE_NAMES)),
-    term: required(whole),
-    lead: required(option(whole)),
-    reason: required(reason(ROLE_CHANGE_REASON)),
+  SnapshotWanted: { to: required(nonNegativeInteger) },
+  ReadReady: { ticket: required(nonNegativeInteger), index: required(nonNegativeInteger) },
+  ForwardedReadReady: { context: required(bytes), index: required(nonNegativeInteger) },
+  Appended: {
+    ticket: required(nonNegativeInteger),
+    first: required(nonNegativeInteger),
+    count: required(nonNegativeInteger),
   },
-  Refused: { reason: required(reason(REFUSED_REASON)) },
-  Fault: { reason: required(reason(FAULT_REASON)) },
+  Rejected: { ticket: required(option(nonNegativeInteger)), reason: required(enumCodec(REJECT_REASONS)) },
+  RoleChanged: {
+    from: required(enumCodec(ROLE_NAMES)),
+    to: required(enumCodec(ROLE_NAMES)),
+    term: required(nonNegativeInteger),
+    lead: required(option(nonNegativeInteger)),
+    reason: required(reasonCodec(ROLE_CHANGE_REASON)),
+  },
+  Refused: { reason: required(reasonCodec(REFUSED_REASON)) },
+  Fault: { reason: required(reasonCodec(FAULT_REASON)) },
 });
 
-function isSent(message: Message): boolean {
+function isSendable(message: Message): boolean {
   return "from" in message || message.type === "Persisted";
 }
 
 /** The message codec, restricted to messages that satisfy `is`. */
-function only<A extends Message>(is: (message: Message) => boolean): JsonCodec<A> {
+function restrictedMessageCodec<A extends Message>(is: (message: Message) => boolean): JsonCodec<A> {
   return Message.pipe(
     new t.Type<A, Message, Message>(
       "message",
@@ -79,7 +83,7 @@ function only<A extends Message>(is: (message: Message) => boolean): JsonCodec<A
   );
 }
 
-function named<A extends string>({ names }: Enumeration<A>): JsonCodec<A> {
+function enumCodec<A extends string>({ names }: Enumeration<A>): JsonCodec<A> {
   const is = (value: unknown): value is A => names.some((name) => name === value);
   return new t.Type<A, unknown>(
     "name",
@@ -90,24 +94,24 @@ function named<A extends string>({ names }: Enumeration<A>): JsonCodec<A> {
 }
 
 /** Derives the JSON codec of a reason from its binary codec. */
-function reason<A extends Tagged<string>>({ variants }: UnionCodec<A>): JsonCodec<A> {
+function reasonCodec<A extends Tagged<string>>({ variants }: UnionCodec<A>): JsonCodec<A> {
   const members = (codecs: object) =>
-    Object.fromEntries(Object.entries(codecs).map(([name, codec]) => [name, required(numberOrName(codec))]));
-  return union(
+    Object.fromEntries(Object.entries(codecs).map(([name, codec]) => [name, required(numberOrEnumCodec(codec))]));
+  return unionCodec(
     "a reason",
     Object.fromEntries(Object.entries(variants).map(([type, codecs]) => [type, members(codecs)])) as Variants<A>,
   );
 }
 
-function numberOrName(codec: Codec<unknown>): t.Mixed {
-  if (codec instanceof Enumeration) return named(codec);
-  if (codec === WHOLE) return whole;
-  if (codec === REAL) return real;
+function numberOrEnumCodec(codec: Codec<unknown>): t.Mixed {
+  if (codec instanceof Enumeration) return enumCodec(codec);
+  if (codec === WHOLE) return nonNegativeInteger;
+  if (codec === REAL) return anyNumber;
   throw new Error("Cannot write a reason as JSON: its fields must be numbers or enumerations.");
 }
 
-function union<A extends Tagged<string>>(name: string, variants: Variants<A>): JsonCodec<A> {
-  return tagged(
+function unionCodec<A extends Tagged<string>>(name: string, variants: Variants<A>): JsonCodec<A> {
+  return taggedUnion(
     name.replace(/^an? /, ""),
     Object.fromEntries(
       Object.entries<object>(variants).map(([type, members]) => [

@@ -10,7 +10,7 @@ import { LogWriter } from "./log_writer.ts";
  * Yields the lines of a log with all steps of `timeline`, in batches. With `late`, each node starts just before its
  * first step instead of at the header.
  */
-export function* logOfTimeline(timeline: Timeline, late: boolean): Generator<readonly string[]> {
+export function* timelineToLog(timeline: Timeline, late: boolean): Generator<readonly string[]> {
   const writer = new LogWriter();
   const begins = new Set(timeline.runs.map(({ first }) => first));
   for (let number = 1; number <= timeline.length; number++) {

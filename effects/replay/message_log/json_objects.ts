@@ -14,7 +14,7 @@ export interface JsonObject {
   readonly line: number;
 }
 
-export class JsonObjects {
+export class JsonObjectSplitter {
   readonly #fail: (reason: string, line: number) => Error;
   #pending = "";
   #firstLine = 0;

@@ -7,9 +7,9 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
-import { isOwn } from "../run/message_origin.ts";
+import { isSelfAddressed } from "../run/message_origin.ts";
 import type { Reducer } from "../run/run.ts";
-import type { Disk } from "./log_line.ts";
+import type { DiskMode } from "./log_line.ts";
 import type { LogEvent } from "./log_event.ts";
 import type { Message } from "./message.ts";
 
@@ -28,10 +28,10 @@ export interface LogStep {
 /** The states of a log's nodes after the events so far. */
 export class LogFold {
   readonly #nodes = new Map<NodeId, Node>();
-  readonly #disk: Disk;
+  readonly #disk: DiskMode;
   readonly #step: Reducer;
 
-  constructor(disk: Disk, step: Reducer = coreStep) {
+  constructor(disk: DiskMode, step: Reducer = coreStep) {
     this.#disk = disk;
     this.#step = step;
   }
@@ -63,5 +63,5 @@ export class LogFold {
 }
 
 function selfAddressed(outbox: Outbox): readonly Message[] {
-  return outbox.flatMap((effect) => effect.type === "Persist" ? effect.then.filter(isOwn) : []);
+  return outbox.flatMap((effect) => effect.type === "Persist" ? effect.then.filter(isSelfAddressed) : []);
 }

@@ -12,7 +12,7 @@ import { DEFAULT_OPTIONS, type Options, options as complete } from "../../../cor
 import { reasonOf } from "../../runtime/problem.ts";
 import type { Version } from "../../runtime/wire/version.ts";
 import { describeErrors } from "../recording/json_errors.ts";
-import { type JsonCodec, mapped, real, whole } from "../recording/json_values.ts";
+import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../recording/json_values.ts";
 import { isObject, optional, previewJson, required, struct } from "../recording/json_struct.ts";
 
 /** The version of the format that this program writes. */
@@ -31,17 +31,17 @@ export const INVALID_NODES =
  * How a node gets the messages that follow a disk write: `Persisted` and its own votes and acknowledgements. They are
  * either all "logged", or added by the replay as if the disk were "instant".
  */
-export type Disk = "instant" | "logged";
+export type DiskMode = "instant" | "logged";
 
 /** The header, which defines the initial cluster. */
-export interface FirstLine {
+export interface HeaderLine {
   /** Default: the current version. */
   readonly version: Version;
   /** The voters, each as an id or as a state with an `id`. */
   readonly nodes: readonly unknown[];
   readonly options: Options;
   /** Null means that it is inferred from the messages. */
-  readonly disk: Disk | null;
+  readonly disk: DiskMode | null;
 }
 
 /** A line after the header: a message or a state. */
@@ -56,7 +56,7 @@ export interface EventLine {
   readonly state: unknown;
 }
 
-const version: JsonCodec<Version> = mapped(
+const version: JsonCodec<Version> = mapCodec(
   "version",
   t.string,
   (value): value is Version => isObject(value) && "major" in value,
@@ -70,21 +70,21 @@ const version: JsonCodec<Version> = mapped(
 );
 
 /** A byte limit. Null means no limit, because `JSON.stringify` writes `Infinity` that way. */
-const limit: JsonCodec<number> = mapped(
+const limit: JsonCodec<number> = mapCodec(
   "limit",
-  t.union([t.null, real]),
+  t.union([t.null, anyNumber]),
   (value): value is number => typeof value === "number",
   (value) => E.right(value ?? Infinity),
   (value) => value,
 );
 
-const options: JsonCodec<Options> = mapped(
+const options: JsonCodec<Options> = mapCodec(
   "options",
   struct<Required<Options>>("options", {
-    electionTick: optional(whole, DEFAULT_OPTIONS.electionTick),
-    heartbeatTick: optional(whole, DEFAULT_OPTIONS.heartbeatTick),
+    electionTick: optional(nonNegativeInteger, DEFAULT_OPTIONS.electionTick),
+    heartbeatTick: optional(nonNegativeInteger, DEFAULT_OPTIONS.heartbeatTick),
     maxSizePerMsg: optional(limit, DEFAULT_OPTIONS.maxSizePerMsg),
-    maxInflightMsgs: optional(whole, DEFAULT_OPTIONS.maxInflightMsgs),
+    maxInflightMsgs: optional(nonNegativeInteger, DEFAULT_OPTIONS.maxInflightMsgs),
     maxInflightBytes: optional(limit, DEFAULT_OPTIONS.maxInflightBytes),
     maxUncommittedSize: optional(limit, DEFAULT_OPTIONS.maxUncommittedSize),
     checkQuorum: optional(t.boolean, DEFAULT_OPTIONS.checkQuorum),
@@ -107,15 +107,15 @@ const list: JsonCodec<readonly unknown[]> = new t.Type<readonly unknown[], unkno
   (value) => value,
 );
 
-export const firstLine: JsonCodec<FirstLine> = struct<FirstLine>("the first line", {
+export const headerCodec: JsonCodec<HeaderLine> = struct<HeaderLine>("the first line", {
   version: optional(version, LOG_VERSION),
   nodes: required(list),
   options: optional(options, DEFAULT_OPTIONS),
-  disk: optional<Disk | null>(t.union([t.keyof({ instant: null, logged: null }), t.null]), null),
+  disk: optional<DiskMode | null>(t.union([t.keyof({ instant: null, logged: null }), t.null]), null),
 });
 
 /** Milliseconds, or a date string. */
-const time: JsonCodec<number> = mapped(
+const time: JsonCodec<number> = mapCodec(
   "time",
   t.union([t.number, t.string]),
   (value): value is number => typeof value === "number",
@@ -128,8 +128,8 @@ const time: JsonCodec<number> = mapped(
   (value) => value,
 );
 
-export const eventLine: JsonCodec<EventLine> = struct<EventLine>("a line", {
-  node: optional<number | null>(t.union([whole, t.null]), null),
+export const eventLineCodec: JsonCodec<EventLine> = struct<EventLine>("a line", {
+  node: optional<number | null>(t.union([nonNegativeInteger, t.null]), null),
   at: optional<number | null>(t.union([time, t.null]), null),
   message: optional<unknown>(t.unknown, null),
   state: optional<unknown>(t.unknown, null),

@@ -10,20 +10,20 @@ import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { listInWords } from "../../runtime/words.ts";
 import { RecordingError } from "../recording/record.ts";
-import { type JsonObject, JsonObjects } from "./json_objects.ts";
+import { type JsonObject, JsonObjectSplitter } from "./json_objects.ts";
 import { type EventReader, type LogEvent, SUPPORTED_FORMATS } from "./log_event.ts";
 import {
   decodeLine,
-  type Disk,
+  type DiskMode,
   type EventLine,
-  eventLine,
-  firstLine,
+  eventLineCodec,
   HEADER_EXAMPLE,
+  headerCodec,
   INVALID_NODES,
   MESSAGE_EXAMPLE,
 } from "./log_line.ts";
 import { Message } from "./message.ts";
-import { type FirstStart, startedNode } from "./node.ts";
+import { type BootstrapArguments, partialNodeCodec } from "./node.ts";
 import { expandShorthand } from "./shorthand.ts";
 import { isObject, previewJson } from "../recording/json_struct.ts";
 
@@ -37,15 +37,15 @@ export class LogReader implements EventReader {
   readonly skippedLines = 0;
   messages = 0;
   /** The header's `disk` field, if present. */
-  disk: Disk | null = null;
+  disk: DiskMode | null = null;
   /** Whether the log involves several nodes but has no header, so that their initial states are unknown. */
   lacksHeader = false;
   readonly #file: string;
-  readonly #objects = new JsonObjects((reason, line) => this.#failure(reason, line));
+  readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
   #linesRead = 0;
   /** The first line of the current object. */
   #line = 1;
-  #cluster: Pick<FirstStart, "options" | "voters"> | null = null;
+  #cluster: Pick<BootstrapArguments, "options" | "voters"> | null = null;
   /** The node that a log without a header starts with. It is a single-node cluster until another node appears. */
   #soleNode: NodeId | null = null;
   #hasImplicitReceiver = false;
@@ -75,18 +75,18 @@ export class LogReader implements EventReader {
   #read({ line, value }: JsonObject): readonly LogEvent[] {
     this.#line = line;
     if ("nodes" in value) return this.#readHeader(value);
-    if ("message" in value || "state" in value) return this.#readEvent(this.#unwrap(decodeLine(eventLine, value)));
+    if ("message" in value || "state" in value) return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, value)));
     if (!("type" in value)) {
       const hint = this.#started.size === 0 ? `. ${SUPPORTED_FORMATS}` : "";
       throw this.#failure(`expected a header such as ${HEADER_EXAMPLE} or a message such as ${MESSAGE_EXAMPLE}${hint}`);
     }
     const { at, node, ...message } = value;
-    return this.#readEvent(this.#unwrap(decodeLine(eventLine, { at, node, message })));
+    return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, { at, node, message })));
   }
 
   #readHeader(value: unknown): readonly LogEvent[] {
     if (this.#started.size > 0) throw this.#failure("another log begins here. Put each log in its own file");
-    const { disk, nodes, options } = this.#unwrap(decodeLine(firstLine, value));
+    const { disk, nodes, options } = this.#unwrap(decodeLine(headerCodec, value));
     this.disk = disk;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
@@ -165,7 +165,7 @@ export class LogReader implements EventReader {
 
   #start(id: NodeId, state: unknown, at: number | null): LogEvent {
     const { options = DEFAULT_OPTIONS, voters = [id] } = this.#cluster ?? {};
-    const node = this.#unwrap(decodeLine(this.#unwrap(startedNode({ id, options, voters })), state));
+    const node = this.#unwrap(decodeLine(this.#unwrap(partialNodeCodec({ id, options, voters })), state));
     if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
     this.#started.add(id);
     return { node: id, at, line: this.#line, happened: { state: node } };

@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect } from "../../../core/outbox.ts";
-import { whySilent } from "../explain/elections.ts";
+import { whyVoteIgnored } from "../explain/elections.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../recording/summary.ts";
 import {
   describeMessage,
@@ -115,7 +115,7 @@ export class LogSummary {
 function whyIgnored(before: Node, message: Message, after: Node): string | null {
   const { configuration, role, term } = before;
   if ("from" in message && message.from === message.to) return null;
-  if (message.type === "RequestVote" || message.type === "RequestPreVote") return whySilent(before, message);
+  if (message.type === "RequestVote" || message.type === "RequestPreVote") return whyVoteIgnored(before, message);
   if ("from" in message && message.term > 0 && message.term < term) return `it is already in term ${term}`;
   if ("from" in message && !configuration.members.includes(message.from)) return `node ${message.from} is not a member`;
   const isRoutine = "from" in message

@@ -8,7 +8,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS, type Options } from "../../../core/options.ts";
 import { bootstrap } from "../../../core/start.ts";
-import { real } from "../recording/json_values.ts";
+import { anyNumber } from "../recording/json_values.ts";
 import { LOG_VERSION } from "./log_line.ts";
 import { Message } from "./message.ts";
 import { Node } from "./node.ts";
@@ -62,6 +62,6 @@ function nonDefaultOptions(options: Options): object | undefined {
   const others = Object.entries(options).filter(([name, value]) => value !== Reflect.get(DEFAULT_OPTIONS, name));
   if (others.length === 0) return undefined;
   return Object.fromEntries(
-    others.map(([name, value]) => [name, typeof value === "number" ? real.encode(value) : value]),
+    others.map(([name, value]) => [name, typeof value === "number" ? anyNumber.encode(value) : value]),
   );
 }

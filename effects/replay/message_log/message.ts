@@ -9,7 +9,7 @@ import * as t from "io-ts";
 import type * as core from "../../../core/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { isObject, previewJson } from "../recording/json_struct.ts";
-import { LOGGED, withPositions } from "./dialect.ts";
+import { LOG_CODECS, withPositions } from "./dialect.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** Any input of the reducer. */
@@ -21,7 +21,7 @@ export type Message = core.Message;
  */
 export const Message: t.Type<Message, unknown> = new t.Type<Message, unknown>(
   "Message",
-  LOGGED.message.is,
+  LOG_CODECS.message.is,
   (value, context) => {
     if (!isObject(value)) return t.failure(value, context, `a message must be an object, got ${previewJson(value)}`);
     const { type } = value;
@@ -33,7 +33,7 @@ export const Message: t.Type<Message, unknown> = new t.Type<Message, unknown>(
       );
     }
     return pipe(
-      LOGGED.message.validate(value, context),
+      LOG_CODECS.message.validate(value, context),
       E.map((message) =>
         message.type === "Append"
           ? { ...message, entries: withPositions(message.entries, message.prev, message.term) }
@@ -41,7 +41,7 @@ export const Message: t.Type<Message, unknown> = new t.Type<Message, unknown>(
       ),
     );
   },
-  LOGGED.message.encode,
+  LOG_CODECS.message.encode,
 );
 
 const TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names);

@@ -13,8 +13,8 @@ import type * as core from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { nodeCodec } from "../recording/json_node.ts";
-import { type JsonCodec, mapped, whole } from "../recording/json_values.ts";
-import { LOGGED, withPositions } from "./dialect.ts";
+import { type JsonCodec, mapCodec, nonNegativeInteger } from "../recording/json_values.ts";
+import { LOG_CODECS, withPositions } from "./dialect.ts";
 import { Message } from "./message.ts";
 import { expandEntry } from "./shorthand.ts";
 import { isObject, optional, struct } from "../recording/json_struct.ts";
@@ -27,12 +27,12 @@ interface LogJson extends EntryId {
 }
 
 /** A log as its snapshot position and the entries after it. */
-const log: JsonCodec<Log> = mapped(
+const log: JsonCodec<Log> = mapCodec(
   "a log",
   struct<LogJson>("a log", {
-    index: optional(whole, 0),
-    term: optional(whole, 0),
-    entries: optional(LOGGED.entries, []),
+    index: optional(nonNegativeInteger, 0),
+    term: optional(nonNegativeInteger, 0),
+    entries: optional(LOG_CODECS.entries, []),
   }),
   (value): value is Log => value instanceof Log,
   ({ entries, index, term }) => {
@@ -44,10 +44,10 @@ const log: JsonCodec<Log> = mapped(
 );
 
 /** The codec of a state, with its whole log. */
-export const Node: t.Type<Node, unknown> = nodeCodec({ log, message: Message, snapshot: LOGGED.snapshot });
+export const Node: t.Type<Node, unknown> = nodeCodec({ log, message: Message, snapshot: LOG_CODECS.snapshot });
 
 /** The arguments for bootstrapping a node. */
-export interface FirstStart {
+export interface BootstrapArguments {
   readonly id: NodeId;
   readonly voters: readonly NodeId[];
   readonly options: Options;
@@ -57,7 +57,7 @@ export interface FirstStart {
  * Returns a codec for partial states such as `{"term":3,"log":["a"]}`. Omitted fields come from a freshly bootstrapped
  * node.
  */
-export function startedNode({ id, options, voters }: FirstStart): Either<string, JsonCodec<Node>> {
+export function partialNodeCodec({ id, options, voters }: BootstrapArguments): Either<string, JsonCodec<Node>> {
   return pipe(
     bootstrap({ id, options }, voters),
     E.bimap(({ type }) => `node ${id} cannot start with this configuration (${type})`, (node) => {

@@ -9,7 +9,7 @@ import { ForeignReader } from "../foreign/foreign_reader.ts";
 import { RecordingError } from "../recording/record.ts";
 import { Survey } from "../safety/survey.ts";
 import { type EventReader, type LogEvent, type LogFormat, SUPPORTED_FORMATS } from "./log_event.ts";
-import type { Disk } from "./log_line.ts";
+import type { DiskMode } from "./log_line.ts";
 import { LogReader } from "./log_reader.ts";
 
 /** One pass over the lines of a log. Reading a log several times avoids holding it in memory. */
@@ -26,7 +26,7 @@ export interface LogOutline {
   /** Whether a program wrote this native log. */
   readonly isRecorded: boolean;
   readonly isStartAssumed: boolean;
-  readonly disk: Disk;
+  readonly disk: DiskMode;
   /** The initial voters, if the log states them. */
   readonly voters: readonly NodeId[] | undefined;
   /**
@@ -42,7 +42,7 @@ export interface LogOutline {
 /** The illustration's work per message grows with the number of nodes. */
 const MAX_INFERRED_NODES = 100;
 
-export function noMessagesIn(file: string): BadInput {
+export function noMessagesError(file: string): BadInput {
   return new BadInput(`${file}: no Raft messages found. ${SUPPORTED_FORMATS}.`);
 }
 
@@ -78,7 +78,7 @@ function* chooseReader(file: string): Generator<Pass, LogReader | ForeignReader>
   };
   if (native.messages === 0 && (foreign.messages > 0 || foreign.format === "etcd-trace")) return new ForeignReader();
   if (isValidNative || looksNative || native.messages > 0) return new LogReader(file);
-  throw noMessagesIn(file);
+  throw noMessagesError(file);
 }
 
 export function* outlineLog(file: string): Generator<Pass, LogOutline> {

@@ -13,14 +13,14 @@ import { ClusterReplay, MAX_VIOLATIONS, type ReplayHooks, type Results } from ".
 import { MAX_LINE_CHARS } from "./log_event.ts";
 import { LogReader } from "./log_reader.ts";
 import type { Node } from "./node.ts";
-import { noMessagesIn, outlineLog, type Pass, readEvents } from "./outline.ts";
+import { noMessagesError, outlineLog, type Pass, readEvents } from "./outline.ts";
 import type { LogReport, LogViolation } from "./report.ts";
 
 /** The lines of a text, in batches. */
-export type Lines = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
+export type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
 
 /** Opens a log from its start. Called once per pass. */
-export type OpenLines = (options: TextLinesOptions) => Lines;
+export type OpenLines = (options: TextLinesOptions) => LineBatches;
 
 export interface ReplayedLog {
   readonly report: LogReport;
@@ -104,7 +104,7 @@ function decodeLines(bytes: Bytes, pass: Pass): readonly string[] {
 
 function requireMessages(replayed: ReplayedLog): ReplayedLog {
   const { file, messages, violations } = replayed.report;
-  if (messages + violations.length === 0) throw noMessagesIn(file);
+  if (messages + violations.length === 0) throw noMessagesError(file);
   return replayed;
 }
 
@@ -126,7 +126,7 @@ function* passesOver(file: string, hooks: ReplayHooks): Generator<Pass, Replayed
   });
   cluster.finish();
   const { messages, skippedLines } = reader;
-  if (cluster.nodes.size + results.violations.length === 0) throw noMessagesIn(file);
+  if (cluster.nodes.size + results.violations.length === 0) throw noMessagesError(file);
   if (results.violations.length === MAX_VIOLATIONS) {
     results.notes.push(`Checking stopped after ${MAX_VIOLATIONS} violations.`);
   }

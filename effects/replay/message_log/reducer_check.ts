@@ -14,7 +14,7 @@ import type { Node } from "../../../core/node.ts";
 import { type Check, type HostView, Violation } from "../check.ts";
 import { queuesEnd } from "../invariants/bounds.ts";
 import { CommittedEntries } from "../invariants/committed.ts";
-import { demandCommits, LEADER_COMPLETENESS } from "../invariants/leaders.ts";
+import { assertHasCommittedEntries, LEADER_COMPLETENESS } from "../invariants/leaders.ts";
 import { logMatching } from "../invariants/log_matching.ts";
 import { committedStays } from "../invariants/monotonic.ts";
 import { nobodyObjects } from "../invariants/outboxes.ts";
@@ -24,14 +24,14 @@ import { initialEvidence } from "../safety/evidence.ts";
 import { type SafetyViolation, violation } from "../safety/rules.ts";
 import { addressed, roleInWords } from "../timeline/describe.ts";
 import { MessageKeys } from "../timeline/message_keys.ts";
-import { eachSent } from "../timeline/track.ts";
+import { forEachSent } from "../timeline/track.ts";
 import type { LogStep } from "./log_fold.ts";
 
 /** Refused inputs are reported separately, and queue lengths depend on the host. */
-const EXCLUDED = [nobodyObjects().name, queuesEnd().name];
+const EXCLUDED_CHECKS = [nobodyObjects().name, queuesEnd().name];
 
 /** A host may rewrite or create the other message types, such as snapshots. */
-const COMPARED: ReadonlySet<string> = new Set([
+const COMPARED_TYPES: ReadonlySet<string> = new Set([
   "RequestVote",
   "RequestVoteResponse",
   "Append",
@@ -44,7 +44,7 @@ export class LatestSends {
   readonly #latest = new Map<string, { readonly message: PeerMessage; readonly line: number }>();
 
   add({ line, outbox }: LogStep): void {
-    eachSent(outbox, (message) => {
+    forEachSent(outbox, (message) => {
       if ("from" in message && message.from !== message.to) this.#latest.set(linkKey(message), { message, line });
     });
   }
@@ -64,7 +64,7 @@ export class LatestSends {
 }
 
 /** The violation for a message that its sender's reducer never produced. */
-export function contradiction(logged: PeerMessage, line: number, inputLine = 0): SafetyViolation {
+export function unsentMessageViolation(logged: PeerMessage, line: number, inputLine = 0): SafetyViolation {
   const proof = { line: inputLine, note: `the input of node ${logged.from} that the reducer answers differently` };
   return violation("contradicts-reducer", line, `the reducer of node ${logged.from} never sent ${addressed(logged)}`, [
     proof,
@@ -76,14 +76,14 @@ function linkKey({ from, to, type }: PeerMessage): string {
 }
 
 /** By Log Matching, the latest committed entries imply the others. Checking only these keeps elections cheap. */
-const COMMITS_CHECKED = 1_000;
+const MAX_COMMITS_CHECKED = 1_000;
 
 function newLeadersAreComplete(committed: CommittedEntries): Check {
   return {
     name: LEADER_COMPLETENESS,
     stepped({ after, before }) {
       if (after.role === "leader" && before.role !== "leader") {
-        demandCommits(after, committed, committed.highest - COMMITS_CHECKED);
+        assertHasCommittedEntries(after, committed, committed.highest - MAX_COMMITS_CHECKED);
       }
     },
   };
@@ -124,7 +124,10 @@ export class ReducerCheck {
     this.#clusterChecks = options.isStartAssumed
       ? []
       : [logMatching(), newLeadersAreComplete(committed), committedStays(committed)];
-    this.#checks = new Set([...STEP_CHECKS.filter(({ name }) => !EXCLUDED.includes(name)), ...this.#clusterChecks]);
+    this.#checks = new Set([
+      ...STEP_CHECKS.filter(({ name }) => !EXCLUDED_CHECKS.includes(name)),
+      ...this.#clusterChecks,
+    ]);
   }
 
   started(node: Node, line: number): void {
@@ -134,8 +137,8 @@ export class ReducerCheck {
 
   stepped({ after, before, line, message, outbox }: LogStep): void {
     if (this.hasWrongStart) return;
-    eachSent(outbox, (sent) => {
-      if (COMPARED.has(sent.type)) this.#wasSent[this.#keys.of(sent, after.id)] = true;
+    forEachSent(outbox, (sent) => {
+      if (COMPARED_TYPES.has(sent.type)) this.#wasSent[this.#keys.of(sent, after.id)] = true;
     });
     if (after.role === "leader" && before.role !== "leader") this.#addLeader(after.id, after.term, line);
     const [step, cluster] = [{ host: this.#updateHost(after), before, message, after, outbox }, { hosts: this.#hosts }];
@@ -144,12 +147,12 @@ export class ReducerCheck {
 
   /** Whether the sender's reducer should have produced `logged` by now, and has not. */
   isUnsent(logged: PeerMessage): boolean {
-    return COMPARED.has(logged.type) && !this.#wasSent[this.#keys.of(logged, logged.to)];
+    return COMPARED_TYPES.has(logged.type) && !this.#wasSent[this.#keys.of(logged, logged.to)];
   }
 
   /** Call before the receiver's step. */
   delivered(logged: PeerMessage, sender: Node | undefined, line: number): void {
-    if (this.hasWrongStart || !COMPARED.has(logged.type)) return;
+    if (this.hasWrongStart || !COMPARED_TYPES.has(logged.type)) return;
     const { isRecorded, note, receivers, report, sends } = this.#options;
     if (!this.isUnsent(logged)) {
       this.#hasMatched = true;
@@ -160,7 +163,7 @@ export class ReducerCheck {
       this.hasWrongStart = isRecorded && !this.#hasMatched;
       const sent = sends.counterpart(logged);
       if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
-        report(contradiction(logged, line, sent?.line));
+        report(unsentMessageViolation(logged, line, sent?.line));
       } else if (!this.#hasNoted) {
         note(
           `Line ${line} is the first to differ from the reducer: ${

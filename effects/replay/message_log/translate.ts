@@ -9,8 +9,8 @@ import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
 import type { OrderedPlace } from "../timeline/order.ts";
 import type { Node } from "./node.ts";
-import { noMessagesIn } from "./outline.ts";
-import { type Lines, type OpenLines, replayLog } from "./read_log.ts";
+import { noMessagesError } from "./outline.ts";
+import { type LineBatches, type OpenLines, replayLog } from "./read_log.ts";
 import type { LogReport } from "./report.ts";
 
 /** The recording of one node in a log. */
@@ -37,7 +37,7 @@ interface RunPart {
   readonly inputs: Input[];
 }
 
-interface Moment {
+interface EventPosition {
   readonly line: number;
   readonly at: number | null;
 }
@@ -45,10 +45,10 @@ interface Moment {
 const BATCH_SIZE = 256;
 
 /** Returns the recordings of the nodes that received a message. Throws a `RecordingError`. */
-export async function translateLog(file: string, lines: Lines | OpenLines): Promise<readonly LoggedNode[]> {
+export async function translateLog(file: string, lines: LineBatches | OpenLines): Promise<readonly LoggedNode[]> {
   const nodes = new Map<NodeId, RunPart[]>();
-  const moments: Moment[] = [];
-  const { report } = await replayLog(file, typeof lines === "function" ? lines : await buffered(lines), {
+  const moments: EventPosition[] = [];
+  const { report } = await replayLog(file, typeof lines === "function" ? lines : await bufferLines(lines), {
     onEvent: ({ at, happened, line, node: id }, steps) => {
       const ms = moments.push({ line, at: at ?? moments.at(-1)?.at ?? null }) - 1;
       const parts = nodes.get(id) ?? [];
@@ -59,7 +59,7 @@ export async function translateLog(file: string, lines: Lines | OpenLines): Prom
   });
   const firstTime = moments.find(({ at }) => at !== null)?.at ?? null;
   const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
-  if (active.length === 0) throw noMessagesIn(file);
+  if (active.length === 0) throw noMessagesError(file);
   return active.map(([id, parts]) => ({
     name: nodes.size === 1 ? file : `${file}/node-${id}`,
     sequenced: true,
@@ -69,7 +69,7 @@ export async function translateLog(file: string, lines: Lines | OpenLines): Prom
   }));
 }
 
-async function buffered(lines: Lines): Promise<OpenLines> {
+async function bufferLines(lines: LineBatches): Promise<OpenLines> {
   const all: (readonly string[])[] = [];
   for await (const batch of lines) all.push(batch);
   return () => all;
@@ -88,7 +88,7 @@ function nextPart(parts: RunPart[], node: Node, line: number, continuesRun: bool
 function* placedRecords(
   file: string,
   parts: readonly RunPart[],
-  moments: readonly Moment[],
+  moments: readonly EventPosition[],
   firstTime: number,
 ): Generator<PlacedRecord> {
   const runs = parts.map(({ before, inputs, node, run }): Run => ({

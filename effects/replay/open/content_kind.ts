@@ -7,7 +7,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { encodingOf } from "../../runtime/input/text_lines.ts";
 import { beginsWith, FORMATS } from "../../runtime/wire/version.ts";
 import { isEtcdHeader } from "../etcd/translate.ts";
-import { HEADER_MEMBER } from "../recording/read_jsonl.ts";
+import { HEADER_FIELD } from "../recording/read_jsonl.ts";
 
 /** Any unrecognized text counts as a "log", because messages may follow unrelated lines. */
 export type FileKind = "segment" | "lines" | "etcd" | "log" | "other";
@@ -19,7 +19,7 @@ export const HEAD_BYTES = 64;
 export async function kindOfContent(head: Bytes, firstLine: () => Promise<string>): Promise<FileKind> {
   if (beginsWith(head, FORMATS.recording.magic, 4)) return "segment";
   const text = new TextDecoder(encodingOf(head)).decode(head).trimStart();
-  if (text.startsWith(`{"${HEADER_MEMBER}":{`)) return "lines";
+  if (text.startsWith(`{"${HEADER_FIELD}":{`)) return "lines";
   if (text.includes("\0")) return "other";
   if (/^(\{|$)/.test(text) && isEtcdHeader(await firstLine())) return "etcd";
   return text.startsWith('{"run"') ? "other" : "log";

@@ -13,16 +13,18 @@ import { type FileKind, HEAD_BYTES, kindOfContent } from "./content_kind.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {
   const info = await stat(path);
-  return info.isFile() && info.size > 0 ? await kindOfContent(await headOf(path), () => firstLineOf(path)) : "other";
+  return info.isFile() && info.size > 0
+    ? await kindOfContent(await readHead(path), () => readFirstLine(path))
+    : "other";
 }
 
 /** Whether a file starts with a message log header, which distinguishes it from other JSON Lines. */
 export async function hasLogHeader(path: string): Promise<boolean> {
-  return isHeaderLine(await firstLineOf(path));
+  return isHeaderLine(await readFirstLine(path));
 }
 
 /** The first line that is not empty. */
-async function firstLineOf(path: string): Promise<string> {
+async function readFirstLine(path: string): Promise<string> {
   for await (const lines of readLines(path, undefined, { fatal: false })) {
     const first = lines.find((line) => !isBlank(line));
     if (first !== undefined) return first;
@@ -31,7 +33,7 @@ async function firstLineOf(path: string): Promise<string> {
 }
 
 /** The first bytes of a file, decompressed if it is gzipped. */
-async function headOf(path: string): Promise<Bytes> {
+async function readHead(path: string): Promise<Bytes> {
   const file = await open(path).catch(() => null);
   if (file === null) return new Uint8Array(0);
   try {
@@ -41,13 +43,13 @@ async function headOf(path: string): Promise<Bytes> {
     const beginning = new Uint8Array(1 << 16);
     beginning.set(head.subarray(0, read));
     const { bytesRead: more } = await file.read(beginning, read);
-    return await inflated(beginning.subarray(0, read + more));
+    return await gunzip(beginning.subarray(0, read + more));
   } finally {
     await file.close();
   }
 }
 
-async function inflated(bytes: Uint8Array<ArrayBuffer>): Promise<Bytes> {
+async function gunzip(bytes: Uint8Array<ArrayBuffer>): Promise<Bytes> {
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"));
   try {
     for await (const chunk of stream) return chunk.subarray(0, HEAD_BYTES);

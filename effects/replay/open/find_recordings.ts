@@ -14,13 +14,13 @@ import { refused } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { FileKind } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
-import { noRecordingAt } from "./no_recording.ts";
+import { noRecordingError } from "./no_recording.ts";
 import type { FoundRecording } from "./read_recordings.ts";
-import { folderOf, recordingsIn } from "./search_folder.ts";
+import { parentDirectory, recordingsIn } from "./search_folder.ts";
 
 export type PathKind = FileKind | "folder";
 
-interface Named {
+interface ClassifiedPath {
   readonly path: string;
   readonly kind: PathKind;
 }
@@ -31,7 +31,9 @@ interface Named {
  */
 export function findAll(paths: readonly string[]): TaskEither<Problem, readonly FoundRecording[]> {
   return pipe(
-    attempt(() => Promise.all(paths.map(async (path): Promise<Named> => ({ path, kind: await kindOf(path) })))),
+    attempt(() =>
+      Promise.all(paths.map(async (path): Promise<ClassifiedPath> => ({ path, kind: await classifyPath(path) })))
+    ),
     TE.flatMap((named) => {
       const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
       return pipe(
@@ -39,7 +41,9 @@ export function findAll(paths: readonly string[]): TaskEither<Problem, readonly 
         TE.traverseSeqArray(recordingsAt),
         TE.map((found): readonly FoundRecording[] => [
           ...found.flat(),
-          ...[...groupBy(segments, folderOf)].map(([name, files]) => ({ name, format: "segments", files }) as const),
+          ...[...groupBy(segments, parentDirectory)].map(([name, files]) =>
+            ({ name, format: "segments", files }) as const
+          ),
         ]),
       );
     }),
@@ -69,15 +73,15 @@ export function findRecordings(
 
 const RUN_NEEDS_ETCD = "--run <name> applies only to etcd-io/raft conformance recordings, not to recordings of nodes.";
 
-function recordingsAt({ kind, path }: Named): TaskEither<Problem, readonly FoundRecording[]> {
-  if (kind === "other") return pipe(attempt(() => noRecordingAt(path)), TE.flatMap(TE.left));
+function recordingsAt({ kind, path }: ClassifiedPath): TaskEither<Problem, readonly FoundRecording[]> {
+  if (kind === "other") return pipe(attempt(() => noRecordingError(path)), TE.flatMap(TE.left));
   return kind === "folder" || kind === "segment"
     ? attempt(() => recordingsIn(path))
     : TE.right([{ name: path, format: kind, files: [path] }]);
 }
 
 /** Classifies `path`. Returns "other" if it holds no recording. */
-export async function kindOf(path: string): Promise<PathKind> {
+export async function classifyPath(path: string): Promise<PathKind> {
   const info = await stat(path).catch(() => null);
   if (info === null) return "other";
   if (info.isDirectory()) return (await recordingsIn(path)).length > 0 ? "folder" : "other";

@@ -14,11 +14,11 @@ import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
 /** Longer lines are truncated. */
-const MAX_CHARS = 1 << 16;
-const CHUNK = 1 << 18;
+const MAX_LINE_CHARS = 1 << 16;
+const CHUNK_BYTES = 1 << 18;
 
 /** Typical log file names: `node.log`, `node.log.2.gz`, `messages-20261218`, `raftfold.err`. */
-const NAMES = /log|\.(?:txt|out|err|json|jsonl|ndjson)\b|^(?:messages|syslog|journal|std(?:out|err))/i;
+const LOG_NAME_PATTERN = /log|\.(?:txt|out|err|json|jsonl|ndjson)\b|^(?:messages|syslog|journal|std(?:out|err))/i;
 
 /** Returns the named files, and the text files with log-like names in the named directories. */
 export async function findLogs(paths: readonly string[]): Promise<readonly string[]> {
@@ -38,10 +38,10 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
 
 /** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
 export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
-  const text = new TextLines({ fatal: false, longest: MAX_CHARS });
-  const file = createReadStream(path, { highWaterMark: CHUNK });
-  const compressed = isGzip(await headOf(path));
-  const gunzip = createGunzip({ chunkSize: CHUNK });
+  const text = new TextLines({ fatal: false, longest: MAX_LINE_CHARS });
+  const file = createReadStream(path, { highWaterMark: CHUNK_BYTES });
+  const compressed = isGzip(await readHead(path));
+  const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
   file.on("error", (error: Error) => gunzip.destroy(error));
   try {
     for await (const chunk of compressed ? file.pipe(gunzip) : file) yield text.push(chunk);
@@ -58,18 +58,18 @@ async function logsIn(folder: string, depth: number): Promise<readonly string[]>
   for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
     const path = `${folder}/${entry.name}`;
     if (entry.isDirectory() && depth > 0 && !entry.name.startsWith(".")) found.push(...await logsIn(path, depth - 1));
-    else if (entry.isFile() && NAMES.test(entry.name) && await isText(path)) found.push(path);
+    else if (entry.isFile() && LOG_NAME_PATTERN.test(entry.name) && await isText(path)) found.push(path);
   }
   return found;
 }
 
 /** Excludes binary files such as Raft log segments, which have zero bytes near the start. */
 async function isText(path: string): Promise<boolean> {
-  const head = await headOf(path);
+  const head = await readHead(path);
   return isGzip(head) || (head.length > 0 && (encodingOf(head) !== "utf-8" || !head.includes(0)));
 }
 
-async function headOf(path: string): Promise<Uint8Array> {
+async function readHead(path: string): Promise<Uint8Array> {
   const file = await open(path).catch((error) => {
     throw new BadInput(`--logs: ${path}: ${fileCause(error)}.`);
   });

@@ -7,15 +7,17 @@ import { stat } from "node:fs/promises";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { checkFile } from "../../runtime/input/reader.ts";
 import { SUPPORTED_FORMATS } from "../message_log/log_event.ts";
-import { clustersBelow, folderOf, MAX_SEARCH_DEPTH, recordingsIn } from "./search_folder.ts";
+import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 
-export async function noRecordingAt(path: string): Promise<BadInput> {
+export async function noRecordingError(path: string): Promise<BadInput> {
   const info = await stat(path).catch(() => null);
   if (info?.isDirectory()) return new BadInput(await describeEmptyDirectory(path));
   if (info === null) {
-    const near = await nearestTo(path);
+    const near = await findNearbyRecordings(path);
     if (near.length > 0) {
-      return new BadInput(`${path}: there is no such file or directory. There are recordings in ${some(near)}.`);
+      return new BadInput(
+        `${path}: there is no such file or directory. There are recordings in ${formatSuggestions(near)}.`,
+      );
     }
   }
   try {
@@ -32,7 +34,7 @@ export async function noRecordingAt(path: string): Promise<BadInput> {
 async function describeEmptyDirectory(folder: string): Promise<string> {
   const clusters = await clustersBelow(folder);
   if (clusters.length > 1) {
-    const places = some(clusters.map(({ folder }) => folder));
+    const places = formatSuggestions(clusters.map(({ folder }) => folder));
     return `${folder}: this directory contains recordings of several clusters. Name one: ${places}.`;
   }
   return `${folder}: there is no recording in this folder. It was searched ${MAX_SEARCH_DEPTH} levels down for files such as ` +
@@ -41,10 +43,10 @@ async function describeEmptyDirectory(folder: string): Promise<string> {
 }
 
 /** Finds directories with recordings near a path that does not exist. */
-async function nearestTo(path: string): Promise<readonly string[]> {
+async function findNearbyRecordings(path: string): Promise<readonly string[]> {
   let folder = path.replace(/[\\/]+$/, "");
   for (let up = 0; up < MAX_PARENTS_SEARCHED; up++) {
-    folder = folderOf(folder);
+    folder = parentDirectory(folder);
     if (!(await stat(folder).catch(() => null))?.isDirectory()) continue;
     if ((await recordingsIn(folder).catch(() => [])).length > 0) return [folder];
     return (await clustersBelow(folder)).map(({ folder }) => folder);
@@ -57,6 +59,6 @@ const MAX_PARENTS_SEARCHED = 2;
 
 const MAX_SUGGESTIONS = 5;
 
-function some(places: readonly string[]): string {
+function formatSuggestions(places: readonly string[]): string {
   return `${places.slice(0, MAX_SUGGESTIONS).join(", ")}${places.length > MAX_SUGGESTIONS ? ", …" : ""}`;
 }

@@ -53,7 +53,7 @@ export function openFound(
     TE.traverseSeqArray((one) =>
       attempt(async () => {
         const bytes = await sizeOf(one);
-        const recordings = await readRecordings(one, FILES, options);
+        const recordings = await readRecordings(one, FILE_READER, options);
         // Sequenced recordings were already read completely.
         return recordings.map((read) => ({ ...read, files: one.files, bytes: read.sequenced ? 0 : bytes }));
       })
@@ -88,17 +88,17 @@ export async function sizeOf({ files, format }: FoundRecording): Promise<number>
   return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
 }
 
-const FILES: FileReader = { canReread: true, chunks: chunksOf, lines: readLines, nameOf: (path) => path };
+const FILE_READER: FileReader = { canReread: true, chunks: readChunks, lines: readLines, nameOf: (path) => path };
 
-const CHUNK = 1 << 17;
+const CHUNK_BYTES = 1 << 17;
 
-async function* chunksOf(path: string, count: ReadCount = { bytes: 0 }): AsyncGenerator<Bytes> {
+async function* readChunks(path: string, count: ReadCount = { bytes: 0 }): AsyncGenerator<Bytes> {
   const file = await open(path).catch((error) => {
     throw new BadInput(`${path}: this file cannot be read (${error.message}). Check its permissions.`);
   });
   try {
     for (;;) {
-      const chunk = new Uint8Array(CHUNK);
+      const chunk = new Uint8Array(CHUNK_BYTES);
       const { bytesRead } = await file.read(chunk);
       if (bytesRead === 0) return;
       count.bytes += bytesRead;

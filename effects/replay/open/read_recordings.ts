@@ -79,7 +79,10 @@ export async function readRecordings(
     case "etcd":
       return (await translateRun(name, reader.lines(file, count), { run, verify })).recordings;
     case "log":
-      return await translateLog(name, reader.canReread ? rereading(file, reader, count) : reader.lines(file, count));
+      return await translateLog(
+        name,
+        reader.canReread ? reopenPerPass(file, reader, count) : reader.lines(file, count),
+      );
   }
 }
 
@@ -89,7 +92,7 @@ export function reportsOf(recordings: readonly NodeRecording[]): readonly LogRep
 }
 
 /** Opens a file once per pass. Every pass restarts the byte count, so that progress never exceeds the file size. */
-function rereading(file: string, reader: FileReader, count: ReadCount = { bytes: 0 }): OpenLines {
+function reopenPerPass(file: string, reader: FileReader, count: ReadCount = { bytes: 0 }): OpenLines {
   const start = count.bytes;
   return (options) => {
     count.bytes = start;

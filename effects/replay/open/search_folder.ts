@@ -13,7 +13,7 @@ import type { FoundRecording } from "./read_recordings.ts";
 /** The subdirectory of a data directory that `start` records into. */
 const RECORDING_DIRECTORY = "recording";
 /** The subdirectory with the Raft log, which identifies a data directory. */
-const LOG = "raft";
+const RAFT_LOG_DIRECTORY = "raft";
 /** The maximum directory depth searched. */
 export const MAX_SEARCH_DEPTH = 4;
 /** The maximum number of directories visited. */
@@ -25,7 +25,7 @@ const MAX_DIRECTORIES = 5_000;
  */
 export async function recordingsIn(path: string): Promise<readonly FoundRecording[]> {
   const folder = path.replace(/\/+$/, "") || "/";
-  const { files, folders } = await listed(folder);
+  const { files, folders } = await listDirectory(folder);
   if (files.some(isSegment)) return [segmentsIn(folder, files)];
   const found: FoundRecording[] = [];
   for (const name of files) {
@@ -38,10 +38,10 @@ export async function recordingsIn(path: string): Promise<readonly FoundRecordin
   }
   for (const name of folders) {
     const path = `${folder}/${name}`;
-    const { files, folders } = await listed(path);
+    const { files, folders } = await listDirectory(path);
     if (files.some(isSegment)) found.push(segmentsIn(path, files));
     else if (folders.includes(RECORDING_DIRECTORY)) found.push(...await recordingsIn(`${path}/${RECORDING_DIRECTORY}`));
-    else if (folders.includes(LOG)) found.push(...await recordingsBeside(path, folders));
+    else if (folders.includes(RAFT_LOG_DIRECTORY)) found.push(...await recordingsInDataDirectory(path, folders));
   }
   if (found.length > 0) return found.sort((a, b) => a.name < b.name ? -1 : 1);
   const clusters = await clustersBelow(folder);
@@ -49,10 +49,10 @@ export async function recordingsIn(path: string): Promise<readonly FoundRecordin
 }
 
 /** Finds recordings in a data directory under a custom `serve --record` name. */
-async function recordingsBeside(data: string, folders: readonly string[]): Promise<readonly FoundRecording[]> {
+async function recordingsInDataDirectory(data: string, folders: readonly string[]): Promise<readonly FoundRecording[]> {
   const found: FoundRecording[] = [];
   for (const name of folders) {
-    const { files } = await listed(`${data}/${name}`);
+    const { files } = await listDirectory(`${data}/${name}`);
     if (files.some(isSegment)) found.push(segmentsIn(`${data}/${name}`, files));
   }
   return found;
@@ -77,7 +77,7 @@ export async function clustersBelow(folder: string): Promise<readonly FoundClust
     for (const path of level) {
       if (++visited > MAX_DIRECTORIES) return [];
       // Skip unreadable directories: partial results are still useful.
-      const { files, folders } = await listed(path).catch(() => ({ files: [], folders: [] }));
+      const { files, folders } = await listDirectory(path).catch(() => ({ files: [], folders: [] }));
       if (files.some(isSegment)) recordings.push(segmentsIn(path, files));
       else next.push(...folders.filter((name) => !/^(\.|node_modules$)/.test(name)).map((name) => `${path}/${name}`));
     }
@@ -88,13 +88,13 @@ export async function clustersBelow(folder: string): Promise<readonly FoundClust
 }
 
 function clustersOf(folder: string, recordings: readonly FoundRecording[]): readonly FoundCluster[] {
-  const together = [...groupBy(recordings, ({ name }) => folderOf(name))];
+  const together = [...groupBy(recordings, ({ name }) => parentDirectory(name))];
   if (together.every(([, some]) => some.length === 1)) return [{ folder, recordings }];
   return together.map(([folder, recordings]) => ({ folder, recordings }));
 }
 
 /** The parent directory. */
-export function folderOf(path: string): string {
+export function parentDirectory(path: string): string {
   const cut = Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\"));
   return cut < 0 ? "." : path.slice(0, cut) || "/";
 }
@@ -108,7 +108,7 @@ function segmentsIn(folder: string, names: readonly string[]): FoundRecording {
   return { name: folder, format: "segments", files };
 }
 
-async function listed(
+async function listDirectory(
   folder: string,
 ): Promise<{ readonly folders: readonly string[]; readonly files: readonly string[] }> {
   const entries = await readdir(folder, { withFileTypes: true });

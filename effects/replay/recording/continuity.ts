@@ -18,10 +18,10 @@ import {
 } from "./record.ts";
 
 /** The type of record that may come next. */
-type Expected = "Segment" | "Keyframe" | "Steps";
+type ExpectedRecord = "Segment" | "Keyframe" | "Steps";
 
 /** The part of a keyframe's log that has not been read yet. */
-interface Missing {
+interface UnreadEntries {
   prev: EntryId;
   readonly last: EntryId;
 }
@@ -30,8 +30,8 @@ interface Missing {
 export class Continuity {
   #segment: SegmentRecord | null = null;
   #steps = 0;
-  #missing: Missing | null = null;
-  #expected: Expected = "Segment";
+  #missing: UnreadEntries | null = null;
+  #expected: ExpectedRecord = "Segment";
   #afterGap = false;
   #ended = true;
 
@@ -178,7 +178,7 @@ export class Continuity {
     this.#expected = "Segment";
   }
 
-  #follows(expected: Expected, type: string, before: number, place: Place): void {
+  #follows(expected: ExpectedRecord, type: string, before: number, place: Place): void {
     if (this.#expected !== expected) throw this.#outOfPlace(type, place);
     if (before !== this.#steps) throw this.#stepsMissing(before, place);
   }

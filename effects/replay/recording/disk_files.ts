@@ -9,7 +9,7 @@ import type { Disk } from "../../runtime/disk/disk.ts";
 import type { RecordingFile } from "./reader.ts";
 import { sequenceOf } from "./segment_name.ts";
 
-const CHUNK = 1 << 20;
+const CHUNK_BYTES = 1 << 20;
 
 /** The segments in `folder`, in order. */
 export function diskFiles(disk: Disk, folder = ""): readonly RecordingFile[] {
@@ -20,18 +20,18 @@ export function diskFiles(disk: Disk, folder = ""): readonly RecordingFile[] {
   segments.sort((a, b) => a.sequence - b.sequence);
   return segments.map(({ name }) => {
     const path = folder === "" ? name : `${folder}/${name}`;
-    return { name: path, chunks: () => chunksOf(disk, path) };
+    return { name: path, chunks: () => readChunks(disk, path) };
   });
 }
 
-function* chunksOf(disk: Disk, path: string): Generator<Bytes> {
+function* readChunks(disk: Disk, path: string): Generator<Bytes> {
   const file = disk.open(path);
   try {
     for (let at = 0;;) {
-      const chunk = new Uint8Array(CHUNK);
+      const chunk = new Uint8Array(CHUNK_BYTES);
       const read = file.read(chunk, at);
       if (read > 0) yield chunk.subarray(0, read);
-      if (read < CHUNK) return;
+      if (read < CHUNK_BYTES) return;
       at += read;
     }
   } finally {

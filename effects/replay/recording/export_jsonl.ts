@@ -4,8 +4,8 @@
  * @module
  */
 import type { RecordingRecord, Records, StepsRecord } from "./record.ts";
-import { JSON_VERSION, LINES } from "./json_record.ts";
-import { digits } from "./hash.ts";
+import { JSON_VERSION, LINE_CODECS } from "./json_record.ts";
+import { hex32 } from "./hash.ts";
 import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "./line_checksum.ts";
 
 /** Formats one recording. Call `header`, then `record` for each record, then `end`. */
@@ -14,7 +14,7 @@ export class LineWriter {
 
   /** The first line. */
   header(): string {
-    return this.#plain(LINES.recording.encode({ recording: JSON_VERSION }));
+    return this.#plain(LINE_CODECS.recording.encode({ recording: JSON_VERSION }));
   }
 
   /** The lines of the next record, in order. */
@@ -22,44 +22,44 @@ export class LineWriter {
     switch (record.type) {
       case "Segment": {
         const { type: _, ...segment } = record;
-        return yield this.#sealed(LINES.segment.encode({ segment }));
+        return yield this.#sealed(LINE_CODECS.segment.encode({ segment }));
       }
       case "Keyframe": {
         const { type: _, ...keyframe } = record;
-        return yield this.#sealed(LINES.keyframe.encode({ keyframe }));
+        return yield this.#sealed(LINE_CODECS.keyframe.encode({ keyframe }));
       }
       case "Entries": {
         const { prev, entries } = record;
-        return yield this.#sealed(LINES.entries.encode({ entries: { prev, entries } }));
+        return yield this.#sealed(LINE_CODECS.entries.encode({ entries: { prev, entries } }));
       }
       case "Steps":
         return yield* this.#steps(record);
       case "Gap": {
         const { before, steps } = record;
-        return yield this.#sealed(LINES.gap.encode({ gap: { before, steps } }));
+        return yield this.#sealed(LINE_CODECS.gap.encode({ gap: { before, steps } }));
       }
       case "End": {
         const { before, why } = record;
-        return yield this.#sealed(LINES.end.encode({ end: { before, ...(why === undefined ? {} : { why }) } }));
+        return yield this.#sealed(LINE_CODECS.end.encode({ end: { before, ...(why === undefined ? {} : { why }) } }));
       }
       case "Cut": {
         const { before, bytes, whole } = record;
-        return yield this.#sealed(LINES.cut.encode({ cut: { before, bytes, whole } }));
+        return yield this.#sealed(LINE_CODECS.cut.encode({ cut: { before, bytes, whole } }));
       }
     }
   }
 
   /** The last line. */
   end(): string {
-    return this.#sealed(LINES.complete.encode({ complete: true, skippable: true }));
+    return this.#sealed(LINE_CODECS.complete.encode({ complete: true, skippable: true }));
   }
 
   *#steps({ before, ms, times, messages, checks, hashes }: StepsRecord): Generator<string> {
     for (let i = 0; i < messages.length; i++) {
       const step = { number: before + i + 1, ms: times?.[i] ?? ms, message: messages[i], check: checks[i] };
-      yield this.#plain(LINES.step.encode({ step }));
+      yield this.#plain(LINE_CODECS.step.encode({ step }));
     }
-    yield this.#sealed(LINES.hashes.encode({ hashes }));
+    yield this.#sealed(LINE_CODECS.hashes.encode({ hashes }));
   }
 
   #plain(value: unknown): string {
@@ -69,7 +69,7 @@ export class LineWriter {
   /** Appends a checksum of all text so far to the line. */
   #sealed(value: unknown): string {
     const text = this.#add(JSON.stringify(value).slice(0, -1));
-    return `${text},"text":"${digits(finalizeChecksum(this.#sum))}"}`;
+    return `${text},"text":"${hex32(finalizeChecksum(this.#sum))}"}`;
   }
 
   #add(text: string): string {

@@ -19,7 +19,7 @@ import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
 import { PayloadStripper } from "./payload.ts";
 import { VERSION } from "../../runtime/version.ts";
 import type { KeyframeCause } from "./record.ts";
-import { inFrame, writeEnd, writeGap, writeSegment } from "./record_codec.ts";
+import { writeEnd, writeFramed, writeGap, writeSegment } from "./record_codec.ts";
 import { SegmentFiles } from "./segment_files.ts";
 import { StepChecks } from "./step_checks.ts";
 import { StepsWriter } from "./steps_writer.ts";
@@ -27,7 +27,7 @@ import { WriteSchedule } from "./write_schedule.ts";
 import { type FileRecorderOptions, type RecorderSettings, recorderSettings } from "./recorder_options.ts";
 
 /** At this size, a frame is closed and a flush is scheduled. */
-const BLOCK = 1 << 16;
+const FLUSH_THRESHOLD_BYTES = 1 << 16;
 
 /** How much of a long log is hashed per event loop iteration. */
 const HASH_SLICE_ENTRIES = 8192;
@@ -38,7 +38,7 @@ const HASH_SLICE_BYTES = 1 << 20;
 const RESERVE_DIVISOR = 16;
 
 /** After a write that takes longer than this, the recorder pauses for a multiple of its duration. */
-const SLOW_MS = 2;
+const SLOW_WRITE_MS = 2;
 
 const BACKOFF_FACTOR = 9;
 
@@ -49,7 +49,7 @@ const RETRY_MS = 5_000;
 const MAX_STOP_REASON_CHARS = 2_000;
 
 /** The value of `#gap` while no steps are being dropped. */
-const NONE = -1;
+const NO_GAP = -1;
 
 /**
  * Creates a recorder that writes segment files, and locks its directory until it is closed. Throws `DiskError` if the
@@ -62,7 +62,7 @@ export function fileRecorder(options: FileRecorderOptions): Recorder {
 class FileRecorder implements Recorder {
   readonly #settings: RecorderSettings;
   readonly #files: SegmentFiles;
-  readonly #out = new Writer(2 * BLOCK);
+  readonly #out = new Writer(2 * FLUSH_THRESHOLD_BYTES);
   readonly #checks: StepChecks;
   readonly #frame: StepsWriter;
   readonly #keyframe: KeyframeWriter;
@@ -76,7 +76,7 @@ class FileRecorder implements Recorder {
   #steps = 0;
   #writtenSteps = 0;
   /** The number of steps before the current gap. */
-  #gap = NONE;
+  #gap = NO_GAP;
   #failed = false;
   #closed = false;
 
@@ -94,7 +94,7 @@ class FileRecorder implements Recorder {
   begin(node: Node, outbox: Outbox): void {
     this.#closed = false;
     this.#failed = false;
-    this.#gap = NONE;
+    this.#gap = NO_GAP;
     this.#run = 0;
     this.#steps = 0;
     this.#writtenSteps = 0;
@@ -107,7 +107,7 @@ class FileRecorder implements Recorder {
     this.#date = this.#settings.wall?.();
     this.#attempt(() => {
       this.#files.open();
-      this.#beginSegment(node, "start", appliedBy(outbox));
+      this.#beginSegment(node, "start", startupAppliedIndex(outbox));
     });
     this.#flushSoon();
   }
@@ -117,7 +117,7 @@ class FileRecorder implements Recorder {
     if (before === null) return;
     this.#node = after;
     this.#steps++;
-    if (this.#gap !== NONE) return;
+    if (this.#gap !== NO_GAP) return;
     const out = this.#out;
     if (out.length + this.#payloadOf(message) > this.#settings.bufferBytes) {
       return this.#dropSteps(before, "The buffer is full");
@@ -129,8 +129,10 @@ class FileRecorder implements Recorder {
     } catch (error) {
       return this.#dropFrame(String(error));
     }
-    if (this.#frame.count >= this.#settings.hashEvery || this.#frame.bytes >= BLOCK) this.#frame.end(after);
-    if (out.length >= BLOCK) this.#flushSoon();
+    if (this.#frame.count >= this.#settings.hashEvery || this.#frame.bytes >= FLUSH_THRESHOLD_BYTES) {
+      this.#frame.end(after);
+    }
+    if (out.length >= FLUSH_THRESHOLD_BYTES) this.#flushSoon();
   }
 
   async close(why?: string): Promise<void> {
@@ -144,7 +146,7 @@ class FileRecorder implements Recorder {
     this.#schedule.cancel();
     if (this.#node !== null && !this.#failed) {
       this.#attempt(() => {
-        inFrame(
+        writeFramed(
           this.#out,
           () => writeEnd(this.#out, { before: this.#steps, why: why?.slice(0, MAX_STOP_REASON_CHARS) }),
         );
@@ -157,7 +159,7 @@ class FileRecorder implements Recorder {
 
   /** Whether anything besides the end record remains to be written. */
   #unfinished(): boolean {
-    const waits = this.#frame.isOpen || this.#gap !== NONE || this.#keyframe.isUnfinished;
+    const waits = this.#frame.isOpen || this.#gap !== NO_GAP || this.#keyframe.isUnfinished;
     return this.#node !== null && !this.#failed && waits;
   }
 
@@ -173,7 +175,7 @@ class FileRecorder implements Recorder {
       if (this.#failed) return this.#reopen(node);
       this.#frame.end(node);
       this.#write();
-      if (this.#gap !== NONE) this.#resume(node);
+      if (this.#gap !== NO_GAP) this.#resume(node);
       if (!this.#checks.complete) this.#checks.advance(HASH_SLICE_ENTRIES, HASH_SLICE_BYTES);
       else if (this.#keyframe.isUnfinished) this.#advanceKeyframe();
       else if (this.#files.length >= this.#largestSegment()) this.#rotate(node);
@@ -182,7 +184,7 @@ class FileRecorder implements Recorder {
       this.#makeRoom();
     });
     const took = clock.now() - now;
-    if (took > SLOW_MS) this.#schedule.pause(BACKOFF_FACTOR * took);
+    if (took > SLOW_WRITE_MS) this.#schedule.pause(BACKOFF_FACTOR * took);
   }
 
   /** The payload bytes that a message adds to the buffer. Its other fields are negligible. */
@@ -226,8 +228,8 @@ class FileRecorder implements Recorder {
   /** Ends a gap once the buffer is empty. */
   #resume(node: Node): void {
     const before = this.#gap;
-    this.#gap = NONE;
-    inFrame(this.#out, () => writeGap(this.#out, { before, steps: this.#steps - before }));
+    this.#gap = NO_GAP;
+    writeFramed(this.#out, () => writeGap(this.#out, { before, steps: this.#steps - before }));
     this.#checks.begin(node);
     this.#beginKeyframe(node, "gap", 0);
   }
@@ -281,7 +283,7 @@ class FileRecorder implements Recorder {
     const sequence = this.#files.begin();
     if (this.#run === 0) this.#run = sequence;
     writeFormat(this.#out, "recording");
-    inFrame(this.#out, () =>
+    writeFramed(this.#out, () =>
       writeSegment(this.#out, {
         sequence,
         run: this.#run,
@@ -319,7 +321,7 @@ class FileRecorder implements Recorder {
     this.#files.append(this.#out.view());
     this.#out.reset();
     this.#keyframe.written(length);
-    this.#writtenSteps = this.#gap === NONE ? this.#steps : this.#gap;
+    this.#writtenSteps = this.#gap === NO_GAP ? this.#steps : this.#gap;
   }
 
   /** Runs `work`. After an error, nothing is recorded until a new segment is opened. */
@@ -348,13 +350,13 @@ class FileRecorder implements Recorder {
 
   #onFlushDue(): void {
     this.#flush();
-    const waits = this.#failed || this.#frame.isOpen || this.#out.length > 0 || this.#gap !== NONE;
+    const waits = this.#failed || this.#frame.isOpen || this.#out.length > 0 || this.#gap !== NO_GAP;
     if (waits || this.#keyframe.isUnfinished || !this.#checks.complete) this.#flushSoon();
   }
 }
 
 /** The last index that a startup outbox applies, or 0. */
-function appliedBy(outbox: Outbox): number {
+function startupAppliedIndex(outbox: Outbox): number {
   for (const effect of outbox) if (effect.type === "Apply") return effect.entries[effect.entries.length - 1].index;
   return 0;
 }

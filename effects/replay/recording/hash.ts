@@ -26,7 +26,7 @@ const LOW_SEED = 0x13198a2e;
 const MIN_DATAVIEW_BYTES = 160;
 
 /** Precedes every number that is not an unsigned 32-bit integer. */
-const LONG = 0x9e3779b9 | 0;
+const WIDE_NUMBER_TAG = 0x9e3779b9 | 0;
 
 /**
  * Hashes a sequence of values incrementally.
@@ -100,27 +100,27 @@ export class Hasher {
 
   /** The hash of everything so far; more may follow. */
   hash(): Hash {
-    return { high: mixed(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d)) >>> 0, low: mixed(this.#b) >>> 0 };
+    return { high: avalanche(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d)) >>> 0, low: avalanche(this.#b) >>> 0 };
   }
 
   /** The upper half of the hash as a signed integer. */
   high(): number {
-    return mixed(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d));
+    return avalanche(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d));
   }
 
   /** The lower half of the hash as a signed integer. */
   low(): number {
-    return mixed(this.#b);
+    return avalanche(this.#b);
   }
 
   /** Sixteen bits of the hash, for per-step checksums. */
   check(): number {
-    return mixed(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d)) & 0xffff;
+    return avalanche(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d)) & 0xffff;
   }
 
   #longNumber(value: number): void {
     const words = new Uint32Array(Float64Array.of(value).buffer);
-    this.word(LONG);
+    this.word(WIDE_NUMBER_TAG);
     this.word(words[0]);
     this.word(words[1]);
   }
@@ -159,11 +159,11 @@ export function sameHash(a: Hash, b: Hash): boolean {
 
 /** The hash in sixteen hexadecimal digits. */
 export function hexadecimal({ high, low }: Hash): string {
-  return digits(high) + digits(low);
+  return hex32(high) + hex32(low);
 }
 
 /** 32 bits in eight hexadecimal digits. */
-export function digits(word: number): string {
+export function hex32(word: number): string {
   return word.toString(16).padStart(8, "0");
 }
 
@@ -174,7 +174,7 @@ export function parseHash(text: string): Option<Hash> {
 }
 
 /** MurmurHash3's finalizer: a bijection that spreads each bit over the whole word. */
-export function mixed(lane: number): number {
+export function avalanche(lane: number): number {
   let h = Math.imul(lane ^ (lane >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
   return h ^ (h >>> 16);

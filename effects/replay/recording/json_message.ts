@@ -21,7 +21,7 @@ import type { Message, MessageType } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { isPeerType, type Kind, membersOf, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
 import { type Field, optional, recordedStruct, required, type struct } from "./json_struct.ts";
-import { bytes, type JsonCodec, option, payload, real, tagged, whole } from "./json_values.ts";
+import { anyNumber, bytes, type JsonCodec, nonNegativeInteger, option, payload, taggedUnion } from "./json_values.ts";
 
 /** The choices that distinguish one JSON format from another. */
 export interface JsonDialect {
@@ -47,14 +47,18 @@ export interface MessageCodecs {
 /** The default size of an entry, which the dialect replaces by the computed one. */
 export const UNKNOWN_SIZE: number = -1;
 
-const ids: JsonCodec<readonly number[]> = t.readonlyArray(whole);
+const ids: JsonCodec<readonly number[]> = t.readonlyArray(nonNegativeInteger);
 const entryType: JsonCodec<EntryType> = t.keyof({ normal: null, confChange: null, confChangeV2: null, empty: null });
-const HEADER = { from: required(whole), to: required(whole), term: required(whole) };
+const HEADER = {
+  from: required(nonNegativeInteger),
+  to: required(nonNegativeInteger),
+  term: required(nonNegativeInteger),
+};
 
 /** Fields that have a default although their kind has none. */
 const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>> = {
-  commit: optional(whole, 0),
-  ticket: optional(whole, 0),
+  commit: optional(nonNegativeInteger, 0),
+  ticket: optional(nonNegativeInteger, 0),
   transfer: optional(t.boolean, false),
 };
 
@@ -69,7 +73,7 @@ export function messageCodecs(dialect: JsonDialect): MessageCodecs {
     });
   };
   return {
-    message: tagged("message", Object.fromEntries(MESSAGE_TYPES.names.map((type) => [type, variant(type)]))),
+    message: taggedUnion("message", Object.fromEntries(MESSAGE_TYPES.names.map((type) => [type, variant(type)]))),
     position: kinds.position.codec,
     entries: kinds.entries.codec,
     configuration: kinds.configuration.codec,
@@ -80,12 +84,12 @@ export function messageCodecs(dialect: JsonDialect): MessageCodecs {
 function fieldsByKind(
   { bytes, entry, option, payload, proposal, struct }: JsonDialect,
 ): { readonly [K in Kind]: Field<Values[K]> } {
-  const id = { index: required(whole), term: required(whole) };
+  const id = { index: required(nonNegativeInteger), term: required(nonNegativeInteger) };
   const position = struct<EntryId>("a position", id);
   const content = {
     type: optional<EntryType>(entryType, "normal"),
     data: optional(payload, NO_BYTES),
-    size: optional(whole, UNKNOWN_SIZE),
+    size: optional(nonNegativeInteger, UNKNOWN_SIZE),
   };
   const configuration = required(struct<ConfigurationIds>("a configuration", {
     voters: required(ids),
@@ -98,15 +102,19 @@ function fieldsByKind(
     transition: optional(t.keyof({ auto: null, jointImplicit: null, jointExplicit: null }), NO_CHANGE.transition),
     changes: required(t.readonlyArray(struct<ConfChange["changes"][number]>("a membership change", {
       type: required(t.keyof({ addNode: null, removeNode: null, updateNode: null, addLearnerNode: null })),
-      id: required(whole),
+      id: required(nonNegativeInteger),
     }))),
     context: optional(bytes, NO_BYTES),
   });
-  const fullEntry = struct<Entry>("an entry", { index: optional(whole, 0), term: optional(whole, 0), ...content });
+  const fullEntry = struct<Entry>("an entry", {
+    index: optional(nonNegativeInteger, 0),
+    term: optional(nonNegativeInteger, 0),
+    ...content,
+  });
   return {
-    whole: required(whole),
-    real: optional(real, 0),
-    node: required(whole),
+    whole: required(nonNegativeInteger),
+    real: optional(anyNumber, 0),
+    node: required(nonNegativeInteger),
     boolean: required(t.boolean),
     bytes: optional(bytes, NO_BYTES),
     position: optional(position, ORIGIN),
@@ -115,13 +123,13 @@ function fieldsByKind(
     snapshot: required(struct<Snapshot>("a snapshot", { ...id, configuration, data: optional(bytes, NO_BYTES) })),
     configuration,
     confChange: required(confChange),
-    "whole?": optional(option(whole), O.none),
+    "whole?": optional(option(nonNegativeInteger), O.none),
     "position?": optional(option(position), O.none),
   };
 }
 
 /** The codecs of recordings: bytes are base64, and there are no short forms. */
-export const RECORDED: MessageCodecs = messageCodecs({
+export const RECORDING_CODECS: MessageCodecs = messageCodecs({
   struct: recordedStruct,
   option,
   bytes,
@@ -130,4 +138,4 @@ export const RECORDED: MessageCodecs = messageCodecs({
   proposal: (full) => full,
 });
 
-export const message: JsonCodec<Message> = RECORDED.message;
+export const message: JsonCodec<Message> = RECORDING_CODECS.message;

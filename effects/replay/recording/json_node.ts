@@ -13,19 +13,19 @@ import { type Options, options as complete } from "../../../core/options.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { message, RECORDED } from "./json_message.ts";
-import { type JsonCodec, mapped, option, real, whole } from "./json_values.ts";
+import { message, RECORDING_CODECS } from "./json_message.ts";
+import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger, option } from "./json_values.ts";
 
-const options: JsonCodec<Options> = mapped(
+const options: JsonCodec<Options> = mapCodec(
   "options",
   t.intersection([
     t.type({
-      electionTick: whole,
-      heartbeatTick: whole,
-      maxSizePerMsg: real,
-      maxInflightMsgs: whole,
-      maxInflightBytes: real,
-      maxUncommittedSize: real,
+      electionTick: nonNegativeInteger,
+      heartbeatTick: nonNegativeInteger,
+      maxSizePerMsg: anyNumber,
+      maxInflightMsgs: nonNegativeInteger,
+      maxInflightBytes: anyNumber,
+      maxUncommittedSize: anyNumber,
       checkQuorum: t.boolean,
       preVote: t.boolean,
       readOnlyOption: t.keyof({ safe: null, leaseBased: null }),
@@ -40,9 +40,9 @@ const options: JsonCodec<Options> = mapped(
   (value) => value,
 );
 
-const members: JsonCodec<Configuration> = mapped(
+const members: JsonCodec<Configuration> = mapCodec(
   "configuration",
-  RECORDED.configuration,
+  RECORDING_CODECS.configuration,
   (value): value is Configuration => isObjectWith(value, "members"),
   (value) => E.right(configuration(value)),
   ({ voters, votersOutgoing, learners, learnersNext, autoLeave }) => {
@@ -50,31 +50,36 @@ const members: JsonCodec<Configuration> = mapped(
   },
 );
 
-const position: JsonCodec<Log> = mapped(
+const position: JsonCodec<Log> = mapCodec(
   "log",
-  RECORDED.position,
+  RECORDING_CODECS.position,
   (value): value is Log => value instanceof Log,
   (value) => E.right(Log.after(value)),
   (value) => value.snapshot,
 );
 
-const inflights: JsonCodec<Inflights> = mapped(
+const inflights: JsonCodec<Inflights> = mapCodec(
   "inflights",
-  t.readonlyArray(t.readonly(t.tuple([whole, whole]))),
+  t.readonlyArray(t.readonly(t.tuple([nonNegativeInteger, nonNegativeInteger]))),
   (value): value is Inflights => isObjectWith(value, "count"),
   (value) => E.right(value.reduce((all, [index, bytes]) => addInflight(all, index, bytes), NO_INFLIGHTS)),
   listInflights,
 );
 
-const peer = { match: whole, next: whole, sentCommit: whole, recentActive: t.boolean };
+const peer = {
+  match: nonNegativeInteger,
+  next: nonNegativeInteger,
+  sentCommit: nonNegativeInteger,
+  recentActive: t.boolean,
+};
 
 const progress: JsonCodec<Progress> = t.union([
   t.type({ state: t.literal("probe"), ...peer, paused: t.boolean }),
   t.type({ state: t.literal("replicate"), ...peer, paused: t.boolean, inflights }),
-  t.type({ state: t.literal("snapshot"), ...peer, pendingSnapshot: whole }),
+  t.type({ state: t.literal("snapshot"), ...peer, pendingSnapshot: nonNegativeInteger }),
 ]);
 
-const votes: JsonCodec<readonly Vote[]> = t.readonlyArray(t.type({ from: whole, granted: t.boolean }));
+const votes: JsonCodec<readonly Vote[]> = t.readonlyArray(t.type({ from: nonNegativeInteger, granted: t.boolean }));
 
 /** The codecs that differ between recordings and message logs. */
 export interface NodeParts {
@@ -84,31 +89,31 @@ export interface NodeParts {
 }
 
 export function nodeCodec({ log, message, snapshot }: NodeParts): JsonCodec<Node> {
-  const request = requestIn(message);
+  const request = readRequestCodec(message);
   const common = {
-    id: whole,
+    id: nonNegativeInteger,
     options,
     configuration: members,
     snapshot: option(snapshot),
-    term: whole,
-    vote: option(whole),
-    lead: option(whole),
+    term: nonNegativeInteger,
+    vote: option(nonNegativeInteger),
+    lead: option(nonNegativeInteger),
     log,
-    stable: whole,
+    stable: nonNegativeInteger,
     pendingSnapshot: option(snapshot),
-    commit: whole,
-    applied: whole,
-    electionElapsed: whole,
-    timeout: option(whole),
+    commit: nonNegativeInteger,
+    applied: nonNegativeInteger,
+    electionElapsed: nonNegativeInteger,
+    timeout: option(nonNegativeInteger),
     heldReads: t.readonlyArray(request),
   };
   const anyRole: JsonCodec<Node> = t.union([
     t.type({ role: t.literal("follower"), ...common, own: t.null }),
     t.type({ role: t.literal("preCandidate"), ...common, own: votes }),
     t.type({ role: t.literal("candidate"), ...common, own: votes }),
-    t.type({ role: t.literal("leader"), ...common, own: leadershipWith(request) }),
+    t.type({ role: t.literal("leader"), ...common, own: leadershipCodec(request) }),
   ]);
-  return mapped(
+  return mapCodec(
     "node",
     anyRole,
     (value): value is Node => isObjectWith(value, "role"),
@@ -123,25 +128,25 @@ export function nodeCodec({ log, message, snapshot }: NodeParts): JsonCodec<Node
 }
 
 /** A state without the entries of its log. */
-export const node: JsonCodec<Node> = nodeCodec({ log: position, message, snapshot: RECORDED.snapshot });
+export const node: JsonCodec<Node> = nodeCodec({ log: position, message, snapshot: RECORDING_CODECS.snapshot });
 
-function leadershipWith(request: JsonCodec<ReadRequest>): JsonCodec<Leadership> {
+function leadershipCodec(request: JsonCodec<ReadRequest>): JsonCodec<Leadership> {
   return t.type({
-    heartbeatElapsed: whole,
-    transfer: option(t.type({ transferee: whole, ticket: option(whole) })),
-    pendingConfIndex: whole,
-    uncommittedSize: whole,
+    heartbeatElapsed: nonNegativeInteger,
+    transfer: option(t.type({ transferee: nonNegativeInteger, ticket: option(nonNegativeInteger) })),
+    pendingConfIndex: nonNegativeInteger,
+    uncommittedSize: nonNegativeInteger,
     reads: t.type({
-      confirmed: whole,
-      pending: t.readonlyArray(t.type({ index: whole, request })),
-      acks: t.readonlyArray(t.type({ from: whole, position: whole })),
+      confirmed: nonNegativeInteger,
+      pending: t.readonlyArray(t.type({ index: nonNegativeInteger, request })),
+      acks: t.readonlyArray(t.type({ from: nonNegativeInteger, position: nonNegativeInteger })),
     }),
     progress: t.readonlyArray(progress),
   });
 }
 
-function requestIn(message: JsonCodec<Message>): JsonCodec<ReadRequest> {
-  return mapped(
+function readRequestCodec(message: JsonCodec<Message>): JsonCodec<ReadRequest> {
+  return mapCodec(
     "read",
     message,
     (value): value is ReadRequest => isObjectWith(value, "context"),

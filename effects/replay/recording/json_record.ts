@@ -7,9 +7,9 @@
 import * as t from "io-ts";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
-import { RECORDED } from "./json_message.ts";
+import { RECORDING_CODECS } from "./json_message.ts";
 import { node } from "./json_node.ts";
-import { check, hash, type JsonCodec, option, whole } from "./json_values.ts";
+import { checksumCodec, hash, type JsonCodec, nonNegativeInteger, option } from "./json_values.ts";
 import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, SegmentRecord } from "./record.ts";
 import type { Hash } from "./hash.ts";
 import type { Version } from "../../runtime/wire/version.ts";
@@ -85,35 +85,35 @@ export interface CompleteLine {
   readonly skippable: true;
 }
 
-const { entries, message, position: entryId } = RECORDED;
+const { entries, message, position: entryId } = RECORDING_CODECS;
 
-const version: JsonCodec<Version> = t.type({ major: whole, minor: whole });
+const version: JsonCodec<Version> = t.type({ major: nonNegativeInteger, minor: nonNegativeInteger });
 
 const segment: JsonCodec<SegmentLine["segment"]> = t.intersection([
   t.type({
     version,
-    sequence: whole,
-    run: whole,
-    before: whole,
-    node: whole,
+    sequence: nonNegativeInteger,
+    run: nonNegativeInteger,
+    before: nonNegativeInteger,
+    node: nonNegativeInteger,
     payloads: t.keyof({ full: null, hash: null, none: null }),
     cluster: option(t.string),
     program: t.string,
     began: option(t.string),
   }),
-  t.partial({ found: whole }), // since 1.1
+  t.partial({ found: nonNegativeInteger }), // since 1.1
 ]);
 
 const keyframe: JsonCodec<KeyframeLine["keyframe"]> = t.type({
   cause: t.keyof({ start: null, segment: null, interval: null, gap: null }),
-  before: whole,
+  before: nonNegativeInteger,
   node,
   last: entryId,
-  applies: whole,
+  applies: nonNegativeInteger,
 });
 
 /** The codec of each kind of line. */
-export const LINES: {
+export const LINE_CODECS: {
   readonly recording: JsonCodec<HeaderLine>;
   readonly segment: JsonCodec<SegmentLine>;
   readonly keyframe: JsonCodec<KeyframeLine>;
@@ -129,10 +129,15 @@ export const LINES: {
   segment: t.type({ segment }),
   keyframe: t.type({ keyframe }),
   entries: t.type({ entries: t.type({ prev: entryId, entries }) }),
-  step: t.type({ step: t.type({ number: whole, ms: whole, message, check }) }),
+  step: t.type({ step: t.type({ number: nonNegativeInteger, ms: nonNegativeInteger, message, check: checksumCodec }) }),
   hashes: t.type({ hashes: t.type({ outboxes: hash, states: hash, state: option(hash) }) }),
-  gap: t.type({ gap: t.type({ before: whole, steps: whole }) }),
-  end: t.type({ end: t.intersection([t.type({ before: whole }), t.partial({ why: t.string })]) }), // why: since 1.2
-  cut: t.type({ cut: t.intersection([t.type({ before: whole, bytes: whole }), t.partial({ whole: t.boolean })]) }),
+  gap: t.type({ gap: t.type({ before: nonNegativeInteger, steps: nonNegativeInteger }) }),
+  end: t.type({ end: t.intersection([t.type({ before: nonNegativeInteger }), t.partial({ why: t.string })]) }), // why: since 1.2
+  cut: t.type({
+    cut: t.intersection([
+      t.type({ before: nonNegativeInteger, bytes: nonNegativeInteger }),
+      t.partial({ whole: t.boolean }),
+    ]),
+  }),
   complete: t.type({ complete: t.literal(true), skippable: t.literal(true) }),
 };

@@ -11,14 +11,14 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { type Bytes, isWhole } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../runtime/bytes.ts";
-import { digits, type Hash, hexadecimal, parseHash } from "./hash.ts";
+import { type Hash, hex32, hexadecimal, parseHash } from "./hash.ts";
 import { LeftOut } from "./payload.ts";
 
 /** A codec between a value and its JSON. */
 export type JsonCodec<A> = t.Type<A, unknown>;
 
 /** Extends `raw` with a conversion. `decode` returns an error message as a `Left`. */
-export function mapped<R, A>(
+export function mapCodec<R, A>(
   name: string,
   raw: JsonCodec<R>,
   is: (value: unknown) => value is A,
@@ -35,7 +35,7 @@ export function mapped<R, A>(
 }
 
 /** A non-negative safe integer. */
-export const whole: JsonCodec<number> = mapped(
+export const nonNegativeInteger: JsonCodec<number> = mapCodec(
   "non-negative integer",
   t.number,
   (value): value is number => typeof value === "number" && isWhole(value),
@@ -44,7 +44,7 @@ export const whole: JsonCodec<number> = mapped(
 );
 
 /** Any number. Values that JSON lacks, such as `Infinity`, are strings. */
-export const real: JsonCodec<number> = mapped(
+export const anyNumber: JsonCodec<number> = mapCodec(
   "number",
   t.union([t.number, t.string]),
   (value): value is number => typeof value === "number",
@@ -58,7 +58,7 @@ export const real: JsonCodec<number> = mapped(
 const NON_JSON_NUMBERS: ReadonlySet<string> = new Set(["NaN", "Infinity", "-Infinity", "-0"]);
 
 /** Bytes, in base64. */
-export const bytes: JsonCodec<Bytes> = mapped(
+export const bytes: JsonCodec<Bytes> = mapCodec(
   "bytes",
   t.string,
   (value): value is Bytes => value instanceof Uint8Array,
@@ -67,7 +67,7 @@ export const bytes: JsonCodec<Bytes> = mapped(
 );
 
 /** 64 bits, in sixteen hexadecimal digits. */
-export const hash: JsonCodec<Hash> = mapped(
+export const hash: JsonCodec<Hash> = mapCodec(
   "hash",
   t.string,
   (value): value is Hash => typeof value === "object" && value !== null && "high" in value && "low" in value,
@@ -76,7 +76,7 @@ export const hash: JsonCodec<Hash> = mapped(
 );
 
 /** 32 bits, in eight hexadecimal digits. */
-export const check: JsonCodec<number> = mapped(
+export const checksumCodec: JsonCodec<number> = mapCodec(
   "check",
   t.string,
   (value): value is number => typeof value === "number" && value >>> 0 === value,
@@ -84,12 +84,12 @@ export const check: JsonCodec<number> = mapped(
     /^[0-9a-f]{8}$/.test(value)
       ? E.right(parseInt(value, 16))
       : E.left(`expected 8 hexadecimal digits, got "${value}"`),
-  digits,
+  hex32,
 );
 
 /** Encodes `None` as null. */
 export function option<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
-  return mapped(
+  return mapCodec(
     `${codec.name} or null`,
     t.union([t.null, codec]),
     (value): value is Option<A> => typeof value === "object" && value !== null && "_tag" in value,
@@ -98,19 +98,19 @@ export function option<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
   );
 }
 
-const leftOut = t.type({ length: whole, hash: option(hash) });
+const omittedPayload = t.type({ length: nonNegativeInteger, hash: option(hash) });
 
 /** An entry's data: base64, or the length and hash of an unrecorded payload. */
-export const payload: JsonCodec<Bytes> = mapped(
+export const payload: JsonCodec<Bytes> = mapCodec(
   "data",
-  t.union([bytes, leftOut]),
+  t.union([bytes, omittedPayload]),
   (value): value is Bytes => value instanceof Uint8Array,
   (value) => E.right(value instanceof Uint8Array ? value : new LeftOut(value.length, value.hash)),
   (value) => value instanceof LeftOut ? { length: value.length, hash: value.of } : value,
 );
 
 /** A union that dispatches on the `type` field, instead of trying each alternative as `t.union` does. */
-export function tagged<A extends { readonly type: string }>(
+export function taggedUnion<A extends { readonly type: string }>(
   name: string,
   codecs: Readonly<Record<string, JsonCodec<A>>>,
 ): JsonCodec<A> {

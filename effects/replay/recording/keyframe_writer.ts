@@ -8,13 +8,13 @@ import type { Writer } from "../../runtime/wire/writer.ts";
 import { LogSlices } from "./log_slices.ts";
 import type { PayloadStripper } from "./payload.ts";
 import type { KeyframeRecord } from "./record.ts";
-import { inFrame, writeKeyframe } from "./record_codec.ts";
+import { writeFramed, writeKeyframe } from "./record_codec.ts";
 
 /** A periodic keyframe is due only after this multiple of the last one's size has been written. */
-const KEYFRAME_SHARE = 4;
+const KEYFRAME_SPACING_FACTOR = 4;
 
 /** The maximum encoded size of an entry without its payload. */
-const ENTRY_BYTES = 16;
+const MAX_ENTRY_OVERHEAD_BYTES = 16;
 
 /** Tracks the progress of the current keyframe. */
 export class KeyframeWriter {
@@ -48,7 +48,7 @@ export class KeyframeWriter {
   begin(keyframe: Omit<KeyframeRecord, "type" | "last">): void {
     const { before, node: { log } } = keyframe;
     const at = this.#out.length;
-    inFrame(this.#out, () => writeKeyframe(this.#out, { ...keyframe, last: log.last }));
+    writeFramed(this.#out, () => writeKeyframe(this.#out, { ...keyframe, last: log.last }));
     this.#before = before;
     this.#bytes = this.#out.length - at;
     this.#bytesSince = -this.#bytes;
@@ -79,7 +79,7 @@ export class KeyframeWriter {
 
   /** Whether a periodic keyframe is due after `steps` steps. */
   isDue(steps: number): boolean {
-    return steps - this.#before >= this.#every && this.#bytesSince >= KEYFRAME_SHARE * this.#bytes;
+    return steps - this.#before >= this.#every && this.#bytesSince >= KEYFRAME_SPACING_FACTOR * this.#bytes;
   }
 }
 
@@ -87,7 +87,7 @@ export class KeyframeWriter {
 export function isLongerThan(maxBytes: number, log: Log): boolean {
   let bytes = 0;
   for (let index = log.first; index <= log.last.index && bytes <= maxBytes; index++) {
-    bytes += log.at(index).data.length + ENTRY_BYTES;
+    bytes += log.at(index).data.length + MAX_ENTRY_OVERHEAD_BYTES;
   }
   return bytes > maxBytes;
 }

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { HIGH_SEED, mixed } from "./hash.ts";
+import { avalanche, HIGH_SEED } from "./hash.ts";
 
 /** The initial checksum. */
 export const INITIAL_CHECKSUM: number = HIGH_SEED;
@@ -13,22 +13,22 @@ const ENCODER = new TextEncoder();
 /** Adds the UTF-8 bytes of `text` to a running checksum, with the arithmetic of a `Hasher`'s upper lane. */
 export function addToChecksum(sum: number, text: string): number {
   const bytes = ENCODER.encode(text);
-  let [lane, at] = [next(sum, bytes.length), 0];
+  let [lane, at] = [mixWord(sum, bytes.length), 0];
   for (; at + 4 <= bytes.length; at += 4) {
-    lane = next(lane, bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
+    lane = mixWord(lane, bytes[at] | bytes[at + 1] << 8 | bytes[at + 2] << 16 | bytes[at + 3] << 24);
   }
   if (at === bytes.length) return lane;
   let rest = 0;
   for (; at < bytes.length; at++) rest = (rest << 8) | bytes[at];
-  return next(lane, rest);
+  return mixWord(lane, rest);
 }
 
 /** Finalizes a running checksum. */
 export function finalizeChecksum(sum: number): number {
-  return mixed(sum) >>> 0;
+  return avalanche(sum) >>> 0;
 }
 
-function next(lane: number, word: number): number {
+function mixWord(lane: number, word: number): number {
   const mixed = lane ^ Math.imul(word, 0xcc9e2d51);
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
 }

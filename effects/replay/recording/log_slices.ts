@@ -7,7 +7,7 @@ import type { EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
 import type { PayloadStripper } from "./payload.ts";
-import { inFrame, writeEntriesRecord } from "./record_codec.ts";
+import { writeEntriesRecord, writeFramed } from "./record_codec.ts";
 
 const MAX_SLICE_ENTRIES = 2048;
 const MAX_SLICE_BYTES = 1 << 18;
@@ -38,7 +38,7 @@ export class LogSlices {
     while (to < log.last.index && to - from < MAX_SLICE_ENTRIES && bytes < MAX_SLICE_BYTES) {
       bytes += log.at(++to).data.length;
     }
-    inFrame(writer, () => writeEntriesRecord(writer, prev, this.#notes.entries(log.slice(from, to))));
+    writeFramed(writer, () => writeEntriesRecord(writer, prev, this.#notes.entries(log.slice(from, to))));
     this.#prev = log.idAt(to);
   }
 }

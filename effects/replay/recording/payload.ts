@@ -47,11 +47,11 @@ export class LeftOut extends Uint8Array {
 /** Limits the memory that a corrupt length can allocate. */
 const MAX_PAYLOAD_BYTES = 1 << 30;
 
-let shared = new ArrayBuffer(1024);
+let zeroBuffer = new ArrayBuffer(1024);
 
 function zeros(length: number): ArrayBuffer {
-  if (length > shared.byteLength) shared = new ArrayBuffer(Math.max(length, 2 * shared.byteLength));
-  return shared;
+  if (length > zeroBuffer.byteLength) zeroBuffer = new ArrayBuffer(Math.max(length, 2 * zeroBuffer.byteLength));
+  return zeroBuffer;
 }
 
 /** Whether an entry holds a command, which a recording may omit. */
@@ -68,22 +68,22 @@ export function payloadHash(data: Bytes, hasher: Hasher = new Hasher()): Hash {
 }
 
 /** The types of messages that hold entries or proposals. */
-const WITH_ENTRIES: ReadonlySet<MessageType> = new Set(
+const TYPES_WITH_ENTRIES: ReadonlySet<MessageType> = new Set(
   MESSAGE_TYPES.names.filter((type) =>
     Object.values(membersOf(type)).some((kind) => kind === "entries" || kind === "proposals")
   ),
 );
 
 /** Applies `change` to a message's entries or proposals. */
-function withEntries(message: Message, change: <A extends Proposal>(entries: readonly A[]) => readonly A[]): Message {
-  if (!WITH_ENTRIES.has(message.type)) return message;
+function mapEntries(message: Message, change: <A extends Proposal>(entries: readonly A[]) => readonly A[]): Message {
+  if (!TYPES_WITH_ENTRIES.has(message.type)) return message;
   const changes: { readonly [K in Kind]?: (value: Values[K]) => Values[K] } = { entries: change, proposals: change };
   return withMembers(message, (kind, _, value) => changes[kind]?.(value) ?? value);
 }
 
 /** Replaces a message's payloads with placeholders that keep their hashes. */
 export function withHashes(message: Message): Message {
-  return "entries" in message && message.entries.length > 0 ? withEntries(message, entriesWithHashes) : message;
+  return "entries" in message && message.entries.length > 0 ? mapEntries(message, entriesWithHashes) : message;
 }
 
 /** Like {@linkcode withHashes}, for entries or proposals. */
@@ -109,7 +109,7 @@ export class PayloadStripper {
 
   /** The message as it is recorded; valid until the next call. */
   message(message: Message): Message {
-    return this.#payloads === "full" ? message : withEntries(message, (entries) => this.#all(entries));
+    return this.#payloads === "full" ? message : mapEntries(message, (entries) => this.#all(entries));
   }
 
   /** The entries as they are recorded; valid until the next call. */
@@ -136,17 +136,21 @@ export class PayloadStripper {
 }
 
 /** Expands the payload notes of a recorded message to placeholders. `reader` provides the position for errors. */
-export function withLeftOut(message: Message, payloads: Payloads, reader: Reader): Message {
+export function withPlaceholders(message: Message, payloads: Payloads, reader: Reader): Message {
   if (payloads === "full") return message;
-  return withEntries(message, (entries) => entries.map((entry) => leftOut(entry, payloads, reader)));
+  return mapEntries(message, (entries) => entries.map((entry) => entryWithPlaceholder(entry, payloads, reader)));
 }
 
-/** Like {@linkcode withLeftOut}, for entries. */
-export function entriesLeftOut(entries: readonly Entry[], payloads: Payloads, reader: Reader): readonly Entry[] {
-  return payloads === "full" ? entries : entries.map((entry) => leftOut(entry, payloads, reader));
+/** Like {@linkcode withPlaceholders}, for entries. */
+export function entriesWithPlaceholders(
+  entries: readonly Entry[],
+  payloads: Payloads,
+  reader: Reader,
+): readonly Entry[] {
+  return payloads === "full" ? entries : entries.map((entry) => entryWithPlaceholder(entry, payloads, reader));
 }
 
-function leftOut<A extends Proposal>(entry: A, payloads: Payloads, reader: Reader): A {
+function entryWithPlaceholder<A extends Proposal>(entry: A, payloads: Payloads, reader: Reader): A {
   if (!hasPayload(entry)) return entry;
   const data = decode(entry.data, (note) => readNote(note, payloads));
   if (E.isLeft(data)) throw reader.failure(`invalid placeholder for an omitted payload (${data.left.message})`);

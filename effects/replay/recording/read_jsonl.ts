@@ -6,7 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { Continuity } from "./continuity.ts";
 import { describeErrors } from "./json_errors.ts";
-import { type HashesLine, JSON_VERSION, LINES, type SegmentLine, type StepLine } from "./json_record.ts";
+import { type HashesLine, JSON_VERSION, LINE_CODECS, type SegmentLine, type StepLine } from "./json_record.ts";
 import type { JsonCodec } from "./json_values.ts";
 import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "./line_checksum.ts";
 import { isBlank } from "../../runtime/input/text_lines.ts";
@@ -17,7 +17,7 @@ import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } f
 const CHECKSUM_FIELD = /,"text":"([0-9a-f]{8})"\}$/;
 
 /** The field that identifies a recording's first line. */
-export const HEADER_MEMBER = "recording";
+export const HEADER_FIELD = "recording";
 
 /** Parses batches of lines into records. Throws {@linkcode RecordingError}. */
 export async function* readJsonLines(
@@ -58,7 +58,7 @@ class RecordReader {
     if (isBlank(text)) return;
     const value = this.#parse(text);
     const kind = kindOf(value);
-    if (kind === "recording") return this.#begin(this.#decode(LINES.recording, value).recording, text);
+    if (kind === "recording") return this.#begin(this.#decode(LINE_CODECS.recording, value).recording, text);
     if (!this.#begun) throw this.#failure("the recording header is missing");
     if (this.#complete) throw this.#failure("unexpected line after the end of the recording");
     if (kind === null) {
@@ -107,26 +107,26 @@ class RecordReader {
     this.#sum = addToChecksum(this.#sum, text);
   }
 
-  #read(kind: Exclude<keyof typeof LINES, "recording">, value: unknown, records: PlacedRecord[]): void {
+  #read(kind: Exclude<keyof typeof LINE_CODECS, "recording">, value: unknown, records: PlacedRecord[]): void {
     switch (kind) {
       case "segment":
-        return this.#beginSegment(this.#decode(LINES.segment, value).segment, records);
+        return this.#beginSegment(this.#decode(LINE_CODECS.segment, value).segment, records);
       case "keyframe":
-        return this.#add({ type: "Keyframe", ...this.#decode(LINES.keyframe, value).keyframe }, records);
+        return this.#add({ type: "Keyframe", ...this.#decode(LINE_CODECS.keyframe, value).keyframe }, records);
       case "entries":
-        return this.#add({ type: "Entries", ...this.#decode(LINES.entries, value).entries }, records);
+        return this.#add({ type: "Entries", ...this.#decode(LINE_CODECS.entries, value).entries }, records);
       case "step":
-        return this.#addStep(this.#decode(LINES.step, value).step);
+        return this.#addStep(this.#decode(LINE_CODECS.step, value).step);
       case "hashes":
-        return this.#endSteps(this.#decode(LINES.hashes, value), records);
+        return this.#endSteps(this.#decode(LINE_CODECS.hashes, value), records);
       case "gap":
-        return this.#add({ type: "Gap", ...this.#decode(LINES.gap, value).gap }, records);
+        return this.#add({ type: "Gap", ...this.#decode(LINE_CODECS.gap, value).gap }, records);
       case "end":
-        return this.#add({ type: "End", ...this.#decode(LINES.end, value).end }, records);
+        return this.#add({ type: "End", ...this.#decode(LINE_CODECS.end, value).end }, records);
       case "cut":
-        return this.#add({ type: "Cut", ...this.#decode(LINES.cut, value).cut }, records);
+        return this.#add({ type: "Cut", ...this.#decode(LINE_CODECS.cut, value).cut }, records);
       case "complete":
-        this.#decode(LINES.complete, value);
+        this.#decode(LINE_CODECS.complete, value);
         this.#complete = true;
         return;
     }
@@ -197,14 +197,14 @@ class RecordReader {
   }
 }
 
-function kindOf(value: unknown): keyof typeof LINES | null {
+function kindOf(value: unknown): keyof typeof LINE_CODECS | null {
   if (typeof value !== "object" || value === null) return null;
   for (const name of Object.keys(value)) if (isKind(name)) return name;
   return null;
 }
 
-function isKind(name: string): name is keyof typeof LINES {
-  return Object.hasOwn(LINES, name);
+function isKind(name: string): name is keyof typeof LINE_CODECS {
+  return Object.hasOwn(LINE_CODECS, name);
 }
 
 /** Whether a line from a newer version declares that older readers may skip it. */

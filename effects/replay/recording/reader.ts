@@ -86,7 +86,7 @@ class RecordReader {
   }
 
   endFile(): void {
-    const sequence = this.#begun ? O.some(this.#continuity.sequence) : sequenceOf(lastPart(this.#file));
+    const sequence = this.#begun ? O.some(this.#continuity.sequence) : sequenceOf(baseName(this.#file));
     this.#last = { bytes: this.#decoder.end(), place: this.#decoder.place, sequence };
     if (this.#begun) {
       this.#end = this.#last;
@@ -99,7 +99,7 @@ class RecordReader {
   }
 
   finish(): readonly PlacedRecord[] {
-    if (this.#last === null) throw new RecordingError(NOWHERE, "no recording segments found");
+    if (this.#last === null) throw new RecordingError(NO_PLACE, "no recording segments found");
     if (!this.#holdsSteps) throw new RecordingError(this.#last.place, "the recording is empty: it holds no steps");
     const records: PlacedRecord[] = [];
     this.#endRun(false, records);
@@ -107,7 +107,7 @@ class RecordReader {
   }
 
   #beginSegment(segment: SegmentRecord, place: Place, records: PlacedRecord[]): void {
-    const number = sequenceOf(lastPart(this.#file));
+    const number = sequenceOf(baseName(this.#file));
     if (O.isSome(number) && number.value !== segment.sequence) {
       throw new RecordingError(
         place,
@@ -156,8 +156,8 @@ class RecordReader {
   }
 }
 
-const NOWHERE: Place = { file: "recording", at: 0, unit: "byte" };
+const NO_PLACE: Place = { file: "recording", at: 0, unit: "byte" };
 
-function lastPart(path: string): string {
+function baseName(path: string): string {
   return path.slice(Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\")) + 1);
 }

@@ -23,7 +23,7 @@ import type { Reader } from "../../runtime/wire/reader.ts";
 import { FORMATS, type Version } from "../../runtime/wire/version.ts";
 import type { Writer } from "../../runtime/wire/writer.ts";
 import type { Hash } from "./hash.ts";
-import { entriesLeftOut, type Payloads, withLeftOut } from "./payload.ts";
+import { entriesWithPlaceholders, type Payloads, withPlaceholders } from "./payload.ts";
 import type {
   EndRecord,
   EntriesRecord,
@@ -48,8 +48,8 @@ export const END = 6;
 /** Readers skip unknown kinds from this value on. */
 export const FIRST_SKIPPABLE = 128;
 
-const PAYLOADS = new Enumeration<Payloads>("payload mode", { full: 0, hash: 1, none: 2 });
-const CAUSES = new Enumeration<KeyframeCause>("keyframe cause", { start: 0, segment: 1, interval: 2, gap: 3 });
+const PAYLOAD_MODES = new Enumeration<Payloads>("payload mode", { full: 0, hash: 1, none: 2 });
+const KEYFRAME_CAUSES = new Enumeration<KeyframeCause>("keyframe cause", { start: 0, segment: 1, interval: 2, gap: 3 });
 
 /** The minimum encoded size of a step: a message tag and a checksum. */
 const MIN_STEP_BYTES = 5;
@@ -65,7 +65,7 @@ export function writeSegment(
   writer.varint(segment.run);
   writer.varint(segment.before);
   writer.varint(segment.node);
-  PAYLOADS.write(writer, segment.payloads);
+  PAYLOAD_MODES.write(writer, segment.payloads);
   writeOption(writer, segment.cluster, writeString);
   writer.string(segment.program);
   writeOption(writer, segment.began, writeString);
@@ -80,7 +80,7 @@ export function writeKeyframe(
   { cause, before, node, last, applies }: Omit<KeyframeRecord, "type">,
 ): void {
   writer.u8(KEYFRAME);
-  CAUSES.write(writer, cause);
+  KEYFRAME_CAUSES.write(writer, cause);
   writer.varint(before);
   writeNode(writer, withoutEntries(node));
   writeEntryId(writer, last);
@@ -118,7 +118,7 @@ export function endSteps(
 }
 
 /** Writes a record in a frame of its own. */
-export function inFrame(writer: Writer, write: () => void): void {
+export function writeFramed(writer: Writer, write: () => void): void {
   const at = beginFrame(writer);
   write();
   endFrame(writer, at);
@@ -143,13 +143,13 @@ export function readRecord(reader: Reader, version: Version, payloads: Payloads)
     reader.remaining();
     return null;
   }
-  const record = readKind(reader, kind, version, payloads);
+  const record = readRecordOfKind(reader, kind, version, payloads);
   // A newer minor version may append fields.
   if (version.minor > FORMATS.recording.newest.minor) reader.remaining();
   return record;
 }
 
-function readKind(reader: Reader, kind: number, version: Version, payloads: Payloads): WrittenRecord {
+function readRecordOfKind(reader: Reader, kind: number, version: Version, payloads: Payloads): WrittenRecord {
   switch (kind) {
     case SEGMENT:
       return readSegment(reader, version);
@@ -165,7 +165,7 @@ function readKind(reader: Reader, kind: number, version: Version, payloads: Payl
       return {
         type: "End",
         before: reader.varint(),
-        ...(version.minor < 2 ? {} : readWhy(reader)),
+        ...(version.minor < 2 ? {} : readStopReason(reader)),
       };
   }
   throw reader.failure(`unknown record kind ${kind}`);
@@ -179,16 +179,16 @@ function readSegment(reader: Reader, version: Version): SegmentRecord {
     run: reader.varint(),
     before: reader.varint(),
     node: reader.varint(),
-    payloads: PAYLOADS.read(reader),
+    payloads: PAYLOAD_MODES.read(reader),
     cluster: readOption(reader, readString),
     program: reader.string(),
     began: readOption(reader, readString),
-    ...(version.minor === 0 ? {} : readFound(reader, version)),
+    ...(version.minor === 0 ? {} : readPreviousSize(reader, version)),
   };
 }
 
 /** The file header has no checksum, so the segment record repeats the minor version. */
-function readFound(reader: Reader, { major, minor }: Version): Pick<SegmentRecord, "found"> {
+function readPreviousSize(reader: Reader, { major, minor }: Version): Pick<SegmentRecord, "found"> {
   const said = reader.varint();
   if (said !== minor) {
     throw reader.failure(`the file header has version ${major}.${minor}, but the segment record has ${major}.${said}`);
@@ -197,7 +197,7 @@ function readFound(reader: Reader, { major, minor }: Version): Pick<SegmentRecor
   return O.isNone(found) ? {} : { found: found.value };
 }
 
-function readWhy(reader: Reader): Pick<EndRecord, "why"> {
+function readStopReason(reader: Reader): Pick<EndRecord, "why"> {
   const why = readOption(reader, readString);
   return O.isNone(why) ? {} : { why: why.value };
 }
@@ -205,7 +205,7 @@ function readWhy(reader: Reader): Pick<EndRecord, "why"> {
 function readKeyframe(reader: Reader): KeyframeRecord {
   return {
     type: "Keyframe",
-    cause: CAUSES.read(reader),
+    cause: KEYFRAME_CAUSES.read(reader),
     before: reader.varint(),
     node: readNode(reader),
     last: readEntryId(reader),
@@ -215,7 +215,7 @@ function readKeyframe(reader: Reader): KeyframeRecord {
 
 function readEntriesRecord(reader: Reader, payloads: Payloads): EntriesRecord {
   const prev = readEntryId(reader);
-  return { type: "Entries", prev, entries: entriesLeftOut(readEntries(reader, prev), payloads, reader) };
+  return { type: "Entries", prev, entries: entriesWithPlaceholders(readEntries(reader, prev), payloads, reader) };
 }
 
 function readSteps(reader: Reader, version: Version, payloads: Payloads): StepsRecord {
@@ -226,7 +226,7 @@ function readSteps(reader: Reader, version: Version, payloads: Payloads): StepsR
   const messages = new Array<Message>(count);
   const checks = new Array<number>(count);
   for (let i = 0; i < count; i++) {
-    messages[i] = withLeftOut(readMessage(reader), payloads, reader);
+    messages[i] = withPlaceholders(readMessage(reader), payloads, reader);
     checks[i] = reader.u32();
   }
   const hashes: Hashes = {

@@ -27,7 +27,7 @@ export interface ReplayOptions {
 }
 
 /** Steps that are buffered until their keyframe's log is complete. */
-type Waiting = readonly [steps: StepsRecord, place: Place];
+type BufferedSteps = readonly [steps: StepsRecord, place: Place];
 
 /** Replays the recording of one node, record by record. */
 export class Replayer {
@@ -50,7 +50,7 @@ export class Replayer {
   #keyframePlace: Place | null = null;
   /** Compares the replayed state with the keyframe once its log is complete. */
   #compare: (() => void) | null = null;
-  #waiting: Waiting[] = [];
+  #waiting: BufferedSteps[] = [];
   #differs = false;
 
   /** Creates a replayer for one node's recording. */
@@ -175,15 +175,15 @@ export class Replayer {
   /** Replays a step and returns its checksum. */
   #replayStep(message: Message, number: number, ms: number, place: Place): number {
     const before = this.#node;
-    if (before === null) return NO_CHECK;
+    if (before === null) return NO_CHECKSUM;
     let outcome: Step;
     let check: number;
     try {
       outcome = this.#step(before, message);
-      check = this.#verify ? this.#checks.step(outcome[0], outcome[1]) : NO_CHECK;
+      check = this.#verify ? this.#checks.step(outcome[0], outcome[1]) : NO_CHECKSUM;
     } catch (error) {
       this.#differ(number, message.type, "error", String(error), place);
-      return NO_CHECK;
+      return NO_CHECKSUM;
     }
     const [after, outbox] = outcome;
     this.#node = after;
@@ -231,7 +231,7 @@ export class Replayer {
 }
 
 /** Never equals a checksum. */
-const NO_CHECK = -1;
+const NO_CHECKSUM = -1;
 
 /** The startup outbox that applies the log up to index `applies`. */
 function startOutbox({ applied, log }: Node, applies: number): Outbox {

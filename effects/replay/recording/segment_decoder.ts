@@ -32,7 +32,7 @@ export class SegmentDecoder {
 
   /** Adds bytes and returns the records that they complete. The records keep views of `chunk`. */
   push(chunk: Bytes): readonly PlacedRecord[] {
-    this.#rest = joined(this.#rest, chunk);
+    this.#rest = concatBytes(this.#rest, chunk);
     const records: PlacedRecord[] = [];
     if (this.#version === null && !this.#readVersion()) return records;
     let at = 0;
@@ -95,7 +95,7 @@ export class SegmentDecoder {
   }
 }
 
-function joined(rest: Bytes, chunk: Bytes): Bytes {
+function concatBytes(rest: Bytes, chunk: Bytes): Bytes {
   if (rest.length === 0) return chunk;
   const both = new Uint8Array(rest.length + chunk.length);
   both.set(rest);

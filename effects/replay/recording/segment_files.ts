@@ -12,16 +12,16 @@ import { type Disk, DiskError, type DiskFile } from "../../runtime/disk/disk.ts"
 import type { Logger } from "../../runtime/logging/logger.ts";
 import { segmentName, sequenceOf } from "./segment_name.ts";
 
-const LOCK = "lock";
+const LOCK_FILE = "lock";
 
-interface Closed {
+interface ClosedSegment {
   readonly name: string;
   readonly bytes: number;
 }
 
 /** The folder of one recording. */
 export class SegmentFiles {
-  #closed: Closed[] = [];
+  #closed: ClosedSegment[] = [];
   #next = 1;
   #name = "";
   #file: DiskFile | null = null;
@@ -47,7 +47,7 @@ export class SegmentFiles {
   open(): void {
     if (this.#unlock !== null) return;
     this.#disk.makeFolder(this.#folder);
-    const lock = this.#disk.lock(this.#path(LOCK));
+    const lock = this.#disk.lock(this.#path(LOCK_FILE));
     if (O.isNone(lock)) {
       const which = this.#folder === "" ? "" : ` (${this.#folder})`;
       throw new DiskError("Failed", this.#folder, `Another process is recording into this directory${which}`);

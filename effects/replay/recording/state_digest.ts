@@ -85,8 +85,8 @@ export class StateDigest {
     hasher.number(node.term);
     hasher.optional(node.vote);
     hasher.optional(node.lead);
-    pair(hasher, node.log.snapshot.index, node.log.snapshot.term);
-    pair(hasher, node.log.last.index, node.log.last.term);
+    hashPair(hasher, node.log.snapshot.index, node.log.snapshot.term);
+    hashPair(hasher, node.log.last.index, node.log.last.term);
     this.#log.changes(hasher);
     hasher.number(node.stable);
     this.#maybe(hasher, this.#pending, node.pendingSnapshot);
@@ -94,7 +94,7 @@ export class StateDigest {
     hasher.number(node.applied);
     hasher.number(node.electionElapsed);
     hasher.optional(node.timeout);
-    requests(hasher, node.heldReads);
+    hashRequests(hasher, node.heldReads);
     this.#own(hasher, node);
   }
 
@@ -104,7 +104,7 @@ export class StateDigest {
         return;
       case "preCandidate":
       case "candidate":
-        votes(hasher, node.own);
+        hashVotes(hasher, node.own);
         return;
       case "leader":
         this.#leadership(hasher, node.own);
@@ -128,13 +128,13 @@ export class StateDigest {
     if (own.reads.pending.length > 0) {
       const { index, request } = own.reads.pending[own.reads.pending.length - 1];
       hasher.number(index);
-      requestOf(hasher, request);
+      hashRequest(hasher, request);
     }
     hasher.word(own.reads.acks.length);
-    for (const { from, position } of own.reads.acks) pair(hasher, from, position);
+    for (const { from, position } of own.reads.acks) hashPair(hasher, from, position);
     hasher.word(own.progress.length);
     for (let i = 0; i < own.progress.length; i++) {
-      if (i === this.#progress.length) this.#progress.push(new CachedHash(progressOf));
+      if (i === this.#progress.length) this.#progress.push(new CachedHash(hashProgress));
       this.#progress[i].tell(hasher, own.progress[i]);
     }
   }
@@ -155,7 +155,7 @@ export class StateDigest {
   }
 }
 
-function votes(hasher: Hasher, votes: Votes): void {
+function hashVotes(hasher: Hasher, votes: Votes): void {
   hasher.word(votes.length);
   for (const { from, granted } of votes) {
     hasher.number(from);
@@ -163,24 +163,24 @@ function votes(hasher: Hasher, votes: Votes): void {
   }
 }
 
-function requests(hasher: Hasher, requests: readonly ReadRequest[]): void {
+function hashRequests(hasher: Hasher, requests: readonly ReadRequest[]): void {
   hasher.word(requests.length);
-  if (requests.length > 0) requestOf(hasher, requests[requests.length - 1]);
+  if (requests.length > 0) hashRequest(hasher, requests[requests.length - 1]);
 }
 
-function requestOf(hasher: Hasher, request: ReadRequest): void {
+function hashRequest(hasher: Hasher, request: ReadRequest): void {
   if (request.type === "ReadIndex") {
     hasher.word(0);
     hasher.number(request.ticket);
   } else {
     hasher.word(1);
-    pair(hasher, request.from, request.to);
+    hashPair(hasher, request.from, request.to);
     hasher.number(request.term);
   }
   hasher.bytes(request.context);
 }
 
-function progressOf(hasher: Hasher, progress: Progress): void {
+function hashProgress(hasher: Hasher, progress: Progress): void {
   hasher.number(progress.match);
   hasher.number(progress.next);
   hasher.number(progress.sentCommit);
@@ -193,7 +193,7 @@ function progressOf(hasher: Hasher, progress: Progress): void {
     case "replicate":
       hasher.word(1);
       hasher.boolean(progress.paused);
-      inflightsOf(hasher, progress.inflights);
+      hashInflights(hasher, progress.inflights);
       return;
     case "snapshot":
       hasher.word(2);
@@ -203,13 +203,13 @@ function progressOf(hasher: Hasher, progress: Progress): void {
 }
 
 // Hashes the totals and the oldest element, which do not depend on the queue's internal layout.
-function inflightsOf(hasher: Hasher, { count, bytes, front }: Inflights): void {
+function hashInflights(hasher: Hasher, { count, bytes, front }: Inflights): void {
   hasher.number(count);
   hasher.number(bytes);
-  if (front !== null) pair(hasher, front.index, front.bytes);
+  if (front !== null) hashPair(hasher, front.index, front.bytes);
 }
 
-function pair(hasher: Hasher, first: number, second: number): void {
+function hashPair(hasher: Hasher, first: number, second: number): void {
   hasher.number(first);
   hasher.number(second);
 }

@@ -14,14 +14,14 @@ import { beginSteps, endSteps } from "./record_codec.ts";
 import type { StepChecks } from "./step_checks.ts";
 
 /** No frame is open. */
-const NONE = -1;
+const NO_FRAME = -1;
 
 /** Appends steps to an open frame at the end of the buffer. */
 export class StepsWriter {
   readonly #out: Writer;
   readonly #checks: StepChecks;
   readonly #notes: PayloadStripper;
-  #frame = NONE;
+  #frame = NO_FRAME;
   #countAt = 0; // the offset of the step count
   /** The milliseconds between each step and the previous one. */
   #waits: number[] = [];
@@ -35,7 +35,7 @@ export class StepsWriter {
   }
 
   get isOpen(): boolean {
-    return this.#frame !== NONE;
+    return this.#frame !== NO_FRAME;
   }
 
   /** The number of steps in the frame. */
@@ -71,7 +71,7 @@ export class StepsWriter {
   end(node: Node): void {
     if (!this.isOpen) return;
     const at = this.#frame;
-    this.#frame = NONE;
+    this.#frame = NO_FRAME;
     if (this.#waits.length === 0) return this.#out.reset(at);
     endSteps(this.#out, this.#countAt, this.#checks.hashes(node), this.#waits);
     endFrame(this.#out, at);
@@ -80,6 +80,6 @@ export class StepsWriter {
   /** Discards the open frame and its steps. */
   drop(): void {
     if (this.isOpen) this.#out.reset(this.#frame);
-    this.#frame = NONE;
+    this.#frame = NO_FRAME;
   }
 }

@@ -11,6 +11,6 @@ export function isFromPeer(message: Message): message is PeerMessage {
 }
 
 /** Whether a node sent a message to itself: its own vote or acknowledgement, or `Persisted`. */
-export function isOwn(message: Message): message is PeerMessage | Persisted {
+export function isSelfAddressed(message: Message): message is PeerMessage | Persisted {
   return message.type === "Persisted" || ("from" in message && message.from === message.to);
 }

@@ -11,7 +11,7 @@ import { StepChecks } from "../recording/step_checks.ts";
 import type { Reducer, Run } from "./run.ts";
 
 /** The maximum number of steps between full hashes. */
-const HASH_EVERY = 256;
+const HASH_INTERVAL_STEPS = 256;
 
 /** Yields the records of a recording of `runs`, which must be consecutive runs of one node. */
 export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): Generator<RecordingRecord> {
@@ -27,9 +27,9 @@ export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): G
       sequence++;
       yield { ...segment, before, sequence, run: before === 0 ? sequence : segment.run };
     }
-    yield* keyframe(run, goesOn ? "gap" : before === 0 ? "start" : "segment");
-    yield* steps(run, reducer);
-    if (next?.segment.run !== segment.run) yield end(run);
+    yield* keyframeRecords(run, goesOn ? "gap" : before === 0 ? "start" : "segment");
+    yield* stepRecords(run, reducer);
+    if (next?.segment.run !== segment.run) yield endRecord(run);
   }
 }
 
@@ -51,13 +51,13 @@ export function linesOfRuns(runs: readonly Run[], reducer: Reducer = coreStep): 
   return lines;
 }
 
-function* keyframe({ node, applies, before }: Run, cause: KeyframeCause): Generator<RecordingRecord> {
+function* keyframeRecords({ node, applies, before }: Run, cause: KeyframeCause): Generator<RecordingRecord> {
   const { log } = node;
   yield { type: "Keyframe", cause, before, node: { ...node, log: Log.after(log.snapshot) }, last: log.last, applies };
   if (log.length > 0) yield { type: "Entries", prev: log.snapshot, entries: log.slice(log.first, log.last.index) };
 }
 
-function* steps({ segment, node, before, inputs }: Run, reducer: Reducer): Generator<RecordingRecord> {
+function* stepRecords({ segment, node, before, inputs }: Run, reducer: Reducer): Generator<RecordingRecord> {
   const checks = new StepChecks(segment.payloads);
   checks.begin(node);
   checks.advance();
@@ -66,7 +66,7 @@ function* steps({ segment, node, before, inputs }: Run, reducer: Reducer): Gener
     const { ms } = inputs[from];
     let to = from;
     const written: number[] = [];
-    for (; to < inputs.length && to - from < HASH_EVERY && inputs[to].ms === ms; to++) {
+    for (; to < inputs.length && to - from < HASH_INTERVAL_STEPS && inputs[to].ms === ms; to++) {
       const [after, outbox] = reducer(state, inputs[to].message);
       written.push(checks.step(after, outbox));
       state = after;
@@ -77,7 +77,7 @@ function* steps({ segment, node, before, inputs }: Run, reducer: Reducer): Gener
   }
 }
 
-function end({ before, inputs, ended }: Run): RecordingRecord {
+function endRecord({ before, inputs, ended }: Run): RecordingRecord {
   const steps = before + inputs.length;
   return ended ? { type: "End", before: steps } : { type: "Cut", before: steps, bytes: 0, whole: true };
 }

@@ -13,7 +13,7 @@ import type { Message } from "../../../core/message.ts";
 import { isFromPeer } from "../run/message_origin.ts";
 import { checkCommit } from "./commits.ts";
 import { checkGrantedVote, checkLeader, checkVoteRequest } from "./elections.ts";
-import type { Checked, Evidence } from "./evidence.ts";
+import type { CheckResult, Evidence } from "./evidence.ts";
 import { checkAck, checkAppend, recordSnapshot } from "./replication.ts";
 import type { SafetyViolation } from "./rules.ts";
 
@@ -39,7 +39,7 @@ export function checkMessage(
   // Messages do not show when each node switches to a new configuration, so majorities are unknown from here on.
   const assumptions = changesMembership(message) ? { ...evidence.assumptions, voters: [] } : evidence.assumptions;
   const current = { ...evidence, assumptions, line };
-  const unchanged: Checked = [current, []];
+  const unchanged: CheckResult = [current, []];
   if (!isFromPeer(message)) return unchanged;
   if (message.type === "RequestVoteResponse") return message.granted ? checkGrantedVote(current, message) : unchanged;
   if (message.type === "AppendResponse") return O.isNone(message.hint) ? checkAck(current, message) : unchanged;
@@ -66,9 +66,9 @@ export function changesMembership(message: Message): boolean {
 function checkAll<M>(
   evidence: Evidence,
   message: M,
-  checks: readonly ((evidence: Evidence, message: NoInfer<M>) => Checked)[],
-): Checked {
-  return checks.reduce<Checked>(([before, violations], check) => {
+  checks: readonly ((evidence: Evidence, message: NoInfer<M>) => CheckResult)[],
+): CheckResult {
+  return checks.reduce<CheckResult>(([before, violations], check) => {
     const [after, found] = check(before, message);
     return [after, found.length === 0 ? violations : [...violations, ...found]];
   }, [evidence, []]);

@@ -4,12 +4,12 @@
  * @module
  */
 import type { Append, Heartbeat } from "../../../core/message.ts";
-import { type Checked, type Evidence, quorumSize, type TermFacts, termFacts, updateTerm } from "./evidence.ts";
+import { type CheckResult, type Evidence, quorumSize, type TermFacts, termFacts, updateTerm } from "./evidence.ts";
 import { descending } from "./int_map.ts";
 import { type ProofLine, violation } from "./rules.ts";
 
 /** A commit index must be justified in the leader's term or, because a new leader inherits it, in an earlier one. */
-export function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbeat): Checked {
+export function checkCommit(before: Evidence, { commit, from, term }: Append | Heartbeat): CheckResult {
   const quorum = quorumSize(before);
   const current = termFacts(before, term);
   if (quorum === null || commit <= current.commit || current.leader?.node !== from) return [before, []];

@@ -8,7 +8,7 @@ import type { Header, RequestVote } from "../../../core/message.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 import {
   answeredRequest,
-  type Checked,
+  type CheckResult,
   creditedTerms,
   type Evidence,
   linkFacts,
@@ -23,7 +23,7 @@ import {
 import { describePosition, isNewer, newerEntryHeld } from "./leader_logs.ts";
 import { type SafetyViolation, violation } from "./rules.ts";
 
-export function checkVoteRequest(before: Evidence, { from, last, term, to }: RequestVote): Checked {
+export function checkVoteRequest(before: Evidence, { from, last, term, to }: RequestVote): CheckResult {
   const { assumptions, line } = before;
   const { voteRequests } = linkFacts(before, from, to);
   // After a crash, a node can campaign twice in one term. The voter may have answered the request with the newer log.
@@ -48,7 +48,7 @@ export function checkVoteRequest(before: Evidence, { from, last, term, to }: Req
   return [after, [...twice, ...lost]];
 }
 
-export function checkGrantedVote(before: Evidence, { from, term, to }: Header): Checked {
+export function checkGrantedVote(before: Evidence, { from, term, to }: Header): CheckResult {
   const { voteRequests } = linkFacts(before, to, from);
   const evidence = creditedTerms(before, voteRequests, term).reduce(
     (evidence, term) => creditVote(evidence, { from, to, term }),
@@ -82,7 +82,7 @@ export function creditVote(evidence: Evidence, { from, term, to }: Header): Evid
   return updateNode(evidence, to, term, { votesFrom: [...votesFrom, { node: from, line: evidence.line }] });
 }
 
-function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: number): Checked {
+function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: number): CheckResult {
   const { line } = evidence;
   const { votedFor } = nodeFacts(evidence, voter, term);
   if (votedFor.some(({ node }) => node === candidate)) return [evidence, []];
@@ -101,7 +101,7 @@ function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: nu
 }
 
 /** Checks the sender of a message that only a leader may send. */
-export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from" | "term">): Checked {
+export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from" | "term">): CheckResult {
   const { campaign, hasLed, votesFrom } = nodeFacts(before, from, term);
   if (hasLed) return [before, []];
   const { line } = before;

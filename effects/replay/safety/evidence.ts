@@ -41,23 +41,23 @@ export interface Evidence {
 }
 
 /** The updated evidence and the violations that one message proves. */
-export type Checked = readonly [Evidence, readonly SafetyViolation[]];
+export type CheckResult = readonly [Evidence, readonly SafetyViolation[]];
 
 /** A fact and the line that shows it. */
-export type Seen<A> = A & { readonly line: number };
+export type Observed<A> = A & { readonly line: number };
 
 /** @internal */
 export interface TermFacts {
   /** The first node that acted as leader. */
-  readonly leader: Seen<{ readonly node: NodeId }> | null;
+  readonly leader: Observed<{ readonly node: NodeId }> | null;
   /** The entry that precedes the first entry of this term. */
-  readonly base: Seen<EntryId> | null;
+  readonly base: Observed<EntryId> | null;
   /** The highest index that the leader is known to hold. */
   readonly lastIndex: number;
   /** The entries created in this term, by index. */
   readonly entries: IntMap<EntryFacts>;
   /** The highest acknowledgement that the leader may have received from each follower. */
-  readonly acks: IntMap<Seen<{ readonly index: number }>>;
+  readonly acks: IntMap<Observed<{ readonly index: number }>>;
   /** The highest commit index of this term's leader that was already checked. */
   readonly commit: number;
 }
@@ -77,14 +77,14 @@ export interface EntryFacts {
  */
 export interface NodeFacts {
   /** The candidates that the node voted for. */
-  readonly votedFor: readonly Seen<{ readonly node: NodeId }>[];
+  readonly votedFor: readonly Observed<{ readonly node: NodeId }>[];
   /** The voters whose vote may have reached the node. */
-  readonly votesFrom: readonly Seen<{ readonly node: NodeId }>[];
+  readonly votesFrom: readonly Observed<{ readonly node: NodeId }>[];
   /** The last entry according to the node's vote request. */
-  readonly campaign: Seen<EntryId> | null;
+  readonly campaign: Observed<EntryId> | null;
   readonly hasLed: boolean;
   /** The highest entry that the node acknowledged or sent. */
-  readonly held: Seen<EntryId> | null;
+  readonly held: Observed<EntryId> | null;
   /** The lowest previous index of any append that reached the node. */
   readonly minPrevIndex: number;
   readonly gotSnapshot: boolean;
@@ -98,8 +98,8 @@ export interface NodeFacts {
  * @internal
  */
 export interface LinkFacts {
-  readonly voteRequests: readonly Seen<{ readonly term: number; readonly last: EntryId }>[];
-  readonly appends: readonly Seen<{ readonly term: number }>[];
+  readonly voteRequests: readonly Observed<{ readonly term: number; readonly last: EntryId }>[];
+  readonly appends: readonly Observed<{ readonly term: number }>[];
 }
 
 const NO_TERM: TermFacts = { leader: null, base: null, lastIndex: 0, entries: EMPTY_MAP, acks: EMPTY_MAP, commit: 0 };

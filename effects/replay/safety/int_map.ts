@@ -5,7 +5,7 @@
  * @module
  */
 
-const WIDTH = 16;
+const BRANCHING_FACTOR = 16;
 
 /**
  * An immutable map from non-negative safe integers to `A`.
@@ -32,7 +32,9 @@ export function lookup<A>(map: IntMap<A> | undefined, key: number): A | undefine
 
 export function insert<A>(map: IntMap<A> | undefined, key: number, value: A): IntMap<A> {
   let root = map ?? EMPTY_MAP;
-  while (key >= root.span * WIDTH) root = { span: root.span * WIDTH, slots: root.slots.length === 0 ? [] : [root] };
+  while (key >= root.span * BRANCHING_FACTOR) {
+    root = { span: root.span * BRANCHING_FACTOR, slots: root.slots.length === 0 ? [] : [root] };
+  }
   const { span } = root;
   const slot = Math.floor(key / span);
   const slots = root.slots.slice();

@@ -5,7 +5,7 @@
  * @module
  */
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import { type Evidence, type NodeFacts, type Seen, termFacts } from "./evidence.ts";
+import { type Evidence, type NodeFacts, type Observed, termFacts } from "./evidence.ts";
 import { descending, lookup } from "./int_map.ts";
 
 /** Limits the work per message. Giving up can hide a violation but not invent one. */
@@ -45,10 +45,15 @@ export function leaderEntry(evidence: Evidence, term: number, index: number): En
  * Finds an entry newer than `last` that `node` must still hold in `term`: it showed the entry in an earlier term, and no
  * leader that reached it since could have overwritten the entry.
  */
-export function newerEntryHeld(evidence: Evidence, node: NodeId, term: number, last: EntryId): Seen<EntryId> | null {
+export function newerEntryHeld(
+  evidence: Evidence,
+  node: NodeId,
+  term: number,
+  last: EntryId,
+): Observed<EntryId> | null {
   if (!evidence.assumptions.complete) return null;
   const laterTerms: (readonly [number, NodeFacts])[] = [];
-  const surviving = (shown: Seen<EntryId> | null): Seen<EntryId> | null => {
+  const surviving = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
     if (shown === null || !isNewer(shown, last)) return null;
     const kept = laterTerms.reduceRight<EntryId | null>(
       (entry, [term, { minPrevIndex }]) =>

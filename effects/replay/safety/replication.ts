@@ -7,7 +7,7 @@ import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Append, AppendResponse, Header } from "../../../core/message.ts";
 import {
   answeredRequest,
-  type Checked,
+  type CheckResult,
   creditedTerms,
   digestOf,
   type Evidence,
@@ -23,7 +23,7 @@ import { insert, lookup } from "./int_map.ts";
 import { describePosition, leaderEntry } from "./leader_logs.ts";
 import { type SafetyViolation, violation } from "./rules.ts";
 
-export function checkAppend(before: Evidence, message: Append): Checked {
+export function checkAppend(before: Evidence, message: Append): CheckResult {
   const { entries, from, prev, term, to } = message;
   let evidence = recordRequest(before, message);
   let violations: readonly SafetyViolation[] = [];
@@ -50,7 +50,7 @@ export function checkAppend(before: Evidence, message: Append): Checked {
   ];
 }
 
-function checkEntry(evidence: Evidence, entry: Entry, previousTerm: number | null, receiver: NodeId): Checked {
+function checkEntry(evidence: Evidence, entry: Entry, previousTerm: number | null, receiver: NodeId): CheckResult {
   const { line } = evidence;
   const { index, term } = entry;
   const { base, entries } = termFacts(evidence, term);
@@ -111,7 +111,7 @@ export function creditAck(evidence: Evidence, follower: NodeId, term: number, in
 }
 
 /** Checks an append response that reports success. */
-export function checkAck(before: Evidence, { from, index, term, to }: AppendResponse): Checked {
+export function checkAck(before: Evidence, { from, index, term, to }: AppendResponse): CheckResult {
   if (!before.assumptions.complete || index === 0) return [before, []];
   const { appends } = linkFacts(before, to, from);
   const evidence = creditedTerms(before, appends, term)

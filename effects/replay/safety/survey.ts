@@ -28,7 +28,7 @@ import { creditAck, creditEntries } from "./replication.ts";
 const MAX_PROPOSALS = 1_000;
 
 /** The traffic from one node to another. */
-interface Link {
+interface LinkTraffic {
   maxVoteTerm: number;
   maxIndexSent: number;
   /** The number of leader messages, minus the acknowledgements that reported progress. */
@@ -36,7 +36,7 @@ interface Link {
   lastAck: EntryId;
 }
 
-interface Term {
+interface TermSurvey {
   /** For each candidate, the nodes that its vote request reached. */
   readonly requests: Map<NodeId, Set<NodeId>>;
   leader: NodeId | null;
@@ -61,8 +61,8 @@ export class Survey {
   #hasCommits = false;
   /** Nodes that take part in no election may be learners. Omitting a voter only makes the majority rules more lenient. */
   readonly #voters = new Set<NodeId>();
-  readonly #links = new Map<NodeId, Map<NodeId, Link>>();
-  readonly #terms = new Map<number, Term>();
+  readonly #links = new Map<NodeId, Map<NodeId, LinkTraffic>>();
+  readonly #terms = new Map<number, TermSurvey>();
   readonly #proposals = new Set<number | null>();
   /** An upper bound on each node's term at the first line: the lowest term in which it answered a logged request. */
   readonly #initialTerms = new Map<NodeId, number>();
@@ -154,7 +154,7 @@ export class Survey {
     if (this.membershipChangeLine === null) this.#voters.add(from).add(to);
   }
 
-  #addLeaderMessage(message: Append | Heartbeat | InstallSnapshot, link: Link, line: number): void {
+  #addLeaderMessage(message: Append | Heartbeat | InstallSnapshot, link: LinkTraffic, line: number): void {
     if (this.#terms.size === 0) return this.markPartial(`line ${line} comes from a leader, before any election`);
     const term = this.#term(message.term);
     term.leader ??= message.from;
@@ -192,7 +192,7 @@ export class Survey {
   }
 
   /** Returns whether a logged request can account for an append response. */
-  #matchAck({ hint, index, term }: AppendResponse, link: Link): boolean {
+  #matchAck({ hint, index, term }: AppendResponse, link: LinkTraffic): boolean {
     // A response that reports no progress may be a duplicate.
     if (O.isSome(hint) || index === 0 || (term <= link.lastAck.term && index <= link.lastAck.index)) return true;
     // If the very first one is too high, lines are missing or the implementation means something else by the index.
@@ -203,15 +203,15 @@ export class Survey {
   }
 
   /** Links are stored by receiver, then by sender. */
-  #link({ from, to }: PeerMessage): Link {
-    const senders = this.#links.get(to) ?? new Map<NodeId, Link>();
+  #link({ from, to }: PeerMessage): LinkTraffic {
+    const senders = this.#links.get(to) ?? new Map<NodeId, LinkTraffic>();
     const link = senders.get(from) ??
       { maxVoteTerm: 0, maxIndexSent: 0, unanswered: 0, lastAck: { index: 0, term: 0 } };
     this.#links.set(to, senders.set(from, link));
     return link;
   }
 
-  #term(term: number): Term {
+  #term(term: number): TermSurvey {
     const known = this.#terms.get(term) ?? { requests: new Map(), leader: null, lastIndex: 0, firstProposed: Infinity };
     this.#terms.set(term, known);
     return known;

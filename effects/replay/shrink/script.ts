@@ -10,8 +10,8 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox, Persist } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
-import { ForkedNode, keyOf } from "../fork/forked_node.ts";
-import { isFromPeer, isOwn } from "../run/message_origin.ts";
+import { ForkedNode, messageKey } from "../fork/forked_node.ts";
+import { isFromPeer, isSelfAddressed } from "../run/message_origin.ts";
 import { type Input, type Reducer, type Run, runOf } from "../run/run.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
@@ -111,7 +111,7 @@ class ScriptPlayer {
 
   #isPossible(machine: ForkedNode, message: Message): boolean {
     if (isFromPeer(message)) return !this.#machines.has(message.from) || this.#wasSent(message.from, message);
-    if (isOwn(message)) return this.#wasSent(machine.id, message);
+    if (isSelfAddressed(message)) return this.#wasSent(machine.id, message);
     switch (message.type) {
       case "Applied":
         return message.index <= machine.handed && message.index <= machine.node.commit;
@@ -131,7 +131,7 @@ class ScriptPlayer {
 }
 
 function sentBy(id: NodeId, message: Message): string {
-  return `${id} ${keyOf(message)}`;
+  return `${id} ${messageKey(message)}`;
 }
 
 /** Plays `script` with `reducer` and returns each node's runs. */

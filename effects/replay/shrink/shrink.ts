@@ -13,7 +13,7 @@ import { differencesOf } from "../diff/difference.ts";
 import { type MinimizeOptions, minimizeWith, Tries } from "./minimize.ts";
 import type { Reducer } from "../run/run.ts";
 import { play, type Script, type ScriptLine, type ScriptStart, type ScriptStep } from "./script.ts";
-import { simplerLines, simplerScripts, weightOf } from "./simpler.ts";
+import { complexityOf, simplerLines, simplerScripts } from "./simpler.ts";
 
 /** A step as a property sees it. */
 export interface CheckedStep {
@@ -106,7 +106,7 @@ export function shrink(script: Script, property: Property, options: ShrinkOption
     const { nodes } = best;
     const lines = minimizeWith(best.lines, (part) => attempt({ nodes, lines: part })?.lines ?? null, tries);
     best = { nodes, lines };
-    if (simplify) best = simplified(best, attempt, tries);
+    if (simplify) best = simplifyScript(best, attempt, tries);
   }
   // The last attempt may have been rejected, so replay the best script to get its violation.
   objection = objectionTo(best, property, step) ?? objection;
@@ -116,17 +116,17 @@ export function shrink(script: Script, property: Property, options: ShrinkOption
 /** Yields suffixes of a long single-node script, each starting from the state at that point. */
 function* suffixScripts(script: Script, reducer: Reducer): Generator<Script> {
   const { lines, nodes } = script;
-  if (lines.length <= LONG || nodes.length !== 1) return;
+  if (lines.length <= LONG_SCRIPT_LINES || nodes.length !== 1) return;
   const states = nodes.slice();
   for (const happened of play(script, reducer)) states.push("outbox" in happened ? happened.after : happened.node);
-  for (let length = 16; length <= LONG; length *= 4) {
+  for (let length = 16; length <= LONG_SCRIPT_LINES; length *= 4) {
     const from = lines.length - length;
     yield { nodes: [states[from]], lines: lines.slice(from) };
   }
 }
 
 /** For longer scripts, suffixes are tried first. */
-const LONG = 1_024;
+const LONG_SCRIPT_LINES = 1_024;
 
 /** The property that `other` has the same outcome as the reducer under test. */
 export function doesTheSame(other: Reducer): Property {
@@ -145,7 +145,7 @@ export function doesTheSame(other: Reducer): Property {
 }
 
 /** Simplifies the whole script and then each line, until nothing improves. */
-function simplified(script: Script, attempt: (candidate: Script) => Script | null, tries: Tries): Script {
+function simplifyScript(script: Script, attempt: (candidate: Script) => Script | null, tries: Tries): Script {
   let best = script;
   const improve = (candidates: Iterable<Script>): boolean => {
     for (const candidate of candidates) {
@@ -173,7 +173,7 @@ function* withSimplerLine(script: Script, i: number): Generator<Script> {
 
 /** Ranks scripts by number of lines, then by the size of their values. */
 function sizeOf({ nodes, lines }: Script): number {
-  return 1e6 * lines.length + weightOf(lines) + weightOf(nodes);
+  return 1e6 * lines.length + complexityOf(lines) + complexityOf(nodes);
 }
 
 /** Runs a property over the steps of a script. */

@@ -15,16 +15,16 @@ import type { Script, ScriptLine } from "./script.ts";
 
 /** Scripts that are simpler than `script` as a whole, the simplest first. */
 export function* simplerScripts(script: Script): Generator<Script> {
-  const fresh = script.nodes.map(asNew);
+  const fresh = script.nodes.map(asFreshNode);
   if (fresh.some((node, i) => node !== script.nodes[i])) yield { ...script, nodes: fresh };
   const terms = termsIn(script);
   const ranks = new Map(terms.map((term, i) => [term, i]));
-  if (terms.some((term, i) => term !== i)) yield withTerms(script, (term) => ranks.get(term) ?? term);
+  if (terms.some((term, i) => term !== i)) yield mapTerms(script, (term) => ranks.get(term) ?? term);
   for (let i = terms.length - 1; i > 0; i--) {
     const [lower, term] = [terms[i - 1], terms[i]];
-    if (term > lower + 1) yield withTerms(script, (other) => other >= term ? other - (term - lower - 1) : other);
+    if (term > lower + 1) yield mapTerms(script, (other) => other >= term ? other - (term - lower - 1) : other);
   }
-  yield withLines(script, (message) => withEmptyPayloads(message));
+  yield mapLines(script, (message) => withEmptyPayloads(message));
 }
 
 /** Lines that are simpler than `line`, the simplest first. */
@@ -37,33 +37,33 @@ export function* simplerLines(line: ScriptLine): Generator<ScriptLine> {
 }
 
 /** A measure of complexity, by which simpler values rank lower. */
-export function weightOf(value: unknown): number {
+export function complexityOf(value: unknown): number {
   if (typeof value === "number") return Number.isFinite(value) ? 1 + Math.log2(1 + Math.abs(value)) : 1;
   if (typeof value !== "object" || value === null) return 1;
   if (value instanceof Uint8Array) return 1 + value.length;
-  if (value instanceof Log) return weightOf([value.snapshot, ...value.slice(value.first, value.last.index)]);
+  if (value instanceof Log) return complexityOf([value.snapshot, ...value.slice(value.first, value.last.index)]);
   let sum = 1;
-  for (const member of Array.isArray(value) ? value : Object.values(value)) sum += weightOf(member);
+  for (const member of Array.isArray(value) ? value : Object.values(value)) sum += complexityOf(member);
   return sum;
 }
 
 /** The node as it would be in a new cluster of the same voters. */
-function asNew(node: Node): Node {
+function asFreshNode(node: Node): Node {
   const { id, options, configuration } = node;
   if (!isVoter(configuration, id)) return node;
   const { voters } = configuration;
   const started = bootstrap({ id, options }, voters);
-  return E.isRight(started) && weightOf(started.right) < weightOf(node) ? started.right : node;
+  return E.isRight(started) && complexityOf(started.right) < complexityOf(node) ? started.right : node;
 }
 
-function withLines(script: Script, change: (message: Message) => Message): Script {
+function mapLines(script: Script, change: (message: Message) => Message): Script {
   const lines = script.lines.map((line) => line.type === "told" ? { ...line, message: change(line.message) } : line);
   return { ...script, lines };
 }
 
-function withTerms(script: Script, change: (term: number) => number): Script {
-  const nodes = script.nodes.map((node) => asNode(node, changedTerms(node, change)));
-  const changed = withLines(script, (message) => asMessage(message, changedTerms(message, change)) ?? message);
+function mapTerms(script: Script, change: (term: number) => number): Script {
+  const nodes = script.nodes.map((node) => asNode(node, mapTermFields(node, change)));
+  const changed = mapLines(script, (message) => asMessage(message, mapTermFields(message, change)) ?? message);
   return { nodes, lines: changed.lines };
 }
 
@@ -73,12 +73,12 @@ function termsIn({ nodes, lines }: Script): readonly number[] {
     terms.add(term);
     return term;
   };
-  for (const node of nodes) changedTerms(node, collect);
-  for (const line of lines) if (line.type === "told") changedTerms(line.message, collect);
+  for (const node of nodes) mapTermFields(node, collect);
+  for (const line of lines) if (line.type === "told") mapTermFields(line.message, collect);
   return [...terms].sort((a, b) => a - b);
 }
 
-function changedTerms(value: unknown, change: (term: number) => number): unknown {
+function mapTermFields(value: unknown, change: (term: number) => number): unknown {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
   if (value instanceof Log) {
     const moved = (id: { readonly term: number }) => ({ ...id, term: change(id.term) });
@@ -88,10 +88,10 @@ function changedTerms(value: unknown, change: (term: number) => number): unknown
       value.slice(value.first, value.last.index).map((entry) => ({ ...entry, ...moved(entry) })),
     );
   }
-  if (Array.isArray(value)) return value.map((member) => changedTerms(member, change));
+  if (Array.isArray(value)) return value.map((member) => mapTermFields(member, change));
   const changed: Record<string, unknown> = {};
   for (const [name, member] of Object.entries(value)) {
-    changed[name] = name === "term" && typeof member === "number" ? change(member) : changedTerms(member, change);
+    changed[name] = name === "term" && typeof member === "number" ? change(member) : mapTermFields(member, change);
   }
   return changed;
 }
@@ -111,7 +111,7 @@ function withEmptyPayloads(message: Message): Message {
 /** Yields copies of `value` with one field simplified. Sender and receiver are kept. */
 function* simplerValues(value: unknown, name = ""): Generator<unknown> {
   if (typeof value === "number") {
-    if (FIXED.has(name)) return;
+    if (FIXED_FIELDS.has(name)) return;
     const least = name === "term" ? 1 : 0; // term 0 would mean that the message has no term
     for (const smaller of new Set([least, 1, Math.floor(value / 2), Math.floor(value) - 1])) {
       if (smaller >= least && smaller < value) yield smaller;
@@ -142,17 +142,17 @@ function* simplerValues(value: unknown, name = ""): Generator<unknown> {
   }
 }
 
-const FIXED: ReadonlySet<string> = new Set(["from", "to", "id", "node", "size", "transferee", "peer"]);
+const FIXED_FIELDS: ReadonlySet<string> = new Set(["from", "to", "id", "node", "size", "transferee", "peer"]);
 
 /** Returns `value` if it has the fields of `original`. */
 function asMessage<M extends Message>(original: M, value: unknown): M | null {
-  return isLike(original, value) ? value : null;
+  return hasFieldsOf(original, value) ? value : null;
 }
 
 function asNode(original: Node, value: unknown): Node {
-  return isLike(original, value) ? value : original;
+  return hasFieldsOf(original, value) ? value : original;
 }
 
-function isLike<A extends object>(original: A, value: unknown): value is A {
+function hasFieldsOf<A extends object>(original: A, value: unknown): value is A {
   return typeof value === "object" && value !== null && Object.keys(original).every((name) => name in value);
 }

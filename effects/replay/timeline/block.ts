@@ -9,7 +9,7 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
-import { type Payloads, PayloadStripper, withLeftOut } from "../recording/payload.ts";
+import { type Payloads, PayloadStripper, withPlaceholders } from "../recording/payload.ts";
 import { readMessage, writeMessage } from "../../runtime/wire/message.ts";
 import { Reader } from "../../runtime/wire/reader.ts";
 import { WireError } from "../../runtime/wire/wire_error.ts";
@@ -82,7 +82,7 @@ export class BlockWriter {
 }
 
 /** Replays a block as far as it is needed. */
-export class OpenBlock {
+export class BlockReplayer {
   readonly #reader: Reader;
   readonly #messages: Message[] = [];
   readonly #steps: Step[] = [];
@@ -98,7 +98,7 @@ export class OpenBlock {
     const { block } = this;
     for (let next = this.#messages.length; next <= at; next++) {
       const unencodable = block.unencodable?.get(next);
-      this.#messages.push(unencodable ?? withLeftOut(readMessage(this.#reader), block.payloads, this.#reader));
+      this.#messages.push(unencodable ?? withPlaceholders(readMessage(this.#reader), block.payloads, this.#reader));
     }
     return this.#messages[at];
   }

@@ -23,9 +23,9 @@ import { attempt } from "../../runtime/problem.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { RunEnd, Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
 import { MessageKeys } from "./message_keys.ts";
-import { order, orderByPlaces } from "./order.ts";
+import { orderByPlaces, orderSteps } from "./order.ts";
 import { Track } from "./track.ts";
-import { timelineOf } from "./packed_timeline.ts";
+import { assembleTimeline } from "./packed_timeline.ts";
 
 /** The default number of steps between stored states of a node. */
 export const KEEP_EVERY = 256;
@@ -43,7 +43,7 @@ export function buildTimeline(
 async function readTimeline(sources: readonly NodeRecording[], options: TimelineOptions): Promise<Timeline> {
   const keys = new MessageKeys();
   const tracks: Track[] = [];
-  const cluster: Known = { name: null, nodes: new Set() };
+  const cluster: SeenRecordings = { name: null, nodes: new Set() };
   for (const source of sources) {
     if (source.sharesId) cluster.nodes.clear();
     const reading = new TrackBuilder(keys, cluster, options);
@@ -57,11 +57,11 @@ async function readTimeline(sources: readonly NodeRecording[], options: Timeline
   // Record order reflects real order only within a single file.
   const files = new Set(tracks.map(({ runs }) => runs[0].place.file));
   const inOrder = files.size === 1 && sources.every(({ sequenced }) => sequenced);
-  return timelineOf(tracks, (inOrder ? orderByPlaces : order)(tracks, keys.size), { inOrder, timed, step });
+  return assembleTimeline(tracks, (inOrder ? orderByPlaces : orderSteps)(tracks, keys.size), { inOrder, timed, step });
 }
 
 /** The cluster name and node ids of the recordings read so far. */
-interface Known {
+interface SeenRecordings {
   name: string | null;
   readonly nodes: Set<NodeId>;
 }
@@ -77,10 +77,10 @@ class TrackBuilder {
   #known = false;
   /** Whether the next state follows a zero-step gap, which replaces the state without ending the run. */
   #replacesState = false;
-  readonly #cluster: Known;
+  readonly #cluster: SeenRecordings;
   readonly #options: TimelineOptions;
 
-  constructor(keys: MessageKeys, cluster: Known, options: TimelineOptions) {
+  constructor(keys: MessageKeys, cluster: SeenRecordings, options: TimelineOptions) {
     this.#cluster = cluster;
     this.#options = options;
     const { keepEvery = KEEP_EVERY, step, verify = true } = options;
@@ -108,7 +108,7 @@ class TrackBuilder {
     if (record.type === "Segment") this.#segmentBegins(record, placed.place);
     this.#replayer.take(placed);
     const [difference] = this.#replayer.differences;
-    if (difference !== undefined) throw disagreement(difference);
+    if (difference !== undefined) throw disagreementError(difference);
     if (record.type === "Gap") this.#replacesState = this.#known && record.steps === 0;
     if (record.type === "Gap" && !this.#replacesState) this.#end("gap", { leftOut: record.steps });
     if (record.type === "End") this.#end("closed", { why: record.why });
@@ -164,6 +164,6 @@ function withoutPayloads({ place, record }: PlacedRecord): PlacedRecord {
   }
 }
 
-function disagreement({ details, node, place, run, step }: Difference): Disagreement {
+function disagreementError({ details, node, place, run, step }: Difference): Disagreement {
   return new Disagreement(place, `run ${run} of node ${node}, step ${step}: ${details}`);
 }

@@ -8,7 +8,7 @@ import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import type { Track, TrackRun } from "./track.ts";
 
 /** A send and a receipt that certainly belong to the same message. */
-export interface Pair {
+export interface SendReceivePair {
   /** The index of the sending run. */
   readonly from: number;
   /** The send time on the sender's clock. */
@@ -20,7 +20,7 @@ export interface Pair {
 }
 
 /** Bounds on a run's start time on the shared clock. */
-interface Bounds {
+interface OffsetBounds {
   min: number;
   max: number;
 }
@@ -29,11 +29,11 @@ interface Bounds {
  * The step times of a track on its own clock. Before format 1.2, only the first step of a record has a time. The other
  * steps are spread evenly up to the next record, excluding any pause.
  */
-export function ownTimes(track: Track): Float64Array<ArrayBuffer> {
+export function localTimes(track: Track): Float64Array<ArrayBuffer> {
   const times = track.times.finish();
   for (const { afterLast, first, isExact = false } of track.runs) {
     if (isExact) continue;
-    const tickMs = tickOf(track, times, { afterLast, first });
+    const tickMs = estimateTickMs(track, times, { afterLast, first });
     for (let from = first; from < afterLast;) {
       let [to, ticks] = [from + 1, 0];
       for (; to < afterLast && times[to] === times[from]; to++) if (isRegularTick(track, to)) ticks++;
@@ -56,7 +56,7 @@ function isRegularTick({ tags }: Track, local: number): boolean {
 }
 
 /** Estimates the node's tick interval in milliseconds. */
-function tickOf(
+function estimateTickMs(
   { tags }: Track,
   times: Float64Array,
   { afterLast, first }: Pick<TrackRun, "afterLast" | "first">,
@@ -67,19 +67,19 @@ function tickOf(
 }
 
 /** Returns the offset from each run's clock to the shared clock. `runs` lists each track's runs in order. */
-export function offsetsOf(
+export function clockOffsets(
   runs: readonly TrackRun[],
   lasts: readonly number[],
   before: readonly (number | null)[],
-  pairs: Iterable<Pair>,
+  pairs: Iterable<SendReceivePair>,
 ): readonly number[] {
   const ways = linkDelaysOf(runs.length, pairs);
   const offsets = new Array<number>(runs.length).fill(NaN);
   /** Whether each run exchanged messages with a run whose offset is known. */
   const talks = new Array<boolean>(runs.length).fill(false);
   for (let placed = 0; placed < runs.length; placed++) {
-    const next = nextRun(offsets, talks, before);
-    offsets[next] = placeOf(next, runs, lasts, before, offsets, ways[next]);
+    const next = nextRunToAlign(offsets, talks, before);
+    offsets[next] = estimateOffset(next, runs, lasts, before, offsets, ways[next]);
     for (const other of ways[next].keys()) talks[other] = true;
   }
   return offsets;
@@ -112,7 +112,7 @@ interface LinkDelay {
 }
 
 /** For each run, the delays to every run with which it exchanged messages. */
-function linkDelaysOf(count: number, pairs: Iterable<Pair>): readonly ReadonlyMap<number, LinkDelay>[] {
+function linkDelaysOf(count: number, pairs: Iterable<SendReceivePair>): readonly ReadonlyMap<number, LinkDelay>[] {
   const ways = Array.from({ length: count }, () => new Map<number, LinkDelay>());
   for (const { from, sent, to, received } of pairs) {
     const delay = received - sent;
@@ -132,7 +132,7 @@ function linkDelayTo(ways: Map<number, LinkDelay>, other: number): LinkDelay {
 }
 
 /** Picks the next run to align, preferring one that exchanged messages with an aligned run, then a successor of one. */
-function nextRun(
+function nextRunToAlign(
   offsets: readonly number[],
   talks: readonly boolean[],
   before: readonly (number | null)[],
@@ -149,7 +149,7 @@ function nextRun(
   return ready >= 0 ? ready : open;
 }
 
-function placeOf(
+function estimateOffset(
   run: number,
   runs: readonly TrackRun[],
   lasts: readonly number[],
@@ -162,20 +162,20 @@ function placeOf(
   if (previous !== null && runs[previous].run === runs[run].run && runs[previous].end === "gap") {
     return offsets[previous];
   }
-  const bounds: Bounds = { min: -Infinity, max: Infinity };
+  const bounds: OffsetBounds = { min: -Infinity, max: Infinity };
   if (previous !== null) bounds.min = offsets[previous] + lasts[previous];
   for (const [other, { back, there }] of ways) {
     if (Number.isNaN(offsets[other])) continue;
     bounds.min = Math.max(bounds.min, offsets[other] - back);
     bounds.max = Math.min(bounds.max, offsets[other] + there);
   }
-  return within(bounds, runs[run].began, runs[run].isExact ?? false);
+  return clampToBounds(bounds, runs[run].began, runs[run].isExact ?? false);
 }
 
 /**
  * Clamps the recorded start time to the bounds. Uses their midpoint if there is no such time or the bounds conflict.
  */
-function within({ min, max }: Bounds, began: number | null, isExact: boolean): number {
+function clampToBounds({ min, max }: OffsetBounds, began: number | null, isExact: boolean): number {
   const middle = Number.isFinite(min) && Number.isFinite(max) ? (min + max) / 2 : null;
   if (began === null || (middle !== null && min > max)) {
     return middle ?? (Number.isFinite(min) ? min : Number.isFinite(max) ? max : 0);

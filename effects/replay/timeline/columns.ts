@@ -6,13 +6,13 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { MARKS, type TimelineColumns, type TimelineEvidence } from "./timeline.ts";
 import type { NodeUptime } from "./node_uptime.ts";
-import type { Ordered } from "./order.ts";
+import type { StepOrder } from "./order.ts";
 import type { Track } from "./track.ts";
 
 export function columnsOf(
   { uptime, ordered, timed, tracks }: {
     readonly tracks: readonly Track[];
-    readonly ordered: Ordered;
+    readonly ordered: StepOrder;
     readonly uptime: NodeUptime;
     readonly timed: boolean;
   },
@@ -45,7 +45,7 @@ export function columnsOf(
 /** Builds the columns that diagnosis needs. */
 export function evidenceOf(
   tracks: readonly Track[],
-  { fates: { bases, received, sent }, local, track }: Ordered,
+  { fates: { bases, received, sent }, local, track }: StepOrder,
 ): TimelineEvidence {
   const [from, unapplied] = [new Int32Array(track.length), new Int32Array(track.length)];
   for (let i = 0; i < track.length; i++) {
@@ -63,7 +63,7 @@ export function evidenceOf(
 /** Marks the steps that sent a message known not to have been received. */
 function markLost(
   marks: Uint8Array,
-  { fates, numbers }: Ordered,
+  { fates, numbers }: StepOrder,
   tracks: readonly Track[],
   uptime: NodeUptime,
 ): void {

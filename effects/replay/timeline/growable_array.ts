@@ -4,10 +4,10 @@
  * @module
  */
 
-type Numbers = Uint8Array<ArrayBuffer> | Int32Array<ArrayBuffer> | Float64Array<ArrayBuffer>;
+type NumericArray = Uint8Array<ArrayBuffer> | Int32Array<ArrayBuffer> | Float64Array<ArrayBuffer>;
 
 /** A typed array that doubles its capacity when full. */
-export class GrowableArray<A extends Numbers> {
+export class GrowableArray<A extends NumericArray> {
   length = 0;
   #array: A;
   readonly #make: (length: number) => A;
@@ -39,19 +39,19 @@ export class GrowableArray<A extends Numbers> {
   }
 }
 
-export type GrowingBytes = GrowableArray<Uint8Array<ArrayBuffer>>;
+export type GrowableBytes = GrowableArray<Uint8Array<ArrayBuffer>>;
 /** 32-bit integers. */
-export type GrowingWords = GrowableArray<Int32Array<ArrayBuffer>>;
-export type GrowingNumbers = GrowableArray<Float64Array<ArrayBuffer>>;
+export type GrowableWords = GrowableArray<Int32Array<ArrayBuffer>>;
+export type GrowableNumbers = GrowableArray<Float64Array<ArrayBuffer>>;
 
-export function growingBytes(): GrowingBytes {
+export function growableBytes(): GrowableBytes {
   return new GrowableArray((length) => new Uint8Array(length));
 }
 
-export function growingWords(): GrowingWords {
+export function growableWords(): GrowableWords {
   return new GrowableArray((length) => new Int32Array(length));
 }
 
-export function growingNumbers(): GrowingNumbers {
+export function growableNumbers(): GrowableNumbers {
   return new GrowableArray((length) => new Float64Array(length));
 }

@@ -25,7 +25,7 @@ export function sequenceDiagram(timeline: Timeline, range: DiagramRange = {}): r
   const lines: string[] = [];
   for (let number = from; number <= Math.min(to, timeline.length); number++) {
     const step = timeline.step(number);
-    lines.push(...arrival(timeline, step, unrecorded), ...visibleEffects(step), ...departures(timeline, step, to));
+    lines.push(...drawInput(timeline, step, unrecorded), ...drawEffects(step), ...drawUnreceived(timeline, step, to));
   }
   const participants = [...timeline.nodes, ...unrecorded].sort((a, b) => a - b).map((id) => {
     return `participant n${id} as node ${id}${unrecorded.has(id) ? " (no recording)" : ""}`;
@@ -34,12 +34,14 @@ export function sequenceDiagram(timeline: Timeline, range: DiagramRange = {}): r
 }
 
 /** Draws a step's input: an arrow for a peer message, or a note for a host request. */
-function arrival(timeline: Timeline, step: TimelineStep, unrecorded: Set<NodeId>): readonly string[] {
+function drawInput(timeline: Timeline, step: TimelineStep, unrecorded: Set<NodeId>): readonly string[] {
   const { message, node, number } = step;
   if (isFromPeer(message)) {
     const { from } = message;
     if (!timeline.nodes.includes(from)) unrecorded.add(from);
-    return [`n${from}->>n${node}: ${text(`${number}. ${words(message)}${fateOf(timeline, step)}`)}`];
+    return [
+      `n${from}->>n${node}: ${escapeMermaid(`${number}. ${messageLabel(message)}${deliverySuffix(timeline, step)}`)}`,
+    ];
   }
   switch (message.type) {
     case "Propose":
@@ -58,7 +60,7 @@ function arrival(timeline: Timeline, step: TimelineStep, unrecorded: Set<NodeId>
   }
 }
 
-function fateOf(timeline: Timeline, { cause, number }: TimelineStep): string {
+function deliverySuffix(timeline: Timeline, { cause, number }: TimelineStep): string {
   if (cause === null) return "";
   const found = timeline.step(cause).deliveries.find(({ received, duplicates }) => {
     return received === number || duplicates.includes(number);
@@ -69,7 +71,7 @@ function fateOf(timeline: Timeline, { cause, number }: TimelineStep): string {
 }
 
 /** Draws notes for role changes, applied entries, snapshots and faults. */
-function visibleEffects({ node, number, outbox }: TimelineStep): readonly string[] {
+function drawEffects({ node, number, outbox }: TimelineStep): readonly string[] {
   return outbox.flatMap((effect: Effect): readonly string[] => {
     switch (effect.type) {
       case "RoleChanged":
@@ -101,29 +103,33 @@ function visibleEffects({ node, number, outbox }: TimelineStep): readonly string
 }
 
 /** Messages that are not received, or only after the last step that is drawn. */
-function departures(timeline: Timeline, { deliveries, node, number }: TimelineStep, to: number): readonly string[] {
+function drawUnreceived(timeline: Timeline, { deliveries, node, number }: TimelineStep, to: number): readonly string[] {
   return deliveries.flatMap((delivery: Delivery): readonly string[] => {
     const { message, received } = delivery;
     if (!isFromPeer(message) || !timeline.nodes.includes(delivery.to)) return [];
     const { fate } = delivery;
     if (fate === "lost" || fate === "down") {
-      return [`n${node}-xn${delivery.to}: ${text(`${number}. ${words(message)} (${fate})`)}`];
+      return [`n${node}-xn${delivery.to}: ${escapeMermaid(`${number}. ${messageLabel(message)} (${fate})`)}`];
     }
     if (received === null || received <= to) return [];
-    return [`n${node}--)n${delivery.to}: ${text(`${number}. ${words(message)} (arrives in step ${received})`)}`];
+    return [
+      `n${node}--)n${delivery.to}: ${
+        escapeMermaid(`${number}. ${messageLabel(message)} (arrives in step ${received})`)
+      }`,
+    ];
   });
 }
 
-function words(message: Extract<Message, { readonly from: NodeId }>): string {
+function messageLabel(message: Extract<Message, { readonly from: NodeId }>): string {
   const details = detailsOf(message);
   return `${message.type}, term ${message.term}${details === "" ? "" : `: ${details}`}`;
 }
 
 function note(node: NodeId, what: string): string {
-  return `Note over n${node}: ${text(what)}`;
+  return `Note over n${node}: ${escapeMermaid(what)}`;
 }
 
 /** Escapes Mermaid syntax. */
-function text(what: string): string {
+function escapeMermaid(what: string): string {
   return what.replace(/[#;<>{}%]/g, (sign) => `#${sign.charCodeAt(0)};`).replace(/\s+/g, " ");
 }

@@ -56,7 +56,7 @@ export class MessageKeys {
         hashHeader(hasher, APPEND, message);
         hashPosition(hasher, message.prev);
         hasher.number(message.commit);
-        return places(hasher, message.entries);
+        return hashEntryPositions(hasher, message.entries);
       case "AppendResponse":
         hashHeader(hasher, APPEND_RESPONSE, message);
         hasher.number(message.index);
@@ -114,7 +114,7 @@ export class MessageKeys {
   }
 }
 
-function places(hasher: Hasher, entries: readonly Entry[]): void {
+function hashEntryPositions(hasher: Hasher, entries: readonly Entry[]): void {
   hasher.word(entries.length);
   for (let i = 0; i < entries.length; i++) {
     const { index, term, type, data } = entries[i];

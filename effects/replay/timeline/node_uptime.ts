@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import { countUpTo } from "./ascending.ts";
-import type { Ordered } from "./order.ts";
+import type { StepOrder } from "./order.ts";
 import type { Track, TrackRun } from "./track.ts";
 
 /** "unknown" means that no recording covers the moment. */
@@ -24,7 +24,7 @@ export class NodeUptime {
   /** `inOrder` means that the step order is the line order of a single file. */
   constructor(
     tracks: readonly Pick<Track, "node" | "places" | "runs">[],
-    { numbers }: Pick<Ordered, "numbers">,
+    { numbers }: Pick<StepOrder, "numbers">,
     inOrder: boolean,
   ) {
     const firstStep = Math.min(...tracks.flatMap(({ places }) => places.slice(0, 1).map(({ at }) => at)));

@@ -6,13 +6,13 @@
  */
 import type { Place } from "../recording/record.ts";
 import { lastUpTo } from "./ascending.ts";
-import { alignToMedianClock, offsetsOf, ownTimes, type Pair } from "./clocks.ts";
+import { alignToMedianClock, clockOffsets, localTimes, type SendReceivePair } from "./clocks.ts";
 import { pushTo } from "./push_to.ts";
-import { type Fates, NO_MESSAGE, Sends } from "./sends.ts";
+import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
 import { NO_KEY, type Track, type TrackRun } from "./track.ts";
 
 /** All steps in one order. */
-export interface Ordered {
+export interface StepOrder {
   /** The track of each step. */
   readonly track: Uint16Array<ArrayBuffer>;
   /** Each step's position in its track. */
@@ -26,29 +26,34 @@ export interface Ordered {
   /** The numbers of steps whose message was overtaken by a later one. */
   readonly late: ReadonlySet<number>;
   /** The delivery outcome of every message. */
-  readonly fates: Fates;
+  readonly fates: DeliveryOutcomes;
 }
 
 /** The tolerated timestamp error in milliseconds. It is larger for recordings without per-step times. */
-const SLACK = { exact: 50, coarse: 2_000 } as const;
+const TIME_TOLERANCE_MS = { exact: 50, coarse: 2_000 } as const;
 
 const NONE = -1;
 /** Larger times are Unix milliseconds. */
 const MIN_UNIX_MS = 1e11;
 
 /** Orders the steps by causality and time. `keys` is the number of distinct messages. */
-export function order(tracks: readonly Track[], keys: number): Ordered {
-  const sends = new Sends(tracks, keys);
+export function orderSteps(tracks: readonly Track[], keys: number): StepOrder {
+  const sends = new SendIndex(tracks, keys);
   const isExact = tracks.every(({ runs }) => runs.every((run) => run.isExact));
   const times = sharedTimes(tracks, sends, { isExact, keys });
-  return new Merge(tracks, sends, times, sends.matched(times, isExact ? SLACK.exact : SLACK.coarse)).run();
+  return new TrackMerger(
+    tracks,
+    sends,
+    times,
+    sends.matched(times, isExact ? TIME_TOLERANCE_MS.exact : TIME_TOLERANCE_MS.coarse),
+  ).run();
 }
 
 /** Several records of a message log can share a line, so they carry an explicit order. */
 export type OrderedPlace = Place & { readonly order?: number };
 
 /** Orders the steps by their position in a single file. */
-export function orderByPlaces(tracks: readonly Track[], keys: number): Ordered {
+export function orderByPlaces(tracks: readonly Track[], keys: number): StepOrder {
   const steps = tracks.flatMap(({ length, places, recordFirsts }, t) =>
     places.flatMap(({ at, order = at }: OrderedPlace, i) =>
       new Array((recordFirsts[i + 1] ?? length) - recordFirsts[i]).fill({ order, t })
@@ -57,12 +62,12 @@ export function orderByPlaces(tracks: readonly Track[], keys: number): Ordered {
   const sequence = Uint16Array.from(steps.sort((a, b) => a.order - b.order), ({ t }) => t);
   const positions: number[][] = tracks.map(() => []);
   sequence.forEach((t, position) => positions[t].push(position));
-  const sends = new Sends(tracks, keys);
+  const sends = new SendIndex(tracks, keys);
   const times = tracks.map(({ times }) => times.finish());
-  return new Merge(tracks, sends, times, sends.matched(positions, 0)).along(sequence);
+  return new TrackMerger(tracks, sends, times, sends.matched(positions, 0)).along(sequence);
 }
 
-interface Known {
+interface OrderOptions {
   /** The number of distinct messages. */
   readonly keys: number;
   /** Whether every step has its own time. */
@@ -70,8 +75,12 @@ interface Known {
 }
 
 /** The times of all steps on a clock that all tracks share. */
-function sharedTimes(tracks: readonly Track[], sends: Sends, known: Known): readonly Float64Array<ArrayBuffer>[] {
-  const times = tracks.map(ownTimes);
+function sharedTimes(
+  tracks: readonly Track[],
+  sends: SendIndex,
+  known: OrderOptions,
+): readonly Float64Array<ArrayBuffer>[] {
+  const times = tracks.map(localTimes);
   const runs: TrackRun[] = [];
   const before: (number | null)[] = [];
   const lasts: number[] = [];
@@ -87,7 +96,7 @@ function sharedTimes(tracks: readonly Track[], sends: Sends, known: Known): read
   const offsets = alignToMedianClock(
     runs,
     bases,
-    offsetsOf(runs, lasts, before, pairsOf(tracks, sends, { times, bases, ...known })),
+    clockOffsets(runs, lasts, before, unambiguousPairs(tracks, sends, { times, bases, ...known })),
   );
   runs.forEach((run, i) => run.aheadMs = run.began === null ? null : Math.round(run.began - offsets[i]));
   tracks.forEach((track, t) => {
@@ -105,14 +114,14 @@ function sharedTimes(tracks: readonly Track[], sends: Sends, known: Known): read
  * Yields unambiguous send/receipt pairs. Coarse timestamps need more samples, so identical messages are then paired
  * too.
  */
-function* pairsOf(
+function* unambiguousPairs(
   tracks: readonly Track[],
-  sends: Sends,
-  { bases, isExact, keys, times }: Known & {
+  sends: SendIndex,
+  { bases, isExact, keys, times }: OrderOptions & {
     readonly times: readonly Float64Array[];
     readonly bases: readonly number[];
   },
-): Generator<Pair> {
+): Generator<SendReceivePair> {
   const counts = new Int32Array(keys);
   for (const [t, track] of tracks.entries()) {
     for (const [r, { first, afterLast }] of track.runs.entries()) {
@@ -132,7 +141,7 @@ function* pairsOf(
 }
 
 /** A k-way merge of the tracks. */
-class Merge {
+class TrackMerger {
   readonly #track: Uint16Array<ArrayBuffer>;
   readonly #local: Int32Array<ArrayBuffer>;
   readonly #at: Float64Array<ArrayBuffer>;
@@ -141,14 +150,14 @@ class Merge {
   readonly #heads: number[];
   #count = 0;
   readonly #tracks: readonly Track[];
-  readonly #sends: Sends;
+  readonly #sends: SendIndex;
   readonly #times: readonly Float64Array[];
   /** For each track the message that each step received. */
   readonly #messages: readonly Int32Array[];
 
   constructor(
     tracks: readonly Track[],
-    sends: Sends,
+    sends: SendIndex,
     times: readonly Float64Array[],
     messages: readonly Int32Array[],
   ) {
@@ -164,17 +173,17 @@ class Merge {
     this.#heads = tracks.map(() => 0);
   }
 
-  run(): Ordered {
+  run(): StepOrder {
     while (this.#count < this.#track.length) this.#take(this.#next());
     return this.#ordered();
   }
 
-  along(sequence: ArrayLike<number>): Ordered {
+  along(sequence: ArrayLike<number>): StepOrder {
     while (this.#count < this.#track.length) this.#take(sequence[this.#count]);
     return this.#ordered();
   }
 
-  #ordered(): Ordered {
+  #ordered(): StepOrder {
     const [track, local, at, numbers] = [this.#track, this.#local, this.#at, this.#numbers];
     // Without wall-clock times, make times relative to the first step.
     const [first] = at;
@@ -226,7 +235,7 @@ class Merge {
   }
 
   /** Computes the delivery outcomes once all steps are numbered. */
-  #fates(): Pick<Ordered, "cause" | "fates" | "late"> {
+  #fates(): Pick<StepOrder, "cause" | "fates" | "late"> {
     const { bases, count } = this.#sends;
     const [cause, received, sent] = [new Int32Array(this.#count), new Int32Array(count), new Int32Array(count)];
     for (let message = 0; message < count; message++) {

@@ -19,18 +19,18 @@ import type {
   TimelineRun,
   TimelineStep,
 } from "./timeline.ts";
-import { OpenBlock } from "./block.ts";
+import { BlockReplayer } from "./block.ts";
 import { columnsOf, evidenceOf } from "./columns.ts";
 import { NodeUptime } from "./node_uptime.ts";
-import type { Ordered } from "./order.ts";
-import { eachSent, type PackedTrack, type Track } from "./track.ts";
+import type { StepOrder } from "./order.ts";
+import { forEachSent, type PackedTrack, type Track } from "./track.ts";
 
 /** The number of replayed blocks cached per node. */
-const OPEN_BLOCKS = 2;
+const MAX_CACHED_BLOCKS = 2;
 
 export interface TimelineParts {
   readonly tracks: readonly PackedTrack[];
-  readonly ordered: Ordered;
+  readonly ordered: StepOrder;
   readonly uptime: NodeUptime;
   readonly columns: TimelineColumns;
   readonly evidence: TimelineEvidence;
@@ -40,16 +40,16 @@ export interface TimelineParts {
 }
 
 /** A step and the block that it is in. */
-interface Located {
-  readonly block: OpenBlock;
+interface LocatedStep {
+  readonly block: BlockReplayer;
   /** The step's position in the block. */
   readonly at: number;
 }
 
 /** Assembles a timeline. `inOrder` means that the step order is the line order of a single file. */
-export function timelineOf(
+export function assembleTimeline(
   tracks: readonly Track[],
-  ordered: Ordered,
+  ordered: StepOrder,
   { inOrder, step, timed }: Pick<TimelineParts, "step" | "timed"> & { readonly inOrder: boolean },
 ): Timeline {
   const uptime = new NodeUptime(tracks, ordered, inOrder);
@@ -72,7 +72,7 @@ class PackedTimeline implements Timeline {
   readonly runs: readonly TimelineRun[];
   readonly columns: TimelineColumns;
   readonly evidence: TimelineEvidence;
-  readonly #open: OpenBlock[][];
+  readonly #open: BlockReplayer[][];
   readonly #parts: TimelineParts;
 
   constructor(parts: TimelineParts) {
@@ -136,20 +136,20 @@ class PackedTimeline implements Timeline {
     return block.after(at);
   }
 
-  #locate(position: number): Located {
+  #locate(position: number): LocatedStep {
     const { local, track } = this.#parts.ordered;
     return this.#blockAt(track[position], local[position]);
   }
 
-  #blockAt(t: number, local: number): Located {
+  #blockAt(t: number, local: number): LocatedStep {
     const open = this.#open[t];
     const found = open.find(({ block: { first, length } }) => local >= first && local < first + length);
     if (found !== undefined) return { block: found, at: local - found.block.first };
     const { step, tracks } = this.#parts;
     const { blocks } = tracks[t];
-    const block = new OpenBlock(blocks[lastUpTo(blocks.length, (i) => blocks[i].first, local)], step);
+    const block = new BlockReplayer(blocks[lastUpTo(blocks.length, (i) => blocks[i].first, local)], step);
     open.unshift(block);
-    if (open.length > OPEN_BLOCKS) open.pop();
+    if (open.length > MAX_CACHED_BLOCKS) open.pop();
     return { block, at: local - block.block.first };
   }
 
@@ -175,9 +175,9 @@ class PackedStep implements TimelineStep {
 
   readonly #parts: TimelineParts;
   readonly #position: number;
-  readonly #locate: (position: number) => Located;
+  readonly #locate: (position: number) => LocatedStep;
 
-  constructor(parts: TimelineParts, position: number, locate: (position: number) => Located) {
+  constructor(parts: TimelineParts, position: number, locate: (position: number) => LocatedStep) {
     this.#parts = parts;
     this.#position = position;
     this.#locate = locate;
@@ -210,7 +210,7 @@ class PackedStep implements TimelineStep {
     const t = track[this.#position];
     let message = bases[t] + tracks[t].sendsBefore[local[this.#position]];
     const deliveries: Delivery[] = [];
-    eachSent(this.outbox, (sent) => {
+    forEachSent(this.outbox, (sent) => {
       const received = by[message];
       const duplicates = again.get(message) ?? [];
       message++;

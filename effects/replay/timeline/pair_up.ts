@@ -25,14 +25,14 @@ const MAX_CANDIDATES = 250;
  * Matches each of `fewer` events to one of `more` events, preserving order. `delay` returns the message delay that a
  * pair of positions implies.
  */
-export function pairUp(
+export function matchByDelay(
   fewer: number,
   more: number,
   delay: (few: number, many: number) => number,
   { early, late }: Tolerance,
 ): Int32Array {
   const pairs = new Int32Array(fewer);
-  const [min, max] = rangesOf(fewer, more, delay, { early, late });
+  const [min, max] = candidateRanges(fewer, more, delay, { early, late });
   // Dynamic programming: `sums` holds the lowest total cost up to each candidate, and `isBest` marks where it improved.
   const isBest: Uint8Array[] = [];
   let sums = new Float64Array(0);
@@ -58,7 +58,7 @@ export function pairUp(
 }
 
 /** The range of candidates among `more` for each of `fewer`. */
-function rangesOf(
+function candidateRanges(
   fewer: number,
   more: number,
   delay: (few: number, many: number) => number,

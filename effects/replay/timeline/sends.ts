@@ -5,14 +5,14 @@
  * @module
  */
 import { lastUpTo } from "./ascending.ts";
-import { pairUp } from "./pair_up.ts";
+import { matchByDelay } from "./pair_up.ts";
 import { NO_KEY, type Track } from "./track.ts";
 
 /** Marks a receipt with no recorded send. */
 export const NO_MESSAGE: number = -1;
 
 /** Delivery outcomes by message number. The types are numbered from 0, track by track. */
-export interface Fates {
+export interface DeliveryOutcomes {
   /** The receiving step of each message, or 0. */
   readonly received: Int32Array<ArrayBuffer>;
   /** The sending step of each message. */
@@ -24,21 +24,21 @@ export interface Fates {
 }
 
 /** Items grouped by key, in insertion order within each group. */
-interface ByKey {
+interface KeyGroups {
   readonly items: Int32Array<ArrayBuffer>;
   /** The offset of each key's group in `items`. */
   readonly begins: Int32Array<ArrayBuffer>;
 }
 
 /** All messages that were sent. */
-export class Sends {
+export class SendIndex {
   /** The number of each track's first message. */
   readonly bases: readonly number[];
   readonly count: number;
   readonly #tracks: readonly Track[];
   readonly #keys: number;
-  readonly #byKey: ByKey;
-  readonly #receipts: ByKey;
+  readonly #byKey: KeyGroups;
+  readonly #receipts: KeyGroups;
   /** For each message the position of the step that sent it in its track. */
   readonly #locals: Int32Array<ArrayBuffer>;
 
@@ -46,10 +46,10 @@ export class Sends {
   constructor(tracks: readonly Track[], keys: number) {
     this.#tracks = tracks;
     this.#keys = keys;
-    this.bases = basesOf(tracks.map(({ sends }) => sends.length));
+    this.bases = startOffsets(tracks.map(({ sends }) => sends.length));
     this.count = tracks.reduce((sum, { sends }) => sum + sends.length, 0);
-    this.#byKey = byKey(tracks.map(({ sends }) => sends), keys);
-    this.#receipts = byKey(tracks.map(({ receives }) => receives), keys);
+    this.#byKey = groupByKey(tracks.map(({ sends }) => sends), keys);
+    this.#receipts = groupByKey(tracks.map(({ receives }) => receives), keys);
     this.#locals = new Int32Array(this.count);
     tracks.forEach(({ length, sends, sendsBefore }, t) => {
       for (let local = 0; local < length; local++) {
@@ -73,7 +73,7 @@ export class Sends {
 
   /** The track that sent a message. */
   trackOf(message: number): number {
-    return trackIn(this.bases, message);
+    return trackOfItem(this.bases, message);
   }
 
   /** The position of the step that sent a message in its track. */
@@ -84,14 +84,14 @@ export class Sends {
   /** For each track, the message that each step received. `slack` is the tolerated error of the step `times`. */
   matched(times: readonly ArrayLike<number>[], slack: number): readonly Int32Array<ArrayBuffer>[] {
     const matches = this.#tracks.map(({ length }) => new Int32Array(length).fill(NO_MESSAGE));
-    const steps = basesOf(this.#tracks.map(({ length }) => length));
+    const steps = startOffsets(this.#tracks.map(({ length }) => length));
     const sends = this.#byKey;
     const receipts = this.#receipts;
     for (let key = 0; key < this.#keys; key++) {
       const [from, first] = [sends.begins[key], receipts.begins[key]];
       const [sent, received] = [sends.begins[key + 1] - from, receipts.begins[key + 1] - first];
       if (sent === 0 || received === 0) continue;
-      const track = trackIn(steps, receipts.items[first]);
+      const track = trackOfItem(steps, receipts.items[first]);
       const local = (receipt: number): number => receipts.items[first + receipt] - steps[track];
       const sender = this.trackOf(sends.items[from]);
       const sentAt = (message: number): number => this.#locals[sends.items[from + message]];
@@ -124,8 +124,8 @@ export class Sends {
         continue;
       }
       const pairs = sent < received
-        ? pairUp(sent, received, delay, { early, late: LATE_MS })
-        : pairUp(received, sent, (receipt, message) => delay(message, receipt), { early, late: LATE_MS });
+        ? matchByDelay(sent, received, delay, { early, late: LATE_MS })
+        : matchByDelay(received, sent, (receipt, message) => delay(message, receipt), { early, late: LATE_MS });
       for (let receipt = 0, pair = 0, last = -1; receipt < received; receipt++) {
         const next = sent > received ? pairs[receipt] : pair < sent && pairs[pair] === receipt ? pair++ : last;
         // A receipt long before the matched send is a duplicate of the previous message.
@@ -140,19 +140,19 @@ export class Sends {
 /** The delay above which a message counts as lost, if another send can explain the receipt. */
 const LATE_MS = 10_000;
 
-function basesOf(lengths: readonly number[]): readonly number[] {
+function startOffsets(lengths: readonly number[]): readonly number[] {
   let count = 0;
   return lengths.map((length) => (count += length) - length);
 }
 
-function trackIn(bases: readonly number[], item: number): number {
+function trackOfItem(bases: readonly number[], item: number): number {
   let track = bases.length - 1;
   while (bases[track] > item) track--;
   return track;
 }
 
 /** Groups items by key with a counting sort. Items are numbered across all lists. */
-function byKey(lists: readonly { readonly length: number; at(index: number): number }[], keys: number): ByKey {
+function groupByKey(lists: readonly { readonly length: number; at(index: number): number }[], keys: number): KeyGroups {
   const begins = new Int32Array(keys + 1);
   let count = 0;
   for (const list of lists) {

@@ -15,12 +15,12 @@ import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { MARKS, type RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
 import {
-  type GrowingBytes,
-  growingBytes,
-  type GrowingNumbers,
-  growingNumbers,
-  type GrowingWords,
-  growingWords,
+  type GrowableBytes,
+  growableBytes,
+  type GrowableNumbers,
+  growableNumbers,
+  type GrowableWords,
+  growableWords,
 } from "./growable_array.ts";
 import type { MessageKeys } from "./message_keys.ts";
 
@@ -77,31 +77,31 @@ export class Track {
   readonly blocks: Block[] = [];
   readonly runs: TrackRun[] = [];
   /** For each step the key of the message that it received. */
-  readonly receives: GrowingWords = growingWords();
+  readonly receives: GrowableWords = growableWords();
   /** For each step, the peer that sent its message; 0 for local input. */
-  readonly senders: GrowingWords = growingWords();
+  readonly senders: GrowableWords = growableWords();
   /** The number of unapplied log entries after each step. */
-  readonly unapplied: GrowingWords = growingWords();
+  readonly unapplied: GrowableWords = growableWords();
   /** For each step the tag of its message. */
-  readonly tags: GrowingBytes = growingBytes();
+  readonly tags: GrowableBytes = growableBytes();
   /** For each step the role after it, from 0 to 3. */
-  readonly roles: GrowingBytes = growingBytes();
+  readonly roles: GrowableBytes = growableBytes();
   /** For each step, a bit set of {@linkcode MARKS}. */
-  readonly marks: GrowingBytes = growingBytes();
+  readonly marks: GrowableBytes = growableBytes();
   /** For each step the term after it. */
-  readonly terms: GrowingNumbers = growingNumbers();
+  readonly terms: GrowableNumbers = growableNumbers();
   /** For each step the commit index after it. */
-  readonly commits: GrowingNumbers = growingNumbers();
+  readonly commits: GrowableNumbers = growableNumbers();
   /** The recorded time of each step. */
-  readonly times: GrowingNumbers = growingNumbers();
+  readonly times: GrowableNumbers = growableNumbers();
   /** For each step, the number of messages sent before it. */
-  readonly sendsBefore: GrowingWords = growingWords();
+  readonly sendsBefore: GrowableWords = growableWords();
   /** The key of each sent message. */
-  readonly sends: GrowingWords = growingWords();
+  readonly sends: GrowableWords = growableWords();
   /** The receiver of each sent message; 0 for `Persisted`. */
-  readonly receivers: GrowingWords = growingWords();
+  readonly receivers: GrowableWords = growableWords();
   /** 1 for each sent message that was held until a disk write completed. */
-  readonly waits: GrowingBytes = growingBytes();
+  readonly waits: GrowableBytes = growableBytes();
   /** The track position of each record's first step. */
   readonly recordFirsts: number[] = [];
   /** The file position of each record. */
@@ -153,7 +153,7 @@ export class Track {
     this.#writer.add(message);
     this.receives.push(isSent(message) ? this.#keys.of(message, this.node) : NO_KEY);
     this.sendsBefore.push(this.sends.length);
-    eachSent(outbox, (sent, waits) => {
+    forEachSent(outbox, (sent, waits) => {
       this.sends.push(this.#keys.of(sent, this.node));
       this.receivers.push("to" in sent ? sent.to : 0);
       this.waits.push(waits ? 1 : 0);
@@ -189,7 +189,7 @@ export class Track {
  * Calls `take` for every message in an outbox, including those to the node itself. `waits` is true for messages that
  * are held until a disk write completes.
  */
-export function eachSent(outbox: Outbox, take: (message: PeerMessage | Persisted, waits: boolean) => void): void {
+export function forEachSent(outbox: Outbox, take: (message: PeerMessage | Persisted, waits: boolean) => void): void {
   for (let i = 0; i < outbox.length; i++) {
     const effect = outbox[i];
     if (effect.type === "Send") take(effect.message, false);

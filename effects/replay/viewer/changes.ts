@@ -12,7 +12,7 @@ import { describeConfiguration, many, position, positions, roleInWords } from ".
 /** Labelled fields, each with a function that formats its value. */
 type Fields<Of> = readonly (readonly [name: string, value: (of: Of) => string | number])[];
 
-const NODE: Fields<Node> = [
+const NODE_FIELDS: Fields<Node> = [
   ["role", ({ role }) => roleInWords(role)],
   ["term", ({ term }) => term],
   ["vote", ({ vote }) => orNone(vote)],
@@ -28,7 +28,7 @@ const NODE: Fields<Node> = [
   ["reads that wait for the first commit of the term", ({ heldReads }) => heldReads.length],
 ];
 
-const LEADER: Fields<Leader["own"]> = [
+const LEADER_FIELDS: Fields<Leader["own"]> = [
   ["heartbeat timer", ({ heartbeatElapsed }) => many(heartbeatElapsed, "tick")],
   ["transfer target", ({ transfer }) => O.isSome(transfer) ? transfer.value.transferee : "nobody"],
   ["not applied yet", ({ uncommittedSize }) => many(uncommittedSize, "byte")],
@@ -36,7 +36,7 @@ const LEADER: Fields<Leader["own"]> = [
   ["reads confirmed", ({ reads }) => reads.confirmed],
 ];
 
-const MEMBER: Fields<Progress> = [
+const PROGRESS_FIELDS: Fields<Progress> = [
   ["match", ({ match }) => match],
   ["next", ({ next }) => next],
   ["commit index sent", ({ sentCommit }) => sentCommit],
@@ -54,20 +54,22 @@ const MODE_LABELS: Readonly<Record<Progress["state"], string>> = {
 /** One line per changed field. Role-specific fields are compared only if the role is unchanged. */
 export function describeChanges(before: Node, after: Node): readonly string[] {
   const lines = before.log === after.log ? [] : [describeLogChange(before.log, after.log)];
-  lines.push(...changed(NODE, before, after));
+  lines.push(...describeChangedFields(NODE_FIELDS, before, after));
   if (before.role === "leader" && after.role === "leader") {
-    lines.push(...changed(LEADER, before.own, after.own));
+    lines.push(...describeChangedFields(LEADER_FIELDS, before.own, after.own));
     after.own.progress.forEach((progress, i) => {
       const id = after.configuration.members[i];
       const was = before.own.progress[before.configuration.members.indexOf(id)];
-      if (was !== undefined) lines.push(...changed(MEMBER, was, progress).map((line) => `node ${id}, ${line}`));
+      if (was !== undefined) {
+        lines.push(...describeChangedFields(PROGRESS_FIELDS, was, progress).map((line) => `node ${id}, ${line}`));
+      }
     });
   }
   const votes = votesOf(after).slice(before.role === after.role ? votesOf(before).length : 0);
   return [...lines, ...votes.map(({ from, granted }) => `node ${from} votes ${granted ? "for" : "against"} it`)];
 }
 
-function changed<Of>(fields: Fields<Of>, before: Of, after: Of): readonly string[] {
+function describeChangedFields<Of>(fields: Fields<Of>, before: Of, after: Of): readonly string[] {
   return fields.flatMap(([name, value]) => {
     const [was, is] = [value(before), value(after)];
     return was === is ? [] : [`${name}: ${was} → ${is}`];

@@ -40,11 +40,11 @@ function* eventsOfRuns({ runs }: Timeline): Generator<TimelineEvent> {
   for (const [i, { end, first, last, leftOut, node }] of runs.entries()) {
     if (first === 0) continue;
     const isLast = !runs.some((run, j) => j > i && run.node === node && run.first > 0);
-    if (seen.has(node)) yield once("stops", first, `Node ${node} restarts`);
+    if (seen.has(node)) yield singleEvent("stops", first, `Node ${node} restarts`);
     seen.add(node);
-    if (end === "closed") yield once("stops", last, `Node ${node} is shut down`);
-    else if (end === "gap") yield once("stops", last, `${many(leftOut, "step")} of node ${node} not recorded`);
-    else if (!isLast) yield once("stops", last, `Node ${node} crashes`);
+    if (end === "closed") yield singleEvent("stops", last, `Node ${node} is shut down`);
+    else if (end === "gap") yield singleEvent("stops", last, `${many(leftOut, "step")} of node ${node} not recorded`);
+    else if (!isLast) yield singleEvent("stops", last, `Node ${node} crashes`);
   }
 }
 
@@ -59,20 +59,20 @@ function* eventsOfSteps(timeline: Timeline): Generator<TimelineEvent> {
     if (columns.message[number - 1] === TIMEOUT_NOW) {
       const cause = columns.cause[number - 1];
       const by = cause === 0 ? "The leader" : `Leader ${nodes[columns.node[cause - 1]]}`;
-      yield once("handovers", number, `${by} transfers leadership to node ${node}`);
+      yield singleEvent("handovers", number, `${by} transfers leadership to node ${node}`);
     }
     if (role !== roles[lane]) {
       const from = starts.has(number) ? FOLLOWER : roles[lane];
-      const text = roleInWords(from, role, columns.term[number - 1]);
-      if (text !== null) yield once("elections", number, `Node ${node} ${text}`);
+      const text = describeRoleEvent(from, role, columns.term[number - 1]);
+      if (text !== null) yield singleEvent("elections", number, `Node ${node} ${text}`);
       roles[lane] = role;
     }
-    if ((marks & MARKS.fault) !== 0) yield once("refusals", number, `Node ${node} refuses an input`);
-    if ((marks & MARKS.rejected) !== 0) yield once("refusals", number, `Node ${node} rejects a request`);
+    if ((marks & MARKS.fault) !== 0) yield singleEvent("refusals", number, `Node ${node} refuses an input`);
+    if ((marks & MARKS.rejected) !== 0) yield singleEvent("refusals", number, `Node ${node} rejects a request`);
     if ((marks & MARKS.configuration) !== 0 && changesMembers(timeline, number)) {
-      yield once("members", number, `Members change on node ${node}`);
+      yield singleEvent("members", number, `Members change on node ${node}`);
     }
-    if ((marks & MARKS.snapshot) !== 0) yield once("snapshots", number, `Snapshot on node ${node}`);
+    if ((marks & MARKS.snapshot) !== 0) yield singleEvent("snapshots", number, `Snapshot on node ${node}`);
   }
 }
 
@@ -84,12 +84,12 @@ function changesMembers(timeline: Timeline, number: number): boolean {
 
 const TIMEOUT_NOW = MESSAGE_TYPES.code("TimeoutNow");
 
-function once(kind: EventKind, number: number, text: string): TimelineEvent {
+function singleEvent(kind: EventKind, number: number, text: string): TimelineEvent {
   return { kind, number, text, times: 1 };
 }
 
 /** Describes a role change. Returns null for later phases of a campaign that is already listed. */
-function roleInWords(from: number, to: number, term: number): string | null {
+function describeRoleEvent(from: number, to: number, term: number): string | null {
   if (to === LEADER) return `leads term ${term}`;
   if (to === FOLLOWER) return from === LEADER ? "steps down" : null;
   return from === FOLLOWER ? "asks for votes" : null;

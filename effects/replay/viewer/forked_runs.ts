@@ -39,7 +39,7 @@ export function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): Forke
       const known = again.has(step.node) ? undefined : newest.get(step.node);
       const number = at + positions.length + 1;
       const growing = known ??
-        begin(base, number, step, again.get(step.node) ?? null, newest.get(step.node)?.begun.run);
+        beginRun(base, number, step, again.get(step.node) ?? null, newest.get(step.node)?.begun.run);
       if (known === undefined) all.push(growing);
       newest.set(step.node, growing);
       again.delete(step.node);
@@ -61,7 +61,7 @@ function stepsUpTo(base: Timeline, run: TimelineRun, at: number): number {
 }
 
 /** Starts the run of a restarted node. It inherits its ending from the node's last recorded run. */
-function begin(base: Timeline, number: number, first: ForkedStep, start: ForkedStep | null, before = 0): OpenRun {
+function beginRun(base: Timeline, number: number, first: ForkedStep, start: ForkedStep | null, before = 0): OpenRun {
   const { after: state, outbox } = start ?? { after: first.before, outbox: [] };
   const place = { file: "fork", at: number, unit: "line" } as const;
   const begun = { node: first.node, run: before + 1, before: 0, first: number, state, outbox, leftOut: 0, place };

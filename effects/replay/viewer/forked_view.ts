@@ -8,7 +8,7 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { ForkedStep, ForkedTimeline } from "../fork/fork_timeline.ts";
-import { keyOf } from "../fork/forked_node.ts";
+import { messageKey } from "../fork/forked_node.ts";
 import { type ForkedRuns, forkedRuns } from "./forked_runs.ts";
 import {
   type Delivery,
@@ -18,7 +18,7 @@ import {
   type TimelineRun,
   type TimelineStep,
 } from "../timeline/timeline.ts";
-import { eachSent, marksOf } from "../timeline/track.ts";
+import { forEachSent, marksOf } from "../timeline/track.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 
@@ -64,7 +64,7 @@ export class ForkedView implements Timeline {
     const { message, node, outbox } = this.#added(number);
     const cause = this.#causes[number - this.#at - 1];
     const deliveries: Delivery[] = [];
-    eachSent(outbox, (sent) => {
+    forEachSent(outbox, (sent) => {
       if (sent.type === "Persisted") return;
       const received = this.#received.get(`${number} ${deliveries.length}`) ?? null;
       const fate = received !== null ? "received" : this.nodes.includes(sent.to) ? "lost" : "unknown";
@@ -142,9 +142,9 @@ export class ForkedView implements Timeline {
       if (step.message.type === "Persisted") causes[i] = this.#causeNow(step) ?? 0;
       else if (wasSent(step.message)) causes[i] = this.#causeOf(step, step.message, number, sent);
       let nth = 0;
-      eachSent(step.outbox, (message) => {
+      forEachSent(step.outbox, (message) => {
         if (message.type === "Persisted") return;
-        const key = keyOf(message);
+        const key = messageKey(message);
         const places = sent.get(key) ?? [];
         if (places.length === 0) sent.set(key, places);
         places.push(`${number} ${nth++}`);
@@ -157,7 +157,7 @@ export class ForkedView implements Timeline {
   #causeOf(step: AddedStep, message: PeerMessage, number: number, sent: ReadonlyMap<string, string[]>): number {
     const now = this.#causeNow(step);
     if (now !== null && now <= this.#at) return now;
-    const open = sent.get(keyOf(message))?.filter((place) => !this.#received.has(place)) ?? [];
+    const open = sent.get(messageKey(message))?.filter((place) => !this.#received.has(place)) ?? [];
     const place = open.find((place) => senderOf(place) === now) ?? open[0];
     if (place === undefined) return 0;
     this.#received.set(place, number);
@@ -174,7 +174,7 @@ export class ForkedView implements Timeline {
   /** Whether the step sends a message that a recorded node never receives. */
   #losesMessage(number: number, outbox: Outbox): boolean {
     let [nth, lost] = [0, false];
-    eachSent(outbox, (message) => {
+    forEachSent(outbox, (message) => {
       if (message.type === "Persisted") return;
       if (!this.#received.has(`${number} ${nth++}`) && this.nodes.includes(message.to)) lost = true;
     });
@@ -185,14 +185,14 @@ export class ForkedView implements Timeline {
     const { columns } = this.#base;
     const [at, length] = [this.#at, this.length];
     const drawn = {
-      node: grown(columns.node, new Uint16Array(length), at),
-      message: grown(columns.message, new Uint8Array(length), at),
-      cause: grown(columns.cause, new Int32Array(length), at),
-      at: grown(columns.at, new Float64Array(length), at),
-      role: grown(columns.role, new Uint8Array(length), at),
-      term: grown(columns.term, new Float64Array(length), at),
-      commit: grown(columns.commit, new Float64Array(length), at),
-      marks: grown(columns.marks, new Uint8Array(length), at),
+      node: copyPrefix(columns.node, new Uint16Array(length), at),
+      message: copyPrefix(columns.message, new Uint8Array(length), at),
+      cause: copyPrefix(columns.cause, new Int32Array(length), at),
+      at: copyPrefix(columns.at, new Float64Array(length), at),
+      role: copyPrefix(columns.role, new Uint8Array(length), at),
+      term: copyPrefix(columns.term, new Float64Array(length), at),
+      commit: copyPrefix(columns.commit, new Float64Array(length), at),
+      marks: copyPrefix(columns.marks, new Uint8Array(length), at),
     };
     this.#steps.forEach(({ after, before, message, node, outbox, recorded }, i) => {
       const to = at + i;
@@ -223,7 +223,7 @@ function hasMessage(step: ForkedStep): step is AddedStep {
   return step.message !== null;
 }
 
-function grown<A extends { set(from: A): void; subarray(from: number, to: number): A }>(
+function copyPrefix<A extends { set(from: A): void; subarray(from: number, to: number): A }>(
   from: A,
   into: A,
   at: number,

@@ -16,7 +16,7 @@ import type { Delivery, Fate, Timeline, TimelineStep } from "../timeline/timelin
 import { describeConfiguration, describeEffect, describeMessage, describeReason } from "../timeline/describe.ts";
 
 /** A described step and the cluster after it. It is plain data, so that the worker can post it to the page. */
-export interface Moment {
+export interface StepDetails {
   /** The number of the step. */
   readonly number: number;
   /** The node that took it. */
@@ -40,7 +40,7 @@ export interface Moment {
   /** One line per effect. */
   readonly effects: readonly string[];
   /** The outcomes of the messages that the step sent. */
-  readonly deliveries: readonly Sent[];
+  readonly deliveries: readonly SentMessageView[];
   /** Which entries of the logs are shown. */
   readonly window: LogWindow;
   /** Every node after the step. */
@@ -48,7 +48,7 @@ export interface Moment {
 }
 
 /** A message that was sent. */
-export interface Sent {
+export interface SentMessageView {
   readonly what: string;
   readonly to: NodeId;
   readonly fate: Fate;
@@ -115,10 +115,10 @@ export function logWindow(nodes: Iterable<Node>, max: number): LogWindow {
 }
 
 /** The step `number` of `timeline`, with up to `entries` entries of each log. */
-export function momentOf(timeline: Timeline, number: number, entries: number): Moment {
+export function stepDetails(timeline: Timeline, number: number, entries: number): StepDetails {
   const states = timeline.state(number);
   const window = logWindow(states.values(), entries);
-  if (number === 0) return beginning(states, window);
+  if (number === 0) return initialDetails(states, window);
   const step = timeline.step(number);
   const [before, after] = [timeline.before(number), timeline.after(number)];
   const changed = changedFields(before, after);
@@ -130,15 +130,15 @@ export function momentOf(timeline: Timeline, number: number, entries: number): M
     step: step.step,
     at: step.at,
     input: describeMessage(step.message),
-    contents: contentsOf(step.message),
+    contents: describeEntries(step.message),
     cause: step.cause,
     reason: reasonOf(step),
     changes: describeChanges(before, after),
     effects: step.outbox.map(describeEffect),
-    deliveries: step.deliveries.map((delivery) => sentOf(step.node, delivery)),
+    deliveries: step.deliveries.map((delivery) => sentMessageViews(step.node, delivery)),
     window,
     nodes: [...states.values()].map((node) => ({
-      ...node.id === step.node ? viewOf(node, window, changed, marked) : viewOf(node, window),
+      ...node.id === step.node ? nodeView(node, window, changed, marked) : nodeView(node, window),
       running: isRunning(timeline, node.id, number),
     })),
   };
@@ -147,7 +147,7 @@ export function momentOf(timeline: Timeline, number: number, entries: number): M
 /** The maximum number of entries described per message, and of characters per entry. */
 const [MAX_ENTRIES, MAX_CHARS] = [3, 100];
 
-function contentsOf(message: Message): readonly string[] {
+function describeEntries(message: Message): readonly string[] {
   if (!("entries" in message)) return [];
   const { entries } = message;
   const lines = entries.slice(0, MAX_ENTRIES).map((entry) => describeEntry(entry))
@@ -156,7 +156,7 @@ function contentsOf(message: Message): readonly string[] {
 }
 
 /** Self-addressed reports may arrive in any order, so they never count as late. */
-function sentOf(node: NodeId, { fate, message, received, to }: Delivery): Sent {
+function sentMessageViews(node: NodeId, { fate, message, received, to }: Delivery): SentMessageView {
   return { what: describeMessage(message), to, fate: fate === "late" && to === node ? "received" : fate, received };
 }
 
@@ -167,7 +167,7 @@ function isRunning({ runs }: Timeline, node: NodeId, number: number): boolean {
   return at < 0 || number <= own[at].last || (own[at].end !== "closed" && at === own.length - 1);
 }
 
-function beginning(states: ReadonlyMap<NodeId, Node>, window: LogWindow): Moment {
+function initialDetails(states: ReadonlyMap<NodeId, Node>, window: LogWindow): StepDetails {
   return {
     number: 0,
     node: 0,
@@ -182,11 +182,11 @@ function beginning(states: ReadonlyMap<NodeId, Node>, window: LogWindow): Moment
     effects: [],
     deliveries: [],
     window,
-    nodes: [...states.values()].map((node) => viewOf(node, window)),
+    nodes: [...states.values()].map((node) => nodeView(node, window)),
   };
 }
 
-function viewOf(
+function nodeView(
   node: Node,
   window: LogWindow,
   changed: readonly string[] = [],
@@ -195,7 +195,7 @@ function viewOf(
   const log: number[] = [];
   const special: Record<number, string> = {};
   for (let index = window.from; index < window.from + window.count; index++) {
-    const term = termIn(node.log, index);
+    const term = termAtIndex(node.log, index);
     log.push(term);
     if (term > 0 && node.log.at(index).type !== "normal") special[index] = node.log.at(index).type;
   }
@@ -230,7 +230,7 @@ function progressView(id: NodeId, { match, next, state }: Progress): ProgressVie
 const FIELDS = ["role", "term", "vote", "lead", "commit", "applied", "stable", "log", "configuration"] as const;
 
 /** The term of the entry at `index`; 0 if the log does not hold it. */
-function termIn(log: Log, index: number): number {
+function termAtIndex(log: Log, index: number): number {
   return index >= log.first && index <= log.last.index ? log.termAt(index) : 0;
 }
 
@@ -238,7 +238,7 @@ function markedEntries(before: Node, after: Node, { count, from }: LogWindow): r
   return Array.from({ length: count }, (_, i) => from + i).filter((index) => {
     if (index > before.commit && index <= after.commit) return true;
     // Compaction does not count as a change to an entry.
-    return index > after.log.snapshot.index && termIn(before.log, index) !== termIn(after.log, index);
+    return index > after.log.snapshot.index && termAtIndex(before.log, index) !== termAtIndex(after.log, index);
   });
 }
 

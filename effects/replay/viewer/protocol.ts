@@ -7,8 +7,8 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { RunEnd, TimelineColumns } from "../timeline/timeline.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 import type { TimelineEvent } from "./events.ts";
-import type { Moment } from "./moment.ts";
-import type { Safety, Verdict } from "./verdict.ts";
+import type { StepDetails } from "./moment.ts";
+import type { Diagnosis, LinkedSafetyReport } from "./verdict.ts";
 
 /** A recording that the server has. */
 export interface SourceInfo extends Omit<FoundRecording, "files"> {
@@ -68,7 +68,7 @@ export interface RunSpan {
 }
 
 /** A timeline that can be shown. */
-export interface Branch extends Verdict {
+export interface Branch extends Diagnosis {
   /** The branch number. 0 is the recorded timeline. */
   readonly branch: number;
   readonly name: string;
@@ -82,16 +82,16 @@ export interface Branch extends Verdict {
   /** The first step that differs from the parent branch, or 0 without a parent. */
   readonly differsFrom: number;
   /** Null except for the recorded branch of a message log. */
-  readonly safety: Safety | null;
+  readonly safety: LinkedSafetyReport | null;
 }
 
 /** The worker's response to a request. */
-export type Answer =
+export type WorkerResponse =
   /** The page is hosted as static files, so there are no recordings. */
   | { readonly type: "static" }
   | { readonly type: "cancelled" }
   | { readonly type: "opened"; readonly branch: Branch; readonly live: boolean; readonly complete: boolean }
-  | { readonly type: "moment"; readonly moment: Moment }
+  | { readonly type: "moment"; readonly moment: StepDetails }
   | { readonly type: "found"; readonly number: number | null; readonly problem: string | null }
   | { readonly type: "failed"; readonly message: string };
 
@@ -110,5 +110,5 @@ export interface RequestEnvelope {
 
 /** A response or a notification. */
 export type FromWorker =
-  | { readonly id: number; readonly answer: Answer }
+  | { readonly id: number; readonly answer: WorkerResponse }
   | { readonly id: null; readonly news: WorkerEvent };

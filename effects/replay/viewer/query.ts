@@ -28,14 +28,14 @@ export interface Query {
   readonly key: string | null;
 }
 
-const NOTHING: Query = {
+const EMPTY_QUERY: Query = {
   ...{ node: null, term: null, index: null, ticket: null, message: null, marks: 0, step: null, key: null },
 };
 
 /** Keywords that take a number. */
-const NUMBERED: readonly string[] = ["node", "term", "index", "ticket", "step"];
+const NUMERIC_KEYWORDS: readonly string[] = ["node", "term", "index", "ticket", "step"];
 
-const NAMES: ReadonlyMap<string, number> = new Map(Object.entries({
+const MARK_KEYWORDS: ReadonlyMap<string, number> = new Map(Object.entries({
   election: MARKS.role,
   role: MARKS.role,
   leader: MARKS.role,
@@ -51,28 +51,30 @@ const NAMES: ReadonlyMap<string, number> = new Map(Object.entries({
 /** Parses a query or returns an error message. A single unrecognized word is treated as a key. */
 export function parseQuery(text: string): Either<string, Query> {
   const key = /^\s*(?:--)?key[\s:=]+(.+)$/i.exec(text)?.[1];
-  if (key !== undefined) return E.right({ ...NOTHING, key: key.trim() });
+  if (key !== undefined) return E.right({ ...EMPTY_QUERY, key: key.trim() });
   const own = /^\s*(?:--)?step[\s:=]+(\d+):(\d+)\s*$/i.exec(text);
-  if (own !== null) return E.right({ ...NOTHING, node: Number(own[1]), step: Number(own[2]) });
+  if (own !== null) return E.right({ ...EMPTY_QUERY, node: Number(own[1]), step: Number(own[2]) });
   const words = text.trim().split(/[\s:=#,]+/).filter((word) => word !== "").map((word) => word.replace(/^--/, ""));
   if (words.length === 0) return E.left(`Type for example "key a", "00:46:16", "term 3", "node 2 Append", "lost".`);
-  let query = NOTHING;
+  let query = EMPTY_QUERY;
   for (let i = 0; i < words.length; i++) {
     const word = words[i].toLowerCase();
-    if (NUMBERED.includes(word)) {
+    if (NUMERIC_KEYWORDS.includes(word)) {
       const number = Number(words[++i]);
       if (!Number.isSafeInteger(number) || number < 0) {
         return E.left(`"${word}" must be followed by a non-negative integer.`);
       }
       query = { ...query, [word]: number };
-    } else if (NAMES.has(word)) query = { ...query, marks: query.marks | (NAMES.get(word) ?? 0) };
+    } else if (MARK_KEYWORDS.has(word)) query = { ...query, marks: query.marks | (MARK_KEYWORDS.get(word) ?? 0) };
     else {
-      const message = tagOf(word);
-      if (message === null && words.length === 1) return E.right({ ...NOTHING, key: text.trim() });
+      const message = messageTagOf(word);
+      if (message === null && words.length === 1) return E.right({ ...EMPTY_QUERY, key: text.trim() });
       if (message === null) {
-        const names = [...NAMES.keys()].join(", ");
+        const names = [...MARK_KEYWORDS.keys()].join(", ");
         return E.left(
-          `Unknown search term "${words[i]}". Use key, ${NUMBERED.join(", ")}, a time, a message type, or ${names}.`,
+          `Unknown search term "${words[i]}". Use key, ${
+            NUMERIC_KEYWORDS.join(", ")
+          }, a time, a message type, or ${names}.`,
         );
       }
       query = { ...query, message };
@@ -81,7 +83,7 @@ export function parseQuery(text: string): Either<string, Query> {
   return E.right(query);
 }
 
-function tagOf(word: string): number | null {
+function messageTagOf(word: string): number | null {
   for (let tag = 0; tag < 256; tag++) if (MESSAGE_TYPES.name(tag)?.toLowerCase() === word) return tag;
   return null;
 }

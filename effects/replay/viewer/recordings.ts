@@ -6,7 +6,7 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { orThrow } from "../../runtime/problem.ts";
-import { findRecordings, kindOf } from "../open/find_recordings.ts";
+import { classifyPath, findRecordings } from "../open/find_recordings.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 
 /** The last segments of each live recording. Skips paths without a recording yet. Throws a `Problem` on failure. */
@@ -15,13 +15,13 @@ export function newestSegments(paths: readonly string[]): Promise<readonly Found
     paths,
     TE.traverseSeqArray((path) =>
       pipe(
-        TE.fromTask(() => kindOf(path)),
+        TE.fromTask(() => classifyPath(path)),
         TE.flatMap((kind) => kind === "other" || kind === "etcd" ? TE.right([]) : findRecordings([path])),
       )
     ),
-    TE.map((found) => found.flat().map((one) => ({ ...one, files: one.files.slice(-SEGMENTS) }))),
+    TE.map((found) => found.flat().map((one) => ({ ...one, files: one.files.slice(-SEGMENTS_PER_NODE) }))),
   )().then(orThrow);
 }
 
 /** The number of segments shown per node: the active one and its predecessor. */
-const SEGMENTS = 2;
+const SEGMENTS_PER_NODE = 2;

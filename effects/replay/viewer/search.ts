@@ -8,16 +8,16 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
-import { similarKeys, writesOf } from "../explain/key_writes.ts";
-import { extentOf, extentText, isDated } from "../explain/times.ts";
-import { rangesOf, timesIn } from "../explain/typed_time.ts";
+import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";
+import { formatExtent, isDated, timeRangeOf } from "../explain/times.ts";
+import { matchingRanges, parseTimes } from "../explain/typed_time.ts";
 import { countUpTo } from "../timeline/ascending.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { parseQuery, type Query } from "./query.ts";
 import { listInWords } from "../../runtime/words.ts";
 
 /** The starting step and direction of a search. */
-export interface Start {
+export interface SearchStart {
   readonly from: number;
   readonly backwards?: boolean;
 }
@@ -26,8 +26,8 @@ export interface Start {
  * The next step that matches `text`, null if none does, or an error message. A timestamp anywhere in the text sets the
  * starting point, so a pasted log line works.
  */
-export function find(timeline: Timeline, text: string, start: Start): Either<string, number | null> {
-  const time = timeIn(timeline, text);
+export function find(timeline: Timeline, text: string, start: SearchStart): Either<string, number | null> {
+  const time = extractTime(timeline, text);
   if (E.isLeft(time)) return time;
   if (time.right === null) return search(timeline, parseQuery(text), start);
   const { at, rest } = time.right;
@@ -40,35 +40,35 @@ export function find(timeline: Timeline, text: string, start: Start): Either<str
 }
 
 /** Splits `text` into a timestamp and the rest. Returns null without a timestamp. */
-function timeIn(
+function extractTime(
   timeline: Timeline,
   text: string,
 ): Either<string, { readonly at: number; readonly rest: string } | null> {
-  const extent = extentOf(timeline);
+  const extent = timeRangeOf(timeline);
   if (extent === null || extent.from === extent.to) return E.right(null);
   const restOf = (part: string): string => text.replace(part, " ").replace(/(^|\s)(--)?at(?=\s|$)/i, " ").trim();
   if (!isDated(extent)) {
     const [part, seconds] = /(?:\bat\s+)?\b(\d+(?:\.\d+)?)\s*s\b/i.exec(text) ?? [];
     return E.right(part === undefined ? null : { at: extent.from + 1000 * Number(seconds), rest: restOf(part) });
   }
-  const [time] = timesIn(text);
+  const [time] = parseTimes(text);
   // `step 2:31` names a node's step, not a time.
   if (time === undefined || /^\s*(--)?(key|step)\b/i.test(text)) return E.right(null);
-  const [range] = rangesOf(time, extent);
+  const [range] = matchingRanges(time, extent);
   return range === undefined
-    ? E.left(`${time.text} is not in these recordings, which run ${extentText(extent)}.`)
+    ? E.left(`${time.text} is not in these recordings, which run ${formatExtent(extent)}.`)
     : E.right({ at: range.from, rest: restOf(time.text) });
 }
 
 function search(
   timeline: Timeline,
   parsed: Either<string, Query>,
-  { backwards = false, from }: Start,
+  { backwards = false, from }: SearchStart,
 ): Either<string, number | null> {
   if (E.isLeft(parsed)) return parsed;
   const query = parsed.right;
   if (query.key !== null) return searchKey(timeline, query.key, { backwards, from });
-  if (query.step !== null) return E.right(stepOf(timeline, query.step, query.node));
+  if (query.step !== null) return E.right(resolveStep(timeline, query.step, query.node));
   const by = backwards ? -1 : 1;
   for (let number = from + by; number >= 1 && number <= timeline.length; number += by) {
     if (matches(timeline, query, number)) return E.right(number);
@@ -77,7 +77,7 @@ function search(
 }
 
 /** Resolves a step number. With a node, it refers to that node's last run that has such a step. */
-function stepOf(timeline: Timeline, step: number, node: number | null): number | null {
+function resolveStep(timeline: Timeline, step: number, node: number | null): number | null {
   if (node === null) return step >= 1 && step <= timeline.length ? step : null;
   const runs = timeline.runs.filter((run) => run.node === node).map(({ run }) => run);
   return runs.map((run) => timeline.find(node, run, step)).findLast((number) => number !== null) ?? null;
@@ -87,13 +87,15 @@ function stepOf(timeline: Timeline, step: number, node: number | null): number |
 const MAX_SUGGESTIONS = 3;
 
 /** Caches the writes of the last searched key, because users step through them one by one. */
-const known = new WeakMap<Timeline, { readonly key: string; readonly steps: readonly number[] }>();
+const keyWritesCache = new WeakMap<Timeline, { readonly key: string; readonly steps: readonly number[] }>();
 
-function searchKey(timeline: Timeline, key: string, { backwards, from }: Start): Either<string, number | null> {
-  let steps = known.get(timeline)?.key === key ? known.get(timeline)?.steps : undefined;
+function searchKey(timeline: Timeline, key: string, { backwards, from }: SearchStart): Either<string, number | null> {
+  let steps = keyWritesCache.get(timeline)?.key === key ? keyWritesCache.get(timeline)?.steps : undefined;
   if (steps === undefined) {
-    steps = writesOf(timeline, key).writes.flatMap(({ step }) => step === null ? [] : [step]).sort((a, b) => a - b);
-    known.set(timeline, { key, steps });
+    steps = findKeyWrites(timeline, key).writes.flatMap(({ step }) => step === null ? [] : [step]).sort((a, b) =>
+      a - b
+    );
+    keyWritesCache.set(timeline, { key, steps });
   }
   if (steps.length === 0) {
     const similar = similarKeys(timeline, key, MAX_SUGGESTIONS);
@@ -111,12 +113,12 @@ function matches(timeline: Timeline, query: Query, number: number): boolean {
   if (query.node !== null && nodes[columns.node[at]] !== query.node) return false;
   if (query.marks !== 0 && (marksAt(columns, at) & query.marks) === 0) return false;
   if (query.term !== null && columns.term[at] !== query.term) return false;
-  if (query.ticket !== null && !isOfTicket(timeline, number, query.ticket)) return false;
+  if (query.ticket !== null && !involvesTicket(timeline, number, query.ticket)) return false;
   return query.index === null || touchesIndex(timeline, number, query.index);
 }
 
 /** Whether the step received a request with this ticket, or rejected one. */
-function isOfTicket(timeline: Timeline, number: number, ticket: number): boolean {
+function involvesTicket(timeline: Timeline, number: number, ticket: number): boolean {
   const { columns } = timeline;
   const type = MESSAGE_TYPES.name(columns.message[number - 1]);
   const asks = type === "Propose" || type === "ReadIndex" || type === "TransferLeader";
@@ -143,10 +145,10 @@ function touchesIndex(timeline: Timeline, number: number, index: number): boolea
   if (type !== "Append" && type !== "AppendResponse" && type !== "InstallSnapshot" && type !== "Propose") return false;
   const { message, outbox } = timeline.step(number);
   if (outbox.some((effect) => effect.type === "Appended" && isWithin(index, effect.first, effect.count))) return true;
-  return isAbout(message, index);
+  return messageTouchesIndex(message, index);
 }
 
-function isAbout(message: Message, index: number): boolean {
+function messageTouchesIndex(message: Message, index: number): boolean {
   switch (message.type) {
     case "Append":
       return isWithin(index, message.prev.index + 1, message.entries.length);

@@ -35,7 +35,7 @@ const ASSETS: ReadonlyMap<string, Asset> = new Map<string, Asset>([
 ]);
 
 /** Forbids external resources, framing and cross-origin reads. */
-const HEADERS: Readonly<Record<string, string>> = {
+const SECURITY_HEADERS: Readonly<Record<string, string>> = {
   "content-security-policy":
     "default-src 'self'; img-src 'self' data:; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'",
   "cross-origin-resource-policy": "same-origin",
@@ -48,59 +48,65 @@ const HEADERS: Readonly<Record<string, string>> = {
 /** Starts the server. */
 export function serveViewer({ live, port, sources }: ViewerOptions): ViewerServer {
   const server = Deno.serve({ hostname: "127.0.0.1", port, onListen: () => {} }, (request) => {
-    return answer(request, sources, live).catch(() => plain(404, "The recording is no longer available."));
+    return handleRequest(request, sources, live).catch(() =>
+      textResponse(404, "The recording is no longer available.")
+    );
   });
   const url = `http://127.0.0.1:${server.addr.port}/`;
   return { url, close: () => server.shutdown() };
 }
 
-async function answer(request: Request, sources: ViewerOptions["sources"], live: boolean): Promise<Response> {
+async function handleRequest(request: Request, sources: ViewerOptions["sources"], live: boolean): Promise<Response> {
   const { hostname, pathname } = new URL(request.url);
   // Prevents DNS rebinding.
   if (hostname !== "127.0.0.1" && hostname !== "localhost") {
-    return plain(403, "The Host header must be 127.0.0.1 or localhost.");
+    return textResponse(403, "The Host header must be 127.0.0.1 or localhost.");
   }
-  if (request.method !== "GET" && request.method !== "HEAD") return plain(405, "The method must be GET or HEAD.");
+  if (request.method !== "GET" && request.method !== "HEAD") {
+    return textResponse(405, "The method must be GET or HEAD.");
+  }
   const part = ASSETS.get(pathname);
-  if (part !== undefined) return await asset(part);
+  if (part !== undefined) return await assetResponse(part);
   const found = await sources();
-  if (pathname === "/sources.json") return Response.json(await described(found, live), { headers: HEADERS });
-  const path = namedFile(found, pathname);
-  if (path === null) return plain(404, "Not found.");
+  if (pathname === "/sources.json") {
+    return Response.json(await describeSources(found, live), { headers: SECURITY_HEADERS });
+  }
+  const path = resolveFile(found, pathname);
+  if (path === null) return textResponse(404, "Not found.");
   const body = request.method === "HEAD" ? null : (await Deno.open(path)).readable;
-  return new Response(body, { headers: { ...HEADERS, "content-type": "application/octet-stream" } });
+  return new Response(body, { headers: { ...SECURITY_HEADERS, "content-type": "application/octet-stream" } });
 }
 
 /**
  * Resolves `/recordings/<source>/<file>/<name>` to a listed file. The name must match too, because a live recording's
  * file list may have shifted since the page fetched it.
  */
-function namedFile(found: readonly FoundRecording[], pathname: string): string | null {
+function resolveFile(found: readonly FoundRecording[], pathname: string): string | null {
   const [, what, source, file, name, ...more] = pathname.split("/");
   const path = found[Number(source)]?.files[Number(file)];
   const isIt = what === "recordings" && path !== undefined && more.length === 0 &&
-    encodeURIComponent(nameOf(path)) === name;
+    encodeURIComponent(baseName(path)) === name;
   return isIt ? path : null;
 }
 
-async function asset([type, load]: Asset): Promise<Response> {
-  return new Response((await load()).default, { headers: { ...HEADERS, "content-type": type } });
+async function assetResponse([type, load]: Asset): Promise<Response> {
+  return new Response((await load()).default, { headers: { ...SECURITY_HEADERS, "content-type": type } });
 }
 
-async function described(found: readonly FoundRecording[], live: boolean): Promise<ServedSources> {
+async function describeSources(found: readonly FoundRecording[], live: boolean): Promise<ServedSources> {
   const sources = await Promise.all(found.map(async ({ files, format, name, run }, i): Promise<SourceInfo> => {
     const sizes = await Promise.all(files.map((path) => Deno.stat(path)));
-    const segments = files.map((path, j) => `recordings/${i}/${j}/${encodeURIComponent(nameOf(path))}`);
+    const segments = files.map((path, j) => `recordings/${i}/${j}/${encodeURIComponent(baseName(path))}`);
     const bytes = sizes.reduce((sum, { size }) => sum + size, 0);
     return { name, format, segments, bytes, ...run === undefined ? {} : { run } };
   }));
   return { sources, live };
 }
 
-function nameOf(path: string): string {
+function baseName(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-function plain(status: number, text: string): Response {
-  return new Response(`${text}\n`, { status, headers: HEADERS });
+function textResponse(status: number, text: string): Response {
+  return new Response(`${text}\n`, { status, headers: SECURITY_HEADERS });
 }

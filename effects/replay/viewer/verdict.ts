@@ -10,7 +10,7 @@ import { type LogReport, stepAtLine } from "../message_log/report.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** The diagnosis of a timeline. */
-export interface Verdict {
+export interface Diagnosis {
   /** The findings, most significant first. */
   readonly findings: readonly Finding[];
   /** The all-clear message. Empty if there are findings or no diagnosis is possible. */
@@ -18,26 +18,26 @@ export interface Verdict {
 }
 
 /** Used for previews and forks, which are not diagnosed. */
-export const NO_VERDICT: Verdict = { findings: [], allClear: "" };
+export const NO_DIAGNOSIS: Diagnosis = { findings: [], allClear: "" };
 
 /** Diagnoses a complete timeline. */
-export function verdictOf(timeline: Timeline): Verdict {
+export function diagnoseTimeline(timeline: Timeline): Diagnosis {
   const findings = findingsOf(timeline);
   const [first] = explainFindings(timeline, findings);
   // Diagnosis needs timestamps.
-  if (first === undefined) return NO_VERDICT;
+  if (first === undefined) return NO_DIAGNOSIS;
   return findings.length > 0 ? { findings, allClear: "" } : { findings, allClear: first.text };
 }
 
 /** A message log's safety report, linked to the timeline. */
-export interface Safety {
+export interface LinkedSafetyReport {
   readonly report: LogReport;
   /** The step for each line that the report cites. */
   readonly steps: Readonly<Record<number, number>>;
 }
 
 /** Finds the steps of a report's violations and their evidence. */
-export function safetyOf(timeline: Timeline, report: LogReport): Safety {
+export function linkSafetyReport(timeline: Timeline, report: LogReport): LinkedSafetyReport {
   const lines = report.violations.flatMap((violation) => [violation, ...violation.evidence]).map(({ line }) => line);
   const steps = Object.fromEntries(lines.map((line) => [line, stepAtLine(timeline, line)]));
   return { report, steps };

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { mixed } from "../../replay/recording/hash.ts";
+import { avalanche } from "../../replay/recording/hash.ts";
 
 /** A set of 64-bit fingerprints in typed arrays: open addressing, at most three quarters full, 8 bytes a slot. */
 export class Fingerprints {
@@ -35,8 +35,8 @@ export class Fingerprints {
       a = (Math.imul((a << 13) | (a >>> 19), 5) + 0xe6546b64) ^ (b >>> 7);
       b = Math.imul((b << 17) | (b >>> 15), 9) + 0x38495ab5;
     }
-    a = mixed(a ^ Math.imul(b, 0x27d4eb2f));
-    b = mixed(b ^ a);
+    a = avalanche(a ^ Math.imul(b, 0x27d4eb2f));
+    b = avalanche(b ^ a);
     if (a === 0 && b === 0) b = 1; // zero marks an empty slot
     if (!this.#put(a, b)) return false;
     if (4 * ++this.#count > 3 * this.#mask) this.#grow();

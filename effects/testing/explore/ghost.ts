@@ -8,11 +8,11 @@ import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import { violated } from "../../replay/check.ts";
 import type { DurableState } from "../../runtime/host/durable_state.ts";
 import type { Commits } from "../../replay/invariants/committed.ts";
-import { demandDurableCommit } from "../../replay/invariants/disks.ts";
+import { assertDurableCommit } from "../../replay/invariants/disks.ts";
 import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
-import { demandCommits } from "../../replay/invariants/leaders.ts";
-import { COMMITTED_STAYS, demandCommitted } from "../../replay/invariants/monotonic.ts";
-import { demandFreshRead } from "../../replay/invariants/reads.ts";
+import { assertHasCommittedEntries } from "../../replay/invariants/leaders.ts";
+import { assertMatchesCommitted, COMMITTED_STAYS } from "../../replay/invariants/monotonic.ts";
+import { assertFreshRead } from "../../replay/invariants/reads.ts";
 import { canonicalOnce } from "./canonical.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
@@ -68,7 +68,7 @@ export function withRead(ghost: Ghost, number: number): Ghost {
 function withLeader(ghost: Ghost, { id, node }: Host, term: number): Ghost {
   const other = ghost.elected[term] ?? 0;
   if (other !== 0) violated(ELECTION_SAFETY, `node ${other} and node ${id} both lead term ${term}`);
-  demandCommits(node, commitsOf(ghost.committed), 0);
+  assertHasCommittedEntries(node, commitsOf(ghost.committed), 0);
   const elected = Array.from({ length: Math.max(ghost.elected.length, term + 1) }, (_, t) => ghost.elected[t] ?? 0);
   elected[term] = id;
   return { ...ghost, elected };
@@ -79,7 +79,7 @@ function withCommitted(ghost: Ghost, some: Committed, id: NodeId, hosts: readonl
   const diskOf = (other: NodeId): DurableState | undefined => hosts[other - 1]?.disk;
   for (const entry of some.entries) {
     if (entry.index <= committed.length) {
-      demandCommitted({ id }, entry, commitsOf(committed));
+      assertMatchesCommitted({ id }, entry, commitsOf(committed));
       continue;
     }
     if (entry.index > committed.length + 1) {
@@ -88,14 +88,14 @@ function withCommitted(ghost: Ghost, some: Committed, id: NodeId, hosts: readonl
         `node ${id} commits entry ${entry.index}, but no node has committed the previous entry`,
       );
     }
-    demandDurableCommit(id, some.configuration, entry, diskOf);
+    assertDurableCommit(id, some.configuration, entry, diskOf);
     committed.push({ entry, term: some.term });
   }
   return committed.length === ghost.committed.length ? ghost : { ...ghost, committed };
 }
 
 function withAnswer(ghost: Ghost, id: NodeId, { number, index }: ReadAnswer): Ghost {
-  demandFreshRead(id, index, ghost.reads[number - 1] ?? -1);
+  assertFreshRead(id, index, ghost.reads[number - 1] ?? -1);
   const reads = ghost.reads.map((known, i) => i === number - 1 ? -1 : known);
   return { ...ghost, reads };
 }

@@ -14,7 +14,7 @@ import { makeSnapshot } from "../../runtime/host/start_host.ts";
 import { type Machine, machineOf } from "../../runtime/host/applied_state.ts";
 import { firstConfiguration, normalizeCounters } from "./host_key.ts";
 import type { Input } from "./input.ts";
-import { demandDurableLog, demandDurablePromise, demandSoundWrite } from "../../replay/invariants/disks.ts";
+import { assertDurableLog, assertDurablePromise, assertValidWrite } from "../../replay/invariants/disks.ts";
 import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
 import type { Applied, Committed, HostOutcome, HostRules, Listener, ReadAnswer } from "./host_outcome.ts";
 import { started } from "./start_host.ts";
@@ -130,7 +130,7 @@ class Run {
     const { id, log } = after;
     const stepped = { host: { id, incarnation: 1, node: after, log: () => log }, before, message, after, outbox };
     for (const check of STEP_CHECKS) check.stepped?.(stepped, ALONE);
-    demandDurableLog(before, after, disk);
+    assertDurableLog(before, after, disk);
     if (after.commit > before.commit) this.#noteCommits(before, after);
     if (after.role === "leader" && (before.role !== "leader" || before.term !== after.term)) this.#elected = after.term;
     this.#route(runEffects(this.#host, outbox));
@@ -140,7 +140,7 @@ class Run {
   #route([host, messages, notices]: HostStep): void {
     this.#host = host;
     for (const message of messages) {
-      if ("to" in message) demandDurablePromise(message, host.disk);
+      if ("to" in message) assertDurablePromise(message, host.disk);
       if (isForPeer(message, host.id)) this.#sent.push(message);
       else this.#step(message);
     }
@@ -196,7 +196,7 @@ class Run {
   #flush(): void {
     const { disk, queue: [persist], id } = this.#host;
     if (persist === undefined) return;
-    demandSoundWrite(id, disk, persist);
+    assertValidWrite(id, disk, persist);
     this.#route(flush(this.#host));
   }
 

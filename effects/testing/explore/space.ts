@@ -8,7 +8,7 @@
  */
 import type { Proposal } from "../../../core/entry.ts";
 import { Violation } from "../../replay/check.ts";
-import { demandMatch } from "../../replay/invariants/whole_logs.ts";
+import { assertLogsMatch } from "../../replay/invariants/whole_logs.ts";
 import { encodeAction } from "./action.ts";
 import type { Limits } from "./bounds.ts";
 import { EMPTY_HISTORY, type Ghost, ghostKey, remember, withRead } from "./ghost.ts";
@@ -260,7 +260,7 @@ export class Space {
       if (other === log || this.#matching.get(log, other) !== UNKNOWN) continue;
       const [one, another] = [transitions.hosts.at(next[changed]), transitions.hosts.at(next[i])];
       try {
-        demandMatch(one.id, one.node.log, another.id, another.node.log);
+        assertLogsMatch(one.id, one.node.log, another.id, another.node.log);
       } catch (error) {
         if (!(error instanceof Violation)) throw error;
         this.violation = error;

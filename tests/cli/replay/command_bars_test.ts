@@ -6,7 +6,7 @@ import { linesOfRuns } from "../../../effects/replay/run/write_run.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { type Drawn, DrawnBars } from "../terminal/drawn_bars.ts";
-import { inFolder, type Ran, runWith } from "./command_line.ts";
+import { type CommandResult, inFolder, runWith } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -14,7 +14,7 @@ const test = testsThatNeed("read", "write");
 const STEPS = 2_000;
 
 /** Runs `body` in a directory with recordings of two nodes that receive only ticks. */
-async function inLongFolder(body: (folder: string, bytes: number) => Promise<void>): Promise<void> {
+async function withLongRecordings(body: (folder: string, bytes: number) => Promise<void>): Promise<void> {
   await inFolder(async (folder) => {
     await Deno.mkdir(`${folder}/long`);
     const ticks = Array.from({ length: STEPS }, (): Message => ({ type: "Tick", random: 0.5 }));
@@ -27,25 +27,27 @@ async function inLongFolder(body: (folder: string, bytes: number) => Promise<voi
 }
 
 /** Runs the CLI on a fake terminal whose clock advances one second per reading. */
-async function watched(...args: readonly string[]): Promise<{ readonly ran: Ran; readonly bars: DrawnBars }> {
+async function runOnTerminal(
+  ...args: readonly string[]
+): Promise<{ readonly ran: CommandResult; readonly bars: DrawnBars }> {
   const bars = new DrawnBars(1_000);
   return { ran: await runWith({ terminal: true, drawing: bars }, ...args), bars };
 }
 
 /** The progress values that a bar displayed. */
-function doneIn(drawn: readonly Drawn[]): readonly number[] {
+function progressValues(drawn: readonly Drawn[]): readonly number[] {
   return drawn.flatMap((one) => "done" in one ? [one.done] : []);
 }
 
 test("diff shows one bar for reading both recordings and for comparing them", async () => {
-  await inLongFolder(async (folder, bytes) => {
+  await withLongRecordings(async (folder, bytes) => {
     const path = `${folder}/long/1.jsonl`;
-    const { bars: { drawn, started }, ran } = await watched("diff", path, path);
+    const { bars: { drawn, started }, ran } = await runOnTerminal("diff", path, path);
     assertEquals([ran.code, ran.err, started], [0, "", 1]);
     const [first] = drawn;
     assert(first.what === "start", first.what);
     assertEquals(first.total, 3 * bytes);
-    const done = doneIn(drawn);
+    const done = progressValues(drawn);
     assertEquals(done, done.toSorted((a, b) => a - b));
     const comparing = done.filter((bytesDone) => bytesDone > 2 * bytes);
     assert(comparing.length >= STEPS / 256 && comparing.every((bytesDone) => bytesDone <= 3 * bytes), String(done));
@@ -54,39 +56,39 @@ test("diff shows one bar for reading both recordings and for comparing them", as
 });
 
 test("diff shows the comparison of two versions as well", async () => {
-  await inLongFolder(async (folder, bytes) => {
-    const { bars, ran } = await watched("diff", `${folder}/long`, "--with", `${folder}/second_vote.js`);
+  await withLongRecordings(async (folder, bytes) => {
+    const { bars, ran } = await runOnTerminal("diff", `${folder}/long`, "--with", `${folder}/second_vote.js`);
     assertEquals(ran.code, 0);
     const [first] = bars.drawn;
     assert(first.what === "start", first.what);
     assertEquals(first.total, 4 * bytes);
     assertEquals(bars.started, 1);
-    const done = doneIn(bars.drawn);
+    const done = progressValues(bars.drawn);
     assert(done.some((bytesDone) => bytesDone > bytes && bytesDone < 2 * bytes), done.join(" "));
     assertEquals(done, done.toSorted((a, b) => a - b));
   });
 });
 
 test("fork shows progress for reading and then for simulating", async () => {
-  await inLongFolder(async (folder) => {
-    const one = await watched("fork", `${folder}/long/1.jsonl`, "--at", "20", "--out", `${folder}/one.jsonl`);
+  await withLongRecordings(async (folder) => {
+    const one = await runOnTerminal("fork", `${folder}/long/1.jsonl`, "--at", "20", "--out", `${folder}/one.jsonl`);
     const last = one.bars.drawn.findLast((drawn) => drawn.what === "start");
     assert(last?.what === "start", `${last?.what}`);
     assertEquals([one.ran.code, last.total], [0, STEPS]);
-    const all = await watched("fork", `${folder}/long`, "--at", "20", "--out", `${folder}/all`);
+    const all = await runOnTerminal("fork", `${folder}/long`, "--at", "20", "--out", `${folder}/all`);
     const begin = all.bars.drawn.findLastIndex((drawn) => drawn.what === "start");
     const start = all.bars.drawn[begin];
     assert(start.what === "start", start.what);
     assertEquals([all.ran.code, start.total], [0, 4 * STEPS - 20]);
-    assert((doneIn(all.bars.drawn.slice(begin)).at(-1) ?? 0) > 2 * STEPS, "writing is work too");
+    assert((progressValues(all.bars.drawn.slice(begin)).at(-1) ?? 0) > 2 * STEPS, "writing is work too");
     assertEquals(all.bars.drawn.at(-1), { what: "stop" });
   });
 });
 
 test("shrink shows its attempts", async () => {
-  await inLongFolder(async (folder) => {
+  await withLongRecordings(async (folder) => {
     const args = ["shrink", `${folder}/cut/3.jsonl`, "--check", `${folder}/check.js`, "--out", `${folder}/less`];
-    const { bars, ran } = await watched(...args, "--tries", "500");
+    const { bars, ran } = await runOnTerminal(...args, "--tries", "500");
     assertEquals(ran.code, 0);
     const tries = bars.drawn.findLast((drawn) => drawn.what === "start");
     assert(tries?.what === "start", `${tries?.what}`);
@@ -96,14 +98,14 @@ test("shrink shows its attempts", async () => {
 });
 
 test("export shows progress unless it prints to the terminal", async () => {
-  await inLongFolder(async (folder, bytes) => {
+  await withLongRecordings(async (folder, bytes) => {
     const path = `${folder}/long`;
-    const { bars, ran } = await watched("export", path, "--out", `${folder}/copies`);
+    const { bars, ran } = await runOnTerminal("export", path, "--out", `${folder}/copies`);
     assertEquals([ran.code, bars.started], [0, 1]);
     const [first] = bars.drawn;
     assert(first.what === "start", first.what);
     assertEquals(first.total, 2 * bytes);
-    const piped = await watched("export", `${path}/1.jsonl`);
+    const piped = await runOnTerminal("export", `${path}/1.jsonl`);
     assertEquals([piped.ran.code, piped.bars.started], [0, 1]);
     const printed = new DrawnBars(1_000);
     const { code } = await runWith({ terminal: true, drawing: printed, prints: true }, "export", `${path}/1.jsonl`);
@@ -112,12 +114,12 @@ test("export shows progress unless it prints to the terminal", async () => {
 });
 
 test("a progress bar is removed when the work fails", async () => {
-  await inLongFolder(async (folder) => {
+  await withLongRecordings(async (folder) => {
     const [sound, cut] = [`${folder}/long/1.jsonl`, `${folder}/long/2.jsonl`];
     const text = await Deno.readTextFile(sound);
     await Deno.writeTextFile(cut, text.slice(0, text.length - 100));
     for (const args of [["diff", sound, cut], ["export", `${folder}/long`, "--out", `${folder}/copies`]]) {
-      const { bars, ran } = await watched(...args);
+      const { bars, ran } = await runOnTerminal(...args);
       assertEquals([ran.code, bars.started], [2, 1], args[0]);
       assertEquals(bars.drawn.at(-1), { what: "stop" }, args[0]);
     }

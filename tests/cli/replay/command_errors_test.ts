@@ -1,7 +1,7 @@
 /** With `--json`, a failing command prints one error object to standard output. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { testsThatNeed } from "../../permissions.ts";
-import { breakCheck, inFolder, ROOT, run } from "./command_line.ts";
+import { corruptChecksum, inFolder, ROOT, run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -64,7 +64,7 @@ test("a JSON error includes the position of the corruption", async () => {
 test("a JSON error includes the position of a diverging step", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/2.jsonl`;
-    const at = await breakCheck(path);
+    const at = await corruptChecksum(path);
     for (const args of [["explain", path], ["diff", path, path], ["fork", path, "--at", "3"]]) {
       const { code, out } = await run(...args, "--json");
       const { error } = JSON.parse(out);

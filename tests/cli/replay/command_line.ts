@@ -8,7 +8,7 @@ import { main } from "../../../effects/cli.ts";
 import { linesOfRuns } from "../../../effects/replay/run/write_run.ts";
 import { CapturedOutput, type Output } from "../../../effects/cli/terminal/output.ts";
 import { sealed } from "../../replay/recording/sealed_lines.ts";
-import { CRASHED, CUT_OFF, runsIn } from "../../replay/stories/stories.ts";
+import { LEADER_CRASHED, LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";
 
 /** The folder of this repository. */
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url)).replaceAll("\\", "/").replace(/\/$/, "");
@@ -32,7 +32,7 @@ export default function check({ after }) {
 
 /** The files with the recordings, made once for all tests. */
 const FILES: ReadonlyMap<string, string> = new Map(
-  ([["cut", CUT_OFF], ["crashed", CRASHED]] as const).flatMap(([name, story]) =>
+  ([["cut", LEADER_PARTITIONED], ["crashed", LEADER_CRASHED]] as const).flatMap(([name, story]) =>
     Array.from(runsIn(story), ([id, runs]) => [`${name}/${id}.jsonl`, `${linesOfRuns(runs).join("\n")}\n`] as const)
   ),
 );
@@ -52,7 +52,7 @@ export async function inFolder(body: (folder: string) => Promise<void>): Promise
 }
 
 /** Corrupts the checksum of the first tick in a JSON Lines recording, and returns its line index. */
-export async function breakCheck(path: string): Promise<number> {
+export async function corruptChecksum(path: string): Promise<number> {
   const lines = (await Deno.readTextFile(path)).split("\n");
   const at = lines.findIndex((line) => line.includes('"Tick"'));
   lines[at] = lines[at].replace(/"check":"[0-9a-f]+"/, '"check":"00000000"');
@@ -61,7 +61,7 @@ export async function breakCheck(path: string): Promise<number> {
 }
 
 /** A command's output and exit code. */
-export interface Ran {
+export interface CommandResult {
   readonly code: number;
   /** Standard output. */
   readonly out: string;
@@ -69,12 +69,12 @@ export interface Ran {
   readonly err: string;
 }
 
-export function run(...args: readonly string[]): Promise<Ran> {
+export function run(...args: readonly string[]): Promise<CommandResult> {
   return runWith({}, ...args);
 }
 
 /** Runs the CLI with some members of its output replaced. */
-export async function runWith(changed: Partial<Output>, ...args: readonly string[]): Promise<Ran> {
+export async function runWith(changed: Partial<Output>, ...args: readonly string[]): Promise<CommandResult> {
   const output = new CapturedOutput();
   const { err, out, terminal } = output;
   const code = await main(args, { err, out, terminal, ...changed });

@@ -4,10 +4,10 @@ import { testsThatNeed } from "../../permissions.ts";
 import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
 import { sealed } from "../../replay/recording/sealed_lines.ts";
-import { breakCheck, inFolder, ROOT, run } from "./command_line.ts";
+import { corruptChecksum, inFolder, ROOT, run } from "./command_line.ts";
 
 const test = testsThatNeed("read", "write");
-const testOfPrograms = testsThatNeed("read", "write", "run");
+const subprocessTest = testsThatNeed("read", "write", "run");
 
 test("replay summarizes each node and the total", async () => {
   await inFolder(async (folder) => {
@@ -41,7 +41,7 @@ test("replay --with reports the first diverging step field by field", async () =
 test("replay shows this version's outcome for a recording from another version", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/cut/2.jsonl`;
-    await breakCheck(path);
+    await corruptChecksum(path);
     const { code, out } = await run("replay", path);
     assertEquals(code, 1);
     assertStringIncludes(out, "input: Tick");
@@ -152,7 +152,7 @@ test("fork continues a whole cluster", async () => {
   });
 });
 
-testOfPrograms(
+subprocessTest(
   "shrink writes a recording that replays and a test that runs, and fails as the property does",
   async () => {
     await inFolder(async (folder) => {
@@ -180,7 +180,7 @@ testOfPrograms(
   },
 );
 
-testOfPrograms(
+subprocessTest(
   "shrink finds the least by which two versions differ, and checks of a cluster over all nodes",
   async () => {
     await inFolder(async (folder) => {

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { linesOfRuns } from "../../../effects/replay/run/write_run.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { inFolder, run } from "./command_line.ts";
-import { CUT_OFF, runsIn } from "../../replay/stories/stories.ts";
+import { LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -114,7 +114,7 @@ test("a different initial state is ordered before the node's steps", async () =>
   await inFolder(async (folder) => {
     const other = `${folder}/other`;
     await Deno.mkdir(other);
-    for (const [id, runs] of runsIn(CUT_OFF)) {
+    for (const [id, runs] of runsIn(LEADER_PARTITIONED)) {
       const [first, ...rest] = runs;
       const changed = id === 2 ? { ...first, node: { ...first.node, electionElapsed: 1 } } : first;
       await Deno.writeTextFile(`${other}/${id}.jsonl`, `${linesOfRuns([changed, ...rest]).join("\n")}\n`);
@@ -161,7 +161,7 @@ test("clusters that cannot be paired are an error", async () => {
 /** Writes the recordings of a cluster that has a name. */
 async function writeNamed(folder: string, cluster: string): Promise<void> {
   await Deno.mkdir(folder);
-  for (const [id, runs] of runsIn(CUT_OFF)) {
+  for (const [id, runs] of runsIn(LEADER_PARTITIONED)) {
     const named = runs.map((run) => ({ ...run, segment: { ...run.segment, cluster: O.some(cluster) } }));
     await Deno.writeTextFile(`${folder}/${id}.jsonl`, `${linesOfRuns(named).join("\n")}\n`);
   }

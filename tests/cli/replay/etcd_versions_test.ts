@@ -15,10 +15,10 @@ const SUITE = `${ROOT}/tests/recordings/suite/raft_test.jsonl.gz`;
 /** The first run of the examples. */
 const RUN = "example/failover";
 /** The line at which a node that voted in an earlier term receives a new vote request. */
-const ASKED = 512;
+const VOTE_REQUEST_LINE = 512;
 
 /** A reducer that throws on every proposal. */
-function broken(node: Node, message: Message): Step {
+function throwingReducer(node: Node, message: Message): Step {
   if (message.type === "Propose") throw new Error("no idea");
   return step(node, message);
 }
@@ -28,12 +28,12 @@ test("replay --with checks the given reducer and reports its differences", async
     const other = `${folder}/second_vote.js`;
     const { code, err, out } = await run("replay", examples, "--with", other);
     assertEquals([code, err], [1, ""]);
-    assertStringIncludes(out, `${examples}:${ASKED}: transition of node 3 in run `);
+    assertStringIncludes(out, `${examples}:${VOTE_REQUEST_LINE}: transition of node 3 in run `);
     assertStringIncludes(out, "\n  vote: expected 2, got 1\n");
     const { disagreements, total } = JSON.parse((await run("replay", examples, "--with", other, "--json")).out);
     assertGreater(total.transitions.disagree, 0);
     assertGreater(total.transitions.agree, 500);
-    assertEquals(disagreements[0].line, ASKED);
+    assertEquals(disagreements[0].line, VOTE_REQUEST_LINE);
     const sound = await run("replay", examples, FLOW, "--with", `${ROOT}/core/mod.ts`);
     assertEquals(sound.code, 0);
     assertEquals((await run("replay", examples, "--with", `${folder}/nothing.js`)).code, 2);
@@ -42,7 +42,7 @@ test("replay --with checks the given reducer and reports its differences", async
 });
 
 test("a reducer that throws counts as a disagreement in those steps", async () => {
-  const { samples, transitions } = await judgeFile(FLOW, { step: broken });
+  const { samples, transitions } = await judgeFile(FLOW, { step: throwingReducer });
   const sound = await judgeFile(FLOW);
   assertEquals([sound.transitions.disagree, sound.transitions.total], [0, transitions.total]);
   assertGreater(transitions.disagree, 0);
@@ -58,11 +58,11 @@ test("diff --with reports the first line at which two reducers diverge", async (
     assertEquals([code, err], [1, ""]);
     assertEquals(out.split("\n").slice(0, 2), [
       `run ${RUN} of node 3 is the same up to step 85. Step 86 has a different outcome.`,
-      `  ${examples}:${ASKED}`,
+      `  ${examples}:${VOTE_REQUEST_LINE}`,
     ]);
     assertStringIncludes(out, "  node.vote: 2 | 1 (before the step: 1)");
     const json = JSON.parse((await run("diff", examples, "--with", other, "--json")).out);
-    assertEquals([json.node, json.run, json.what, json.at, json.unit], [3, RUN, "outcome", ASKED, "line"]);
+    assertEquals([json.node, json.run, json.what, json.at, json.unit], [3, RUN, "outcome", VOTE_REQUEST_LINE, "line"]);
     assertEquals(await run("diff", examples, "--with", `${ROOT}/core/mod.ts`), {
       code: 0,
       out: "no difference",

@@ -14,7 +14,7 @@ const LOG = [
   '{"type":"AppendResponse","from":2,"to":1,"term":1,"index":2}',
 ];
 
-const WRONG = '{"type":"Append","from":1,"to":2,"term":1,"entries":[{"index":9}]}';
+const INVALID_LOG = '{"type":"Append","from":1,"to":2,"term":1,"entries":[{"index":9}]}';
 
 async function inFolder(body: (folder: string, log: string) => Promise<void>): Promise<void> {
   const folder = await Deno.makeTempDir();
@@ -49,7 +49,7 @@ test("replay says in which lines a node has committed", async () => {
 
 test("replay exits with 1 and names the line when a node refuses a message", async () => {
   await inFolder(async (_, log) => {
-    await Deno.writeTextFile(log, `${WRONG}\n`, { append: true });
+    await Deno.writeTextFile(log, `${INVALID_LOG}\n`, { append: true });
     const { code, out } = await run("replay", log);
     assertEquals(code, 1);
     assertStringIncludes(
@@ -130,7 +130,9 @@ async function etcd(): Promise<string> {
 }
 
 /** Ways in which editors and shells save text. */
-const SAVED: Readonly<Record<string, (text: string) => Uint8Array<ArrayBuffer> | Promise<Uint8Array<ArrayBuffer>>>> = {
+const ENCODINGS: Readonly<
+  Record<string, (text: string) => Uint8Array<ArrayBuffer> | Promise<Uint8Array<ArrayBuffer>>>
+> = {
   "with a byte-order mark": (text) => new TextEncoder().encode(`\ufeff${text}`),
   "in Windows": (text) => new TextEncoder().encode(text.replaceAll("\n", "\r\n")),
   "by PowerShell": (text) => utf16(`\ufeff${text.replaceAll("\n", "\r\n")}`),
@@ -147,7 +149,7 @@ function utf16(text: string): Uint8Array<ArrayBuffer> {
   return new Uint8Array(Uint16Array.from(text, (character) => character.charCodeAt(0)).buffer);
 }
 
-for (const [how, save] of Object.entries(SAVED)) {
+for (const [how, save] of Object.entries(ENCODINGS)) {
   test(`a message log and a recording that were saved ${how} are read as before`, async () => {
     await inFolder(async (folder, log) => {
       await run("export", log, "--out", `${folder}/all`);

@@ -21,7 +21,7 @@ Deno.test("a copy of a state has no differences", () => {
   for (const node of [...Object.values(samples.NODES), ...nodesOfEachRole(5)]) {
     assertEquals(differencesOf(node, node), []);
     const { log } = node;
-    const copy = { ...structuredCloned(node), log: Log.of(log.snapshot, log.slice(log.first, log.last.index)) };
+    const copy = { ...deepCopy(node), log: Log.of(log.snapshot, log.slice(log.first, log.last.index)) };
     assertEquals(differencesOf(node, copy), []);
   }
 });
@@ -91,7 +91,7 @@ Deno.test("a step's changes are listed by field", () => {
 });
 
 /** A deep copy that shares class instances. */
-function structuredCloned<A extends object>(value: A): A {
+function deepCopy<A extends object>(value: A): A {
   return { ...value, ...Object.fromEntries(Object.entries(value).map(([name, member]) => [name, copy(member)])) };
 }
 

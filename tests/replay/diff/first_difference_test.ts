@@ -6,12 +6,12 @@ import { forkRun } from "../../../effects/replay/fork/fork.ts";
 import { runOf, stepsOf } from "../../../effects/replay/run/run.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 
-const LIFE = singleNodeRun({ commands: 200 });
-const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
+const NODE_RUN = singleNodeRun({ commands: 200 });
+const RUN = runOf(NODE_RUN.first, NODE_RUN.steps.map(({ message }) => message));
 
 Deno.test("a run does not differ from itself, nor from one that was read again", () => {
   assertEquals(firstDifference(RUN, RUN), null);
-  assertEquals(firstDifference(RUN, structuredRun()), null);
+  assertEquals(firstDifference(RUN, copyRun()), null);
   assertEquals(reducersDiffer(RUN, step), null);
 });
 
@@ -79,12 +79,12 @@ Deno.test("two runs are compared with the given reducer", () => {
     count++;
     return step(node, message);
   };
-  assertEquals(firstDifference(RUN, structuredRun(), counted), null);
+  assertEquals(firstDifference(RUN, copyRun(), counted), null);
   assertEquals(count, 2 * RUN.inputs.length);
 });
 
 /** A deep copy of the run. */
-function structuredRun(): typeof RUN {
+function copyRun(): typeof RUN {
   const inputs = [...stepsOf(RUN)].map(({ message, ms }) => ({ ms, message: { ...message } }));
   return { ...RUN, node: { ...RUN.node }, inputs };
 }

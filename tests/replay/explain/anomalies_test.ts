@@ -1,16 +1,16 @@
 /** Anomalies other than elections: overwritten entries and lost messages. */
 import { assert, assertEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import type { Entry } from "../../../core/mod.ts";
-import { historyOf } from "../../../effects/replay/explain/entry_history.ts";
-import { replacedIn } from "../../../effects/replay/explain/replaced.ts";
+import { indexHistory } from "../../../effects/replay/explain/entry_history.ts";
+import { findOverwrittenEntries } from "../../../effects/replay/explain/replaced.ts";
 import { explainLeadership, explainOddities, linesOfSentences, position } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
-import { CUT_OFF, LED, settle, timelineIn } from "../stories/stories.ts";
+import { LEADER_ELECTED, LEADER_PARTITIONED, settle, timelineIn } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
 Deno.test("reports an entry that was overwritten on a partitioned leader", async () => {
-  const odd = explainOddities(await timelineIn(CUT_OFF));
+  const odd = explainOddities(await timelineIn(LEADER_PARTITIONED));
   const explanation = odd.find(({ text }) => text.includes("discarded"));
   assertEquals(
     explanation?.text,
@@ -22,7 +22,7 @@ Deno.test("reports an entry that was overwritten on a partitioned leader", async
 
 Deno.test("a long list of overwritten entries is truncated and counted", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "partition", mask: 1, lossy: true },
     { type: "propose", node: 1, count: 9 },
     settle(2),
@@ -43,12 +43,12 @@ Deno.test("a long list of overwritten entries is truncated and counted", async (
 
 Deno.test("a delayed entry is not reported as overwritten", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "propose", node: 1, count: 2 },
     { type: "campaign", node: 2 },
     settle(9),
   ]);
-  assertEquals(replacedIn(timeline), []);
+  assertEquals(findOverwrittenEntries(timeline), []);
   assertNotMatch(linesOfSentences(explainOddities(timeline)).join("\n"), /discarded/);
 });
 
@@ -58,8 +58,8 @@ longTest(
     let count = 0;
     for (const seed of [3, 7, 28]) {
       const timeline = await timelineOf(chaos(seed, 6));
-      const replaced = replacedIn(timeline).map(({ entry }) => position(entry));
-      assertEquals(replaced, withoutEffect(timeline), `seed ${seed}`);
+      const replaced = findOverwrittenEntries(timeline).map(({ entry }) => position(entry));
+      assertEquals(replaced, overwrittenEntries(timeline), `seed ${seed}`);
       count += replaced.length;
     }
     assert(count > 3, `${count}`);
@@ -68,7 +68,7 @@ longTest(
 
 Deno.test("a stopped node is distinguished from a network partition", async () => {
   const cut = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "partition", mask: 2, lossy: true },
     { type: "propose", node: 1, count: 1 },
     settle(3, true),
@@ -77,7 +77,7 @@ Deno.test("a stopped node is distinguished from a network partition", async () =
   assertStringIncludes(lost, "from node 1 to node 2 never arrived");
   assert(!lost.includes("node 2 was down"), lost);
   const dead = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "crash", node: 2, restart: false },
     { type: "partition", mask: 2, lossy: true },
     { type: "propose", node: 1, count: 1 },
@@ -106,11 +106,11 @@ Deno.test("links with few losses are summarized, and vote requests to stopped no
 });
 
 /** Finds the overwritten entries independently, from the history of every index. */
-function withoutEffect(timeline: Timeline): readonly string[] {
+function overwrittenEntries(timeline: Timeline): readonly string[] {
   const ends = [...timeline.state(timeline.length).values()].map(({ log }) => log.last.index);
   const found: string[] = [];
   for (let index = 1; index <= Math.max(...ends); index++) {
-    const { entries } = historyOf(timeline, index);
+    const { entries } = indexHistory(timeline, index);
     const committed = entries.filter(({ copies }) => copies.some(({ committed }) => committed !== null));
     if (committed.length === 0) continue;
     const vain = entries.filter((one) => !committed.includes(one) && isProposed(one.entry));

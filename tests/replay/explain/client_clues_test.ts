@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeError, withClue } from "../../../effects/kv/redis/error_replies.ts";
-import { cluesIn } from "../../../effects/replay/explain/client_clues.ts";
+import { extractClues } from "../../../effects/replay/explain/client_clues.ts";
 import { withFailureLocation } from "../../../effects/runtime/http/http_problem.ts";
 import { nodeProblem } from "../../../effects/runtime/http/node_problem.ts";
 import type { ProposeError } from "../../../effects/runtime/node/raft_node.ts";
@@ -22,13 +22,13 @@ Deno.test("every Redis and HTTP error of a node is classified", () => {
     const redis = withClue(proposeError(error, true, () => O.none), SOURCE);
     const http = JSON.stringify({ error: withFailureLocation(nodeProblem(error, "write"), SOURCE).error });
     for (const text of [redis.text, http]) {
-      const clues = cluesIn(text);
+      const clues = extractClues(text);
       assertEquals([clues.executed, clues.index, clues.node, clues.isRead], [executed, index, 2, false], text);
       assertEquals(clues.time?.text, "2026-12-18T00:46:17.586Z", text);
     }
   }
   const read = withClue(proposeError({ type: "Timeout" }, false, () => O.none), SOURCE);
-  assertEquals(cluesIn(read.text).isRead, true, read.text);
+  assertEquals(extractClues(read.text).isRead, true, read.text);
 });
 
 Deno.test("key and duration are extracted from client and application messages", () => {
@@ -43,8 +43,8 @@ Deno.test("key and duration are extracted from client and application messages",
     ["cannot save key=cart (ETIMEDOUT)", "cart", null],
   ];
   for (const [text, key, ms] of texts) {
-    const { keys, tookMs } = cluesIn(text);
+    const { keys, tookMs } = extractClues(text);
     assertEquals([keys[0], tookMs], [key, ms], text);
   }
-  assertEquals(cluesIn("cannot save key=cart: ETIMEDOUT").keys, ["cart:", "cart"]);
+  assertEquals(extractClues("cannot save key=cart: ETIMEDOUT").keys, ["cart:", "cart"]);
 });

@@ -3,11 +3,11 @@ import { assert, assertStringIncludes } from "@std/assert";
 import type { ConfChange } from "../../../core/mod.ts";
 import { explainIndex, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { Action } from "../../core/properties/action.ts";
-import { LED, settle, timelineIn } from "../stories/stories.ts";
+import { LEADER_ELECTED, settle, timelineIn } from "../stories/stories.ts";
 
 Deno.test("explains why an unreachable or removed node was never sent an entry", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "partition", mask: 4, lossy: true },
     { type: "unreachable", node: 1, peer: 3 },
     { type: "beat", node: 1 },
@@ -35,7 +35,7 @@ Deno.test("explains why an unreachable or removed node was never sent an entry",
 
 Deno.test("a commit in a joint configuration is explained with both majorities", async () => {
   const joint: readonly Action[] = [
-    ...LED,
+    ...LEADER_ELECTED,
     change([{ type: "removeNode", id: 3 }], "jointExplicit"),
     settle(6),
   ];

@@ -1,14 +1,14 @@
 /** Explaining elections: ignored vote requests, failed pre-votes and leader crashes. */
 import { assert, assertEquals, assertExists, assertStringIncludes } from "@std/assert";
 import type { RequestPreVote } from "../../../core/mod.ts";
-import { whySilent } from "../../../effects/replay/explain/elections.ts";
-import { runEndInWords } from "../../../effects/replay/explain/run_end.ts";
+import { whyVoteIgnored } from "../../../effects/replay/explain/elections.ts";
+import { describeRunEnd } from "../../../effects/replay/explain/run_end.ts";
 import { explainLeadership, explainTerm, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
-import { CAME_BACK, carefulTimeline, CRASHED, settle, timelineIn } from "../stories/stories.ts";
+import { FOLLOWER_REJOINS, LEADER_CRASHED, preVoteTimeline, settle, timelineIn } from "../stories/stories.ts";
 
 Deno.test("explains why a leader and its follower ignore a vote request", async () => {
-  const timeline = await carefulTimeline(CAME_BACK);
+  const timeline = await preVoteTimeline(FOLLOWER_REJOINS);
   const states = timeline.state(timeline.length);
   const [leader, follower] = [states.get(1), states.get(2)];
   assertExists(leader);
@@ -21,8 +21,8 @@ Deno.test("explains why a leader and its follower ignore a vote request", async 
     last: leader.log.last,
     transfer: false,
   };
-  assertEquals(whySilent(leader, question), "it is the leader and recently heard from a majority");
-  const heard = (electionElapsed: number): string => whySilent({ ...follower, electionElapsed }, question);
+  assertEquals(whyVoteIgnored(leader, question), "it is the leader and recently heard from a majority");
+  const heard = (electionElapsed: number): string => whyVoteIgnored({ ...follower, electionElapsed }, question);
   assertEquals(heard(0), "it has heard from leader 1 just before, within the election timeout");
   assertEquals(heard(1), "it has heard from leader 1 1 tick before, within the election timeout");
   assertEquals(heard(2), "it has heard from leader 1 2 ticks before, within the election timeout");
@@ -34,7 +34,7 @@ Deno.test("explains why a leader and its follower ignore a vote request", async 
 });
 
 Deno.test("a term with only a failed pre-vote is marked as never entered", async () => {
-  const timeline = await carefulTimeline(CAME_BACK);
+  const timeline = await preVoteTimeline(FOLLOWER_REJOINS);
   assert(text(timeline, 2).startsWith("Term 2, which no node entered\n"), text(timeline, 2));
   assert(text(timeline, 1).startsWith("Term 1\n"), text(timeline, 1));
   const failed = await timelineIn([{ type: "partition", mask: 1, lossy: true }, { type: "campaign", node: 1 }]);
@@ -42,7 +42,7 @@ Deno.test("a term with only a failed pre-vote is marked as never entered", async
 });
 
 Deno.test("a term's campaigns and leaders are listed chronologically", async () => {
-  const timeline = await carefulTimeline([
+  const timeline = await preVoteTimeline([
     { type: "partition", mask: 4, lossy: true },
     { type: "campaign", node: 1 },
     settle(8),
@@ -60,7 +60,7 @@ Deno.test("a term's campaigns and leaders are listed chronologically", async () 
 });
 
 Deno.test("a leader that restarts is reported as crashed, with its restart step", async () => {
-  const timeline = await timelineIn([...CRASHED, { type: "restart", node: 1 }, settle(4, true)]);
+  const timeline = await timelineIn([...LEADER_CRASHED, { type: "restart", node: 1 }, settle(4, true)]);
   const again = timeline.runs.find(({ node, run }) => node === 1 && run === 2)?.first;
   assertStringIncludes(text(timeline, 1), `: it crashed; it restarted in step ${again}.`);
   const explanation = linesOfSentences(explainLeadership(timeline)).join("\n");
@@ -69,10 +69,10 @@ Deno.test("a leader that restarts is reported as crashed, with its restart step"
 });
 
 Deno.test("describes each way a run can end, including a recording gap", async () => {
-  const { runs } = await timelineIn(CRASHED);
+  const { runs } = await timelineIn(LEADER_CRASHED);
   const [run] = runs;
   const end = (runs: readonly (typeof run)[], changed: Partial<typeof run>): string =>
-    runEndInWords({ runs }, { ...run, last: 9, ...changed }, " after step 9");
+    describeRunEnd({ runs }, { ...run, last: 9, ...changed }, " after step 9");
   assertEquals(end([], { end: "closed" }), "shut down gracefully after step 9");
   assertEquals(
     end([{ ...run, first: 12 }], { end: "closed" }),

@@ -20,20 +20,20 @@ import type { Action } from "../../core/properties/action.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { chaos, runsOf, timelineOf } from "../stories/chaos.ts";
 import {
-  BEHIND,
-  CAME_BACK,
-  carefulTimeline,
-  CRASHED,
-  CUT_OFF,
+  FOLLOWER_REJOINS,
+  LEADER_CRASHED,
+  LEADER_PARTITIONED,
+  preVoteTimeline,
   runsIn,
   settle,
+  STALE_CANDIDATE,
   timelineIn,
 } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
 Deno.test("a partitioned leader: reports the new election and the stale leader", async () => {
   assertEquals(
-    text(explainLeadership(await timelineIn(CUT_OFF))),
+    text(explainLeadership(await timelineIn(LEADER_PARTITIONED))),
     `
 168 steps of nodes 1, 2 and 3 from 2026-03-01T02:00:00.001Z on: 2 leaders were elected, in 2 elections.
 At the end node 2 leads, in term 2.
@@ -56,7 +56,7 @@ Term 2
 });
 
 Deno.test("a crashed leader: reports when it stopped and the time without a leader", async () => {
-  const said = text(explainTerm(await timelineIn(CRASHED), 2));
+  const said = text(explainTerm(await timelineIn(LEADER_CRASHED), 2));
   assertEquals(
     said,
     `
@@ -74,7 +74,7 @@ Term 2
 });
 
 Deno.test("a rejected candidate: reports who refused and why", async () => {
-  const timeline = await timelineIn(BEHIND);
+  const timeline = await timelineIn(STALE_CANDIDATE);
   assertEquals(
     text(explainTerm(timeline, 2)),
     `
@@ -97,7 +97,7 @@ Term 2
 });
 
 Deno.test("reports vote requests that are ignored while a leader is active", async () => {
-  const said = text(explainTerm(await carefulTimeline(CAME_BACK), 2));
+  const said = text(explainTerm(await preVoteTimeline(FOLLOWER_REJOINS), 2));
   assert(/Node 3 starts a pre-vote in step \d+/.test(said), said);
   assert(
     /Node 2 does not answer in step \d+: it has heard from leader 1 (just|\d+ ticks) before, within the election timeout\./
@@ -110,7 +110,7 @@ Deno.test("reports vote requests that are ignored while a leader is active", asy
 
 Deno.test("traces an entry from a follower's proposal to every state machine", async () => {
   assertEquals(
-    text(explainIndex(await timelineIn(CUT_OFF), 3)),
+    text(explainIndex(await timelineIn(LEADER_PARTITIONED), 3)),
     `
 Entry 3 of term 1: a command of 4 bytes.
   The host of node 3 proposed it in step 38, with ticket 2; node 3 forwarded it to leader 1, which appended it in step 39 (at 02:00:00.039).
@@ -127,7 +127,7 @@ Entry 3 of term 1: a command of 4 bytes.
 });
 
 Deno.test("an overwritten entry: reports its holders, lost appends and replacement", async () => {
-  const said = text(explainIndex(await timelineIn(CUT_OFF), 4));
+  const said = text(explainIndex(await timelineIn(LEADER_PARTITIONED), 4));
   assertStringIncludes(
     said,
     `
@@ -197,7 +197,7 @@ Deno.test("a majority holds an entry of an older term, and the leader may not co
 });
 
 Deno.test("a step: reports its sender, state changes, effects and deliveries", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   assertEquals(
     text(explainStep(timeline, 65)),
     `
@@ -224,7 +224,7 @@ Step 65 (at 02:00:00.065) is step 16 in run 1 of node 2: Tick.
 });
 
 Deno.test("a step explains a refused vote and a stale term", async () => {
-  const behind = await timelineIn(BEHIND);
+  const behind = await timelineIn(STALE_CANDIDATE);
   const refusing = explainStep(behind, 34);
   assertStringIncludes(
     text(refusing),
@@ -232,8 +232,8 @@ Deno.test("a step explains a refused vote and a stale term", async () => {
   );
   assertStringIncludes(text(refusing), "Node 3 sent it in step 31.");
   assertArrayIncludes(refusing.flatMap(({ steps }) => steps), [31]);
-  const cut = await timelineIn(CUT_OFF);
-  const old = numberOf(cut, (number) => {
+  const cut = await timelineIn(LEADER_PARTITIONED);
+  const old = findStep(cut, (number) => {
     const { message } = cut.step(number);
     return "from" in message && message.term > 0 && message.term < cut.before(number).term;
   });
@@ -254,22 +254,22 @@ Deno.test("leaderless terms are summarized, and each can be queried", async () =
 longTest("every index and step type of a random run has a complete explanation", async () => {
   const timeline = await timelineOf(chaos(28, 6));
   const last = Math.max(...[...timeline.state(timeline.length).values()].map(({ log }) => log.last.index));
-  for (let index = 1; index <= last; index++) proper(explainIndex(timeline, index));
-  for (let number = 1; number <= timeline.length; number += 7) proper(explainStep(timeline, number));
-  proper(explainLeadership(timeline));
-  proper(explainOddities(timeline));
+  for (let index = 1; index <= last; index++) assertWellFormed(explainIndex(timeline, index));
+  for (let number = 1; number <= timeline.length; number += 7) assertWellFormed(explainStep(timeline, number));
+  assertWellFormed(explainLeadership(timeline));
+  assertWellFormed(explainOddities(timeline));
 });
 
 Deno.test("a single node's recording yields a partial explanation", async () => {
-  const [, runs] = [...runsIn(CUT_OFF)].find(([id]) => id === 2) ?? [0, []];
+  const [, runs] = [...runsIn(LEADER_PARTITIONED)].find(([id]) => id === 2) ?? [0, []];
   const timeline = await timelineOf(new Map([[2, runs]]));
   const said = text(explainLeadership(timeline));
   assertStringIncludes(said, "What leader 1 did meanwhile is not known: its recording is missing.");
   assertStringIncludes(said, "Node 3 votes for it (received in step 20).");
-  proper(explainIndex(timeline, 3));
+  assertWellFormed(explainIndex(timeline, 3));
 });
 
-function proper(sentences: readonly Sentence[]): void {
+function assertWellFormed(sentences: readonly Sentence[]): void {
   assertGreater(sentences.length, 0);
   for (const { text, steps } of sentences) {
     assert(!/undefined|NaN|\[object|step 0\b| {2}/.test(text), text);
@@ -278,7 +278,7 @@ function proper(sentences: readonly Sentence[]): void {
   }
 }
 
-function numberOf(timeline: Timeline, isWanted: (number: number) => boolean): number | null {
+function findStep(timeline: Timeline, isWanted: (number: number) => boolean): number | null {
   for (let number = 1; number <= timeline.length; number++) if (isWanted(number)) return number;
   return null;
 }

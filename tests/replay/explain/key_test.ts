@@ -6,13 +6,13 @@ import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
 import type { Describer } from "../../../effects/replay/explain/describe_entry.ts";
 import { explainKey } from "../../../effects/replay/explain/key.ts";
-import { similarKeys, writesOf } from "../../../effects/replay/explain/key_writes.ts";
+import { findKeyWrites, similarKeys } from "../../../effects/replay/explain/key_writes.ts";
 import { linesOfSentences } from "../../../effects/replay/mod.ts";
 import { encodeEnvelope } from "../../../effects/runtime/session/envelope.ts";
 import { bytes } from "../../bytes.ts";
 import { timelineOf } from "../stories/chaos.ts";
 import { singleNodeRun, singleNodeWith } from "../stories/single_node.ts";
-import { CUT_OFF, timelineIn } from "../stories/stories.ts";
+import { LEADER_PARTITIONED, timelineIn } from "../stories/stories.ts";
 
 const [A, B, ONE] = ["a", "b", "1"].map(bytes);
 
@@ -30,7 +30,7 @@ function put(key: Bytes): Extract<KvCommand, { type: "Set" }> {
 
 async function explanation(data: readonly Bytes[], key: string): Promise<readonly string[]> {
   const timeline = await singleNodeWith(data);
-  return writesOf(timeline, key).writes.map(({ id, what }) => `${id?.index} ${what}`);
+  return findKeyWrites(timeline, key).writes.map(({ id, what }) => `${id?.index} ${what}`);
 }
 
 Deno.test("every command that writes a key is found, and reduced to that key", async () => {
@@ -101,15 +101,15 @@ Deno.test("a key is found when quoted, escaped or URL-encoded", async () => {
     ["\\xffa", 10],
     ["k4", undefined],
   ];
-  for (const [text, index] of typed) assertEquals(writesOf(timeline, text).writes[0]?.id?.index, index, text);
+  for (const [text, index] of typed) assertEquals(findKeyWrites(timeline, text).writes[0]?.id?.index, index, text);
   assertEquals(similarKeys(timeline, "k4", 5), ['"k41"', '"K41"']);
 });
 
 Deno.test("the verbatim interpretation of a key takes precedence", async () => {
   const timeline = await singleNodeWith([entry(put(bytes('"a"'))), entry(put(A)), entry(put(bytes("a%20b")))]);
-  assertEquals(writesOf(timeline, '"a"').writes.map(({ id }) => id?.index), [2]);
-  assertEquals(writesOf(timeline, "a").writes.map(({ id }) => id?.index), [3]);
-  assertEquals(writesOf(timeline, "a%20b").writes.map(({ id }) => id?.index), [4]);
+  assertEquals(findKeyWrites(timeline, '"a"').writes.map(({ id }) => id?.index), [2]);
+  assertEquals(findKeyWrites(timeline, "a").writes.map(({ id }) => id?.index), [3]);
+  assertEquals(findKeyWrites(timeline, "a%20b").writes.map(({ id }) => id?.index), [4]);
 });
 
 Deno.test("keys of other applications are found in descriptions and text payloads", async () => {
@@ -119,10 +119,10 @@ Deno.test("keys of other applications are found in descriptions and text payload
     new Uint8Array([7, 7]),
     entry(put(A)),
   ]);
-  assertEquals(writesOf(timeline, "a").writes.map(({ what }) => what), ['put "a" = "1"', '"SET a 1"']);
-  assertEquals(writesOf(timeline, "ab").writes.map(({ what }) => what), ['"{"add": "ab"}"']);
+  assertEquals(findKeyWrites(timeline, "a").writes.map(({ what }) => what), ['put "a" = "1"', '"SET a 1"']);
+  assertEquals(findKeyWrites(timeline, "ab").writes.map(({ what }) => what), ['"{"add": "ab"}"']);
   const describe = (data: Bytes): string | null => data.length === 2 ? `count a up by ${data[0]}` : null;
-  assertEquals(writesOf(timeline, "a", { describe }).writes.map(({ id }) => id?.index), [5, 4, 2]);
+  assertEquals(findKeyWrites(timeline, "a", { describe }).writes.map(({ id }) => id?.index), [5, 4, 2]);
 });
 
 Deno.test("commands with unrecorded payloads are counted as possible writes", async () => {
@@ -131,9 +131,9 @@ Deno.test("commands with unrecorded payloads are counted as possible writes", as
     { type: "Propose", ticket: 1, entries: [proposal(entry(put(A)))] },
   ]);
   const timeline = await timelineOf(new Map([[1, [{ ...run, segment: { ...segment, payloads: "hash" } }]]]));
-  const found = writesOf(timeline, "a");
+  const found = findKeyWrites(timeline, "a");
   assertEquals([found.leftOut, found.writes], [1, []]);
-  const { writes } = writesOf(await singleNodeWith([entry(put(A))]), "a");
+  const { writes } = findKeyWrites(await singleNodeWith([entry(put(A))]), "a");
   assertStringIncludes(
     linesOfSentences(explainKey(timeline, { ...found, writes })).join("\n"),
     "1 other command cannot be searched, because their payloads were not recorded.",
@@ -141,9 +141,9 @@ Deno.test("commands with unrecorded payloads are counted as possible writes", as
 });
 
 Deno.test("several writes are listed newest first, and a single write is explained in full", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   const lines = (describe: Describer): readonly string[] =>
-    linesOfSentences(explainKey(timeline, writesOf(timeline, "k", { describe }), { describe }));
+    linesOfSentences(explainKey(timeline, findKeyWrites(timeline, "k", { describe }), { describe }));
   const [cause, ...others] = lines(() => "put k").toReversed();
   assertMatch(cause, /between node 1 and nodes 2 and 3 was lost/); // why one write was lost
   assertEquals(others.toReversed(), [

@@ -1,7 +1,7 @@
 /** Parsing node logs and matching their lines to incidents. */
 import { assertEquals } from "@std/assert";
 import { parseLogLine } from "../../../effects/replay/explain/log_line.ts";
-import { LogNotes, noteInWords } from "../../../effects/replay/explain/log_notes.ts";
+import { formatNote, LogNotes } from "../../../effects/replay/explain/log_notes.ts";
 import { jsonLogger, textLogger } from "../../../effects/runtime/logging/mod.ts";
 
 const AT = "2026-12-18T00:46:16.163Z";
@@ -53,7 +53,7 @@ async function notesOf(...lines: readonly string[]): Promise<readonly (readonly 
     yield lines;
   })());
   const extent = { from, to: from };
-  return [notes.of(0), notes.elsewhere].map((some) => some.map((note) => noteInWords(note, extent)));
+  return [notes.of(0), notes.elsewhere].map((some) => some.map((note) => formatNote(note, extent)));
 }
 
 function line(second: number, level: string, message: string, more: object = {}): string {

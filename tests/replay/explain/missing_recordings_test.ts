@@ -5,7 +5,7 @@ import { explainIndex, explainLeadership, explainTerm, linesOfSentences } from "
 import type { Sentence, Timeline } from "../../../effects/replay/mod.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { timelineOf } from "../stories/chaos.ts";
-import { CUT_OFF, LED, runsIn, settle } from "../stories/stories.ts";
+import { LEADER_ELECTED, LEADER_PARTITIONED, runsIn, settle } from "../stories/stories.ts";
 
 function recordedOn(nodes: readonly number[], story: readonly Action[]): Promise<Timeline> {
   return timelineOf(new Map([...runsIn(story)].filter(([id]) => nodes.includes(id))));
@@ -17,19 +17,22 @@ function text(sentences: readonly Sentence[]): string {
 
 describe("explain without the leader's recording", () => {
   it("does not report acknowledgements as lost", async () => {
-    const output = text(explainIndex(await recordedOn([3], CUT_OFF), 2));
+    const output = text(explainIndex(await recordedOn([3], LEADER_PARTITIONED), 2));
     assertMatch(output, /acknowledged it in .*delivery unknown: the recording of node 1 is missing/);
   });
 
   it("names the leader that the followers heard from", async () => {
-    const timeline = await recordedOn([2, 3], LED);
+    const timeline = await recordedOn([2, 3], LEADER_ELECTED);
     assertStringIncludes(text(explainTerm(timeline, 1)), "Node 1 led term 1");
     assertStringIncludes(text(explainLeadership(timeline)), "The last known leader is node 1, in term 1.");
-    assertStringIncludes(text(explainLeadership(await recordedOn([2, 3], CUT_OFF))), "2 leaders were elected");
+    assertStringIncludes(
+      text(explainLeadership(await recordedOn([2, 3], LEADER_PARTITIONED))),
+      "2 leaders were elected",
+    );
   });
 
   it("leaves open whether the latest entry was committed", async () => {
-    const timeline = await recordedOn([3], [...LED, { type: "propose", node: 1, count: 1 }, settle(1)]);
+    const timeline = await recordedOn([3], [...LEADER_ELECTED, { type: "propose", node: 1, count: 1 }, settle(1)]);
     assertEquals(timeline.after(timeline.length).commit, 1);
     const output = text(explainIndex(timeline, 2));
     assertStringIncludes(output, "The entry may still have been committed: there is no recording of nodes 1 and 2.");

@@ -4,14 +4,14 @@ import type { ConfChange } from "../../../core/mod.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import type { Action } from "../../core/properties/action.ts";
-import { CUT_OFF, LED, runsIn, settle, timelineIn } from "../stories/stories.ts";
+import { LEADER_ELECTED, LEADER_PARTITIONED, runsIn, settle, timelineIn } from "../stories/stories.ts";
 import { timelineOf } from "../stories/chaos.ts";
 
 const NO_ANSWER = "Its host is not notified and waits until it times out.";
 
 Deno.test("a proposal without a leader: reports who rejected it and why", async () => {
-  const timeline = await timelineIn([{ type: "propose", node: 1, count: 2 }, ...LED]);
-  assertEquals(about(timeline, "Propose"), [
+  const timeline = await timelineIn([{ type: "propose", node: 1, count: 2 }, ...LEADER_ELECTED]);
+  assertEquals(outcomeSection(timeline, "Propose"), [
     "The proposal contains a command of 3 bytes; a command of 4 bytes.",
     "Outcome of the proposal:",
     "  Node 1 rejected it in step 1, because no leader is known. Its host is notified immediately and may retry.",
@@ -20,7 +20,7 @@ Deno.test("a proposal without a leader: reports who rejected it and why", async 
 
 Deno.test("a forwarded proposal that was lost, or sent to a stopped node", async () => {
   const cut = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "partition", mask: 4, lossy: true },
     { type: "propose", node: 3, count: 1 },
     settle(3),
@@ -28,11 +28,11 @@ Deno.test("a forwarded proposal that was lost, or sent to a stopped node", async
     settle(3, true),
   ]);
   assertEquals(
-    (about(cut, "Propose")).at(-1),
+    (outcomeSection(cut, "Propose")).at(-1),
     `  Node 3 forwarded it to node 1 in step 20, but it never arrived. ${NO_ANSWER}`,
   );
   const down = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "crash", node: 1, restart: false },
     { type: "partition", mask: 1, lossy: true },
     { type: "propose", node: 3, count: 1 },
@@ -41,14 +41,14 @@ Deno.test("a forwarded proposal that was lost, or sent to a stopped node", async
     settle(3, true),
   ]);
   assertEquals(
-    (about(down, "Propose")).at(-1),
+    (outcomeSection(down, "Propose")).at(-1),
     `  Node 3 forwarded it to node 1 in step 20, but node 1 was down. ${NO_ANSWER}`,
   );
 });
 
 Deno.test("a rejected forwarded proposal has the same explanation on sender and receiver", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "transfer", node: 1, transferee: 2 },
     { type: "propose", node: 3, count: 1 },
     { type: "deliver", to: 1, nth: 0 },
@@ -56,15 +56,15 @@ Deno.test("a rejected forwarded proposal has the same explanation on sender and 
   ]);
   const end =
     `  Node 3 forwarded it to node 1, which rejected it in step 24, because a leadership transfer is in progress. ${NO_ANSWER}`;
-  assertEquals((about(timeline, "Propose")).at(-1), end);
-  const got = about(timeline, "ForwardedPropose");
+  assertEquals((outcomeSection(timeline, "Propose")).at(-1), end);
+  const got = outcomeSection(timeline, "ForwardedPropose");
   assertEquals(got[0], "The host of node 3 submitted the request in step 21, with ticket 2.");
   assertEquals(got.at(-1), end);
 });
 
 Deno.test("a batch of entries that was forwarded twice", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "partition", mask: 4, lossy: false },
     { type: "campaign", node: 2 },
     settle(8),
@@ -73,7 +73,7 @@ Deno.test("a batch of entries that was forwarded twice", async () => {
     { type: "deliver", to: 1, nth: 0 },
     settle(8),
   ]);
-  const explanation = about(timeline, "Propose");
+  const explanation = outcomeSection(timeline, "Propose");
   assertEquals(
     explanation[0],
     "The proposal contains a command of 3 bytes; a command of 4 bytes; a command of 2 bytes; and 1 more.",
@@ -91,8 +91,8 @@ Deno.test("a batch of entries that was forwarded twice", async () => {
 });
 
 Deno.test("--step and --index agree on a proposal's outcome", async () => {
-  const timeline = await timelineIn(CUT_OFF);
-  const explanation = about(timeline, "Propose");
+  const timeline = await timelineIn(LEADER_PARTITIONED);
+  const explanation = outcomeSection(timeline, "Propose");
   assertEquals(explanation.slice(0, 3), [
     "The proposal contains a command of 3 bytes.",
     "Outcome of the proposal:",
@@ -108,7 +108,7 @@ Deno.test("--step and --index agree on a proposal's outcome", async () => {
 
 Deno.test("a host cannot reply if it stopped or has not applied the entry", async () => {
   const crashed = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "propose", node: 1, count: 1 },
     { type: "flush", node: 1, count: 9 },
     { type: "crash", node: 1, restart: true },
@@ -116,7 +116,7 @@ Deno.test("a host cannot reply if it stopped or has not applied the entry", asyn
   ]);
   assertStringIncludes(lines(explainIndex(crashed, 2)), "before it could answer its client.");
   const waiting = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "partition", mask: 1, lossy: true },
     { type: "propose", node: 1, count: 1 },
     settle(2),
@@ -130,7 +130,7 @@ Deno.test("a host cannot reply if it stopped or has not applied the entry", asyn
 
 Deno.test("a forwarded proposal whose entry was replaced: its host does not learn that", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "propose", node: 3, count: 1 },
     { type: "deliver", to: 1, nth: 2 },
     { type: "drop", to: 2, nth: 0 },
@@ -156,7 +156,7 @@ Deno.test("describes accepted and rejected configuration changes", async () => {
     change: { transition: "auto", changes, context: new Uint8Array(0) },
   });
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     change([{ type: "addLearnerNode", id: 3 }]),
     change([{ type: "removeNode", id: 2 }]),
     settle(6),
@@ -180,13 +180,13 @@ Deno.test("describes accepted and rejected configuration changes", async () => {
 });
 
 Deno.test("a duplicated forwarding message yields two entries", async () => {
-  const runs = new Map(runsIn(CUT_OFF));
+  const runs = new Map(runsIn(LEADER_PARTITIONED));
   const [led] = runs.get(1) ?? [];
   assertExists(led);
   const at = led.inputs.findIndex(({ message }) => message.type === "ForwardedPropose");
   runs.set(1, [{ ...led, inputs: led.inputs.slice(0, at + 1).concat(led.inputs[at]), ended: false }]);
   const timeline = await timelineOf(runs);
-  const explanation = about(timeline, "ForwardedPropose").join("\n");
+  const explanation = outcomeSection(timeline, "ForwardedPropose").join("\n");
   assert(/as entry 3 of term 1\.\n/.test(explanation), explanation);
   assert(/as entry 4 of term 1, since the message was duplicated\.(\n|$)/.test(explanation), explanation);
   assert(
@@ -198,24 +198,24 @@ Deno.test("a duplicated forwarding message yields two entries", async () => {
 });
 
 Deno.test("an empty proposal is refused", async () => {
-  const timeline = await timelineIn([...LED, { type: "propose", node: 1, count: 0 }]);
-  assertEquals(about(timeline, "Propose"), [
+  const timeline = await timelineIn([...LEADER_ELECTED, { type: "propose", node: 1, count: 0 }]);
+  assertEquals(outcomeSection(timeline, "Propose"), [
     "Outcome of the proposal:",
     "  Node 1 refused it in step 20: empty proposal.",
   ]);
 });
 
 Deno.test("without the leader's recording, a forwarded proposal's outcome is unknown", async () => {
-  const runs = runsIn(CUT_OFF).get(3) ?? [];
+  const runs = runsIn(LEADER_PARTITIONED).get(3) ?? [];
   const timeline = await timelineOf(new Map([[3, runs]]));
   assertEquals(
-    (about(timeline, "Propose")).at(-1),
+    (outcomeSection(timeline, "Propose")).at(-1),
     `  Node 3 forwarded it to node 1 in step 10, but the recording of node 1 is missing. The outcome is unknown.`,
   );
 });
 
 /** The unindented outcome section for the first step with a message of this type. */
-function about(timeline: Timeline, type: string): readonly string[] {
+function outcomeSection(timeline: Timeline, type: string): readonly string[] {
   for (let number = 1; number <= timeline.length; number++) {
     if (timeline.step(number).message.type !== type) continue;
     const explanation = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));

@@ -6,14 +6,14 @@ import type { Action } from "../../core/properties/action.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { runsOf, timelineOf } from "../stories/chaos.ts";
 import { singleNodeTimeline } from "../stories/single_node.ts";
-import { LED, settle, timelineIn } from "../stories/stories.ts";
+import { LEADER_ELECTED, settle, timelineIn } from "../stories/stories.ts";
 
 const ELLIPSIS: Action = { type: "partition", mask: 1, lossy: true };
 const NO_ANSWER = "Its host is not notified and waits until it times out.";
 
 Deno.test("a read on the leader: reports the heartbeat round and the read index", async () => {
-  const timeline = await timelineIn([...LED, { type: "read", node: 1 }, settle(4)]);
-  assertEquals(about(timeline, "ReadIndex"), [
+  const timeline = await timelineIn([...LEADER_ELECTED, { type: "read", node: 1 }, settle(4)]);
+  assertEquals(outcomeSection(timeline, "ReadIndex"), [
     "Outcome of the read:",
     "  Leader 1 sent heartbeats to nodes 2 and 3 in step 20 (at 02:00:00.020) to confirm its leadership.",
     "    Node 2 confirmed the leadership (received in step 25).",
@@ -24,7 +24,7 @@ Deno.test("a read on the leader: reports the heartbeat round and the read index"
 
 Deno.test("a forwarded read has the same explanation in all three of its steps", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "propose", node: 1, count: 1 },
     settle(3),
     { type: "crash", node: 3, restart: true },
@@ -33,7 +33,7 @@ Deno.test("a forwarded read has the same explanation in all three of its steps",
     { type: "read", node: 3 },
     settle(8),
   ]);
-  const explanation = about(timeline, "ReadIndex");
+  const explanation = outcomeSection(timeline, "ReadIndex");
   assert(
     /^ {2}Node 3 forwarded it to node 1, which received it in step \d+\.$/.test(explanation[1]),
     explanation.join("\n"),
@@ -44,15 +44,15 @@ Deno.test("a forwarded read has the same explanation in all three of its steps",
     explanation.join("\n"),
   );
   for (const type of ["ForwardedReadIndex", "ReadIndexResponse"]) {
-    const [asked, ...rest] = about(timeline, type);
+    const [asked, ...rest] = outcomeSection(timeline, type);
     assert(/^The host of node 3 submitted the request in step \d+, with ticket 2\.$/.test(asked), asked);
     assertEquals(rest, explanation);
   }
 });
 
 Deno.test("an unconfirmed read: reports the lost heartbeats and the leader stepping down", async () => {
-  const cut = about(
-    await timelineIn([...LED, ELLIPSIS, { type: "read", node: 1 }, settle(2), { type: "heal" }, settle(1)]),
+  const cut = outcomeSection(
+    await timelineIn([...LEADER_ELECTED, ELLIPSIS, { type: "read", node: 1 }, settle(2), { type: "heal" }, settle(1)]),
     "ReadIndex",
   );
   assertEquals(cut.slice(2), [
@@ -61,12 +61,12 @@ Deno.test("an unconfirmed read: reports the lost heartbeats and the leader stepp
     "  There is no answer in these recordings.",
   ]);
   const runs = runsOf({ ...PLAIN, options: { electionTick: 3, checkQuorum: true } }, [
-    ...LED,
+    ...LEADER_ELECTED,
     ELLIPSIS,
     { type: "read", node: 1 },
     settle(14, true),
   ]);
-  const explanation = about(await timelineOf(runs), "ReadIndex");
+  const explanation = outcomeSection(await timelineOf(runs), "ReadIndex");
   assertStringIncludes(explanation[2], "Node 2 did not respond: none of 6 heartbeats arrived (sent in steps 20, ");
   assertEquals(
     explanation.at(-1),
@@ -76,7 +76,7 @@ Deno.test("an unconfirmed read: reports the lost heartbeats and the leader stepp
 
 Deno.test("a leader that steps down drops a forwarded read without a response", async () => {
   const timeline = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "read", node: 3 },
     { type: "deliver", to: 1, nth: 0 },
     { type: "deliver", to: 1, nth: 0 },
@@ -86,7 +86,7 @@ Deno.test("a leader that steps down drops a forwarded read without a response", 
     { type: "heal" },
     settle(6, true),
   ]);
-  const explanation = about(timeline, "ReadIndex");
+  const explanation = outcomeSection(timeline, "ReadIndex");
   assertEquals(explanation.at(-1), `  Leader 1 stepped down in step 39 and dropped the read. ${NO_ANSWER}`);
 });
 
@@ -99,7 +99,7 @@ Deno.test("a read waits for the leader's first commit", async () => {
     { type: "read", node: 1 },
     settle(8),
   ]);
-  assertEquals(about(timeline, "ReadIndex").slice(1, 3), [
+  assertEquals(outcomeSection(timeline, "ReadIndex").slice(1, 3), [
     "  Leader 1 had not yet committed an entry from its own term, and deferred the read (§8), until step 13.",
     "  Leader 1 sent heartbeats to nodes 2 and 3 in step 13 (at 02:00:00.013) to confirm its leadership.",
   ]);
@@ -107,18 +107,18 @@ Deno.test("a read waits for the leader's first commit", async () => {
 
 Deno.test("a read with a lost request, a lost response or no leader", async () => {
   const there = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "partition", mask: 4, lossy: true },
     { type: "read", node: 3 },
     { type: "heal" },
     settle(3, true),
   ]);
   assertEquals(
-    about(there, "ReadIndex").at(-1),
+    outcomeSection(there, "ReadIndex").at(-1),
     `  Node 3 forwarded it to node 1 in step 20, but it never arrived. ${NO_ANSWER}`,
   );
   const back = await timelineIn([
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "read", node: 3 },
     settle(2),
     { type: "partition", mask: 4, lossy: true },
@@ -126,9 +126,9 @@ Deno.test("a read with a lost request, a lost response or no leader", async () =
     { type: "heal" },
     settle(3, true),
   ]);
-  assertEquals(about(back, "ReadIndex").at(-1), `  Node 3 got no answer: it never arrived. ${NO_ANSWER}`);
+  assertEquals(outcomeSection(back, "ReadIndex").at(-1), `  Node 3 got no answer: it never arrived. ${NO_ANSWER}`);
   assertEquals(
-    about(await timelineIn([{ type: "read", node: 2 }]), "ReadIndex").at(-1),
+    outcomeSection(await timelineIn([{ type: "read", node: 2 }]), "ReadIndex").at(-1),
     "  Node 2 rejected it in step 1, because no leader is known. Its host may retry.",
   );
 });
@@ -137,21 +137,21 @@ Deno.test("a single voter or a lease holder answers a read immediately", async (
   const context = new Uint8Array([1]);
   const alone = await singleNodeTimeline([{ type: "Campaign" }, { type: "ReadIndex", ticket: 3, context }]);
   assertStringIncludes(
-    about(alone, "ReadIndex").join("\n"),
+    outcomeSection(alone, "ReadIndex").join("\n"),
     "Leader 1 answered in step 7: it is the only voter, and the read",
   );
   const runs = runsOf({ ...PLAIN, options: { electionTick: 3, checkQuorum: true, readOnlyOption: "leaseBased" } }, [
-    ...LED,
+    ...LEADER_ELECTED,
     { type: "read", node: 1 },
   ]);
   assertStringIncludes(
-    about(await timelineOf(runs), "ReadIndex").join("\n"),
+    outcomeSection(await timelineOf(runs), "ReadIndex").join("\n"),
     "it has a lease (leaseBased), and the read",
   );
 });
 
 /** The unindented outcome section for the first step with a message of this type. */
-function about(timeline: Timeline, type: string): readonly string[] {
+function outcomeSection(timeline: Timeline, type: string): readonly string[] {
   for (let number = 1; number <= timeline.length; number++) {
     if (timeline.step(number).message.type !== type) continue;
     const explanation = linesOfSentences(explainStep(timeline, number)).map((line) => line.slice(2));

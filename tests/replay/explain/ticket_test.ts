@@ -7,12 +7,12 @@ import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { inFolder } from "../../cli/replay/command_line.ts";
-import { CUT_OFF, timelineIn } from "../stories/stories.ts";
+import { LEADER_PARTITIONED, timelineIn } from "../stories/stories.ts";
 
 const test = testsThatNeed("read", "write");
 
 Deno.test("a unique ticket is explained like its step", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   const steps = stepsWithTicket(timeline, 2);
   assertEquals(steps, [38]);
   assertEquals(explainTicket(timeline, steps), explainStep(timeline, 38));

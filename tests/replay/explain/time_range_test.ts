@@ -2,10 +2,10 @@
 import { assertEquals } from "@std/assert";
 import { linesOfSentences } from "../../../effects/replay/mod.ts";
 import { explainRange } from "../../../effects/replay/explain/time_range.ts";
-import { writeWaitsIn } from "../../../effects/replay/explain/write_waits.ts";
+import { writeLatenciesIn } from "../../../effects/replay/explain/write_waits.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { timelineOf } from "../stories/chaos.ts";
-import { CUT_OFF, runsIn, timelineIn } from "../stories/stories.ts";
+import { LEADER_PARTITIONED, runsIn, timelineIn } from "../stories/stories.ts";
 
 /** The start time of the scenario. */
 const BEGIN = Date.parse("2026-03-01T02:00:00.000Z");
@@ -15,16 +15,18 @@ function explanation(timeline: Timeline, from: number, to: number): readonly str
 }
 
 Deno.test("a write is in flight from its append until its index is committed", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   const at = (from: number, to: number): readonly (readonly [number, number | null])[] =>
-    writeWaitsIn(timeline, { from: BEGIN + from, to: BEGIN + to }).map(({ id, to }) => [id.index, to && to - BEGIN]);
+    writeLatenciesIn(timeline, { from: BEGIN + from, to: BEGIN + to }).map((
+      { id, to },
+    ) => [id.index, to && to - BEGIN]);
   assertEquals(at(0, 1000), [[2, 29], [3, 46], [4, 88], [5, 112]]);
   assertEquals(at(60, 70), [[4, 88]]); // appended before the range
   assertEquals(at(90, 100), []);
 });
 
 Deno.test("a time range lists its leaders and overwritten writes", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   assertEquals(explanation(timeline, 0, 60), [
     "No problem was found in this time range.",
     "Node 1 led term 1 from 02:00:00.005 on.",
@@ -34,7 +36,7 @@ Deno.test("a time range lists its leaders and overwritten writes", async () => {
 });
 
 Deno.test("a leader without a recording is inferred from its followers", async () => {
-  const [, , third] = runsIn(CUT_OFF);
+  const [, , third] = runsIn(LEADER_PARTITIONED);
   assertEquals(explanation(await timelineOf(new Map([third])), 0, 60), [
     "No problem was found in this time range.",
     "Node 1 led term 1, according to its followers. Its writes are not recorded.",

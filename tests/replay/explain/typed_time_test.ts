@@ -1,13 +1,13 @@
 /** Parsing times from the command line and from log lines. */
 import { assertEquals } from "@std/assert";
-import { rangesOf, timesIn } from "../../../effects/replay/explain/typed_time.ts";
+import { matchingRanges, parseTimes } from "../../../effects/replay/explain/typed_time.ts";
 
 const EXTENT = { from: Date.parse("2026-12-18T00:46:05Z"), to: Date.parse("2026-12-18T00:46:25Z") };
 
 /** The start and precision of the first time in `text`. */
-function meantBy(text: string): readonly (string | number)[] {
-  const [time] = timesIn(text);
-  const ranges = time === undefined ? [] : rangesOf(time, EXTENT);
+function firstTimeIn(text: string): readonly (string | number)[] {
+  const [time] = parseTimes(text);
+  const ranges = time === undefined ? [] : matchingRanges(time, EXTENT);
   return ranges.flatMap(({ from, to }) => [new Date(from).toISOString().slice(11, 23), to - from + 1]);
 }
 
@@ -34,7 +34,7 @@ Deno.test("common time formats are parsed", () => {
     [`${EXTENT.from}`, "00:46:05.000", 1],
     [`{"ts":${EXTENT.from / 1000}.25}`, "00:46:05.250", 1],
   ];
-  for (const [text, from, length] of cases) assertEquals(meantBy(text), [from, length], text);
+  for (const [text, from, length] of cases) assertEquals(firstTimeIn(text), [from, length], text);
 });
 
 Deno.test("invalid and out-of-range times match nothing in the recordings", () => {
@@ -52,14 +52,14 @@ Deno.test("invalid and out-of-range times match nothing in the recordings", () =
       "05:46",
     ]
   ) {
-    assertEquals(meantBy(text), [], text);
+    assertEquals(firstTimeIn(text), [], text);
   }
 });
 
 Deno.test("a time without a date matches once per recorded day", () => {
   const extent = { from: Date.parse("2026-12-30T12:00Z"), to: Date.parse("2027-01-02T12:00Z") };
   const days = (text: string): readonly string[] =>
-    rangesOf(timesIn(text)[0], extent).map(({ from }) => new Date(from).toISOString().slice(0, 10));
+    matchingRanges(parseTimes(text)[0], extent).map(({ from }) => new Date(from).toISOString().slice(0, 10));
   assertEquals(days("00:46"), ["2026-12-31", "2027-01-01", "2027-01-02"]);
   assertEquals(days("Jan 1 00:46:00"), ["2027-01-01"]);
   assertEquals(days("23:46-02:00"), ["2026-12-31", "2027-01-01", "2027-01-02"]);

@@ -10,7 +10,7 @@ const test = testsThatNeed("read", "write");
 const [at, forMs] = [1_500, 1_500];
 
 /** Asserts that there is one finding, at the right time. */
-function only(findings: readonly Finding[]): Finding {
+function assertSingleFinding(findings: readonly Finding[]): Finding {
   assertEquals(findings.length, 1, JSON.stringify(findings));
   const [finding] = findings;
   assertLess(Math.abs(finding.from - at), 100);
@@ -23,7 +23,9 @@ test("a healthy cluster has no findings", async () => {
 });
 
 test("a leader that stalled, and who was elected meanwhile", async () => {
-  const { cause, effects } = only(await findingsWith([{ type: "freezes", at, node: "leader", forMs }], { seconds: 4 }));
+  const { cause, effects } = assertSingleFinding(
+    await findingsWith([{ type: "freezes", at, node: "leader", forMs }], { seconds: 4 }),
+  );
   assertEquals(cause, { type: "StoodStill", node: 1, leader: true });
   const [elected, waited] = effects;
   assertEquals([elected.type, waited.type], ["Elected", "WritesWaited"]);
@@ -31,18 +33,20 @@ test("a leader that stalled, and who was elected meanwhile", async () => {
 });
 
 test("a node that crashed", async () => {
-  const { cause } = only(await findingsWith([{ type: "crashes", at, node: 2, forMs }], { seconds: 4 }));
+  const { cause } = assertSingleFinding(await findingsWith([{ type: "crashes", at, node: 2, forMs }], { seconds: 4 }));
   assertEquals(cause, { type: "Crashed", node: 2, leader: false, times: 1 });
 });
 
 test("a node that was cut off", async () => {
-  const { cause } = only(await findingsWith([{ type: "partitions", at, mask: 1, forMs }], { seconds: 4 }));
+  const { cause } = assertSingleFinding(
+    await findingsWith([{ type: "partitions", at, mask: 1, forMs }], { seconds: 4 }),
+  );
   assertEquals(cause, { type: "Cut", senders: [1], receivers: [2, 3], bothWays: true });
 });
 
 test("messages that were slow", async () => {
   const event = { type: "slowLinks", at, node: 2, delayMs: 300, forMs } as const;
-  const { cause } = only(await findingsWith([event], { seconds: 4 }));
+  const { cause } = assertSingleFinding(await findingsWith([event], { seconds: 4 }));
   assertEquals(cause.type, "SlowMessages");
 });
 
@@ -74,6 +78,6 @@ test("a node without a recording is only reported as silent", async () => {
 
 test("a one-way partition is one finding", async () => {
   const events = [{ type: "oneWayCuts", at, from: 2, to: "leader", forMs }] as const;
-  const { cause } = only(await findingsWith(events, { seconds: 6, seed: 2 }));
+  const { cause } = assertSingleFinding(await findingsWith(events, { seconds: 6, seed: 2 }));
   assertEquals(cause.type, "Cut");
 });

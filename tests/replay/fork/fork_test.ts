@@ -19,11 +19,11 @@ import { replayRecords } from "../../../effects/replay/recording/mod.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 import { observable } from "../../runtime/wire/round_trip.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
-import { CRASHED, CUT_OFF, settle, timelineIn } from "../stories/stories.ts";
+import { LEADER_CRASHED, LEADER_PARTITIONED, settle, timelineIn } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = singleNodeRun({ commands: 20 });
-const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
+const NODE_RUN = singleNodeRun({ commands: 20 });
+const RUN = runOf(NODE_RUN.first, NODE_RUN.steps.map(({ message }) => message));
 
 Deno.test("a forked run keeps its earlier inputs and applies the edits", async () => {
   const beat: Message = { type: "Beat" };
@@ -68,7 +68,7 @@ Deno.test("a fork without edits reproduces the recording from any step", async (
 });
 
 Deno.test("dropping a message removes its consequences and elects a different leader", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   const vote = stepWith(timeline, ({ type }, node) => type === "RequestVote" && node === 3, 50);
   const fork = forkTimeline(timeline, { at: vote - 1, drop: [vote] });
   assertArrayIncludes(fork.vanished, [vote]);
@@ -103,13 +103,13 @@ longTest("randomly edited forks can be replayed and explained", async () => {
         const end = told.state(told.length).get(id);
         if (end !== undefined && endsWithStep(fork.steps, id)) assertEquals(observable(end), observable(node));
       }
-      faultless(fork.steps);
+      assertNoFaults(fork.steps);
     }
   }
 });
 
 Deno.test("a diverged node restarts from its forked disk", async () => {
-  const timeline = await timelineIn([...CRASHED, { type: "restart", node: 1 }, settle(4, true)]);
+  const timeline = await timelineIn([...LEADER_CRASHED, { type: "restart", node: 1 }, settle(4, true)]);
   const before = stepWith(timeline, ({ type }, node) => type === "Propose" && node === 1);
   const propose = timeline.step(before).message;
   const fork = forkTimeline(timeline, { at: before, insert: [{ node: 1, message: propose }] });
@@ -123,7 +123,7 @@ Deno.test("a diverged node restarts from its forked disk", async () => {
 });
 
 Deno.test("invalid cluster edits are reported", async () => {
-  const timeline = await timelineIn(CRASHED);
+  const timeline = await timelineIn(LEADER_CRASHED);
   assertThrows(() => forkTimeline(timeline, { at: timeline.length + 1 }), EditError, "There is no step");
   assertThrows(() => forkTimeline(timeline, { at: 5, drop: [5] }), EditError, "Step 5 cannot be changed");
   const insert = [{ node: 9, message: { type: "Campaign" } as const }];
@@ -131,7 +131,7 @@ Deno.test("invalid cluster edits are reported", async () => {
 });
 
 Deno.test("a fork that would never end stops", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   const fork = forkTimeline(timeline, { at: 10, insert: [{ node: 2, message: { type: "Campaign" } }] }, { most: 25 });
   assertLessOrEqual(fork.steps.length, 25 + 5);
 });
@@ -156,7 +156,7 @@ function stepWith(timeline: Timeline, isWanted: (message: Message, node: NodeId)
 }
 
 /** Asserts that no step has a fault, which would mean an impossible input. */
-function faultless(steps: ReturnType<typeof forkTimeline>["steps"]): void {
+function assertNoFaults(steps: ReturnType<typeof forkTimeline>["steps"]): void {
   for (const { message, outbox } of steps) {
     const fault = outbox.find(({ type }) => type === "Fault");
     assertEquals(fault, undefined, `${message?.type}`);

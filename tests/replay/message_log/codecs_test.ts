@@ -10,26 +10,26 @@ import { left, right } from "../../either.ts";
 import { EFFECTS, FAULT_REASONS, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "../../runtime/wire/samples.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 
-const LIFE = singleNodeRun({ commands: 30, compactEvery: 10 });
+const NODE_RUN = singleNodeRun({ commands: 30, compactEvery: 10 });
 
 /** Round-trips a value through JSON text. */
-function again(json: unknown): unknown {
+function roundTrip(json: unknown): unknown {
   return JSON.parse(JSON.stringify(json));
 }
 
-function objection(json: unknown): string {
+function decodeError(json: unknown): string {
   const decoded = Message.decode(json);
   assert(E.isLeft(decoded), "it was read");
   return describeErrors(decoded.left);
 }
 
 Deno.test("messages, effects and states round-trip", () => {
-  const messages = LIFE.steps.map(({ message }) => message);
-  const outbox = LIFE.steps.flatMap(({ outbox }) => outbox);
-  assertEquals(messages.map(Message.encode).map((json) => right(Message.decode(again(json)))), messages);
-  assertEquals(outbox.map(Effect.encode).map((json) => right(Effect.decode(again(json)))), outbox);
-  for (const { after } of LIFE.steps) {
-    const node = right(Node.decode(again(Node.encode(after))));
+  const messages = NODE_RUN.steps.map(({ message }) => message);
+  const outbox = NODE_RUN.steps.flatMap(({ outbox }) => outbox);
+  assertEquals(messages.map(Message.encode).map((json) => right(Message.decode(roundTrip(json)))), messages);
+  assertEquals(outbox.map(Effect.encode).map((json) => right(Effect.decode(roundTrip(json)))), outbox);
+  for (const { after } of NODE_RUN.steps) {
+    const node = right(Node.decode(roundTrip(Node.encode(after))));
     assertEquals(Node.encode(node), Node.encode(after));
     assertEquals(
       node.log.slice(node.log.first, node.log.lastIndex),
@@ -45,7 +45,7 @@ Deno.test("every effect and reason round-trips", () => {
     ...Object.values(REFUSED_REASONS).map((reason) => ({ type: "Refused", reason }) as const),
     ...Object.values(FAULT_REASONS).map((reason) => ({ type: "Fault", reason }) as const),
   ];
-  for (const effect of effects) assertEquals(right(Effect.decode(again(Effect.encode(effect)))), effect);
+  for (const effect of effects) assertEquals(right(Effect.decode(roundTrip(Effect.encode(effect)))), effect);
   const unknown = { type: "Fault", reason: { type: "CompactBeyondSnapshot", index: 1, term: 2 } };
   assertStringIncludes(
     describeErrors(left(Effect.decode(unknown))),
@@ -54,9 +54,11 @@ Deno.test("every effect and reason round-trips", () => {
 });
 
 Deno.test("a log that was decoded folds to the same state", () => {
-  const log = right(E.sequenceArray(LIFE.steps.map(({ message }) => Message.decode(again(Message.encode(message))))));
-  const last = log.reduce((node, message) => step(node, message)[0], LIFE.first);
-  assertEquals(Node.encode(last), Node.encode(LIFE.steps[LIFE.steps.length - 1].after));
+  const log = right(
+    E.sequenceArray(NODE_RUN.steps.map(({ message }) => Message.decode(roundTrip(Message.encode(message))))),
+  );
+  const last = log.reduce((node, message) => step(node, message)[0], NODE_RUN.first);
+  assertEquals(Node.encode(last), Node.encode(NODE_RUN.steps[NODE_RUN.steps.length - 1].after));
 });
 
 Deno.test("fields with defaults may be omitted", () => {
@@ -84,8 +86,8 @@ Deno.test("bytes encode as text if printable, and otherwise as base64", () => {
   const written = (...data: number[]): unknown => {
     const proposal = { type: "normal", data: Uint8Array.from(data), size: data.length + 2 } as const;
     const message = { type: "Propose", ticket: 1, entries: [proposal] } as const;
-    assertEquals(right(Message.decode(again(Message.encode(message)))), message);
-    return again(Message.encode(message));
+    assertEquals(right(Message.decode(roundTrip(Message.encode(message)))), message);
+    return roundTrip(Message.encode(message));
   };
   const withData = (data: unknown): unknown => ({ type: "Propose", ticket: 1, entries: [{ type: "normal", data }] });
   assertEquals(written(0x61, 0xc3, 0xa4), withData("aä"));
@@ -96,7 +98,7 @@ Deno.test("bytes encode as text if printable, and otherwise as base64", () => {
 
 Deno.test("bytes are read as JSON.stringify writes them", () => {
   for (const data of [new TextEncoder().encode("ab"), new Uint8Array(0), Buffer.from([0, 255])]) {
-    const message = right(Message.decode(again({ type: "Propose", entries: [{ data }] })));
+    const message = right(Message.decode(roundTrip({ type: "Propose", entries: [{ data }] })));
     assert(message.type === "Propose", message.type);
     assertEquals(message.entries[0].data, Uint8Array.from(data));
   }
@@ -104,19 +106,19 @@ Deno.test("bytes are read as JSON.stringify writes them", () => {
 
 Deno.test("errors name the invalid field", () => {
   for (const data of [7, [97], { "0": 256 }, { "1": 97 }, { "0": 97, end: 1 }, { type: "Buffer", data: ["a"] }]) {
-    assertStringIncludes(objection({ type: "Propose", entries: [{ data }] }), "expected a string or");
+    assertStringIncludes(decodeError({ type: "Propose", entries: [{ data }] }), "expected a string or");
   }
-  assertStringIncludes(objection({ type: "Propose", entries: [{ data: { base64: "?" } }] }), "it is not base64");
-  assertStringIncludes(objection({ type: "Propose", entries: ["\ud800"] }), "the string contains a lone surrogate");
-  assertStringIncludes(objection({ type: "Propose", entries: "a" }), '"entries" is invalid: expected array, got "a"');
+  assertStringIncludes(decodeError({ type: "Propose", entries: [{ data: { base64: "?" } }] }), "it is not base64");
+  assertStringIncludes(decodeError({ type: "Propose", entries: ["\ud800"] }), "the string contains a lone surrogate");
+  assertStringIncludes(decodeError({ type: "Propose", entries: "a" }), '"entries" is invalid: expected array, got "a"');
   assertStringIncludes(
-    objection({ type: "Tick", randm: 0.5 }),
+    decodeError({ type: "Tick", randm: 0.5 }),
     '"randm" is invalid: a Tick has no such field; it accepts random',
   );
   const vote = { type: "RequestVoteResponse", from: 1, to: 2, term: 1 };
-  assertStringIncludes(objection(vote), '"granted" is invalid: it is missing');
-  assertStringIncludes(objection({ ...vote, granted: "yes" }), '"granted" is invalid');
-  assertStringIncludes(objection({ type: "Vote" }), `unknown message type "Vote"`);
+  assertStringIncludes(decodeError(vote), '"granted" is invalid: it is missing');
+  assertStringIncludes(decodeError({ ...vote, granted: "yes" }), '"granted" is invalid');
+  assertStringIncludes(decodeError({ type: "Vote" }), `unknown message type "Vote"`);
 });
 
 Deno.test("a configuration change can be proposed by hand", () => {
@@ -138,9 +140,9 @@ Deno.test("the reducer refuses commands that are not byte arrays", () => {
   const propose: AnyMessage = { type: "Propose", ticket: 1, entries: [{ type: "normal", data, size: 4 }] };
   for (
     const broken of [
-      again(propose),
-      again({ ...propose, entries: [{ data: data.toBase64() }] }),
-      again({ ...propose, entries: [{}] }),
+      roundTrip(propose),
+      roundTrip({ ...propose, entries: [{ data: data.toBase64() }] }),
+      roundTrip({ ...propose, entries: [{}] }),
     ]
   ) {
     const [after, outbox] = step(leader, broken as AnyMessage);

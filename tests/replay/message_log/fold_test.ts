@@ -16,7 +16,7 @@ function states(...lines: readonly string[]): Record<number, string> {
   return Object.fromEntries([...nodes].map(([id, { commit, role, term }]) => [id, `${role} ${term} ${commit}`]));
 }
 
-function refusal(...lines: readonly string[]): string {
+function foldError(...lines: readonly string[]): string {
   const folded = foldLog(lines);
   assert(E.isLeft(folded), "it was folded");
   return folded.left.message;
@@ -55,7 +55,7 @@ Deno.test("the header sets options and initial states", () => {
 
 Deno.test("a log without a header or receivers is a single-node cluster", () => {
   assertEquals(states('{"type":"Campaign"}', '{"type":"Propose","entries":["a","b"]}'), { 1: "leader 1 3" });
-  const sentence = refusal('{"type":"Campaign"}', "", VOTE);
+  const sentence = foldError('{"type":"Campaign"}', "", VOTE);
   assertStringIncludes(sentence, "log:3: this line involves node 2, but the log does not list its nodes");
   assertStringIncludes(sentence, '{"nodes":[1,2,3]}');
 });
@@ -89,7 +89,7 @@ Deno.test("invalid input is reported with its line and cause", () => {
       [[first, '{"node":1,"type":"Propose","entries":[{"data":{"1":97}}]}'], 'log:2: "entries.0.data" is invalid'],
     ] as const
   ) {
-    assertStringIncludes(refusal(...lines), cause);
+    assertStringIncludes(foldError(...lines), cause);
   }
 });
 

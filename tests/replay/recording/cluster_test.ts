@@ -35,7 +35,10 @@ Deno.test("a cluster is recorded through elections, snapshots, restarts and a ch
     assertEquals(differences, [], `node ${id}`);
     assertEquals(starts, runs.map(({ node, outbox }) => text(node, outbox)));
     assertEquals(seen.length, summary.steps);
-    assertEquals(seen, runs.flatMap(({ steps, lost }) => lost ? steps.slice(0, seenOf(records, steps.length)) : steps));
+    assertEquals(
+      seen,
+      runs.flatMap(({ steps, lost }) => lost ? steps.slice(0, recordedStepCount(records, steps.length)) : steps),
+    );
     addSummary(total, summary);
   }
   // Guard against a vacuous test: every kind of event must have occurred.
@@ -109,16 +112,16 @@ interface Recorded {
 /** Runs and records the whole scenario. */
 async function recordedCluster(payloads: Payloads): Promise<ReadonlyMap<NodeId, Recorded>> {
   const recorded = new Map<NodeId, Recorded>();
-  const disks = new Map<NodeId, Killable>();
+  const disks = new Map<NodeId, KillableDisk>();
   const cluster = new Cluster(3);
   const start = async (id: NodeId, wishes: Wishes = {}): Promise<void> => {
     const of = recorded.get(id) ?? { disk: memoryDisk(), runs: [] };
     recorded.set(id, of);
-    const disk = new Killable(of.disk);
+    const disk = new KillableDisk(of.disk);
     disks.set(id, disk);
     const options = { segmentBytes: 8_000, hashEvery: 32, keyframeEvery: 300, payloads, cluster: "test" };
     const recorder = fileRecorder({ disk, clock: cluster.clock, ...options });
-    await cluster.start(id, { ...LIMITS, recorder: witnessed(recorder, of.runs), ...wishes });
+    await cluster.start(id, { ...LIMITS, recorder: withReferenceCopy(recorder, of.runs), ...wishes });
   };
   for (const id of [1, 2, 3]) await start(id);
   const write = async (count: number): Promise<void> => {
@@ -161,7 +164,7 @@ async function recordedCluster(payloads: Payloads): Promise<ReadonlyMap<NodeId, 
 }
 
 /** Wraps a recorder and keeps a reference copy of every step. */
-function witnessed(recorder: Recorder, runs: Run[]): Recorder {
+function withReferenceCopy(recorder: Recorder, runs: Run[]): Recorder {
   return {
     begin(node, outbox) {
       runs.push({ node, outbox, steps: [], lost: false });
@@ -176,7 +179,7 @@ function witnessed(recorder: Recorder, runs: Run[]): Recorder {
 }
 
 /** A disk that can simulate a killed process by discarding further writes. */
-class Killable implements Disk {
+class KillableDisk implements Disk {
   private killed = false;
 
   constructor(private readonly disk: Disk) {}
@@ -229,7 +232,7 @@ class Killable implements Disk {
 }
 
 /** The number of recorded steps of the killed run. */
-function seenOf(records: readonly PlacedRecord[], most: number): number {
+function recordedStepCount(records: readonly PlacedRecord[], most: number): number {
   const cut = records.map(({ record }) => record).find((record) => record.type === "Cut");
   assert(cut !== undefined && cut.type === "Cut" && cut.before <= most && cut.before > most / 2, JSON.stringify(cut));
   return cut.before;

@@ -5,7 +5,7 @@ import { systemDisk } from "../../../effects/runtime/disk/system_disk.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { replayNodes } from "../../../effects/cli/replay/replay.ts";
 import { exportCommand } from "../../../effects/cli/replay/replay_commands.ts";
-import { kindOf } from "../../../effects/replay/open/find_recordings.ts";
+import { classifyPath } from "../../../effects/replay/open/find_recordings.ts";
 import type { Reducer } from "../../../effects/replay/run/run.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { testsThatNeed } from "../../permissions.ts";
@@ -13,22 +13,22 @@ import { type NodeRun, recordOn, singleNodeRun } from "./node_runs.ts";
 
 const test = testsThatNeed("read", "write");
 
-const LIFE = singleNodeRun({ commands: 100, compactEvery: 30 });
+const NODE_RUN = singleNodeRun({ commands: 100, compactEvery: 30 });
 
 /** The size of a short run's end record. */
-const END = 12;
+const END_RECORD_BYTES = 12;
 
 /** The same run with a different node id. */
-function ofNode(id: number): NodeRun {
-  return { ...LIFE, id, first: { ...LIFE.first, id }, steps: [] };
+function withNodeId(id: number): NodeRun {
+  return { ...NODE_RUN, id, first: { ...NODE_RUN.first, id }, steps: [] };
 }
 
 /** Runs `body` in a folder with recordings of two nodes: one in several segments, the other one cut off. */
 async function inFolder(body: (folder: string) => Promise<void>): Promise<void> {
   const folder = await Deno.makeTempDir();
   try {
-    await recordOn(systemDisk(`${folder}/one`), [LIFE, LIFE], { segmentBytes: 4_000, msPerStep: 10 });
-    const { first } = ofNode(2);
+    await recordOn(systemDisk(`${folder}/one`), [NODE_RUN, NODE_RUN], { segmentBytes: 4_000, msPerStep: 10 });
+    const { first } = withNodeId(2);
     let node: Node = first;
     const steps = [0.1, 0.2, 0.3].map((random) => {
       const message = { type: "Tick", random } as const;
@@ -36,9 +36,9 @@ async function inFolder(body: (folder: string) => Promise<void>): Promise<void> 
       node = after;
       return { message, after, outbox };
     });
-    await recordOn(systemDisk(`${folder}/two`), [{ ...ofNode(2), steps }]);
+    await recordOn(systemDisk(`${folder}/two`), [{ ...withNodeId(2), steps }]);
     const path = `${folder}/two/00000001.recording`;
-    await Deno.truncate(path, (await Deno.stat(path)).size - END);
+    await Deno.truncate(path, (await Deno.stat(path)).size - END_RECORD_BYTES);
     await body(folder);
   } finally {
     await Deno.remove(folder, { recursive: true });
@@ -71,7 +71,7 @@ test("replay summarizes recordings", async () => {
   await inFolder(async (folder) => {
     const { code, out, err } = await run(replayRecordings, [`${folder}/one`, `${folder}/two`], { unfinished: true });
     assertEquals([code, err], [0, ""]);
-    const steps = 2 * LIFE.steps.length;
+    const steps = 2 * NODE_RUN.steps.length;
     assertStringIncludes(out, `${folder}/one: node 1, 2 runs, ${steps.toLocaleString("en")} steps, as recorded`);
     assertStringIncludes(out, `${folder}/two: node 2, 1 run, 3 steps, as recorded`);
     assertStringIncludes(out, "1 run without an end record: the node crashed or is still running");
@@ -116,10 +116,10 @@ test("a restart after a crash shows whether the previous segment is complete", a
   await inFolder(async (folder) => {
     const path = `${folder}/crashed`;
     const first = `${path}/00000001.recording`;
-    await recordOn(systemDisk(path), [LIFE]);
-    await Deno.truncate(first, (await Deno.stat(first)).size - END - 1); // what a crash leaves
+    await recordOn(systemDisk(path), [NODE_RUN]);
+    await Deno.truncate(first, (await Deno.stat(first)).size - END_RECORD_BYTES - 1); // what a crash leaves
     const { size } = await Deno.stat(first);
-    await recordOn(systemDisk(path), [LIFE]);
+    await recordOn(systemDisk(path), [NODE_RUN]);
     const { code, out, err } = await run(replayRecordings, [path], {});
     assertEquals([code, err], [0, ""]);
     assertStringIncludes(
@@ -171,7 +171,7 @@ test("--json prints one object", async () => {
     const { recordings, total, differences, seconds } = JSON.parse(out);
     assertEquals([code, differences, recordings.length], [0, 0, 2]);
     assertEquals(recordings[0].name, `${folder}/one`);
-    assertEquals(total.steps, 2 * LIFE.steps.length + 3);
+    assertEquals(total.steps, 2 * NODE_RUN.steps.length + 3);
     assertEquals([total.runs, total.cut, total.nodes], [3, 1, [1, 2]]);
     assertGreaterOrEqual(seconds, 0);
   });
@@ -191,7 +191,7 @@ test("a difference is named, and the exit code is 1", async () => {
     assertStringIncludes(out, "not as recorded");
     assertStringIncludes(
       out,
-      `run 1 of node 1, step 77 (${LIFE.steps[76].message.type}): the state differs from the recording`,
+      `run 1 of node 1, step 77 (${NODE_RUN.steps[76].message.type}): the state differs from the recording`,
     );
     assert(/\n {4}.*\/one\/0000000\d\.recording at byte \d+\n/.test(out), out);
     count = 0;
@@ -230,7 +230,7 @@ test("a path without a recording is an error", async () => {
         ["missing", "there is no such file"],
       ]
     ) {
-      assertEquals(await kindOf(`${folder}/${name}`), "other", name);
+      assertEquals(await classifyPath(`${folder}/${name}`), "other", name);
       const { code, err } = await run(replayRecordings, [`${folder}/${name}`], {});
       assertEquals(code, 2);
       assertStringIncludes(err, `error: ${folder}/${name}: ${message}`);
@@ -240,17 +240,17 @@ test("a path without a recording is an error", async () => {
 
 test("recordings are detected by content, not by name", async () => {
   await inFolder(async (folder) => {
-    assertEquals(await kindOf(folder), "folder");
-    assertEquals(await kindOf(`${folder}/one`), "folder");
-    assertEquals(await kindOf(`${folder}/one/00000001.recording`), "segment");
+    assertEquals(await classifyPath(folder), "folder");
+    assertEquals(await classifyPath(`${folder}/one`), "folder");
+    assertEquals(await classifyPath(`${folder}/one/00000001.recording`), "segment");
     await Deno.copyFile(`${folder}/one/00000001.recording`, `${folder}/renamed`);
-    assertEquals(await kindOf(`${folder}/renamed`), "segment");
+    assertEquals(await classifyPath(`${folder}/renamed`), "segment");
     for (const name of ["one.jsonl", "one.jsonl.gz"]) {
       assertEquals((await run(exportRecording, [`${folder}/one`], { out: `${folder}/${name}` })).code, 0);
-      assertEquals(await kindOf(`${folder}/${name}`), "lines");
+      assertEquals(await classifyPath(`${folder}/${name}`), "lines");
     }
     await Deno.writeTextFile(`${folder}/etcd.jsonl`, '{"run":"1","kind":"example"}\n');
-    assertEquals(await kindOf(`${folder}/etcd.jsonl`), "other");
+    assertEquals(await classifyPath(`${folder}/etcd.jsonl`), "other");
   });
 });
 

@@ -26,12 +26,12 @@ class BadText extends Error {}
 
 /** Two runs, the first of which was cut off by a crash, with gaps, keyframes, snapshots and a change of the configuration. */
 const DISK = await record([singleNodeRun({ commands: 3, compactEvery: 2, bytes: 4 })], VARIED);
-cutOff(DISK, "00000001.recording", 5);
-await recordOn(DISK, [changingLife()], VARIED);
+truncateFile(DISK, "00000001.recording", 5);
+await recordOn(DISK, [runWithConfChange()], VARIED);
 const FILES = filesOn(DISK);
 const LINES = await linesOf(FILES);
 /** Short recordings, in which every bit is flipped. */
-const SHORT = filesOn(await record([tinyLife(), tinyLife()], { hashEvery: 4, msPerStep: 10 }));
+const SHORT = filesOn(await record([tinyRun(), tinyRun()], { hashEvery: 4, msPerStep: 10 }));
 const SHORT_LINES = await linesOf(SHORT.slice(0, 1));
 /** In long recordings, only every nth bit is flipped. */
 const STRIDE = times(61, 601);
@@ -57,7 +57,7 @@ Deno.test("every single bit flip in segments is detected", async () => {
     const { bytes, name } = whole[i];
     for (let bit = 0; bit < 8 * bytes.length; bit += stride) {
       const outcome = await attempt(readRecording(files(whole.with(i, { name, bytes: flipped(bytes, bit) }))));
-      if (whole === FILES && i === 0 && isTorn(bit >>> 3)) assert(!isOther(outcome), `bit ${bit}`);
+      if (whole === FILES && i === 0 && isTorn(bit >>> 3)) assert(!diverges(outcome), `bit ${bit}`);
       else assertNamed(outcome, /^0000000[12]\.recording at byte \d+: /, `bit ${bit} of ${name}`);
     }
   };
@@ -157,7 +157,7 @@ function isTorn(at: number): boolean {
 }
 
 /** Whether the replay reports a divergence. */
-function isOther(outcome: Replayer | Error): boolean {
+function diverges(outcome: Replayer | Error): boolean {
   return !(outcome instanceof Error) && canonical([outcome.summary, outcome.cuts]) !== UNCHANGED;
 }
 
@@ -208,21 +208,21 @@ function filesOn(disk: MemoryDisk): Files {
   return diskFiles(disk).map(({ name }) => ({ name, bytes: contentOf(disk.open(name)) }));
 }
 
-function cutOff(disk: MemoryDisk, name: string, bytes: number): void {
+function truncateFile(disk: MemoryDisk, name: string, bytes: number): void {
   const file = disk.open(name);
   file.truncate(file.size() - bytes);
   file.close();
 }
 
 /** The shortest of several random runs that changes the configuration. */
-function changingLife(): NodeRun {
+function runWithConfChange(): NodeRun {
   const changing = randomNodeRuns(60).flat().filter(({ id, steps }) =>
     id === 1 && steps.some(({ message }) => message.type === "ApplyConfChange")
   );
   return changing.reduce((a, b) => b.steps.length < a.steps.length ? b : a);
 }
 
-function tinyLife(): NodeRun {
-  const { steps, ...life } = singleNodeRun({ commands: 2, compactEvery: 2, bytes: 4 });
-  return { ...life, steps: steps.slice(0, 6) };
+function tinyRun(): NodeRun {
+  const { steps, ...nodeRun } = singleNodeRun({ commands: 2, compactEvery: 2, bytes: 4 });
+  return { ...nodeRun, steps: steps.slice(0, 6) };
 }

@@ -25,7 +25,7 @@ Deno.test("corrupt segment contents never crash the reader or replayer", async (
   const outcomes = { refused: 0, different: 0, same: 0 };
   const segments = await Promise.all(
     (["full", "hash"] as const).map(async (payloads) =>
-      framesOn(await record(livesOfALeader(), { payloads, hashEvery: 10, keyframeEvery: 30, msPerStep: 10 }))
+      framesOn(await record(leaderRuns(), { payloads, hashEvery: 10, keyframeEvery: 30, msPerStep: 10 }))
     ),
   );
   for (let run = 0; run < RUNS; run++) {
@@ -65,9 +65,9 @@ async function outcomeOf(
 }
 
 /** A run with every kind of record and as much state as possible. */
-function livesOfALeader() {
-  const lives = randomNodeRuns(60).flat();
-  const led = lives.filter(({ steps }) => steps.some(({ after }) => after.role === "leader"));
+function leaderRuns() {
+  const nodeRuns = randomNodeRuns(60).flat();
+  const led = nodeRuns.filter(({ steps }) => steps.some(({ after }) => after.role === "leader"));
   led.sort((a, b) => b.steps.length - a.steps.length);
   return led.slice(0, 1);
 }

@@ -5,7 +5,7 @@ import { Log, type Message, type Node } from "../../../core/mod.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { message as messageCodec } from "../../../effects/replay/recording/json_message.ts";
 import { node as nodeCodec } from "../../../effects/replay/recording/json_node.ts";
-import { real } from "../../../effects/replay/recording/json_values.ts";
+import { anyNumber } from "../../../effects/replay/recording/json_values.ts";
 import { type PlacedRecord, RecordingError } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical } from "../../core/properties/canonical.ts";
@@ -16,8 +16,10 @@ import * as samples from "../../runtime/wire/samples.ts";
 import { record, recordsOn, singleNodeRun } from "./node_runs.ts";
 import { sealed } from "./sealed_lines.ts";
 
-const LIFE = singleNodeRun({ commands: 20, compactEvery: 10 });
-const LINES = await linesOf(await recordsOn(await record([LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 })));
+const NODE_RUN = singleNodeRun({ commands: 20, compactEvery: 10 });
+const LINES = await linesOf(
+  await recordsOn(await record([NODE_RUN], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 })),
+);
 
 Deno.test("every message round-trips through JSON", () => {
   const messages: readonly Message[] = Object.values(samples.MESSAGES);
@@ -34,11 +36,11 @@ Deno.test("a state of every role round-trips through JSON", () => {
 
 Deno.test("numbers that JSON does not have are written as text", () => {
   const numbers = [0, -0, 0.1, 1e300, NaN, Infinity, -Infinity, 2 ** 53 - 1, 5e-324];
-  assertEquals(numbers.map((n) => JSON.stringify(real.encode(n))), [
+  assertEquals(numbers.map((n) => JSON.stringify(anyNumber.encode(n))), [
     ...["0", '"-0"', "0.1", "1e+300", '"NaN"', '"Infinity"', '"-Infinity"', "9007199254740991", "5e-324"],
   ]);
-  for (const n of numbers) assertSame(real, n, canonical);
-  for (const text of ["1", "", "infinity", "0x10"]) assert(E.isLeft(real.decode(text)), text);
+  for (const n of numbers) assertSame(anyNumber, n, canonical);
+  for (const text of ["1", "", "infinity", "0x10"]) assert(E.isLeft(anyNumber.decode(text)), text);
 });
 
 Deno.test("lines match the documented format", () => {
@@ -46,7 +48,7 @@ Deno.test("lines match the documented format", () => {
   const kinds = LINES.map((line) => Object.keys(JSON.parse(line)).join());
   assertEquals(kinds.slice(0, 4), ["recording", "segment,text", "keyframe,text", "step"]);
   assertEquals(kinds.slice(-2), ["end,text", "complete,skippable,text"]);
-  assertEquals(kinds.filter((kind) => kind === "step").length, LIFE.steps.length);
+  assertEquals(kinds.filter((kind) => kind === "step").length, NODE_RUN.steps.length);
   assertArrayIncludes(kinds, ["hashes,text", "entries,text"]);
   const tick = '{"step":{"number":1,"ms":0,"message":{"type":"Campaign"},"check":"';
   assertStringIncludes(LINES.join("\n"), `\n${tick}`);
@@ -210,7 +212,7 @@ Deno.test("omitted payloads are exported as length and hash", async () => {
       /"data":\{"length":20,"hash":null\}/,
     ]] as const
   ) {
-    const lines = await linesOf(await recordsOn(await record([LIFE], { payloads })));
+    const lines = await linesOf(await recordsOn(await record([NODE_RUN], { payloads })));
     assert(lines.some((line) => expected.test(line)), payloads);
     await read(lines);
   }

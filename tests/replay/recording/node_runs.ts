@@ -55,20 +55,20 @@ export interface NodeRun {
 
 /** The runs of all nodes in a cluster that performs `actions`. */
 export function nodeRunsOf(setup: Setup, actions: readonly Action[]): readonly NodeRun[] {
-  const lives: NodeRun[] = [];
+  const nodeRuns: NodeRun[] = [];
   const current = new Map<NodeId, NodeRun>();
   const watch: Check = {
-    name: "lives",
+    name: "nodeRuns",
     started({ id }, first, outbox) {
-      const life: NodeRun = { id, first, outbox, steps: [] };
-      lives.push(life);
-      current.set(id, life);
+      const nodeRun: NodeRun = { id, first, outbox, steps: [] };
+      nodeRuns.push(nodeRun);
+      current.set(id, nodeRun);
     },
     stepped: ({ host: { id }, message, after, outbox }) => void current.get(id)?.steps.push({ message, after, outbox }),
   };
   const world = new World(setup, [watch]);
   for (const action of actions) world.act(action);
-  return lives;
+  return nodeRuns;
 }
 
 /** The node runs of `count` seeded random clusters, grouped by cluster. */
@@ -85,24 +85,24 @@ export interface RecordOptions extends Partial<Omit<FileRecorderOptions, "clock"
 }
 
 /** Records consecutive runs of one node on a memory disk. */
-export async function record(lives: readonly NodeRun[], options: RecordOptions = {}): Promise<MemoryDisk> {
+export async function record(nodeRuns: readonly NodeRun[], options: RecordOptions = {}): Promise<MemoryDisk> {
   const disk = memoryDisk();
-  await recordOn(disk, lives, options);
+  await recordOn(disk, nodeRuns, options);
   return disk;
 }
 
 /** Like {@linkcode record}, on the given disk. */
-export async function recordOn(disk: Disk, lives: readonly NodeRun[], options: RecordOptions = {}): Promise<void> {
+export async function recordOn(disk: Disk, nodeRuns: readonly NodeRun[], options: RecordOptions = {}): Promise<void> {
   const { msPerStep = 1, crash = false, ...settings } = options;
-  for (const [i, life] of lives.entries()) {
+  for (const [i, nodeRun] of nodeRuns.entries()) {
     const clock = new SimulatedClock();
     const recorder = fileRecorder({ disk, clock, ...settings });
-    recorder.begin(life.first, life.outbox);
-    for (const { message, after, outbox } of life.steps) {
+    recorder.begin(nodeRun.first, nodeRun.outbox);
+    for (const { message, after, outbox } of nodeRun.steps) {
       recorder.folded(message, after, outbox);
       if (msPerStep > 0) await clock.advance(msPerStep);
     }
-    if (!crash || i < lives.length - 1) await clock.waitFor(recorder.close());
+    if (!crash || i < nodeRuns.length - 1) await clock.waitFor(recorder.close());
     else await clock.advance(1_000);
   }
 }
@@ -163,8 +163,8 @@ function newNode(): Node {
 }
 
 /** Serializes each state and outbox for comparison. */
-export function seen(lives: readonly NodeRun[]): readonly string[] {
-  return lives.flatMap(({ steps }) => steps.map(({ after, outbox }) => `${observable(after)} ${canonical(outbox)}`));
+export function serializeSteps(nodeRuns: readonly NodeRun[]): readonly string[] {
+  return nodeRuns.flatMap(({ steps }) => steps.map(({ after, outbox }) => `${observable(after)} ${canonical(outbox)}`));
 }
 
 /** Replays `records` and serializes each state and outbox. */

@@ -7,7 +7,7 @@ import {
   LeftOut,
   payloadHash,
   PayloadStripper,
-  withLeftOut,
+  withPlaceholders,
 } from "../../../effects/replay/recording/payload.ts";
 import { encode, Reader, readMessage, writeMessage } from "../../../effects/runtime/wire/mod.ts";
 import { canonical } from "../../core/properties/canonical.ts";
@@ -25,7 +25,7 @@ const MESSAGES: readonly Message[] = [
 function throughRecording(message: Message, payloads: "full" | "hash" | "none"): Message {
   const bytes = encode(new PayloadStripper(payloads).message(message), writeMessage);
   const reader = new Reader(bytes);
-  return withLeftOut(readMessage(reader), payloads, reader);
+  return withPlaceholders(readMessage(reader), payloads, reader);
 }
 
 function entriesOf(message: Message): readonly Proposal[] {

@@ -31,8 +31,8 @@ import { canonical } from "../../core/properties/canonical.ts";
 import { right } from "../../either.ts";
 import { record, recordsOn, singleNodeRun } from "./node_runs.ts";
 
-const LIFE = singleNodeRun({ commands: 30, compactEvery: 10 });
-const DISK = await record([LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 });
+const NODE_RUN = singleNodeRun({ commands: 30, compactEvery: 10 });
+const DISK = await record([NODE_RUN], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 });
 const WHOLE = contentOf(DISK.open("00000001.recording"));
 const SEGMENTS = await segmentsOf(
   await record([singleNodeRun({ commands: 300, compactEvery: 10 })], {
@@ -156,7 +156,8 @@ Deno.test("a renamed segment is an error", async () => {
 Deno.test("segments of two nodes, or two clusters, are an error", async () => {
   const steps = [{ message: { type: "Campaign" }, after: NODE, outbox: [] } as const];
   const other = await record([{ id: 1, first: NODE, outbox: [], steps }], { cluster: "a" });
-  const segment = (options: Partial<Parts>): RecordingFile => file(2, made({ sequence: 2, run: 2, ...options }));
+  const segment = (options: Partial<SegmentParts>): RecordingFile =>
+    file(2, makeSegment({ sequence: 2, run: 2, ...options }));
   const first = file(1, contentOf(other.open("00000001.recording")));
   await assertFails(
     [first, segment({ node: { ...NODE, id: 2 } })],
@@ -173,7 +174,7 @@ Deno.test("empty input is an error", async () => {
   await assertFails([], /no recording segments found/);
   await assertFails([file(1, new Uint8Array(0))], /^00000001\.recording at byte 0: the recording is empty/);
   await assertFails([file(1, WHOLE.slice(0, 5))], /^00000001\.recording at byte 0: the recording is empty/);
-  await assertFails([file(1, made({ steps: 0 }))], /the recording is empty: it holds no steps/);
+  await assertFails([file(1, makeSegment({ steps: 0 }))], /the recording is empty: it holds no steps/);
 });
 
 Deno.test("a file of another format is an error", async () => {
@@ -186,22 +187,25 @@ Deno.test("a file of another format is an error", async () => {
 Deno.test("a newer major version is rejected with its number", async () => {
   const version = { major: 2, minor: 0 };
   await assertFails(
-    [file(1, made({ version }))],
+    [file(1, makeSegment({ version }))],
     /^00000001\.recording at byte 0: Cannot read: recording format 2\.0 is newer than 1\.x/,
   );
 });
 
 Deno.test("appended fields and skippable records of a newer minor version are ignored", async () => {
   const version = { major: 1, minor: 7 };
-  const records = await read([file(1, made({ version, added: true, skippable: true }))]);
+  const records = await read([file(1, makeSegment({ version, added: true, skippable: true }))]);
   assertEquals(records.map(({ record }) => record.type), ["Segment", "Keyframe", "Steps", "End"]);
   assertEquals((await replayRecords([records])).differences, []);
 });
 
 Deno.test("extra fields in a known version and unknown mandatory records are errors", async () => {
-  await assertFails([file(1, made({ added: true }))], /at byte \d+: the record is damaged\. .*bytes are left over/);
   await assertFails(
-    [file(1, made({ version: { major: 1, minor: 7 }, kind: 99 }))],
+    [file(1, makeSegment({ added: true }))],
+    /at byte \d+: the record is damaged\. .*bytes are left over/,
+  );
+  await assertFails(
+    [file(1, makeSegment({ version: { major: 1, minor: 7 }, kind: 99 }))],
     /unknown record kind 99/,
   );
 });
@@ -247,7 +251,7 @@ Deno.test("records out of sequence are errors", async () => {
 Deno.test("a segment must continue where the previous one stopped", async () => {
   const first = (...more: Write[]): RecordingFile =>
     file(1, frames(V1, [segment({}), keyframe({}), steps(0, 2), ...more]));
-  const second = (options: Partial<Parts>): RecordingFile =>
+  const second = (options: Partial<SegmentParts>): RecordingFile =>
     file(
       2,
       frames(V1, [segment({ sequence: 2, ...options }), keyframe({ before: options.before ?? 0, cause: "segment" })]),
@@ -262,13 +266,13 @@ Deno.test("a segment must continue where the previous one stopped", async () => 
     /the beginning of the run is missing: it began with segment 1/,
   );
   assertEquals(types(await read([first(), second({ before: 2 })])).at(-1), "Cut");
-  const runs = await read([first(), file(2, made({ sequence: 2, run: 2 }))]);
+  const runs = await read([first(), file(2, makeSegment({ sequence: 2, run: 2 }))]);
   assertEquals(types(runs).filter((type) => type === "Cut" || type === "End"), ["Cut", "End"]);
 });
 
 Deno.test("the empty segment of a failed start is skipped", async () => {
-  const run = (sequence: number): RecordingFile => file(sequence, made({ sequence, run: sequence }));
-  for (const nothing of [new Uint8Array(0), made({}).slice(0, 6), made({}).slice(0, 12)]) {
+  const run = (sequence: number): RecordingFile => file(sequence, makeSegment({ sequence, run: sequence }));
+  for (const nothing of [new Uint8Array(0), makeSegment({}).slice(0, 6), makeSegment({}).slice(0, 12)]) {
     const records = await read([run(1), file(2, nothing), run(3)]);
     assertEquals(records.filter(({ record }) => record.type === "End").length, 2);
     const last = await read([run(1), file(2, nothing)]);
@@ -278,7 +282,7 @@ Deno.test("the empty segment of a failed start is skipped", async () => {
 
 Deno.test("after a restart, the Cut says whether the previous file is complete", async () => {
   const first = frames(V1, [segment({}), keyframe({}), steps(0, 2)]);
-  const next = (found?: number): RecordingFile => file(2, made({ sequence: 2, run: 2, found }));
+  const next = (found?: number): RecordingFile => file(2, makeSegment({ sequence: 2, run: 2, found }));
   for (const torn of [first, Uint8Array.of(...first, 1, 2, 3), Uint8Array.of(...first, ...new Uint8Array(50))]) {
     const { length } = torn;
     const bytes = length - first.length;
@@ -292,25 +296,25 @@ Deno.test("after a restart, the Cut says whether the previous file is complete",
 
 Deno.test("a file whose size changed since the restart is an error", async () => {
   const cut = frames(V1, [segment({}), keyframe({}), steps(0, 2)]);
-  const closed = made({});
+  const closed = makeSegment({});
   for (const whole of [cut, closed]) {
     for (let length = 0; length < whole.length; length++) {
       await assertFails(
-        [file(1, whole.slice(0, length)), file(2, made({ sequence: 2, run: 2, found: whole.length }))],
+        [file(1, whole.slice(0, length)), file(2, makeSegment({ sequence: 2, run: 2, found: whole.length }))],
         new RegExp(`^00000001\\.recording at byte ${length}: the file ends here, but it had ${whole.length} bytes`),
       );
     }
   }
   await assertFails(
-    [file(1, Uint8Array.of(...closed, 0)), file(2, made({ sequence: 2, run: 2, found: closed.length }))],
+    [file(1, Uint8Array.of(...closed, 0)), file(2, makeSegment({ sequence: 2, run: 2, found: closed.length }))],
     /^00000001\.recording at byte \d+: the file ends here, but it had \d+ bytes when the node restarted/,
   );
 });
 
 Deno.test("a failed start yields a Cut, unless the next start confirms its size", async () => {
   const run = (sequence: number, found?: number): RecordingFile =>
-    file(sequence, made({ sequence, run: sequence, found }));
-  const nothing = made({}).slice(0, 12);
+    file(sequence, makeSegment({ sequence, run: sequence, found }));
+  const nothing = makeSegment({}).slice(0, 12);
   const cut = { type: "Cut", before: 0, bytes: 4, whole: false };
   const cuts = async (...files: RecordingFile[]): Promise<unknown> =>
     (await read(files)).map(({ record }) => record).filter(({ type }) => type === "Cut");
@@ -326,11 +330,11 @@ Deno.test("a failed start yields a Cut, unless the next start confirms its size"
 
 Deno.test("data after the end record is an error", async () => {
   await assertFails(
-    [file(1, Uint8Array.of(...made({}), 1, 2))],
+    [file(1, Uint8Array.of(...makeSegment({}), 1, 2))],
     /2 unexpected bytes follow the end of the run/,
   );
   await assertFails(
-    [file(1, Uint8Array.of(...made({}), 1, 2)), file(2, made({ sequence: 2, run: 2 }))],
+    [file(1, Uint8Array.of(...makeSegment({}), 1, 2)), file(2, makeSegment({ sequence: 2, run: 2 }))],
     /2 unexpected bytes follow the end of the run/,
   );
 });
@@ -345,7 +349,7 @@ Deno.test("an invalid payload placeholder is an error", async () => {
 });
 
 /** The contents of a synthetic segment. */
-interface Parts {
+interface SegmentParts {
   readonly version: Version;
   readonly sequence: number;
   readonly run: number;
@@ -366,7 +370,7 @@ const V1 = FORMATS.recording.newest;
 const NODE: Node = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1, 2, 3]));
 
 /** A segment with one run of some steps that change nothing. */
-function made(parts: Partial<Parts>): Uint8Array {
+function makeSegment(parts: Partial<SegmentParts>): Uint8Array {
   const { version = V1, steps: count = 1, added = false, skippable = false, kind } = parts;
   const strange = (kind: number): Write => (writer) => {
     writer.u8(kind);
@@ -399,7 +403,7 @@ function frames(version: Version, writes: readonly Write[]): Uint8Array {
   return writer.copy();
 }
 
-function segment(parts: Partial<Parts>): Write {
+function segment(parts: Partial<SegmentParts>): Write {
   const { sequence = 1, run = 1, before = 0, node = NODE, payloads = "full", cluster, found, version = V1 } = parts;
   const optional = O.fromNullable(cluster);
   return (writer) =>

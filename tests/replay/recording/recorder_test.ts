@@ -27,7 +27,7 @@ import {
   recordOn,
   recordsOn,
   replayed,
-  seen,
+  serializeSteps,
   singleNodeRun,
 } from "./node_runs.ts";
 
@@ -112,21 +112,21 @@ Deno.test("only a closed run has an end record", async () => {
 });
 
 Deno.test("every start of a node is a run of its own in the same folder", async () => {
-  const lives = [SHORT, singleNodeRun({ commands: 20 }), SHORT];
-  const disk = await record(lives, { crash: true });
+  const nodeRuns = [SHORT, singleNodeRun({ commands: 20 }), SHORT];
+  const disk = await record(nodeRuns, { crash: true });
   const records = await recordsOn(disk);
   const runs = records.flatMap(({ record }) => record.type === "Segment" ? [[record.sequence, record.run]] : []);
   assertEquals(runs, [[1, 1], [2, 2], [3, 3]]);
   const { replayer, seen: got } = await replayed(records);
   assertEquals([replayer.differences, replayer.summary.runs, replayer.summary.cut], [[], 3, 1]);
-  assertEquals(got, seen(lives));
+  assertEquals(got, serializeSteps(nodeRuns));
 });
 
 Deno.test("one recorder can record one run after the other", async () => {
   const recording = new Recording();
-  for (const life of [SHORT, SHORT]) {
-    recording.recorder.begin(life.first, []);
-    await recording.take(life.steps);
+  for (const nodeRun of [SHORT, SHORT]) {
+    recording.recorder.begin(nodeRun.first, []);
+    await recording.take(nodeRun.steps);
     await recording.close();
   }
   await assertAllReplay(await recordsOn(recording.disk), SHORT, SHORT);
@@ -211,8 +211,8 @@ Deno.test("total size stays within the limit as keyframes grow", async () => {
   const most = 1_000_000;
   const peaks: number[] = [];
   const disk = memoryDisk({ onOperation: () => void peaks.push(disk.used()) });
-  const lives = [LONG, LONG, withLongLog({ entries: 1_800, bytes: 100, commands: 2_500 })];
-  await recordOn(disk, lives, { segmentBytes: most / 64, mostBytes: most, msPerStep: 10 });
+  const nodeRuns = [LONG, LONG, withLongLog({ entries: 1_800, bytes: 100, commands: 2_500 })];
+  await recordOn(disk, nodeRuns, { segmentBytes: most / 64, mostBytes: most, msPerStep: 10 });
   assert(Math.max(...peaks) <= most, `${Math.max(...peaks)} bytes at most`);
   assert(disk.used() > most / 2, `${disk.used()} bytes`);
   await assertReplayable(disk);
@@ -240,13 +240,13 @@ Deno.test("recording pauses while the log is too large, then resumes", async () 
 });
 
 Deno.test("an old segment stays until the keyframe of a newer one is complete", async () => {
-  const life = withLongLog({ entries: 2_100, bytes: 1, commands: 1_500 }); // two slices
+  const nodeRun = withLongLog({ entries: 2_100, bytes: 1, commands: 1_500 }); // two slices
   const disk = memoryDisk();
   const recording = new Recording(disk, { segmentBytes: 1_000, mostBytes: 4_000, keyframeEvery: Infinity });
-  recording.recorder.begin(life.first, []);
+  recording.recorder.begin(nodeRun.first, []);
   const oldest = new Set<string>();
-  for (let i = 0; i < life.steps.length; i += 150) {
-    await recording.take(life.steps.slice(i, i + 150), 0);
+  for (let i = 0; i < nodeRun.steps.length; i += 150) {
+    await recording.take(nodeRun.steps.slice(i, i + 150), 0);
     // Run a few flushes, which may stop in the middle of a keyframe.
     let turns = 0;
     await recording.clock.runUntil(() => turns++ > i % 4, 101);
@@ -269,14 +269,14 @@ Deno.test("keyframes are written at the configured interval", async () => {
 });
 
 Deno.test("periodic keyframes take a bounded share of the bytes", async () => {
-  const life = singleNodeRun({ commands: 2_000 });
-  const records = await recordsOn(await record([life], { keyframeEvery: 10, msPerStep: 10 }));
+  const nodeRun = singleNodeRun({ commands: 2_000 });
+  const records = await recordsOn(await record([nodeRun], { keyframeEvery: 10, msPerStep: 10 }));
   const keyframes = records.filter(({ record }) => record.type === "Keyframe");
   assert(keyframes.length > 5 && keyframes.length < 60, `${keyframes.length} keyframes`);
 });
 
 Deno.test("a long log is written in slices, between which steps are recorded", async () => {
-  const life = withLongLog({ entries: 30_000 });
+  const nodeRun = withLongLog({ entries: 30_000 });
   const writes: number[] = [];
   let used = 0;
   const disk = memoryDisk({
@@ -287,21 +287,21 @@ Deno.test("a long log is written in slices, between which steps are recorded", a
     },
   });
   const recording = new Recording(disk);
-  recording.recorder.begin(life.first, []);
-  await recording.take(life.steps, 0.001);
+  recording.recorder.begin(nodeRun.first, []);
+  await recording.take(nodeRun.steps, 0.001);
   const records = await recording.close();
   assert(Math.max(...writes) < 300_000, `${Math.max(...writes)} bytes in one write`);
   const types = records.map(({ record }) => record.type);
   assert(types.filter((type) => type === "Entries").length > 10, types.join(" "));
   assert(types.indexOf("Steps") < types.lastIndexOf("Entries"), types.join(" "));
-  await assertAllReplay(records, life);
+  await assertAllReplay(records, nodeRun);
 });
 
 Deno.test("a node that crashes before its first keyframe is complete leaves steps that cannot be replayed", async () => {
-  const life = withLongLog({ entries: 30_000 });
+  const nodeRun = withLongLog({ entries: 30_000 });
   const recording = new Recording();
-  recording.recorder.begin(life.first, []);
-  await recording.take(life.steps.slice(0, 5), 0);
+  recording.recorder.begin(nodeRun.first, []);
+  await recording.take(nodeRun.steps.slice(0, 5), 0);
   await recording.clock.runUntil(() => recording.used() > 500_000, 1_000);
   assertGreater(recording.used(), 500_000);
   const replayer = await replayRecords([await recordsOn(recording.disk)]);
@@ -324,7 +324,7 @@ Deno.test("a full buffer drops steps and records a gap", async () => {
   assertObjectMatch(keyframe, { type: "Keyframe", cause: "gap", before: 300 });
   const { replayer, seen: got } = await replayed(records);
   assertEquals([replayer.differences, replayer.summary.gaps, replayer.summary.leftOut], [[], 1, gap.steps]);
-  const all = seen([MIDDLE]);
+  const all = serializeSteps([MIDDLE]);
   assertEquals(got, [...all.slice(0, gap.before), ...all.slice(300)]);
   assertEquals(recording.said.filter((line) => line.startsWith("warn: The recorder is dropping steps")).length, 1);
 });
@@ -547,10 +547,10 @@ async function assertReplayable(disk: MemoryDisk): Promise<void> {
   assertEquals([differences, summary.unreachable], [[], 0]);
 }
 
-async function assertAllReplay(records: readonly PlacedRecord[], ...lives: readonly NodeRun[]): Promise<void> {
+async function assertAllReplay(records: readonly PlacedRecord[], ...nodeRuns: readonly NodeRun[]): Promise<void> {
   const { differences, summary } = await replayRecords([records]);
   assertEquals([differences, summary.unreachable, summary.leftOut], [[], 0, 0]);
-  assertEquals(summary.steps, lives.reduce((sum, { steps }) => sum + steps.length, 0));
+  assertEquals(summary.steps, nodeRuns.reduce((sum, { steps }) => sum + steps.length, 0));
 }
 
 /** A run that starts with a long log. */

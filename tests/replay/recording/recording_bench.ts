@@ -37,9 +37,9 @@ interface Recorded {
 
 async function measure(first: Node, steps: readonly Recorded[], payloads: Payloads): Promise<void> {
   const nanoseconds: number[] = [];
-  let disk = new Chunks();
+  let disk = new ChunkDisk();
   for (let round = 0; round < 9; round++) {
-    disk = new Chunks();
+    disk = new ChunkDisk();
     const clock = new ManualClock();
     const recorder = fileRecorder({ disk, clock, payloads });
     recorder.begin(first, []);
@@ -105,7 +105,7 @@ class ManualClock implements Clock {
 }
 
 /** A disk that keeps copies of what is written, in order. */
-class Chunks implements Disk {
+class ChunkDisk implements Disk {
   readonly chunks: Bytes[] = [];
 
   makeFolder(): void {}

@@ -86,7 +86,7 @@ function percent(ratio: number): string {
 }
 
 /** Memory in use after garbage collection, which needs several rounds. */
-async function used(): Promise<number> {
+async function usedMemory(): Promise<number> {
   const collect: unknown = Reflect.get(globalThis, "gc");
   for (let i = 0; i < 4; i++) {
     if (typeof collect === "function") collect();
@@ -109,7 +109,7 @@ async function keepAll(recorded: readonly Recorded[]): Promise<void> {
         watch: { stepped: ({ after }) => keeps ? void states.push(after) : void (last = after) },
       });
       for await (const some of readRecording(filesOf(one))) for (const placed of some) replayer.take(placed);
-      return last === states[0] ? NaN : await used();
+      return last === states[0] ? NaN : await usedMemory();
     };
     const without = await fold(false);
     const bytes = await fold(true) - without - 8 * states.length; // without the list itself
@@ -125,13 +125,13 @@ async function keepAll(recorded: readonly Recorded[]): Promise<void> {
 
 async function open(recorded: readonly Recorded[], verify: boolean): Promise<Timeline> {
   const sources = recorded.map((one) => ({ name: `node ${one.id}`, records: () => readRecording(filesOf(one)) }));
-  const before = await used();
+  const before = await usedMemory();
   const began = cpuMs();
   const wall = performance.now();
   const timeline = await buildTimeline(sources, { verify });
   const [cpu, ms] = [cpuMs() - began, performance.now() - wall];
   if (E.isLeft(timeline)) throw new Error(timeline.left.message);
-  const bytes = await used() - before;
+  const bytes = await usedMemory() - before;
   const { length } = timeline.right;
   console.log(
     `${length.toLocaleString("en")} steps opened ${verify ? "and compared" : "without comparing"} in ${

@@ -7,8 +7,8 @@ import type { RunSummary } from "../../../effects/replay/recording/summary.ts";
 import { type NodeRun, randomNodeRuns, record, recordsOn, replayed, singleNodeRun } from "./node_runs.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = singleNodeRun({ commands: 60, compactEvery: 20 });
-const RECORDS = await recordsOn(await record([LIFE], { keyframeEvery: 100, msPerStep: 10 }));
+const NODE_RUN = singleNodeRun({ commands: 60, compactEvery: 20 });
+const RECORDS = await recordsOn(await record([NODE_RUN], { keyframeEvery: 100, msPerStep: 10 }));
 
 type Reducer = (node: Node, message: Message) => Step;
 
@@ -41,7 +41,7 @@ Deno.test("an unchanged reducer has no differences", async () => {
 });
 
 Deno.test("a diverging state is reported at its step", async () => {
-  for (const at of [1, 2, 57, 180, LIFE.steps.length]) {
+  for (const at of [1, 2, 57, 180, NODE_RUN.steps.length]) {
     const changes: readonly ((node: Node) => Node)[] = [
       (node) => ({ ...node, electionElapsed: node.electionElapsed + 1 }),
       (node) => ({ ...node, timeout: O.some(99) }),
@@ -56,17 +56,17 @@ Deno.test("a diverging state is reported at its step", async () => {
       assertEquals(more, []);
       assertEquals([difference.step, difference.message, difference.what], [
         at,
-        LIFE.steps[at - 1].message.type,
+        NODE_RUN.steps[at - 1].message.type,
         "state",
       ]);
       assertEquals([difference.run, difference.node], [1, 1]);
-      assert(holds(difference, at), `${JSON.stringify(difference.place)} does not hold step ${at}`);
+      assert(recordContainsStep(difference, at), `${JSON.stringify(difference.place)} does not hold step ${at}`);
     }
   }
 });
 
 Deno.test("a diverging outbox is reported at its step", async () => {
-  for (const at of [1, 2, 57, 180, LIFE.steps.length]) {
+  for (const at of [1, 2, 57, 180, NODE_RUN.steps.length]) {
     const changes: readonly ((outbox: Outbox) => Outbox)[] = [
       (outbox) => [...outbox, { type: "SnapshotWanted", to: 3 }],
       (outbox) => outbox.length === 0 ? [{ type: "SnapshotWanted", to: 3 }] : outbox.slice(1),
@@ -75,7 +75,7 @@ Deno.test("a diverging outbox is reported at its step", async () => {
       const [difference] = await differences(broken(at, withOutbox(change)));
       assertEquals([difference.step, difference.message, difference.what], [
         at,
-        LIFE.steps[at - 1].message.type,
+        NODE_RUN.steps[at - 1].message.type,
         "outbox",
       ]);
     }
@@ -83,8 +83,8 @@ Deno.test("a diverging outbox is reported at its step", async () => {
 });
 
 Deno.test("a diverging payload is reported at its step", async () => {
-  const at = LIFE.steps.findIndex(({ outbox }) => outbox.some(({ type }) => type === "Apply")) + 40;
-  const step = LIFE.steps.findIndex(({ outbox }, i) => i >= at && outbox.some(({ type }) => type === "Apply")) + 1;
+  const at = NODE_RUN.steps.findIndex(({ outbox }) => outbox.some(({ type }) => type === "Apply")) + 40;
+  const step = NODE_RUN.steps.findIndex(({ outbox }, i) => i >= at && outbox.some(({ type }) => type === "Apply")) + 1;
   const flipped = withOutbox((outbox) =>
     outbox.map((effect) =>
       effect.type === "Apply"
@@ -96,7 +96,7 @@ Deno.test("a diverging payload is reported at its step", async () => {
 });
 
 Deno.test("an entry that diverges only in the log is reported at its step", async () => {
-  const at = LIFE.steps.findIndex(({ message }) => message.type === "Propose") + 1;
+  const at = NODE_RUN.steps.findIndex(({ message }) => message.type === "Propose") + 1;
   const [difference] = await differences(broken(
     at,
     withNode((node) => {
@@ -110,13 +110,13 @@ Deno.test("an entry that diverges only in the log is reported at its step", asyn
 
 Deno.test("the full state hash catches what the per-step digest misses", async () => {
   // An in-flight queue with different contents but the same count, bytes and first element.
-  const lives = randomNodeRuns(40).flatMap((lives) => lives).filter(({ steps }) =>
+  const nodeRuns = randomNodeRuns(40).flatMap((nodeRuns) => nodeRuns).filter(({ steps }) =>
     steps.some(({ after }) => queueOf(after))
   );
-  assertGreater(lives.length, 0);
-  const at = lives[0].steps.findIndex(({ after }) => queueOf(after)) + 1;
-  const life: NodeRun = { ...lives[0], steps: lives[0].steps.slice(0, at) };
-  const records = await recordsOn(await record([life], { msPerStep: 0 }));
+  assertGreater(nodeRuns.length, 0);
+  const at = nodeRuns[0].steps.findIndex(({ after }) => queueOf(after)) + 1;
+  const nodeRun: NodeRun = { ...nodeRuns[0], steps: nodeRuns[0].steps.slice(0, at) };
+  const records = await recordsOn(await record([nodeRun], { msPerStep: 0 }));
   const [difference] = await differences(broken(at, withNode(otherQueue)), records);
   assertEquals([difference.step, difference.what], [1, "state"]);
   assert(/one of the steps 1 to \d+$/.test(difference.details), difference.details);
@@ -140,11 +140,11 @@ Deno.test("without verification, every step is replayed and nothing differs", as
     verify: false,
     watch: { stepped: ({ number }) => void steps.push(number) },
   });
-  assertEquals([none.length, steps.length], [0, LIFE.steps.length]);
+  assertEquals([none.length, steps.length], [0, NODE_RUN.steps.length]);
 });
 
 Deno.test("a divergence skips the rest of its run, but not the next run", async () => {
-  const records = await recordsOn(await record([LIFE, LIFE], { msPerStep: 10 }));
+  const records = await recordsOn(await record([NODE_RUN, NODE_RUN], { msPerStep: 10 }));
   let count = 0;
   const found = await differences((node, message) => {
     const [after, outbox] = step(node, message);
@@ -168,7 +168,7 @@ Deno.test("a keyframe that differs from the replayed state is reported", async (
 });
 
 Deno.test("replaying from any segment gives the same result", async () => {
-  const records = await recordsOn(await record([LIFE], { segmentBytes: 1_500, msPerStep: 10 }));
+  const records = await recordsOn(await record([NODE_RUN], { segmentBytes: 1_500, msPerStep: 10 }));
   const { seen: all } = await replayed(records);
   const begins = records.flatMap(({ record }, i) => record.type === "Segment" ? [i] : []);
   assertGreater(begins.length, 3);
@@ -190,7 +190,7 @@ Deno.test("watch callbacks receive every start and step with its position", asyn
         last = node;
       },
       stepped: ({ run, number, before, after, message, place, ms }) => {
-        assertEquals([run, message.type], [1, LIFE.steps[number - 1].message.type]);
+        assertEquals([run, message.type], [1, NODE_RUN.steps[number - 1].message.type]);
         assertStrictEquals(before, last);
         assertEquals(place.file, "00000001.recording");
         assertGreater(place.at, 0);
@@ -201,7 +201,7 @@ Deno.test("watch callbacks receive every start and step with its position", asyn
     },
   });
   assertEquals(starts, [[1, 0, 1, []]]);
-  assertEquals(numbers, LIFE.steps.map((_, i) => i + 1));
+  assertEquals(numbers, NODE_RUN.steps.map((_, i) => i + 1));
 });
 
 Deno.test("the summary counts a run's events", async () => {
@@ -215,19 +215,19 @@ Deno.test("the summary counts a run's events", async () => {
     lastTerm: 1,
     runs: 1,
     snapshotsMade: 3,
-    steps: LIFE.steps.length,
+    steps: NODE_RUN.steps.length,
   });
 });
 
 longTest("the summary matches the events of random runs", async () => {
   const total = { elected: 0, refused: 0, rejected: 0, snapshotsSent: 0, configurations: 0 };
   const reasons = new Set<string>();
-  for (const lives of randomNodeRuns(60)) {
-    for (const life of lives.filter(({ steps }) => steps.length > 0)) {
-      const { summary } = await replayRecords([await recordsOn(await record([life], { msPerStep: 0 }))]);
+  for (const nodeRuns of randomNodeRuns(60)) {
+    for (const nodeRun of nodeRuns.filter(({ steps }) => steps.length > 0)) {
+      const { summary } = await replayRecords([await recordsOn(await record([nodeRun], { msPerStep: 0 }))]);
       for (const name of Object.keys(total) as (keyof typeof total)[]) total[name] += summary[name];
       for (const reason of [...summary.campaigns.keys(), ...summary.followings.keys()]) reasons.add(reason);
-      assertEquals(elections(life), summary.elected);
+      assertEquals(elections(nodeRun), summary.elected);
     }
   }
   for (const [name, count] of Object.entries(total)) if (name !== "refused") assert(count > 0, `${name}: ${count}`);
@@ -238,14 +238,14 @@ longTest("the summary matches the events of random runs", async () => {
 
 Deno.test("faults are counted by their reason", async () => {
   const message: Message = { type: "Applied", index: 99 };
-  const [after, outbox] = step(LIFE.first, message);
-  const life: NodeRun = { ...LIFE, steps: [{ message, after, outbox }] };
-  const { summary }: { readonly summary: RunSummary } = await replayRecords([await recordsOn(await record([life]))]);
+  const [after, outbox] = step(NODE_RUN.first, message);
+  const nodeRun: NodeRun = { ...NODE_RUN, steps: [{ message, after, outbox }] };
+  const { summary }: { readonly summary: RunSummary } = await replayRecords([await recordsOn(await record([nodeRun]))]);
   assertEquals(Object.fromEntries(summary.faults), { AppliedOutOfRange: 1 });
 });
 
 /** Whether the record at the place of a difference holds the step. */
-function holds({ place }: Difference, at: number): boolean {
+function recordContainsStep({ place }: Difference, at: number): boolean {
   const found = RECORDS.find((placed) => placed.place.at === place.at)?.record;
   return found?.type === "Steps" && found.before < at && at <= found.before + found.messages.length;
 }

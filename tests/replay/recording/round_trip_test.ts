@@ -5,7 +5,15 @@ import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
 import { LeftOut, type Payloads, type PlacedRecord } from "../../../effects/replay/recording/mod.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";
 import { canonical } from "../../core/properties/canonical.ts";
-import { type NodeRun, type NodeRunStep, randomNodeRuns, record, recordsOn, replayed, seen } from "./node_runs.ts";
+import {
+  type NodeRun,
+  type NodeRunStep,
+  randomNodeRuns,
+  record,
+  recordsOn,
+  replayed,
+  serializeSteps,
+} from "./node_runs.ts";
 import { times } from "../../long.ts";
 
 const RUNS = times(40, 8);
@@ -17,12 +25,12 @@ const CLUSTERS = randomNodeRuns(RUNS);
 
 Deno.test("a recording replays to the same states and outboxes", async () => {
   let steps = 0;
-  for (const lives of ofEachNode()) {
-    const { replayer, seen: got } = await replayed(await recordsOn(await record(lives, SMALL)));
+  for (const nodeRuns of ofEachNode()) {
+    const { replayer, seen: got } = await replayed(await recordsOn(await record(nodeRuns, SMALL)));
     assertEquals(replayer.differences, []);
-    assertEquals(got, seen(lives));
+    assertEquals(got, serializeSteps(nodeRuns));
     assertEquals(replayer.summary.steps, got.length);
-    assertEquals(replayer.summary.runs, lives.length);
+    assertEquals(replayer.summary.runs, nodeRuns.length);
     steps += got.length;
   }
   assert(steps > times(3_000), `${steps} steps`);
@@ -30,8 +38,8 @@ Deno.test("a recording replays to the same states and outboxes", async () => {
 
 Deno.test("an export replays to the same states and outboxes", async () => {
   for (const payloads of ["full", "hash", "none"] as const) {
-    for (const lives of ofEachNode(times(20, 4))) {
-      const records = await recordsOn(await record(lives, { ...SMALL, payloads }));
+    for (const nodeRuns of ofEachNode(times(20, 4))) {
+      const records = await recordsOn(await record(nodeRuns, { ...SMALL, payloads }));
       const again = await throughLines(records);
       assertEquals(canonical(again.map(({ record }) => record)), canonical(records.map(({ record }) => record)));
       const [binary, text] = [await replayed(records), await replayed(again)];
@@ -44,8 +52,8 @@ Deno.test("an export replays to the same states and outboxes", async () => {
 for (const payloads of ["hash", "none"] as const) {
   Deno.test(`payload mode "${payloads}" replays identically except for payloads`, async () => {
     let leftOut = 0;
-    for (const lives of ofEachNode(times(25, 5))) {
-      const records = await recordsOn(await record(lives, { ...SMALL, payloads }));
+    for (const nodeRuns of ofEachNode(times(25, 5))) {
+      const records = await recordsOn(await record(nodeRuns, { ...SMALL, payloads }));
       const got: string[] = [];
       const { replayer } = await replayed(records, {
         watch: {
@@ -56,7 +64,7 @@ for (const payloads of ["hash", "none"] as const) {
         },
       });
       assertEquals(replayer.differences, []);
-      assertEquals(got, lives.flatMap(({ steps }) => steps.map(withoutData)));
+      assertEquals(got, nodeRuns.flatMap(({ steps }) => steps.map(withoutData)));
     }
     assert(leftOut > times(100), `${leftOut} payloads were left out`);
   });
@@ -64,9 +72,9 @@ for (const payloads of ["hash", "none"] as const) {
 
 Deno.test("hash mode and full mode record the same hashes", async () => {
   let others = 0;
-  for (const lives of ofEachNode(times(20, 4))) {
+  for (const nodeRuns of ofEachNode(times(20, 4))) {
     const [full, hash, none] = await Promise.all(
-      (["full", "hash", "none"] as const).map((payloads) => hashesOf(lives, payloads)),
+      (["full", "hash", "none"] as const).map((payloads) => hashesOf(nodeRuns, payloads)),
     );
     assertEquals(hash, full);
     if (canonical(none) !== canonical(full)) others++;
@@ -81,10 +89,10 @@ Deno.test("a recording without payloads does not hold them", async () => {
     ticket: 1,
     entries: [{ type: "normal", data: secret, size: 2 + secret.length }],
   };
-  const [lives] = ofEachNode();
-  const life: NodeRun = { ...lives[0], steps: [{ message, after: lives[0].first, outbox: [] }] };
+  const [nodeRuns] = ofEachNode();
+  const nodeRun: NodeRun = { ...nodeRuns[0], steps: [{ message, after: nodeRuns[0].first, outbox: [] }] };
   for (const payloads of ["full", "hash", "none"] as const) {
-    const disk = await record([life], { payloads });
+    const disk = await record([nodeRun], { payloads });
     const bytes = contentOf(disk.open(disk.list("")[0]));
     assertEquals(new TextDecoder().decode(bytes).includes("battery"), payloads === "full", payloads);
   }
@@ -92,10 +100,10 @@ Deno.test("a recording without payloads does not hold them", async () => {
 
 /** The non-empty runs of each node of each random cluster. */
 function ofEachNode(runs: number = RUNS): readonly (readonly NodeRun[])[] {
-  return CLUSTERS.slice(0, runs).flatMap((lives) =>
-    [...new Set(lives.map(({ id }) => id))]
-      .map((id) => lives.filter((life) => life.id === id))
-      .filter((lives) => lives.some(({ steps }) => steps.length > 0))
+  return CLUSTERS.slice(0, runs).flatMap((nodeRuns) =>
+    [...new Set(nodeRuns.map(({ id }) => id))]
+      .map((id) => nodeRuns.filter((nodeRun) => nodeRun.id === id))
+      .filter((nodeRuns) => nodeRuns.some(({ steps }) => steps.length > 0))
   );
 }
 
@@ -105,9 +113,9 @@ async function throughLines(records: readonly PlacedRecord[]): Promise<readonly 
   return again;
 }
 
-async function hashesOf(lives: readonly NodeRun[], payloads: Payloads): Promise<unknown> {
+async function hashesOf(nodeRuns: readonly NodeRun[], payloads: Payloads): Promise<unknown> {
   // Avoid periodic keyframes: their positions depend on byte counts, and each one resets the hash chains.
-  const records = await recordsOn(await record(lives, { hashEvery: 5, payloads }));
+  const records = await recordsOn(await record(nodeRuns, { hashEvery: 5, payloads }));
   return records.flatMap(({ record }) => record.type === "Steps" ? [record.hashes, record.checks] : []);
 }
 

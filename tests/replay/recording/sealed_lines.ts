@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { digits } from "../../../effects/replay/recording/hash.ts";
+import { hex32 } from "../../../effects/replay/recording/hash.ts";
 import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "../../../effects/replay/recording/line_checksum.ts";
 
 const SEAL = /,"text":"[0-9a-f]{8}"\}$/;
@@ -13,6 +13,6 @@ export function sealed(lines: readonly string[]): readonly string[] {
   return lines.map((line) => {
     const open = line.replace(SEAL, "");
     sum = addToChecksum(sum, open);
-    return open === line ? line : `${open},"text":"${digits(finalizeChecksum(sum))}"}`;
+    return open === line ? line : `${open},"text":"${hex32(finalizeChecksum(sum))}"}`;
   });
 }

@@ -64,7 +64,7 @@ Deno.test("the per-step digest depends only on the state", () => {
     log.reset(node.log);
     const hasher = new Hasher();
     digest.state(hasher, node);
-    assertEquals(hexadecimal(hasher.hash()), digestOf(structured(node)), node.role);
+    assertEquals(hexadecimal(hasher.hash()), digestOf(deepCopy(node)), node.role);
   }
 });
 
@@ -176,7 +176,7 @@ function hashOf(outbox: Outbox, payloads: Payloads = "full"): string {
 }
 
 /** A deep copy of a state. */
-function structured(node: Node): Node {
+function deepCopy(node: Node): Node {
   const log = Log.of(node.log.snapshot, node.log.slice(node.log.first, node.log.last.index));
   return { ...structuredClone({ ...node, log: null }), log } as Node;
 }

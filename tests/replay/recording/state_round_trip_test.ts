@@ -31,7 +31,7 @@ import { type NodeRunStep, randomNodeRuns, record, recordsOn } from "./node_runs
 import { longTest, times } from "../../long.ts";
 
 /** Tracks which variants each field has taken: present or absent, true or false, empty or not, or which tag. */
-class Forms {
+class VariantCoverage {
   readonly #seen = new Map<string, Set<string>>();
 
   see(path: string, value: unknown): void {
@@ -125,7 +125,7 @@ const cases: fc.Arbitrary<Case> = fc.tuple(fc.constantFrom(...POOL), fc.boolean(
 longTest(
   "any state round-trips through both formats and continues identically",
   async () => {
-    const [states, told, types] = [new Forms(), new Forms(), new Set<string>()];
+    const [states, told, types] = [new VariantCoverage(), new VariantCoverage(), new Set<string>()];
     await fc.assert(
       fc.asyncProperty(cases, async ({ node, messages }) => {
         const isStable = node.stable === node.log.last.index;
@@ -158,7 +158,7 @@ async function assertRoundTrips(node: Node, messages: readonly Message[]): Promi
 }
 
 /** Asserts that the sampled states covered both variants of every field. */
-function assertOfEveryKind({ halves, names }: Forms): void {
+function assertOfEveryKind({ halves, names }: VariantCoverage): void {
   assertEquals(halves, [
     "configuration.incoming: […]", // every sampled node has a configuration
     "configuration.members: […]",
@@ -177,7 +177,7 @@ function assertOfEveryKind({ halves, names }: Forms): void {
 }
 
 /** Asserts the same coverage for messages. */
-function assertOfEveryForm({ halves, names }: Forms): void {
+function assertOfEveryForm({ halves, names }: VariantCoverage): void {
   assertEquals(halves, []);
   assertEquals(names, [
     "Append.entries[].type: confChange, confChangeV2, empty, normal",
@@ -190,7 +190,7 @@ function assertOfEveryForm({ halves, names }: Forms): void {
 
 /** Classifies a state by its shape, ignoring numeric values. */
 function kindOf({ configuration, heldReads, own, pendingSnapshot, role, vote }: Node): string {
-  const forms = new Forms();
+  const forms = new VariantCoverage();
   forms.see("", { votersOutgoing: configuration.votersOutgoing, heldReads, own, pendingSnapshot, role, vote });
   return forms.all.join();
 }

@@ -25,7 +25,7 @@ import { type Random, seededRandom } from "../../../effects/runtime/random/rando
 import { right } from "../../either.ts";
 
 /** The workload. */
-export interface Steady {
+export interface SteadyWorkload {
   /** About how many steps all nodes take together. */
   readonly steps: number;
   /** Default: 3. */
@@ -45,7 +45,7 @@ export interface Recorded {
 }
 
 /** Runs the workload and returns each node's recording. */
-export async function steadyCluster(steady: Steady): Promise<readonly Recorded[]> {
+export async function steadyCluster(steady: SteadyWorkload): Promise<readonly Recorded[]> {
   const cluster = new Cluster(steady);
   cluster.tell(1, { type: "Campaign" });
   for (let i = 1; cluster.steps < steady.steps; i++) cluster.propose(i);
@@ -79,7 +79,7 @@ class ManualClock implements Clock {
 }
 
 /** A disk that keeps what is appended to each file, in pieces. */
-class PiecesDisk {
+class ChunkDisk {
   readonly files = new Map<string, Bytes[]>();
   readonly disk: Disk;
 
@@ -117,19 +117,19 @@ class Cluster {
   readonly #ids: readonly NodeId[];
   readonly #nodes: Node[];
   readonly #counts: number[];
-  readonly #disks: readonly PiecesDisk[];
+  readonly #disks: readonly ChunkDisk[];
   readonly #recorders: readonly Recorder[];
   readonly #bytes: number;
   readonly #compactEvery: number;
 
-  constructor({ bytes = 64, compactEvery = 4096, nodes = 3, recorder }: Steady) {
+  constructor({ bytes = 64, compactEvery = 4096, nodes = 3, recorder }: SteadyWorkload) {
     this.#bytes = bytes;
     this.#compactEvery = compactEvery;
     this.#ids = Array.from({ length: nodes }, (_, i) => i + 1);
     const settings = right(options({ maxSizePerMsg: 1 << 20, maxInflightMsgs: 256 }));
     this.#nodes = this.#ids.map((id) => right(bootstrap({ id, options: settings }, this.#ids)));
     this.#counts = this.#ids.map(() => 0);
-    this.#disks = this.#ids.map(() => new PiecesDisk());
+    this.#disks = this.#ids.map(() => new ChunkDisk());
     this.#recorders = this.#disks.map(({ disk }) => fileRecorder({ disk, clock: this.#clock, ...recorder }));
     this.#recorders.forEach((recorder, i) => recorder.begin(this.#nodes[i], []));
   }

@@ -18,18 +18,18 @@ Deno.test("runs round-trip through a recording and replay", async () => {
 });
 
 Deno.test("the runs of a recording on a disk have the inputs that were recorded", async () => {
-  const life = singleNodeRun({ commands: 300, compactEvery: 50 });
-  const records = await recordsOn(await record([life, life], { segmentBytes: 4_000, keyframeEvery: 100 }));
+  const nodeRun = singleNodeRun({ commands: 300, compactEvery: 50 });
+  const records = await recordsOn(await record([nodeRun, nodeRun], { segmentBytes: 4_000, keyframeEvery: 100 }));
   const runs = await readRuns([records]);
-  assertEquals(runs.map(({ inputs }) => inputs.length), [life.steps.length, life.steps.length]);
-  assertEquals(runs[1].inputs.map(({ message }) => message), life.steps.map(({ message }) => message));
+  assertEquals(runs.map(({ inputs }) => inputs.length), [nodeRun.steps.length, nodeRun.steps.length]);
+  assertEquals(runs[1].inputs.map(({ message }) => message), nodeRun.steps.map(({ message }) => message));
   const { differences, summary } = await replayRecords([placedRecordsOf(runs, "written")]);
-  assertEquals([differences, summary.runs, summary.steps], [[], 2, 2 * life.steps.length]);
+  assertEquals([differences, summary.runs, summary.steps], [[], 2, 2 * nodeRun.steps.length]);
 });
 
 Deno.test("the steps after a gap form a separate part, and are written after a gap", async () => {
-  const life = singleNodeRun({ commands: 40 });
-  const run = runOf(life.first, life.steps.map(({ message }) => message));
+  const nodeRun = singleNodeRun({ commands: 40 });
+  const run = runOf(nodeRun.first, nodeRun.steps.map(({ message }) => message));
   const [head, tail] = [run.inputs.slice(0, 20), run.inputs.slice(50)];
   const rest = { ...run, node: stateAfter(run, 50), before: 50, inputs: tail };
   const records = placedRecordsOf([{ ...run, inputs: head }, rest], "gap");
@@ -43,9 +43,9 @@ Deno.test("the steps after a gap form a separate part, and are written after a g
 });
 
 Deno.test("stateAfter returns the state that a step produced", () => {
-  const life = singleNodeRun({ commands: 5 });
-  const run = runOf(life.first, life.steps.map(({ message }) => message));
-  assertEquals(stateAfter(run, 0), life.first);
+  const nodeRun = singleNodeRun({ commands: 5 });
+  const run = runOf(nodeRun.first, nodeRun.steps.map(({ message }) => message));
+  assertEquals(stateAfter(run, 0), nodeRun.first);
   for (const { number, after } of stepsOf(run)) assertEquals(stateAfter(run, number).term, after.term);
   assertEquals([...stepsOf(run)].at(-1)?.after.applied, stateAfter(run, Infinity).applied);
 });

@@ -9,7 +9,7 @@ import process from "node:process";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, proposal } from "../../../core/mod.ts";
 import { main } from "../../../effects/cli.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
-import { eachSent } from "../../../effects/replay/timeline/track.ts";
+import { forEachSent } from "../../../effects/replay/timeline/track.ts";
 import { right } from "../../either.ts";
 import { etcdJson, etcdText } from "../foreign/go_formats.ts";
 
@@ -29,7 +29,7 @@ function generate(): string {
       if (format !== "native") lines.push(...(format === "text" ? etcdText : etcdJson)(id, message));
       const [node, outbox] = log.step(nodes[id - 1], message);
       nodes[id - 1] = node;
-      eachSent(outbox, (sent) => inbox.push(["to" in sent ? sent.to : id, sent]));
+      forEachSent(outbox, (sent) => inbox.push(["to" in sent ? sent.to : id, sent]));
       for (const effect of outbox) {
         if (effect.type === "Apply") inbox.push([id, { type: "Applied", index: effect.entries.at(-1)!.index }]);
       }

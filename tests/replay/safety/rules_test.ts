@@ -15,7 +15,7 @@ const request = (link: string, term: number, [index, logTerm] = [0, 0]): string 
   line("RequestVote", link, term, `log_term:${logTerm} index:${index}`);
 const vote = (link: string, term: number): string => line("RequestVoteResponse", link, term);
 const ack = (link: string, term: number, index: number): string => line("AppendResponse", link, term, `index:${index}`);
-const beat = (link: string, term: number, commit = 0): string => line("Heartbeat", link, term, `commit:${commit}`);
+const heartbeat = (link: string, term: number, commit = 0): string => line("Heartbeat", link, term, `commit:${commit}`);
 const append = (link: string, term: number, [index, logTerm] = [0, 0], entry = `term:${term}`): string =>
   line("Append", link, term, `log_term:${logTerm} index:${index} entries:<${entry} index:${index + 1} >`);
 
@@ -23,7 +23,7 @@ const append = (link: string, term: number, [index, logTerm] = [0, 0], entry = `
 const START = [request("1>2", 1), request("1>3", 1), vote("2>1", 1), vote("3>1", 1), append("1>2", 1)];
 
 /** The violations after {@linkcode START}, as `line rule proof-lines`. The first given line is line 6. */
-function found(...lines: readonly string[]): readonly string[] {
+function violationsAfterStart(...lines: readonly string[]): readonly string[] {
   const { skippedRules, violations } = right(checkLog([...START, ...lines]));
   assertEquals(skippedRules, []);
   return violations.map(({ evidence, line, rule }) => `${line} ${rule} ${evidence.map(({ line }) => line)}`);
@@ -31,53 +31,61 @@ function found(...lines: readonly string[]): readonly string[] {
 
 describe("safety rules", () => {
   it("two-leaders is reported once, and a deposed leader may still send", () => {
-    assertEquals(found(beat("3>2", 1), beat("3>1", 1)), ["6 two-leaders 5", "6 leader-without-majority "]);
-    assertEquals(found(request("2>3", 2), vote("3>2", 2), beat("2>3", 2), beat("1>3", 1)), []);
+    assertEquals(violationsAfterStart(heartbeat("3>2", 1), heartbeat("3>1", 1)), [
+      "6 two-leaders 5",
+      "6 leader-without-majority ",
+    ]);
+    assertEquals(violationsAfterStart(request("2>3", 2), vote("3>2", 2), heartbeat("2>3", 2), heartbeat("1>3", 1)), []);
   });
 
   it("two-votes counts a campaign as a vote, but not a repeated vote or a pre-vote", () => {
-    assertEquals(found(request("3>2", 2), request("2>3", 2), vote("3>2", 2)), ["8 two-votes 6"]);
-    assertEquals(found(vote("2>1", 1), line("PreVote", "3>2", 1), line("PreVoteResp", "2>3", 1)), []);
+    assertEquals(violationsAfterStart(request("3>2", 2), request("2>3", 2), vote("3>2", 2)), ["8 two-votes 6"]);
+    assertEquals(violationsAfterStart(vote("2>1", 1), line("PreVote", "3>2", 1), line("PreVoteResp", "2>3", 1)), []);
   });
 
   it("a vote with an old term is credited to the later request, and blamed only if unambiguous", () => {
-    assertEquals(found(request("2>3", 2), vote("3>2", 1), beat("2>3", 2)), []);
-    assertEquals(found(request("3>1", 2), request("2>3", 2), vote("3>2", 0)), ["8 two-votes 6"]);
-    assertEquals(found(request("3>1", 2), request("2>3", 2), request("2>3", 3), vote("3>2", 2)), []);
+    assertEquals(violationsAfterStart(request("2>3", 2), vote("3>2", 1), heartbeat("2>3", 2)), []);
+    assertEquals(violationsAfterStart(request("3>1", 2), request("2>3", 2), vote("3>2", 0)), ["8 two-votes 6"]);
+    assertEquals(violationsAfterStart(request("3>1", 2), request("2>3", 2), request("2>3", 3), vote("3>2", 2)), []);
   });
 
   it("log-matching compares data and predecessors within one term", () => {
-    assertEquals(found(append("1>3", 1, [0, 0], 'term:1 data:"x"')), ["6 log-matching 5"]);
+    assertEquals(violationsAfterStart(append("1>3", 1, [0, 0], 'term:1 data:"x"')), ["6 log-matching 5"]);
     const elected = [request("3>2", 2), vote("2>3", 2), append("3>2", 2), append("3>2", 2, [1, 2])];
-    assertEquals(found(...elected), []);
-    assertEquals(found(...elected, append("3>1", 2, [1, 1])), ["10 log-matching 9"]);
+    assertEquals(violationsAfterStart(...elected), []);
+    assertEquals(violationsAfterStart(...elected, append("3>1", 2, [1, 1])), ["10 log-matching 9"]);
   });
 
   it("leader-without-majority does not count rejections", () => {
-    assertEquals(found(request("2>3", 2), `${vote("3>2", 2)}reject:true`, beat("2>3", 2)), [
+    assertEquals(violationsAfterStart(request("2>3", 2), `${vote("3>2", 2)}reject:true`, heartbeat("2>3", 2)), [
       "8 leader-without-majority 6",
     ]);
   });
 
   it("vote-for-stale-log needs proof that the voter stored the entry", () => {
-    assertEquals(found(ack("2>1", 1, 1), request("3>2", 2), vote("2>3", 2)), ["8 vote-for-stale-log 6,7"]);
-    assertEquals(found(request("3>2", 2), vote("2>3", 2)), []);
+    assertEquals(violationsAfterStart(ack("2>1", 1, 1), request("3>2", 2), vote("2>3", 2)), [
+      "8 vote-for-stale-log 6,7",
+    ]);
+    assertEquals(violationsAfterStart(request("3>2", 2), vote("2>3", 2)), []);
   });
 
   it("acked-entry-lost allows for truncation by a later leader", () => {
-    assertEquals(found(ack("2>1", 1, 1), request("2>3", 2)), ["7 acked-entry-lost 6"]);
-    assertEquals(found(request("3>2", 2), vote("2>3", 2), append("3>1", 2), request("1>2", 3)), []);
+    assertEquals(violationsAfterStart(ack("2>1", 1, 1), request("2>3", 2)), ["7 acked-entry-lost 6"]);
+    assertEquals(violationsAfterStart(request("3>2", 2), vote("2>3", 2), append("3>1", 2), request("1>2", 3)), []);
   });
 
   it("false-ack accepts entries from a snapshot", () => {
-    assertEquals(found(append("1>3", 1, [1, 1]), ack("3>1", 1, 2)), ["7 false-ack 5,6"]);
+    assertEquals(violationsAfterStart(append("1>3", 1, [1, 1]), ack("3>1", 1, 2)), ["7 false-ack 5,6"]);
     const snapshot = line("Snapshot", "1>3", 1, "snapshot:<metadata:<index:1 term:1 > >");
-    assertEquals(found(snapshot, append("1>3", 1, [1, 1]), ack("3>1", 1, 2)), []);
+    assertEquals(violationsAfterStart(snapshot, append("1>3", 1, [1, 1]), ack("3>1", 1, 2)), []);
   });
 
   it("commit-without-majority accepts a commit index inherited from an earlier term", () => {
-    assertEquals(found(beat("1>2", 1, 1), ack("2>1", 1, 1)), ["6 commit-without-majority 5"]);
-    assertEquals(found(ack("2>1", 1, 1), request("2>3", 2, [1, 1]), vote("3>2", 2), beat("2>3", 2, 1)), []);
+    assertEquals(violationsAfterStart(heartbeat("1>2", 1, 1), ack("2>1", 1, 1)), ["6 commit-without-majority 5"]);
+    assertEquals(
+      violationsAfterStart(ack("2>1", 1, 1), request("2>3", 2, [1, 1]), vote("3>2", 2), heartbeat("2>3", 2, 1)),
+      [],
+    );
   });
 
   it("commit-of-older-term holds until an entry of the leader's term is acknowledged", () => {
@@ -87,8 +95,11 @@ describe("safety rules", () => {
       append("2>3", 2, [0, 0], "term:1"),
       ack("3>2", 2, 1),
     ];
-    assertEquals(found(...replicated, beat("2>3", 2, 1)), ["10 commit-of-older-term 6,9"]);
-    assertEquals(found(...replicated, append("2>3", 2, [1, 1]), ack("3>2", 2, 2), beat("2>3", 2, 1)), []);
+    assertEquals(violationsAfterStart(...replicated, heartbeat("2>3", 2, 1)), ["10 commit-of-older-term 6,9"]);
+    assertEquals(
+      violationsAfterStart(...replicated, append("2>3", 2, [1, 1]), ack("3>2", 2, 2), heartbeat("2>3", 2, 1)),
+      [],
+    );
   });
 });
 
@@ -107,14 +118,14 @@ describe("partial logs", () => {
         ],
       ] as const
     ) {
-      const { skippedRules, violations } = right(checkLog([...lines, beat("3>2", 9)]));
+      const { skippedRules, violations } = right(checkLog([...lines, heartbeat("3>2", 9)]));
       assertEquals(violations, []);
       assertStringIncludes(skippedRules[0].reason, reason);
     }
   });
 
   it("do not blame the first leader for votes that may precede the first line", () => {
-    const lines = [request("1>3", 1), `${vote("3>1", 1)}reject:true`, beat("1>2", 1)];
+    const lines = [request("1>3", 1), `${vote("3>1", 1)}reject:true`, heartbeat("1>2", 1)];
     assertEquals(right(checkLog(lines)).violations, []);
     assertEquals(right(checkLog([request("1>2", 1), ...lines])).violations[0].rule, "leader-without-majority");
   });

@@ -18,30 +18,30 @@ import { singleNodeRun } from "../recording/node_runs.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { chaos, runsOf, timelineOf } from "../stories/chaos.ts";
 import { FAULTS } from "../stories/faults.ts";
-import { CUT_OFF, timelineIn } from "../stories/stories.ts";
+import { LEADER_PARTITIONED, timelineIn } from "../stories/stories.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = singleNodeRun({ commands: 500 });
-const RUN = runOf(LIFE.first, LIFE.steps.map(({ message }) => message));
+const NODE_RUN = singleNodeRun({ commands: 500 });
+const RUN = runOf(NODE_RUN.first, NODE_RUN.steps.map(({ message }) => message));
 
 /** A deliberately false property with a small counterexample: nothing after index 3 is committed. */
-const COMMITS_LITTLE: Property = () => ({ after }) => after.commit > 3 ? `index ${after.commit} is committed` : null;
+const COMMIT_AT_MOST_3: Property = () => ({ after }) => after.commit > 3 ? `index ${after.commit} is committed` : null;
 
 Deno.test("shrinking returns null if the property holds", () => {
   assertEquals(shrink(scriptOf(RUN), () => () => null), null);
 });
 
 Deno.test("the shrunk script is small, playable, and violates the property in its last line", () => {
-  const shrunk = shrink(scriptOf(RUN), COMMITS_LITTLE);
+  const shrunk = shrink(scriptOf(RUN), COMMIT_AT_MOST_3);
   assertExists(shrunk);
   const { lines } = shrunk.script;
   assert(lines.length <= 16, `${lines.length} lines`);
   assertEquals([...play(shrunk.script)].length, lines.length);
-  assertEquals(objectionTo(shrunk.script, COMMITS_LITTLE)?.lines.length, lines.length);
+  assertEquals(objectionTo(shrunk.script, COMMIT_AT_MOST_3)?.lines.length, lines.length);
   assertEquals(shrunk.objection.sentence, "index 4 is committed");
   for (let i = 0; i < lines.length; i++) {
     const shorter = { ...shrunk.script, lines: lines.toSpliced(i, 1) };
-    assertEquals(objectionTo(shorter, COMMITS_LITTLE), null, `line ${i + 1} is not needed`);
+    assertEquals(objectionTo(shorter, COMMIT_AT_MOST_3), null, `line ${i + 1} is not needed`);
   }
   const data = lines.flatMap((line) =>
     line.type === "told" && line.message.type === "Propose" ? line.message.entries : []
@@ -50,14 +50,14 @@ Deno.test("the shrunk script is small, playable, and violates the property in it
 });
 
 Deno.test("the best script so far is returned at the attempt limit", () => {
-  const shrunk = shrink(scriptOf(RUN), COMMITS_LITTLE, { tries: 10 });
+  const shrunk = shrink(scriptOf(RUN), COMMIT_AT_MOST_3, { tries: 10 });
   assertExists(shrunk);
   assertLessOrEqual(shrunk.tries, 10);
-  assertExists(objectionTo(shrunk.script, COMMITS_LITTLE));
+  assertExists(objectionTo(shrunk.script, COMMIT_AT_MOST_3));
 });
 
 Deno.test("without simplifying, lines stay as they were recorded", () => {
-  const shrunk = shrink(scriptOf(RUN), COMMITS_LITTLE, { simplify: false });
+  const shrunk = shrink(scriptOf(RUN), COMMIT_AT_MOST_3, { simplify: false });
   assertExists(shrunk);
   for (const line of shrunk.script.lines) {
     assert(line.type === "told" && RUN.inputs.some(({ message }) => message === line.message), JSON.stringify(line));
@@ -65,14 +65,14 @@ Deno.test("without simplifying, lines stay as they were recorded", () => {
 });
 
 longTest("a long script of one node may begin in the middle", () => {
-  const long = runOf(LIFE.first, singleNodeRun({ commands: 2_000 }).steps.map(({ message }) => message));
+  const long = runOf(NODE_RUN.first, singleNodeRun({ commands: 2_000 }).steps.map(({ message }) => message));
   const property: Property = () => ({ after }) => after.commit === 1_800 ? "it is" : null;
   const shrunk = shrink(scriptOf(long), property, { tries: 500 });
   assert(shrunk !== null && shrunk.script.lines.length <= 16, `${shrunk?.script.lines.length}`);
 });
 
 Deno.test("playing skips unsent messages and unrequested disk completions", async () => {
-  const timeline = await timelineIn(CUT_OFF);
+  const timeline = await timelineIn(LEADER_PARTITIONED);
   const script = scriptOfTimeline(timeline);
   assertEquals([...play(script)].length, timeline.length);
   const silent = (node: number): Script => ({ ...script, lines: script.lines.filter((line) => line.node !== node) });
@@ -133,7 +133,7 @@ Deno.test("a shrunk script exports as replayable recordings, with one run per re
 });
 
 Deno.test("the generated test has the script and only the imports that it needs", () => {
-  const shrunk = shrink(scriptOf(RUN), COMMITS_LITTLE, { tries: 300 });
+  const shrunk = shrink(scriptOf(RUN), COMMIT_AT_MOST_3, { tries: 300 });
   assertExists(shrunk);
   const file = {
     name: "it commits */ little",

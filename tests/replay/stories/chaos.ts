@@ -25,7 +25,7 @@ export function chaos(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly Ru
 }
 
 /** The same runs with the result of every step, as the reference for their recordings. */
-export function chaoticLives(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly NodeRun[]> {
+export function chaoticNodeRuns(seed = 1, schedules = 12): ReadonlyMap<NodeId, readonly NodeRun[]> {
   return Map.groupBy(nodeRunsOf(FIVE, chaoticActions(seed, schedules)), ({ id }) => id);
 }
 
@@ -33,11 +33,11 @@ const FIVE: Setup = { ...PLAIN, voters: 5 };
 
 function chaoticActions(seed: number, schedules: number): readonly Action[] {
   return fc.sample(anySchedule(120), { seed, numRuns: schedules })
-    .flatMap((schedule, i) => [...schedule, ...voteThatComesTwice(1 + i % 5)]);
+    .flatMap((schedule, i) => [...schedule, ...duplicatedVote(1 + i % 5)]);
 }
 
 /** Node `id` campaigns, and the first response is duplicated. */
-function voteThatComesTwice(id: NodeId): readonly Action[] {
+function duplicatedVote(id: NodeId): readonly Action[] {
   const others = [1, 2, 3, 4, 5].filter((other) => other !== id);
   return [
     { type: "heal" },
@@ -59,7 +59,7 @@ export function runsOf(
   actions: readonly Action[],
   reducer?: Reducer,
 ): ReadonlyMap<NodeId, readonly Run[]> {
-  const runs = new Map<NodeId, Growing[]>();
+  const runs = new Map<NodeId, RunBuilder[]>();
   let now = 0;
   const watch: Check = {
     name: "runs",
@@ -82,14 +82,14 @@ export function runsOf(
 }
 
 /** A run that is still being recorded. */
-interface Growing {
+interface RunBuilder {
   readonly first: Node;
   readonly applies: number;
   readonly began: number;
   readonly inputs: { readonly message: Message; readonly ms: number }[];
 }
 
-function finished({ applies, began, first, inputs }: Growing, sequence: number, crashed: boolean): Run {
+function finished({ applies, began, first, inputs }: RunBuilder, sequence: number, crashed: boolean): Run {
   const segment = { sequence, run: sequence, began: O.some(new Date(MIDNIGHT + began).toISOString()) };
   return { ...runOf(first, [], segment), applies, inputs, ended: !crashed };
 }

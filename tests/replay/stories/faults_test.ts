@@ -23,7 +23,7 @@ import { MUTANTS } from "../../testing/mutants/mutants.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { type NodeRun, recordOn } from "../recording/node_runs.ts";
-import { chaoticLives } from "./chaos.ts";
+import { chaoticNodeRuns } from "./chaos.ts";
 import { ROOT, run } from "../../cli/replay/command_line.ts";
 import { FAULTS } from "./faults.ts";
 import { longTest } from "../../long.ts";
@@ -31,7 +31,7 @@ import { longTest } from "../../long.ts";
 const test = testsThatNeed("read", "write");
 
 /** In this run each of the faults makes a difference. */
-const LIVES = chaoticLives(28);
+const NODE_RUNS = chaoticNodeRuns(28);
 
 /** The recordings, in one directory per node. */
 const DISK = await recorded();
@@ -40,9 +40,9 @@ test("the reference run covers every kind of fault and replays without differenc
   await inRecordings(async (folder) => {
     const { code, json } = await replay(folder);
     const { configurations, elected, runs, snapshotsMade, steps } = json.total;
-    const lives = [...LIVES.values()].flat();
+    const nodeRuns = [...NODE_RUNS.values()].flat();
     assertEquals([code, json.differences], [0, 0]);
-    assertEquals([runs, steps], [lives.length, lives.flatMap(({ steps }) => steps).length]);
+    assertEquals([runs, steps], [nodeRuns.length, nodeRuns.flatMap(({ steps }) => steps).length]);
     assertEquals(json.recordings.map(({ differences }) => differences), [[], [], [], [], []]);
     assert(
       runs > 30 && steps > 5_000 && elected > 25 && configurations > 30 && snapshotsMade > 10,
@@ -52,11 +52,11 @@ test("the reference run covers every kind of fault and replays without differenc
 });
 
 for (const [i, { left, name, step }] of FAULTS.entries()) {
-  let walked: readonly Wrong[] | null = null;
-  const allWrong = (): readonly Wrong[] => walked ??= firstWrong(step);
+  let walked: readonly Divergence[] | null = null;
+  const allWrong = (): readonly Divergence[] => walked ??= firstDivergences(step);
 
   (i < 4 ? test : longTest)(
-    `"${name}" is found at the first step that it changes, in every life of every node`,
+    `"${name}" is found at the first step that it changes, in every nodeRun of every node`,
     async () => {
       const wrong = allWrong();
       await inRecordings(async (folder) => {
@@ -67,7 +67,7 @@ for (const [i, { left, name, step }] of FAULTS.entries()) {
         for (const [i, { differences, guessed }] of found.entries()) {
           assertEquals(guessed, false);
           assertEquals(differences.map(({ before: _, ...difference }) => difference), wrong[i].differences);
-          assertEquals(new Set(differences.map(({ path }) => memberIn(path))), wrong[i].members);
+          assertEquals(new Set(differences.map(({ path }) => topLevelField(path))), wrong[i].members);
         }
       });
     },
@@ -98,8 +98,8 @@ for (const name of ["obeys-stale-leaders", "elects-the-log-behind", "a-late-appe
   longTest(`the CLI locates and shrinks the source mutation ${name}`, async () => {
     await inRecordings(async (folder) => {
       const core = await patchedCore(name, `${folder}/patched`);
-      const wrong = firstWrong(orThrow(await loadReducer(core)()));
-      const replayed = await run("replay", ...[...LIVES.keys()].map((id) => `${folder}/${id}`), "--with", core);
+      const wrong = firstDivergences(orThrow(await loadReducer(core)()));
+      const replayed = await run("replay", ...[...NODE_RUNS.keys()].map((id) => `${folder}/${id}`), "--with", core);
       const named = replayed.out.matchAll(/run (\d+) of node (\d+), step (\d+) \((\w+)\): /g);
       assertEquals(replayed.code, 1);
       assertEquals(
@@ -119,7 +119,7 @@ for (const name of ["obeys-stale-leaders", "elects-the-log-behind", "a-late-appe
 }
 
 /** The first step of a run in which a reducer diverges. */
-interface Wrong {
+interface Divergence {
   readonly node: number;
   /** The run's number in the node's recording. */
   readonly run: number;
@@ -131,11 +131,11 @@ interface Wrong {
 }
 
 /** Finds the first diverging step of each run by comparing complete states. */
-function firstWrong(reducer: Reducer): readonly Wrong[] {
-  const found: Wrong[] = [];
-  for (const [node, lives] of LIVES) {
-    for (const [i, life] of lives.entries()) {
-      const wrong = firstWrongIn(life, reducer);
+function firstDivergences(reducer: Reducer): readonly Divergence[] {
+  const found: Divergence[] = [];
+  for (const [node, nodeRuns] of NODE_RUNS) {
+    for (const [i, nodeRun] of nodeRuns.entries()) {
+      const wrong = firstDivergenceIn(nodeRun, reducer);
       if (wrong !== null) found.push({ node, run: i + 1, ...wrong });
     }
   }
@@ -143,11 +143,11 @@ function firstWrong(reducer: Reducer): readonly Wrong[] {
   return found;
 }
 
-function firstWrongIn(life: NodeRun, reducer: Reducer): Omit<Wrong, "node" | "run"> | null {
-  let before = life.first;
-  for (const [i, { after, message, outbox }] of life.steps.entries()) {
+function firstDivergenceIn(nodeRun: NodeRun, reducer: Reducer): Omit<Divergence, "node" | "run"> | null {
+  let before = nodeRun.first;
+  for (const [i, { after, message, outbox }] of nodeRun.steps.entries()) {
     const [other, wants] = reducer(before, message);
-    const members = new Set([...othersOf("node.", after, other), ...othersOf("outbox", outbox, wants)]);
+    const members = new Set([...differingFields("node.", after, other), ...differingFields("outbox", outbox, wants)]);
     if (members.size > 0) {
       const differences = [...differencesOf(after, other, "node"), ...differencesOf(outbox, wants, "outbox")];
       // JSON leaves out what is missing on one side.
@@ -159,7 +159,7 @@ function firstWrongIn(life: NodeRun, reducer: Reducer): Omit<Wrong, "node" | "ru
 }
 
 /** The names of the fields whose serializations differ. */
-function othersOf(prefix: string, one: Node | Outbox, other: Node | Outbox): readonly string[] {
+function differingFields(prefix: string, one: Node | Outbox, other: Node | Outbox): readonly string[] {
   const [left, right] = [one, other].map((value) => new Map<string, unknown>(Object.entries(value)));
   return [...new Set([...left.keys(), ...right.keys()])].filter((name) => {
     const [a, b] = [left.get(name), right.get(name)];
@@ -168,34 +168,34 @@ function othersOf(prefix: string, one: Node | Outbox, other: Node | Outbox): rea
 }
 
 /** Reduces a path to its top-level field: `outbox[1].message.term` becomes `outbox1`. */
-function memberIn(path: string): string {
+function topLevelField(path: string): string {
   return path.replace(/^outbox\[(\d+)\].*/, "outbox$1").replace(/^(node\.\w+).*/, "$1");
 }
 
-function placeOf({ node, run, step, message }: Omit<Wrong, "differences" | "members">): readonly unknown[] {
+function placeOf({ node, run, step, message }: Omit<Divergence, "differences" | "members">): readonly unknown[] {
   return [node, run, step, message];
 }
 
 /** The recorded run in which the bug appears earliest. */
-async function earliest(wrong: readonly Wrong[]): Promise<Run> {
+async function earliest(wrong: readonly Divergence[]): Promise<Run> {
   const [first] = wrong.toSorted((a, b) => a.step - b.step);
   const runs = await readRuns(readRecording(diskFiles(DISK, `${first.node}`)));
   return runs[first.run - 1];
 }
 
 /** The output of `replay --json`. */
-interface Said {
-  readonly recordings: readonly { readonly differences: readonly SaidDifference[] }[];
+interface ReplayJson {
+  readonly recordings: readonly { readonly differences: readonly DifferenceJson[] }[];
   readonly differences: number;
   readonly total: Readonly<Record<"configurations" | "elected" | "runs" | "snapshotsMade" | "steps", number>>;
 }
 
-interface SaidDifference extends Omit<Wrong, "differences" | "members"> {
+interface DifferenceJson extends Omit<Divergence, "differences" | "members"> {
   readonly guessed: boolean;
   readonly differences: readonly { readonly path: string; readonly before?: unknown }[];
 }
 
-async function replay(path: string, step?: Reducer): Promise<{ readonly code: number; readonly json: Said }> {
+async function replay(path: string, step?: Reducer): Promise<{ readonly code: number; readonly json: ReplayJson }> {
   const output = new CapturedOutput();
   const options = { files: [path], json: true, unfinished: false, with: undefined };
   const code = await exitCode(output, options)(replayNodes(options, output, step));
@@ -205,7 +205,7 @@ async function replay(path: string, step?: Reducer): Promise<{ readonly code: nu
 
 async function recorded(): Promise<MemoryDisk> {
   const disk = memoryDisk();
-  for (const [id, lives] of LIVES) await recordOn(disk, lives, { folder: `${id}` });
+  for (const [id, nodeRuns] of NODE_RUNS) await recordOn(disk, nodeRuns, { folder: `${id}` });
   return disk;
 }
 
@@ -213,7 +213,7 @@ async function recorded(): Promise<MemoryDisk> {
 async function inRecordings(body: (folder: string) => Promise<void>): Promise<void> {
   const folder = await Deno.makeTempDir();
   try {
-    for (const id of LIVES.keys()) {
+    for (const id of NODE_RUNS.keys()) {
       await Deno.mkdir(`${folder}/${id}`);
       for (const name of DISK.list(`${id}`)) {
         await Deno.writeFile(`${folder}/${id}/${name}`, contentOf(DISK.open(`${id}/${name}`)));

@@ -16,11 +16,11 @@ export function settle(rounds: number, ticking = false): Action {
 }
 
 /** Node 1 leads. */
-export const LED: readonly Action[] = [{ type: "campaign", node: 1 }, settle(6)];
+export const LEADER_ELECTED: readonly Action[] = [{ type: "campaign", node: 1 }, settle(6)];
 
 /** Node 1 leads and commits one local proposal and one forwarded by node 3. */
-const LED_BY_1: readonly Action[] = [
-  ...LED,
+const TWO_COMMITS: readonly Action[] = [
+  ...LEADER_ELECTED,
   { type: "propose", node: 1, count: 1 },
   settle(5),
   { type: "propose", node: 3, count: 1 },
@@ -28,8 +28,8 @@ const LED_BY_1: readonly Action[] = [
 ];
 
 /** The leader is partitioned with an unreplicated proposal, node 2 is elected, and the partition heals. */
-export const CUT_OFF: readonly Action[] = [
-  ...LED_BY_1,
+export const LEADER_PARTITIONED: readonly Action[] = [
+  ...TWO_COMMITS,
   { type: "partition", mask: 1, lossy: true },
   { type: "propose", node: 1, count: 1 },
   settle(9, true),
@@ -40,15 +40,15 @@ export const CUT_OFF: readonly Action[] = [
 ];
 
 /** The leader crashes, and another one is elected. */
-export const CRASHED: readonly Action[] = [
-  ...LED_BY_1,
+export const LEADER_CRASHED: readonly Action[] = [
+  ...TWO_COMMITS,
   { type: "crash", node: 1, restart: false },
   settle(8, true),
 ];
 
 /** A node loses an election because its log is behind. */
-export const BEHIND: readonly Action[] = [
-  ...LED,
+export const STALE_CANDIDATE: readonly Action[] = [
+  ...LEADER_ELECTED,
   { type: "partition", mask: 4, lossy: true },
   { type: "propose", node: 1, count: 1 },
   settle(5),
@@ -58,7 +58,7 @@ export const BEHIND: readonly Action[] = [
 ];
 
 /** Node 3 is partitioned, and campaigns after the partition heals. */
-export const CAME_BACK: readonly Action[] = [
+export const FOLLOWER_REJOINS: readonly Action[] = [
   { type: "campaign", node: 1 },
   settle(8),
   { type: "partition", mask: 4, lossy: true },
@@ -69,7 +69,7 @@ export const CAME_BACK: readonly Action[] = [
 ];
 
 /** The timeline of a scenario with CheckQuorum and PreVote enabled. */
-export function carefulTimeline(story: readonly Action[]): Promise<Timeline> {
+export function preVoteTimeline(story: readonly Action[]): Promise<Timeline> {
   return timelineOf(runsOf({ ...PLAIN, options: { electionTick: 4, checkQuorum: true, preVote: true } }, story));
 }
 

@@ -1,10 +1,10 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { sequenceDiagram } from "../../../effects/replay/timeline/mermaid.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
-import { CUT_OFF, runsIn, timelineIn } from "../stories/stories.ts";
+import { LEADER_PARTITIONED, runsIn, timelineIn } from "../stories/stories.ts";
 
 Deno.test("a sequence diagram shows delivered messages, lost messages and role changes", async () => {
-  assertEquals(sequenceDiagram(await timelineIn(CUT_OFF), { from: 53, to: 76 }), [
+  assertEquals(sequenceDiagram(await timelineIn(LEADER_PARTITIONED), { from: 53, to: 76 }), [
     "sequenceDiagram",
     "  participant n1 as node 1",
     "  participant n2 as node 2",
@@ -51,7 +51,7 @@ Deno.test("diagrams of random runs are valid Mermaid syntax", async () => {
 });
 
 Deno.test("nodes without a recording appear as participants", async () => {
-  const [, runs] = [...runsIn(CUT_OFF)].find(([id]) => id === 2) ?? [0, []];
+  const [, runs] = [...runsIn(LEADER_PARTITIONED)].find(([id]) => id === 2) ?? [0, []];
   const lines = sequenceDiagram(await timelineOf(new Map([[2, runs]])));
   assertEquals(lines.slice(1, 4), [
     "  participant n1 as node 1 (no recording)",

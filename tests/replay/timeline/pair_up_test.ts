@@ -1,12 +1,12 @@
 /** Matching identical messages by time. */
 import { assertEquals } from "@std/assert";
-import { pairUp } from "../../../effects/replay/timeline/pair_up.ts";
+import { matchByDelay } from "../../../effects/replay/timeline/pair_up.ts";
 
 const TOLERANCE = { early: 50, late: 10_000 };
 
 /** Which of the messages that were sent at the times `sent` arrived at the times `received`. */
 function arrived(sent: readonly number[], received: readonly number[]): readonly number[] {
-  return [...pairUp(received.length, sent.length, (r, s) => received[r] - sent[s], TOLERANCE)];
+  return [...matchByDelay(received.length, sent.length, (r, s) => received[r] - sent[s], TOLERANCE)];
 }
 
 /** Heartbeats, 100 ms apart. */
@@ -27,6 +27,6 @@ Deno.test("one inaccurate timestamp does not affect the other matches", () => {
 
 Deno.test("a duplicated message is matched to its first receipt", () => {
   const received = [20, 130, 170, 230];
-  const pairs = pairUp(3, received.length, (s, r) => received[r] - SENT[s], TOLERANCE);
+  const pairs = matchByDelay(3, received.length, (s, r) => received[r] - SENT[s], TOLERANCE);
   assertEquals([...pairs], [0, 1, 3]);
 });

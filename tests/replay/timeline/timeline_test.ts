@@ -209,10 +209,10 @@ function indexOf(story: Story): ReadonlyMap<string, StoryStep & { readonly numbe
     const known = starts.get(step.id) ?? [];
     if (!known.includes(step.start)) known.push(step.start);
     starts.set(step.id, known);
-    const life = `${step.id} ${known.indexOf(step.start)}`;
-    const count = (counts.get(life) ?? 0) + 1;
-    counts.set(life, count);
-    return [`${life} ${count}`, { ...step, number: i + 1 }];
+    const nodeRun = `${step.id} ${known.indexOf(step.start)}`;
+    const count = (counts.get(nodeRun) ?? 0) + 1;
+    counts.set(nodeRun, count);
+    return [`${nodeRun} ${count}`, { ...step, number: i + 1 }];
   }));
 }
 

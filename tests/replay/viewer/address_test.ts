@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { formatAddress, parseAddress } from "../../../effects/replay/viewer/page/address.ts";
+import { formatFragment, parseFragment } from "../../../effects/replay/viewer/page/address.ts";
 
 Deno.test("a link holds the step's number in the timeline and in its node's run", () => {
   for (
@@ -8,17 +8,17 @@ Deno.test("a link holds the step's number in the timeline and in its node's run"
       ["#step=3806&at=4.1.812", { step: 3806, at: { node: 4, run: 1, step: 812 } }],
     ] as const
   ) {
-    assertEquals(parseAddress(hash), address);
-    assertEquals(formatAddress(address), hash);
+    assertEquals(parseFragment(hash), address);
+    assertEquals(formatFragment(address), hash);
   }
-  assertEquals(parseAddress("at=4.1.812&step=7&more"), { step: 7, at: { node: 4, run: 1, step: 812 } });
+  assertEquals(parseFragment("at=4.1.812&step=7&more"), { step: 7, at: { node: 4, run: 1, step: 812 } });
 });
 
 Deno.test("an invalid step rejects the link, and an invalid position is ignored", () => {
   for (const hash of ["", "#", "#step=", "#step=x", "#step=-1", "#step=1.5", "#step=1e99", "#at=4.1.812"]) {
-    assertEquals(parseAddress(hash), hash === "#step=" ? { step: 0, at: null } : null, hash);
+    assertEquals(parseFragment(hash), hash === "#step=" ? { step: 0, at: null } : null, hash);
   }
   for (const at of ["", "4", "4.1", "4.1.x", "4.1.2.3", "4.1.99999999999999999999"]) {
-    assertEquals(parseAddress(`#step=3&at=${at}`), { step: 3, at: null }, at);
+    assertEquals(parseFragment(`#step=3&at=${at}`), { step: 3, at: null }, at);
   }
 });

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertGreater, assertLess, assertNotEquals, asser
 import { forkTimeline } from "../../../effects/replay/fork/fork_timeline.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
-import { momentOf } from "../../../effects/replay/viewer/moment.ts";
+import { stepDetails } from "../../../effects/replay/viewer/moment.ts";
 import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";
@@ -24,7 +24,7 @@ test("a fork in which nothing is changed is the run itself", async () => {
     assertEquals(view.columns[name], base.columns[name], name);
   }
   for (const number of [50, 100, 101, base.length]) {
-    const [there, here] = [momentOf(base, number, 1_000), momentOf(view, number, 1_000)];
+    const [there, here] = [stepDetails(base, number, 1_000), stepDetails(view, number, 1_000)];
     assertEquals([here.nodes, here.changes, here.input], [there.nodes, there.changes, there.input]);
     const { node, run, step } = view.step(number);
     assertEquals(view.find(node, run, step), number);
@@ -37,7 +37,11 @@ test("without the vote that made it the leader, a candidate does not lead", asyn
   const { node } = base.step(vote);
   const view = new ForkedView(base, forkTimeline(base, { at: vote - 1, drop: [vote] }));
   assertEquals(base.after(vote).role, "leader");
-  assertEquals(momentOf(view, vote - 1, 1_000).nodes, momentOf(base, vote - 1, 1_000).nodes, "the past is the same");
+  assertEquals(
+    stepDetails(view, vote - 1, 1_000).nodes,
+    stepDetails(base, vote - 1, 1_000).nodes,
+    "the past is the same",
+  );
   assertNotEquals(view.state(vote).get(node)?.role, "leader");
   assertGreater(view.length, vote);
   const { deliveries } = view.step(base.step(vote).cause ?? 0);
@@ -78,9 +82,9 @@ test("a fork can be forked, and every step of it can be shown", async () => {
     forkTimeline(first, { at: vote + 20, insert: [{ node: base.step(vote).node, message: { type: "Campaign" } }] }),
   );
   firstStep(second, (number) => second.step(number).message.type === "Campaign", vote + 21);
-  assertEquals(momentOf(second, vote + 20, 1_000).nodes, momentOf(first, vote + 20, 1_000).nodes);
+  assertEquals(stepDetails(second, vote + 20, 1_000).nodes, stepDetails(first, vote + 20, 1_000).nodes);
   for (let number = 0; number <= second.length; number += 5) {
-    assertGreater(momentOf(second, number, 28).input.length, 0);
+    assertGreater(stepDetails(second, number, 28).input.length, 0);
   }
 });
 

@@ -12,10 +12,10 @@ import { bootstrap, DEFAULT_OPTIONS, type Entry, type EntryId, type Message } fr
 import { buildTimeline, placedRecordsOf, runOf } from "../../../effects/replay/mod.ts";
 import { MARKS, type Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
-import { writesOf } from "../../../effects/replay/explain/key_writes.ts";
-import { logWindow, momentOf } from "../../../effects/replay/viewer/moment.ts";
+import { findKeyWrites } from "../../../effects/replay/explain/key_writes.ts";
+import { logWindow, stepDetails } from "../../../effects/replay/viewer/moment.ts";
 import { find } from "../../../effects/replay/viewer/search.ts";
-import { NO_VERDICT, verdictOf } from "../../../effects/replay/viewer/verdict.ts";
+import { diagnoseTimeline, NO_DIAGNOSIS } from "../../../effects/replay/viewer/verdict.ts";
 import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
@@ -30,7 +30,7 @@ function found(timeline: Awaited<ReturnType<typeof demoTimeline>>, text: string,
 }
 
 test("all nodes start as followers in term 0", async () => {
-  const { changes, nodes, input, window } = momentOf(await demo(), 0, 28);
+  const { changes, nodes, input, window } = stepDetails(await demo(), 0, 28);
   assertEquals([input, changes], ["Initial state", []]);
   assertEquals(nodes.map(({ id, role, running, term }) => [id, role, running, term]), [
     [1, "follower", true, 0],
@@ -43,7 +43,7 @@ test("all nodes start as followers in term 0", async () => {
 test("an election shows its reason, state changes and message outcomes", async () => {
   const timeline = await demo();
   const number = firstStep(timeline, (at) => timeline.columns.role[at - 1] === 3);
-  const moment = momentOf(timeline, number, 28);
+  const moment = stepDetails(timeline, number, 28);
   const leader = moment.nodes.find(({ id }) => id === moment.node);
   assertEquals(leader?.role, "leader");
   assertStringIncludes(moment.reason ?? "", "majority");
@@ -59,7 +59,7 @@ test("an election shows its reason, state changes and message outcomes", async (
 test("every step's details are cloneable and name the input", async () => {
   const timeline = await demo();
   for (let number = 1; number <= timeline.length; number += 7) {
-    const moment = momentOf(timeline, number, 28);
+    const moment = stepDetails(timeline, number, 28);
     assertEquals(structuredClone(moment), moment);
     assertGreater(moment.input.length, 0);
     assertEquals(moment.nodes.filter(({ log }) => log.length !== moment.window.count), []);
@@ -76,7 +76,7 @@ test("the leader that lost its power is down until it restarts", async () => {
     timeline.runs.filter((run) => run.node === node).length === 2
   );
   const runs = (number: number): boolean | undefined =>
-    momentOf(timeline, number, 4).nodes.find(({ id }) => id === first.node)?.running;
+    stepDetails(timeline, number, 4).nodes.find(({ id }) => id === first.node)?.running;
   assertEquals([first.last, first.last + 1, second.first - 1, second.first].map(runs), [true, false, false, true]);
 });
 
@@ -97,10 +97,10 @@ test("the demonstration elects, loses its leader, and recovers", async () => {
 });
 
 test("the leader's crash is diagnosed, and a run without timestamps is not", async () => {
-  const [{ cause }] = verdictOf(await demo()).findings;
+  const [{ cause }] = diagnoseTimeline(await demo()).findings;
   const [{ node }] = (await demo()).runs.filter(({ end }) => end === "cut");
   assertEquals(cause, { type: "Crashed", node, leader: true, times: 1 });
-  assertEquals(verdictOf(await storyOf([{ type: "Tick", random: 0 }, { type: "Campaign" }])), NO_VERDICT);
+  assertEquals(diagnoseTimeline(await storyOf([{ type: "Tick", random: 0 }, { type: "Campaign" }])), NO_DIAGNOSIS);
 });
 
 test("the log window ends with the longest log", async () => {
@@ -179,15 +179,15 @@ test("appended, overwritten, truncated and committed entries are marked on the s
     append(3, 2, { index: 2, term: 1 }, [2], 2),
     { type: "Tick", random: 0 },
   ]);
-  const marked = (number: number) => momentOf(story, number, 28).nodes.map(({ marked }) => marked);
+  const marked = (number: number) => stepDetails(story, number, 28).nodes.map(({ marked }) => marked);
   assertEquals([1, 2, 3, 4].map(marked), [[[1, 2, 3, 4]], [[2]], [[3]], [[]]]);
   // Truncated indexes stay in the window while another node's log still reaches them.
-  const [cut] = momentOf(longer(story), 3, 28).nodes;
+  const [cut] = stepDetails(longer(story), 3, 28).nodes;
   assertEquals(cut.marked, [3, 4]);
 
   const timeline = await demo();
   const appends = firstStep(timeline, (at) => timeline.after(at).log.last.index > timeline.before(at).log.last.index);
-  const { node, nodes } = momentOf(timeline, appends, 28);
+  const { node, nodes } = stepDetails(timeline, appends, 28);
   assertEquals(nodes.map(({ id, marked }) => [id, marked]), nodes.map(({ id }) => [id, id === node ? [1] : []]));
 });
 
@@ -231,8 +231,8 @@ test("an invalid query lists the valid terms", async () => {
 
 test("a key is found where it is proposed, one write after the other", async () => {
   const timeline = await demo();
-  const key = [..."abcdefgh"].find((key) => writesOf(timeline, key).writes.length > 1) ?? "a";
-  const [first] = writesOf(timeline, key).writes.map(({ step }) => step).reverse();
+  const key = [..."abcdefgh"].find((key) => findKeyWrites(timeline, key).writes.length > 1) ?? "a";
+  const [first] = findKeyWrites(timeline, key).writes.map(({ step }) => step).reverse();
   assertEquals(found(timeline, `key ${key}`), first);
   assertEquals(found(timeline, key), first, "a word that means nothing else is a key");
   const second = found(timeline, key, first ?? 0);

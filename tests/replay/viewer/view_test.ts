@@ -1,8 +1,15 @@
 /** The axis, the visible range and the pieces of lanes. */
 import { assert, assertEquals } from "@std/assert";
-import { type Axis, axisOf, placeOf, type Scale, stepAt } from "../../../effects/replay/viewer/page/axis.ts";
-import { ABSENT, piecesOf, roleAt } from "../../../effects/replay/viewer/page/pieces.ts";
-import { around, centred, moved, showing, whole, zoomed } from "../../../effects/replay/viewer/page/view.ts";
+import { type Axis, type AxisUnit, buildAxis, stepAt, stepPosition } from "../../../effects/replay/viewer/page/axis.ts";
+import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/page/pieces.ts";
+import {
+  centredView,
+  fullView,
+  paddedView,
+  panView,
+  viewIncluding,
+  zoomView,
+} from "../../../effects/replay/viewer/page/view.ts";
 
 /** Steps of these lanes, roles and times. */
 function columnsOf(lanes: readonly number[], roles: readonly number[] = [], times: readonly number[] = []) {
@@ -19,29 +26,37 @@ function columnsOf(lanes: readonly number[], roles: readonly number[] = [], time
   };
 }
 
-function axisAt(times: readonly number[], scale: Scale = "time"): Axis {
-  return axisOf({ columns: columnsOf(times.map(() => 0), [], times), length: times.length }, scale);
+function axisAt(times: readonly number[], scale: AxisUnit = "time"): Axis {
+  return buildAxis({ columns: columnsOf(times.map(() => 0), [], times), length: times.length }, scale);
 }
 
 const STEPS = axisAt(Array.from({ length: 1_000 }, () => NaN));
 
 Deno.test("a time axis shows idle periods", () => {
   const axis = axisAt([1_000, 1_010, 5_010, 5_020]);
-  assertEquals([1, 2, 3, 4].map((number) => placeOf(axis, number)), [1_000, 1_010, 5_010, 5_020]);
+  assertEquals([1, 2, 3, 4].map((number) => stepPosition(axis, number)), [1_000, 1_010, 5_010, 5_020]);
   assertEquals([999, 1_000, 4_000, 5_010, 9_000].map((at) => stepAt(axis, at)), [0, 1, 2, 3, 4]);
   assert(axis.from < 1_000 && axis.to > 5_020, "there is room on both sides");
-  assertEquals(placeOf(axis, 0), axis.from, "what was before the first step is at the beginning");
+  assertEquals(stepPosition(axis, 0), axis.from, "what was before the first step is at the beginning");
 });
 
 Deno.test("a step axis is evenly spaced, and is the fallback without timestamps", () => {
   for (const axis of [axisAt([1_000, 1_010, 5_010], "steps"), axisAt([NaN, NaN, NaN])]) {
-    assertEquals([axis.scale, placeOf(axis, 1), placeOf(axis, 2), placeOf(axis, 3)], ["steps", 1, 2, 3]);
+    assertEquals([axis.scale, stepPosition(axis, 1), stepPosition(axis, 2), stepPosition(axis, 3)], ["steps", 1, 2, 3]);
   }
 });
 
 Deno.test("steps with equal timestamps are spread out in order", () => {
   const axis = axisAt([10, 10, 10, 10, 12, 12, 12.5]);
-  assertEquals([1, 2, 3, 4, 5, 6, 7].map((number) => placeOf(axis, number)), [10, 10.25, 10.5, 10.75, 12, 12.25, 12.5]);
+  assertEquals([1, 2, 3, 4, 5, 6, 7].map((number) => stepPosition(axis, number)), [
+    10,
+    10.25,
+    10.5,
+    10.75,
+    12,
+    12.25,
+    12.5,
+  ]);
 });
 
 Deno.test("an axis has the median message distance", () => {
@@ -49,48 +64,48 @@ Deno.test("an axis has the median message distance", () => {
     ...columnsOf([0, 1, 0, 1, 0, 1], [], [0, 2, 10, 13, 20, 900]),
     cause: Int32Array.of(0, 1, 0, 3, 0, 5),
   };
-  assertEquals(axisOf({ columns, length: 6 }, "time").medianDelay, 3);
-  assertEquals(axisOf({ columns, length: 6 }, "steps").medianDelay, 1);
+  assertEquals(buildAxis({ columns, length: 6 }, "time").medianDelay, 3);
+  assertEquals(buildAxis({ columns, length: 6 }, "steps").medianDelay, 1);
 });
 
 Deno.test("a view stays within the timeline", () => {
-  assertEquals(whole(STEPS), { from: 0, to: 1_001 });
-  assertEquals(moved({ from: 0, to: 100 }, -5, STEPS), { from: 0, to: 100 });
-  assertEquals(moved({ from: 800, to: 900 }, 500, STEPS), { from: 901, to: 1_001 });
-  assertEquals(whole(axisAt([])), { from: 0, to: 12 }, "an empty story has a view too");
+  assertEquals(fullView(STEPS), { from: 0, to: 1_001 });
+  assertEquals(panView({ from: 0, to: 100 }, -5, STEPS), { from: 0, to: 100 });
+  assertEquals(panView({ from: 800, to: 900 }, 500, STEPS), { from: 901, to: 1_001 });
+  assertEquals(fullView(axisAt([])), { from: 0, to: 12 }, "an empty story has a view too");
 });
 
 Deno.test("zooming keeps what is under the pointer where it is, within limits", () => {
-  assertEquals(zoomed({ from: 100, to: 200 }, 0.5, 150, STEPS), { from: 125, to: 175 });
-  assertEquals(zoomed({ from: 100, to: 200 }, 0.5, 100, STEPS), { from: 100, to: 150 });
-  assertEquals(zoomed({ from: 100, to: 112 }, 0.1, 106, STEPS), { from: 100, to: 112 }, "no fewer than 12 steps");
-  assertEquals(zoomed({ from: 0, to: 900 }, 9, 450, STEPS), { from: 0, to: 1_001 }, "no more than there are");
+  assertEquals(zoomView({ from: 100, to: 200 }, 0.5, 150, STEPS), { from: 125, to: 175 });
+  assertEquals(zoomView({ from: 100, to: 200 }, 0.5, 100, STEPS), { from: 100, to: 150 });
+  assertEquals(zoomView({ from: 100, to: 112 }, 0.1, 106, STEPS), { from: 100, to: 112 }, "no fewer than 12 steps");
+  assertEquals(zoomView({ from: 0, to: 900 }, 9, 450, STEPS), { from: 0, to: 1_001 }, "no more than there are");
 });
 
 Deno.test("a selected step is brought into view, and a view that shows it stays", () => {
   const view = { from: 100, to: 200 };
-  assertEquals(showing(view, 150, STEPS), view);
-  assertEquals(showing(view, 300, STEPS), { from: 250, to: 350 });
+  assertEquals(viewIncluding(view, 150, STEPS), view);
+  assertEquals(viewIncluding(view, 300, STEPS), { from: 250, to: 350 });
   assertEquals(
-    showing({ from: 0, to: 100 }, 0, STEPS),
+    viewIncluding({ from: 0, to: 100 }, 0, STEPS),
     { from: 0, to: 100 },
     "at the end of the axis it need not move",
   );
-  assertEquals(centred(view, 110, STEPS), { from: 60, to: 160 });
+  assertEquals(centredView(view, 110, STEPS), { from: 60, to: 160 });
 });
 
 Deno.test("a finding is shown with padding", () => {
-  assertEquals(around({ from: 400, to: 500 }, STEPS), { from: 365, to: 535 });
-  assertEquals(around({ from: 990, to: 1_000 }, STEPS).to, 1_001);
+  assertEquals(paddedView({ from: 400, to: 500 }, STEPS), { from: 365, to: 535 });
+  assertEquals(paddedView({ from: 990, to: 1_000 }, STEPS).to, 1_001);
 });
 
 function pieces(
   lanes: readonly number[],
   roles: readonly number[],
-  runs: Parameters<typeof piecesOf>[0]["runs"],
+  runs: Parameters<typeof buildRoleSpans>[0]["runs"],
   times: readonly number[] = [],
 ) {
-  return piecesOf({ columns: columnsOf(lanes, roles, times), length: lanes.length, nodes: [1, 2], runs });
+  return buildRoleSpans({ columns: columnsOf(lanes, roles, times), length: lanes.length, nodes: [1, 2], runs });
 }
 
 Deno.test("a line is a piece for each role, and a node that does not run between two runs is absent", () => {

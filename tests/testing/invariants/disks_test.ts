@@ -3,11 +3,11 @@ import * as O from "fp-ts/lib/Option.js";
 import { type HardState, ofVoters, type Persist } from "../../../core/mod.ts";
 import type { DurableState } from "../../../effects/runtime/host/durable_state.ts";
 import {
-  demandDurableCommit,
-  demandDurableLog,
-  demandDurablePromise,
-  demandDurableVotes,
-  demandSoundWrite,
+  assertDurableCommit,
+  assertDurableLog,
+  assertDurablePromise,
+  assertDurableVotes,
+  assertValidWrite,
 } from "../../../effects/replay/invariants/disks.ts";
 import { ack, assertViolation, entry, follower, leader, logOf, vote } from "./history.ts";
 
@@ -25,22 +25,22 @@ function write(hardState: HardState, ...entries: Persist["entries"]): Persist {
 
 describe("Promises are durable before they are made", () => {
   it("a vote is on the disk, or the node is in a later term", () => {
-    demandDurablePromise(vote(1, 2, 3), disk(hard(3, 2)));
-    demandDurablePromise(vote(1, 2, 3), disk(hard(4)));
-    demandDurablePromise(vote(1, 2, 3, false), disk(null));
-    const run = (state: DurableState): () => void => () => demandDurablePromise(vote(1, 2, 3), state);
+    assertDurablePromise(vote(1, 2, 3), disk(hard(3, 2)));
+    assertDurablePromise(vote(1, 2, 3), disk(hard(4)));
+    assertDurablePromise(vote(1, 2, 3, false), disk(null));
+    const run = (state: DurableState): () => void => () => assertDurablePromise(vote(1, 2, 3), state);
     assertViolation(run(disk(null)), "node 1 voted for node 2 in term 3, but its disk has no vote");
     assertViolation(run(disk(hard(3, 3))), "node 1 voted for node 2 in term 3, but its disk has a vote for node 3");
   });
 
   it("an acknowledged log is on the disk, and so is the term", () => {
-    demandDurablePromise(ack(1, 2, 3, 2), disk(hard(3), [1, 3]));
+    assertDurablePromise(ack(1, 2, 3, 2), disk(hard(3), [1, 3]));
     assertViolation(
-      () => demandDurablePromise(ack(1, 2, 3, 2), disk(hard(3), [1])),
+      () => assertDurablePromise(ack(1, 2, 3, 2), disk(hard(3), [1])),
       "node 1 acknowledged index 2, but its log on disk ends at 1/1",
     );
     assertViolation(
-      () => demandDurablePromise(ack(1, 2, 3, 2), disk(hard(2), [1, 3])),
+      () => assertDurablePromise(ack(1, 2, 3, 2), disk(hard(2), [1, 3])),
       "node 1 acknowledged index 2 in term 3 before persisting that term",
     );
   });
@@ -49,13 +49,13 @@ describe("Promises are durable before they are made", () => {
 describe("The stable index", () => {
   it("must point to an entry that is on disk", () => {
     const before = follower(1, { log: logOf([1, 2]) });
-    demandDurableLog(before, { ...before, stable: 2 }, disk(null, [1, 2]));
+    assertDurableLog(before, { ...before, stable: 2 }, disk(null, [1, 2]));
     assertViolation(
-      () => demandDurableLog(before, { ...before, stable: 2 }, disk(null, [1])),
+      () => assertDurableLog(before, { ...before, stable: 2 }, disk(null, [1])),
       "node 1 considers entry 2/2 normal [34] durable, but its disk has nothing",
     );
     assertViolation(
-      () => demandDurableLog(before, { ...before, stable: 2 }, disk(null, [1, 1])),
+      () => assertDurableLog(before, { ...before, stable: 2 }, disk(null, [1, 1])),
       "node 1 considers entry 2/2 normal [34] durable, but its disk has 2/1 normal [33]",
     );
   });
@@ -64,19 +64,19 @@ describe("The stable index", () => {
 describe("A write", () => {
   it("must not lower the term, change the vote or leave a gap", () => {
     const before = disk(hard(2, 3), [1]);
-    demandSoundWrite(1, before, write(hard(2, 3), entry(2, 2)));
-    demandSoundWrite(1, before, write(hard(3)));
-    assertViolation(() => demandSoundWrite(1, before, write(hard(1))), "node 1 overwrote term 2 with term 1");
+    assertValidWrite(1, before, write(hard(2, 3), entry(2, 2)));
+    assertValidWrite(1, before, write(hard(3)));
+    assertViolation(() => assertValidWrite(1, before, write(hard(1))), "node 1 overwrote term 2 with term 1");
     assertViolation(
-      () => demandSoundWrite(1, before, write(hard(2))),
+      () => assertValidWrite(1, before, write(hard(2))),
       "in term 2, node 1 overwrote its vote for node 3 with no vote",
     );
     assertViolation(
-      () => demandSoundWrite(1, before, write(hard(2, 1))),
+      () => assertValidWrite(1, before, write(hard(2, 1))),
       "in term 2, node 1 overwrote its vote for node 3 with a vote for node 1",
     );
     assertViolation(
-      () => demandSoundWrite(1, before, write(hard(2, 3), entry(3, 2))),
+      () => assertValidWrite(1, before, write(hard(2, 3), entry(3, 2))),
       "node 1 wrote entry 3/2 normal [50], but its log ends at index 1",
     );
   });
@@ -88,16 +88,16 @@ describe("Elections and commits have durable majorities", () => {
 
   it("an election needs durable votes", () => {
     assertViolation(
-      () => demandDurableVotes(leader(1, { term: 2 }), diskOf),
+      () => assertDurableVotes(leader(1, { term: 2 }), diskOf),
       "node 1 leads term 2 without durable votes from a majority of nodes 1,2,3 (only [1])",
     );
-    demandDurableVotes(leader(1, { term: 1 }), diskOf); // two are in a later term
+    assertDurableVotes(leader(1, { term: 1 }), diskOf); // two are in a later term
   });
 
   it("a commit needs durable logs, and unknown nodes do not count", () => {
-    demandDurableCommit(1, ofVoters(1, 2, 3), entry(1, 1), diskOf);
+    assertDurableCommit(1, ofVoters(1, 2, 3), entry(1, 1), diskOf);
     assertViolation(
-      () => demandDurableCommit(1, ofVoters(1, 3, 4), entry(1, 1), diskOf),
+      () => assertDurableCommit(1, ofVoters(1, 3, 4), entry(1, 1), diskOf),
       "node 1 committed entry 1/1 normal [17], which is not on the disks of a majority of nodes 1,3,4 (only [1])",
     );
   });

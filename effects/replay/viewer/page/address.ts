@@ -7,7 +7,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 
 /** A parsed link to a step. */
-export interface Address {
+export interface StepFragment {
   /** The number in the timeline. */
   readonly step: number;
   /** The step's position in its node's recording, if given. */
@@ -15,7 +15,7 @@ export interface Address {
 }
 
 /** Parses a URL fragment. Returns null if it names no step. */
-export function parseAddress(hash: string): Address | null {
+export function parseFragment(hash: string): StepFragment | null {
   const given = new URLSearchParams(hash.replace(/^#/, ""));
   const step = Number(given.get("step") ?? NaN);
   if (!Number.isSafeInteger(step) || step < 0) return null;
@@ -26,6 +26,6 @@ export function parseAddress(hash: string): Address | null {
 }
 
 /** Formats a URL fragment, including the `#`. */
-export function formatAddress({ at, step }: Address): string {
+export function formatFragment({ at, step }: StepFragment): string {
   return at === null ? `#step=${step}` : `#step=${step}&at=${at.node}.${at.run}.${at.step}`;
 }

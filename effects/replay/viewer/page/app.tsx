@@ -5,24 +5,35 @@
  */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { isTimed } from "./axis.ts";
-import { Bar } from "./bar.tsx";
+import { hasTimestamps } from "./axis.ts";
+import { Toolbar } from "./bar.tsx";
 import { Events } from "./events.tsx";
 import { Findings } from "./findings.tsx";
-import { extent } from "./format_time.ts";
+import { formatTimeRange } from "./format_time.ts";
 import { ForkForm } from "./fork_form.tsx";
 import { Icon, IconButton } from "./icon.tsx";
 import { KEYS, listenToKeys, timelineShortcut } from "./keys.ts";
-import { Legend, Meanings } from "./legend.tsx";
+import { Legend, LegendDetails } from "./legend.tsx";
 import { Logs } from "./logs.tsx";
-import { MapView } from "./map.tsx";
+import { MinimapView } from "./map.tsx";
 import { Nodes } from "./nodes.tsx";
 import { open } from "./open.ts";
 import { Playground } from "./playground/playground.tsx";
 import { IllustrationNote, Violations } from "./violations.tsx";
 import { SearchBox } from "./search_box.tsx";
 import { LanesView } from "./stage.tsx";
-import { branch, live, moment, now, problem, progress, status, tab, theme, waiting } from "./store.ts";
+import {
+  branch,
+  errorMessage,
+  live,
+  playbackPosition,
+  progress,
+  selectedDetails,
+  status,
+  tab,
+  themeVersion,
+  waitReason,
+} from "./store.ts";
 import { StepPanel } from "./step_panel.tsx";
 
 export function App(): JSX.Element {
@@ -52,8 +63,8 @@ export function App(): JSX.Element {
           <IconButton label="Light or dark" icon="theme" onClick={toggleTheme} />
         </div>
       </header>
-      {tab.value === "playground" ? <Playground /> : hasTimeline ? <Replay /> : <Opening />}
-      <Problem />
+      {tab.value === "playground" ? <Playground /> : hasTimeline ? <Replay /> : <StartScreen />}
+      <ErrorBanner />
     </>
   );
 }
@@ -70,10 +81,10 @@ function Replay(): JSX.Element {
       </aside>
       <div class="time">
         <IllustrationNote />
-        <MapView />
+        <MinimapView />
         <LanesView />
         <Legend />
-        <Bar />
+        <Toolbar />
         <Status />
       </div>
       <div class="panels">
@@ -113,19 +124,19 @@ function OpenButton(): JSX.Element {
 }
 
 /** An error banner, fixed to the viewport. */
-function Problem(): JSX.Element | null {
-  if (problem.value === "") return null;
+function ErrorBanner(): JSX.Element | null {
+  if (errorMessage.value === "") return null;
   return (
     <div class="problem">
-      <p role="alert">{problem.value}</p>
-      <button type="button" aria-label="Close" title="Close" onClick={() => problem.value = ""}>
+      <p role="alert">{errorMessage.value}</p>
+      <button type="button" aria-label="Close" title="Close" onClick={() => errorMessage.value = ""}>
         <Icon name="close" />
       </button>
     </div>
   );
 }
 
-function Opening(): JSX.Element {
+function StartScreen(): JSX.Element {
   return (
     <main class="opening">
       {status.value === ""
@@ -137,7 +148,7 @@ function Opening(): JSX.Element {
         )
         : (
           <p role="status">
-            {waiting.value === "" ? status.value : waiting.value}{" "}
+            {waitReason.value === "" ? status.value : waitReason.value}{" "}
             <progress max={1} value={progress.value} aria-label="Loading progress" />
           </p>
         )}
@@ -154,7 +165,7 @@ function Status(): JSX.Element | null {
       </p>
     );
   }
-  const text = status.value === "" ? waiting.value : status.value;
+  const text = status.value === "" ? waitReason.value : status.value;
   return text === "" ? null : <p class="status" role="status">{text}</p>;
 }
 
@@ -172,7 +183,7 @@ function Help(): JSX.Element {
           </div>
         ))}
       </dl>
-      <Meanings />
+      <LegendDetails />
     </details>
   );
 }
@@ -183,15 +194,15 @@ function Summary(): JSX.Element | null {
   if (value === null) return null;
   const parts = [`${value.length.toLocaleString("en")} steps of ${value.nodes.length} nodes`];
   if (live.value) parts.push("live");
-  else if (isTimed(value)) parts.push(extent(value.columns.at[0], value.columns.at[value.length - 1]));
+  else if (hasTimestamps(value)) parts.push(formatTimeRange(value.columns.at[0], value.columns.at[value.length - 1]));
   return <span class="what">{parts.join(", ")}</span>;
 }
 
 /** The selected step, for screen readers. */
 function Announcement(): JSX.Element {
-  const { value } = moment;
+  const { value } = selectedDetails;
   // Stay silent during playback, which is too fast to read aloud.
-  const text = value === null || value.number === 0 || now.value !== null
+  const text = value === null || value.number === 0 || playbackPosition.value !== null
     ? ""
     : `Step ${value.number}, node ${value.node}: ${value.input}`;
   return <p class="announce" aria-live="polite">{text}</p>;
@@ -213,5 +224,5 @@ function toggleTheme(): void {
     ? matchMedia("(prefers-color-scheme: dark)").matches
     : dataset.theme === "dark";
   dataset.theme = dark ? "light" : "dark";
-  theme.value++;
+  themeVersion.value++;
 }

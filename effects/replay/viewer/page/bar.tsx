@@ -4,43 +4,64 @@
  * @module
  */
 import type { JSX } from "preact";
-import { isTimed } from "./axis.ts";
+import { hasTimestamps } from "./axis.ts";
 import { IconButton } from "./icon.tsx";
 import { play } from "./player.ts";
-import { axis, branch, branches, following, length, live, now, selected, shown, view } from "./store.ts";
-import { go, goToEnd, jump, nextEvent, setScale, show, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";
-import { whole } from "./view.ts";
+import {
+  axis,
+  branch,
+  branches,
+  branchIndex,
+  following,
+  length,
+  live,
+  playbackPosition,
+  selected,
+  view,
+} from "./store.ts";
+import {
+  goToEnd,
+  goToStep,
+  jumpToStep,
+  nextEvent,
+  setScale,
+  showBranch,
+  zoom,
+  ZOOM_IN,
+  ZOOM_OUT,
+} from "./navigation.ts";
+import { fullView } from "./view.ts";
 
-export function Bar(): JSX.Element {
-  const isPlaying = now.value !== null;
+export function Toolbar(): JSX.Element {
+  const isPlaying = playbackPosition.value !== null;
   return (
     <div class="bar">
       <div class="buttons" role="group" aria-label="Steps">
-        <IconButton label="First step" icon="first" onClick={() => jump(0)} />
+        <IconButton label="First step" icon="first" onClick={() => jumpToStep(0)} />
         <IconButton label="Previous event" icon="before" onClick={() => nextEvent(-1)} />
-        <IconButton label="Previous step" icon="back" onClick={() => go(selected.value - 1)} />
+        <IconButton label="Previous step" icon="back" onClick={() => goToStep(selected.value - 1)} />
         <IconButton label={isPlaying ? "Pause" : "Play"} icon={isPlaying ? "pause" : "run"} onClick={play} />
-        <IconButton label="Next step" icon="on" onClick={() => go(selected.value + 1)} />
+        <IconButton label="Next step" icon="on" onClick={() => goToStep(selected.value + 1)} />
         <IconButton label="Next event" icon="after" onClick={() => nextEvent(1)} />
         <IconButton label={live.value ? "Now" : "Last step"} icon="last" onClick={goToEnd} />
       </div>
       <output class="where" aria-hidden="true">
         {selected.value.toLocaleString("en")} / {length.value.toLocaleString("en")}
       </output>
-      {live.value ? <Follow /> : null}
+      {live.value ? <FollowToggle /> : null}
       <div class="buttons" role="group" aria-label="Zoom">
         <IconButton label="Zoom in" icon="closer" onClick={() => zoom(ZOOM_IN)} />
         <IconButton label="Zoom out" icon="further" onClick={() => zoom(ZOOM_OUT)} />
-        <IconButton label="Zoom to fit" icon="whole" onClick={() => view.value = whole(axis.value)} />
+        <IconButton label="Zoom to fit" icon="whole" onClick={() => view.value = fullView(axis.value)} />
       </div>
-      {branch.value !== null && isTimed(branch.value) ? <Scales /> : null}
-      <Branches />
+      {branch.value !== null && hasTimestamps(branch.value) ? <AxisUnitSwitch /> : null}
+      <BranchSelector />
     </div>
   );
 }
 
 /** Switches the axis between time, which shows gaps, and steps, which separates bursts. */
-function Scales(): JSX.Element {
+function AxisUnitSwitch(): JSX.Element {
   return (
     <label class="scale">
       <input
@@ -54,7 +75,7 @@ function Scales(): JSX.Element {
   );
 }
 
-function Follow(): JSX.Element {
+function FollowToggle(): JSX.Element {
   return (
     <label class="follow">
       <input
@@ -70,7 +91,7 @@ function Follow(): JSX.Element {
   );
 }
 
-function Branches(): JSX.Element | null {
+function BranchSelector(): JSX.Element | null {
   if (branches.value.length < 2) return null;
   return (
     <div class="branches" role="group" aria-label="Branches">
@@ -78,15 +99,15 @@ function Branches(): JSX.Element | null {
         <button
           key={number}
           type="button"
-          aria-pressed={shown.value === number}
-          onClick={() => show(number)}
+          aria-pressed={branchIndex.value === number}
+          onClick={() => showBranch(number)}
         >
           {name}
         </button>
       ))}
       {branch.value !== null && branch.value.differsFrom > 0
         ? (
-          <button type="button" class="link" onClick={() => jump(branch.value?.differsFrom ?? 0)}>
+          <button type="button" class="link" onClick={() => jumpToStep(branch.value?.differsFrom ?? 0)}>
             differs from step {branch.value.differsFrom}
           </button>
         )

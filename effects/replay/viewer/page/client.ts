@@ -3,10 +3,10 @@
  *
  * @module
  */
-import type { Answer, FromWorker, Request, WorkerEvent } from "../protocol.ts";
+import type { FromWorker, Request, WorkerEvent, WorkerResponse } from "../protocol.ts";
 
 class Client {
-  readonly #pending = new Map<number, (answer: Answer) => void>();
+  readonly #pending = new Map<number, (answer: WorkerResponse) => void>();
   #port: Worker | MessagePort | null = null;
   #nextId = 0;
 
@@ -24,7 +24,7 @@ class Client {
   }
 
   /** Sends a request and resolves with the response. */
-  ask(request: Request): Promise<Answer> {
+  ask(request: Request): Promise<WorkerResponse> {
     const id = ++this.#nextId;
     return new Promise((resolve) => {
       this.#pending.set(id, resolve);
@@ -32,7 +32,7 @@ class Client {
     });
   }
 
-  #settleAll(answer: Answer): void {
+  #settleAll(answer: WorkerResponse): void {
     for (const settle of this.#pending.values()) settle(answer);
     this.#pending.clear();
   }

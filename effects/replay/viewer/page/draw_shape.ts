@@ -4,13 +4,13 @@
  * @module
  */
 import { ABSENT } from "./pieces.ts";
-import type { Sheet } from "./sheet.ts";
+import type { LaneCanvas } from "./sheet.ts";
 
 /**
  * A circle for a follower, a diamond for a pre-candidate, a triangle for a candidate, a square for a leader, and an empty
  * circle for a node that does not run.
  */
-export function drawShape({ colours, context }: Sheet, role: number, x: number, y: number, r: number): void {
+export function drawShape({ colours, context }: LaneCanvas, role: number, x: number, y: number, r: number): void {
   context.fillStyle = role === ABSENT ? colours.paper : colours.roles[role];
   context.strokeStyle = role === ABSENT ? colours.faint : colours.ink;
   context.lineWidth = 1;

@@ -8,9 +8,9 @@ import { useEffect, useRef } from "preact/hooks";
 import { computed, signal } from "@preact/signals";
 import { countUpTo } from "../../timeline/ascending.ts";
 import type { EventKind, TimelineEvent } from "../events.ts";
-import { shortTime } from "./format_time.ts";
+import { formatTime } from "./format_time.ts";
 import { branch, selected } from "./store.ts";
-import { jump } from "./navigation.ts";
+import { jumpToStep } from "./navigation.ts";
 
 const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
   ["elections", "elections"],
@@ -22,30 +22,32 @@ const KINDS: readonly (readonly [kind: EventKind, name: string])[] = [
 ];
 
 /** The height of a line of the list, in pixels. */
-const LINE = 28;
+const ROW_HEIGHT = 28;
 /** Extra rows rendered above and below the viewport. */
 const OVERSCAN = 8;
 
 /** The categories that are filtered out. */
-const hidden = signal<ReadonlySet<EventKind>>(new Set());
-const listed = computed(() => branch.value?.events.filter(({ kind }) => !hidden.value.has(kind)) ?? []);
+const hiddenKinds = signal<ReadonlySet<EventKind>>(new Set());
+const visibleEvents = computed(() => branch.value?.events.filter(({ kind }) => !hiddenKinds.value.has(kind)) ?? []);
 /** The index of the last event at or before the selected step. */
-const current = computed(() => countUpTo(listed.value.length, (i) => listed.value[i].number, selected.value) - 1);
+const currentIndex = computed(() =>
+  countUpTo(visibleEvents.value.length, (i) => visibleEvents.value[i].number, selected.value) - 1
+);
 /** The list's scroll offset and visible height. */
-const scrolled = signal({ top: 0, height: 600 });
+const viewport = signal({ top: 0, height: 600 });
 
 export function Events(): JSX.Element {
   const list = useRef<HTMLDivElement>(null);
   const look = (): void => {
-    if (list.current !== null) scrolled.value = { top: list.current.scrollTop, height: list.current.clientHeight };
+    if (list.current !== null) viewport.value = { top: list.current.scrollTop, height: list.current.clientHeight };
   };
   useEffect(() => {
-    if (list.current !== null) reveal(list.current, current.value);
+    if (list.current !== null) scrollToRow(list.current, currentIndex.value);
     look();
-  }, [current.value, listed.value]);
-  const first = Math.max(0, Math.floor(scrolled.value.top / LINE) - OVERSCAN);
-  const last = Math.ceil((scrolled.value.top + scrolled.value.height) / LINE) + OVERSCAN;
-  const events = listed.value;
+  }, [currentIndex.value, visibleEvents.value]);
+  const first = Math.max(0, Math.floor(viewport.value.top / ROW_HEIGHT) - OVERSCAN);
+  const last = Math.ceil((viewport.value.top + viewport.value.height) / ROW_HEIGHT) + OVERSCAN;
+  const events = visibleEvents.value;
   return (
     <section class="events" aria-labelledby="events">
       <h2 id="events">Events</h2>
@@ -56,30 +58,30 @@ export function Events(): JSX.Element {
         role="listbox"
         tabIndex={0}
         aria-label="Events"
-        aria-activedescendant={current.value < 0 ? undefined : `event${current.value}`}
+        aria-activedescendant={currentIndex.value < 0 ? undefined : `event${currentIndex.value}`}
         onScroll={look}
-        onKeyDown={move}
+        onKeyDown={moveSelection}
       >
-        <div role="presentation" style={{ height: `${LINE * events.length}px` }}>
-          {events.slice(first, last).map((event, i) => <Line key={first + i} event={event} at={first + i} />)}
+        <div role="presentation" style={{ height: `${ROW_HEIGHT * events.length}px` }}>
+          {events.slice(first, last).map((event, i) => <EventRow key={first + i} event={event} at={first + i} />)}
         </div>
       </div>
     </section>
   );
 }
 
-function Line({ at, event: { number, text, times } }: { at: number; event: TimelineEvent }): JSX.Element {
+function EventRow({ at, event: { number, text, times } }: { at: number; event: TimelineEvent }): JSX.Element {
   const when = branch.value?.columns.at ?? new Float64Array();
-  const time = Number.isNaN(when[number - 1]) ? `${number}` : shortTime(when[number - 1], when[0], 1);
+  const time = Number.isNaN(when[number - 1]) ? `${number}` : formatTime(when[number - 1], when[0], 1);
   return (
     <div
       id={`event${at}`}
       role="option"
-      aria-selected={at === current.value}
+      aria-selected={at === currentIndex.value}
       aria-posinset={at + 1}
-      aria-setsize={listed.value.length}
-      style={{ top: `${LINE * at}px` }}
-      onClick={() => jump(number)}
+      aria-setsize={visibleEvents.value.length}
+      style={{ top: `${ROW_HEIGHT * at}px` }}
+      onClick={() => jumpToStep(number)}
     >
       <time>{time}</time> {text}
       {times === 1 ? "" : ` ×${times.toLocaleString("en")}`}
@@ -90,8 +92,8 @@ function Line({ at, event: { number, text, times } }: { at: number; event: Timel
 function Filter(): JSX.Element {
   const events = branch.value?.events ?? [];
   const toggle = (kind: EventKind): void => {
-    const { value } = hidden;
-    hidden.value = new Set(value.has(kind) ? [...value].filter((one) => one !== kind) : [...value, kind]);
+    const { value } = hiddenKinds;
+    hiddenKinds.value = new Set(value.has(kind) ? [...value].filter((one) => one !== kind) : [...value, kind]);
   };
   return (
     <div class="filter" role="group" aria-label="Which events">
@@ -99,7 +101,7 @@ function Filter(): JSX.Element {
         <button
           key={kind}
           type="button"
-          aria-pressed={!hidden.value.has(kind)}
+          aria-pressed={!hiddenKinds.value.has(kind)}
           onClick={() => toggle(kind)}
         >
           {name}
@@ -110,11 +112,11 @@ function Filter(): JSX.Element {
 }
 
 /** Keyboard navigation within the list. Several events can share a step. */
-function move(event: KeyboardEvent): void {
-  const events = listed.value;
+function moveSelection(event: KeyboardEvent): void {
+  const events = visibleEvents.value;
   const next = {
     ArrowUp: () => events.findLast(({ number }) => number < selected.value),
-    ArrowDown: () => events[current.value + 1],
+    ArrowDown: () => events[currentIndex.value + 1],
     Home: () => events[0],
     End: () => events[events.length - 1],
   }[event.key];
@@ -122,13 +124,13 @@ function move(event: KeyboardEvent): void {
   event.preventDefault();
   event.stopPropagation();
   const found = next();
-  if (found !== undefined) jump(found.number);
+  if (found !== undefined) jumpToStep(found.number);
 }
 
 /** Scrolls the minimum distance that makes a row visible. */
-function reveal(list: HTMLElement, at: number): void {
+function scrollToRow(list: HTMLElement, at: number): void {
   if (at < 0) return;
-  const [top, bottom] = [LINE * at, LINE * (at + 1)];
+  const [top, bottom] = [ROW_HEIGHT * at, ROW_HEIGHT * (at + 1)];
   if (list.scrollTop > top) list.scrollTop = top;
   else if (list.scrollTop + list.clientHeight < bottom) list.scrollTop = bottom - list.clientHeight;
 }

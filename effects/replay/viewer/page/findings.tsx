@@ -5,8 +5,8 @@
  */
 import type { JSX } from "preact";
 import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
-import { branch, chosen } from "./store.ts";
-import { choose } from "./navigation.ts";
+import { branch, selectedFinding } from "./store.ts";
+import { selectFinding } from "./navigation.ts";
 
 export function Findings(): JSX.Element | null {
   const { allClear, findings } = branch.value ?? { allClear: "", findings: [] };
@@ -18,7 +18,11 @@ export function Findings(): JSX.Element | null {
       <ol>
         {findings.map((finding, i) => (
           <li key={i}>
-            <button type="button" aria-pressed={finding === chosen.value} onClick={() => choose(finding)}>
+            <button
+              type="button"
+              aria-pressed={finding === selectedFinding.value}
+              onClick={() => selectFinding(finding)}
+            >
               {describeFinding(finding)}
             </button>
           </li>

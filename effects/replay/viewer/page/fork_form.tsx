@@ -6,7 +6,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { fork } from "./requests.ts";
-import { branch, moment, problem, selected, shown } from "./store.ts";
+import { branch, branchIndex, errorMessage, selected, selectedDetails } from "./store.ts";
 
 const SUGGESTIONS: readonly (readonly [name: string, json: string])[] = [
   ["Campaign", `{"type":"Campaign"}`],
@@ -16,7 +16,7 @@ const SUGGESTIONS: readonly (readonly [name: string, json: string])[] = [
   ["ForgetLeader", `{"type":"ForgetLeader"}`],
 ];
 /** The option for entering a message as JSON. */
-const OTHER = "another message …";
+const CUSTOM_MESSAGE = "another message …";
 
 export function ForkForm(): JSX.Element {
   const [wanted, setWanted] = useState(1);
@@ -24,7 +24,7 @@ export function ForkForm(): JSX.Element {
   const [isOther, setOther] = useState(false);
   const at = selected.value;
   // A node that is down receives nothing.
-  const up = (moment.value?.nodes ?? []).filter(({ running }) => running).map(({ id }) => id);
+  const up = (selectedDetails.value?.nodes ?? []).filter(({ running }) => running).map(({ id }) => id);
   const node = up.includes(wanted) ? wanted : up[0] ?? wanted;
   const drop = (): void => void fork({ at: at - 1, drop: [at], insert: [] });
   const insert = (event: SubmitEvent): void => {
@@ -32,7 +32,7 @@ export function ForkForm(): JSX.Element {
     try {
       void fork({ at, drop: [], insert: [{ node, message: JSON.parse(json) }] });
     } catch {
-      problem.value = "The message is not JSON.";
+      errorMessage.value = "The message is not JSON.";
     }
   };
   return (
@@ -43,7 +43,7 @@ export function ForkForm(): JSX.Element {
         {at}. The reducer runs in this page: what follows is what the nodes would have done.
       </p>
       <button type="button" onClick={drop} disabled={at === 0}>
-        Drop this message ({moment.value?.input ?? ""})
+        Drop this message ({selectedDetails.value?.input ?? ""})
       </button>
       <form onSubmit={insert}>
         <label>
@@ -57,12 +57,12 @@ export function ForkForm(): JSX.Element {
           <select
             aria-label="Message"
             onChange={({ currentTarget: { value } }) => {
-              setOther(value === OTHER);
-              if (value !== OTHER) setJson(value);
+              setOther(value === CUSTOM_MESSAGE);
+              if (value !== CUSTOM_MESSAGE) setJson(value);
             }}
           >
             {SUGGESTIONS.map(([name, value]) => <option key={name} value={value}>{name}</option>)}
-            <option value={OTHER}>{OTHER}</option>
+            <option value={CUSTOM_MESSAGE}>{CUSTOM_MESSAGE}</option>
           </select>
         </label>
         {isOther
@@ -77,7 +77,7 @@ export function ForkForm(): JSX.Element {
           : null}
         <button type="submit">Insert</button>
       </form>
-      {shown.value === 0 ? null : <p>This timeline is already a fork. You can fork it again.</p>}
+      {branchIndex.value === 0 ? null : <p>This timeline is already a fork. You can fork it again.</p>}
     </details>
   );
 }

@@ -3,9 +3,9 @@
  *
  * @module
  */
-import { placeAt } from "./sheet.ts";
+import { xToPosition } from "./sheet.ts";
 import { axis, view } from "./store.ts";
-import { moved, zoomed } from "./view.ts";
+import { panView, zoomView } from "./view.ts";
 
 /** The movement in pixels that turns a click into a drag. */
 const DRAG_THRESHOLD = 4;
@@ -33,7 +33,7 @@ export class Gestures {
     if (!this.#acted && Math.abs(offsetX - was) < DRAG_THRESHOLD) return false;
     this.#acted = true;
     const other = [...this.#at].find(([id]) => id !== pointerId)?.[1];
-    if (other === undefined) view.value = moved(view.value, -this.#places(offsetX - was, width), axis.value);
+    if (other === undefined) view.value = panView(view.value, -this.#places(offsetX - was, width), axis.value);
     else pinch(was, offsetX, other, width);
     this.#at.set(pointerId, offsetX);
     return true;
@@ -56,5 +56,5 @@ const MIN_PINCH_DISTANCE = 10;
 function pinch(was: number, is: number, other: number, width: number): void {
   const factor = Math.max(MIN_PINCH_DISTANCE, Math.abs(was - other)) /
     Math.max(MIN_PINCH_DISTANCE, Math.abs(is - other));
-  view.value = zoomed(view.value, factor, placeAt(other, view.value, width), axis.value);
+  view.value = zoomView(view.value, factor, xToPosition(other, view.value, width), axis.value);
 }

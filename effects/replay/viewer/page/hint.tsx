@@ -7,17 +7,17 @@ import type { JSX } from "preact";
 import { MARKS } from "../../timeline/timeline.ts";
 import { MESSAGE_TYPES } from "../../../runtime/wire/message_table.ts";
 import type { Branch } from "../protocol.ts";
-import { shortTime } from "./format_time.ts";
+import { formatTime } from "./format_time.ts";
 
 /** A tooltip's text and position. */
-export interface Hint {
+export interface Tooltip {
   readonly text: string;
   /** The offset from the nearer horizontal edge. */
   readonly side: Readonly<{ left: string } | { right: string }>;
   readonly top: number;
 }
 
-const WORDS: readonly (readonly [mark: number, word: string])[] = [
+const MARK_LABELS: readonly (readonly [mark: number, word: string])[] = [
   [MARKS.role, "role, term or leader changes"],
   [MARKS.commit, "commits"],
   [MARKS.snapshot, "snapshot"],
@@ -28,7 +28,7 @@ const WORDS: readonly (readonly [mark: number, word: string])[] = [
 ];
 
 /** The hint for a step; null for none. */
-export function hintAt(branch: Branch | null, number: number, event: PointerEvent, width: number): Hint | null {
+export function tooltipAt(branch: Branch | null, number: number, event: PointerEvent, width: number): Tooltip | null {
   if (branch === null || number === 0) return null;
   const { columns, nodes } = branch;
   const at = number - 1;
@@ -38,8 +38,8 @@ export function hintAt(branch: Branch | null, number: number, event: PointerEven
     `Step ${number.toLocaleString("en")}`,
     `node ${nodes[columns.node[at]]}`,
     cause > 0 && columns.node[cause - 1] !== columns.node[at] ? `${type} from ${nodes[columns.node[cause - 1]]}` : type,
-    ...Number.isNaN(time) ? [] : [shortTime(time, columns.at[0])],
-    ...WORDS.flatMap(([mark, word]) => (columns.marks[at] & mark) === 0 ? [] : [word]),
+    ...Number.isNaN(time) ? [] : [formatTime(time, columns.at[0])],
+    ...MARK_LABELS.flatMap(([mark, word]) => (columns.marks[at] & mark) === 0 ? [] : [word]),
   ];
   const side = event.offsetX < width / 2
     ? { left: `${event.offsetX + 12}px` }
@@ -48,7 +48,7 @@ export function hintAt(branch: Branch | null, number: number, event: PointerEven
 }
 
 /** Hidden from screen readers, because the step panel has the same information. */
-export function HintBox({ hint }: { hint: Hint | null }): JSX.Element | null {
+export function TooltipBox({ hint }: { hint: Tooltip | null }): JSX.Element | null {
   if (hint === null) return null;
   return <div class="hint" aria-hidden="true" style={{ ...hint.side, top: `${hint.top}px` }}>{hint.text}</div>;
 }

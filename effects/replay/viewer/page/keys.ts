@@ -5,8 +5,8 @@
  */
 import { play } from "./player.ts";
 import { axis, selected, view } from "./store.ts";
-import { go, goToEnd, jump, nextEvent, nextOfNode, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";
-import { whole } from "./view.ts";
+import { goToEnd, goToStep, jumpToStep, nextEvent, nextStepOfNode, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";
+import { fullView } from "./view.ts";
 
 /** Keys and what they do, for the help. */
 export const KEYS: readonly (readonly [keys: string, what: string])[] = [
@@ -51,19 +51,19 @@ export function timelineShortcut(
 ): (() => void) | null {
   switch (key) {
     case "ArrowLeft":
-      return () => go(selected.value - (shiftKey ? 10 : 1));
+      return () => goToStep(selected.value - (shiftKey ? 10 : 1));
     case "ArrowRight":
-      return () => go(selected.value + (shiftKey ? 10 : 1));
+      return () => goToStep(selected.value + (shiftKey ? 10 : 1));
     case "ArrowUp":
-      return () => nextOfNode(-1);
+      return () => nextStepOfNode(-1);
     case "ArrowDown":
-      return () => nextOfNode(1);
+      return () => nextStepOfNode(1);
     case "n":
       return () => nextEvent(1);
     case "p":
       return () => nextEvent(-1);
     case "Home":
-      return () => jump(0);
+      return () => jumpToStep(0);
     case "End":
       return goToEnd;
     case "+":
@@ -72,7 +72,7 @@ export function timelineShortcut(
     case "-":
       return () => zoom(ZOOM_OUT);
     case "0":
-      return () => view.value = whole(axis.value);
+      return () => view.value = fullView(axis.value);
     case " ":
       return play;
     case "/":

@@ -3,43 +3,44 @@
  *
  * @module
  */
-import { shortTime } from "./format_time.ts";
-import { BOTTOM, LEFT, type Sheet, TOP } from "./sheet.ts";
+import { formatTime } from "./format_time.ts";
+import { type LaneCanvas, MARGIN_BOTTOM, MARGIN_LEFT, MARGIN_TOP } from "./sheet.ts";
 
 /** The width in pixels of a label, and of each extra decimal. */
-const [SPACING, DIGIT] = [78, 9];
+const [LABEL_WIDTH, DIGIT_WIDTH] = [78, 9];
 /** Round label intervals in milliseconds. */
-const TIMES = [1, 2, 5, 10, 20, 50, 100, 200, 500]
+const LABEL_INTERVALS_MS = [1, 2, 5, 10, 20, 50, 100, 200, 500]
   .concat([1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1_800, 3_600, 7_200, 21_600, 43_200].map((s) => 1_000 * s));
 
-export function drawAxis(sheet: Sheet): void {
-  const { colours, context, lanes: { axis, length, view }, scale, size: { height, width } } = sheet;
+export function drawAxis(canvas: LaneCanvas): void {
+  const { colours, context, lanes: { axis, length, view }, scale, size: { height, width } } = canvas;
   const isTime = axis.scale === "time";
   const origin = isTime && axis.places[0] < 1e11 ? axis.places[0] : 0;
-  const by = (isTime ? TIMES.find((by) => by * scale >= SPACING + DIGIT * digitsOf(by)) : undefined) ??
-    roundUp(SPACING / scale);
+  const by =
+    (isTime ? LABEL_INTERVALS_MS.find((by) => by * scale >= LABEL_WIDTH + DIGIT_WIDTH * decimalsFor(by)) : undefined) ??
+      roundUp(LABEL_WIDTH / scale);
   context.textAlign = "center";
   context.textBaseline = "middle";
   for (let at = origin + Math.ceil((view.from - origin) / by) * by; at <= view.to; at += by) {
-    const x = Math.round(sheet.xAt(at)) + 0.5;
+    const x = Math.round(canvas.xAt(at)) + 0.5;
     context.strokeStyle = colours.rule;
     context.lineWidth = 1;
     context.beginPath();
-    context.moveTo(x, TOP - 4);
-    context.lineTo(x, height - BOTTOM + 4);
+    context.moveTo(x, MARGIN_TOP - 4);
+    context.lineTo(x, height - MARGIN_BOTTOM + 4);
     context.stroke();
     if (!isTime && (at < 1 || at > length)) continue;
-    const label = isTime ? shortTime(at, origin, digitsOf(by)) : at.toLocaleString("en");
+    const label = isTime ? formatTime(at, origin, decimalsFor(by)) : at.toLocaleString("en");
     // Skip labels that would be clipped.
     const half = context.measureText(label).width / 2;
-    if (x - half < LEFT - 4 || x + half > width) continue;
+    if (x - half < MARGIN_LEFT - 4 || x + half > width) continue;
     context.fillStyle = colours.faint;
-    context.fillText(label, x, height - BOTTOM / 2 + 2);
+    context.fillText(label, x, height - MARGIN_BOTTOM / 2 + 2);
   }
 }
 
 /** The decimals needed to distinguish labels that are `by` milliseconds apart. */
-function digitsOf(by: number): 0 | 1 | 2 | 3 {
+function decimalsFor(by: number): 0 | 1 | 2 | 3 {
   return by >= 1_000 ? 0 : by >= 100 ? 1 : by >= 10 ? 2 : 3;
 }
 

@@ -4,18 +4,18 @@
  * @module
  */
 import { drawShape } from "./draw_shape.ts";
-import { ABSENT, pieceAt } from "./pieces.ts";
-import { LEFT, type Sheet } from "./sheet.ts";
+import { ABSENT, spanIndexAt } from "./pieces.ts";
+import { type LaneCanvas, MARGIN_LEFT } from "./sheet.ts";
 
 // By role: follower, pre-candidate, candidate, leader, and a node that does not run.
 const THICKNESS = [3, 3, 4, 8, 1];
 const DASHES: readonly (readonly number[])[] = [[], [2, 3], [6, 3], [], [1, 5]];
 
 /** Tints the background after the fork point. */
-export function drawFork(sheet: Sheet, differsFrom: number): void {
-  const { colours, context, perStep, size } = sheet;
+export function drawFork(canvas: LaneCanvas, differsFrom: number): void {
+  const { colours, context, perStep, size } = canvas;
   if (differsFrom === 0) return;
-  const from = Math.max(LEFT, sheet.x(differsFrom) - Math.min(4, perStep / 2));
+  const from = Math.max(MARGIN_LEFT, canvas.x(differsFrom) - Math.min(4, perStep / 2));
   context.fillStyle = colours.mark;
   context.globalAlpha = 0.1;
   context.fillRect(from, 0, size.width - from, size.height);
@@ -23,24 +23,24 @@ export function drawFork(sheet: Sheet, differsFrom: number): void {
 }
 
 /** Draws each node's line in the style of its role, and hollow where the node stalled. */
-export function drawLines(sheet: Sheet): void {
-  const { first, lanes: { length, nodes, pieces }, last, size } = sheet;
-  const end = Math.min(sheet.x(length), size.width);
+export function drawLines(canvas: LaneCanvas): void {
+  const { first, lanes: { length, nodes, pieces }, last, size } = canvas;
+  const end = Math.min(canvas.x(length), size.width);
   nodes.forEach((_, lane) => {
     const [starts, roles] = [pieces.starts[lane], pieces.roles[lane]];
-    for (let piece = pieceAt(starts, first - 1); piece < starts.length && starts[piece] <= last; piece++) {
-      const to = piece + 1 < starts.length ? Math.min(sheet.x(starts[piece + 1]), end) : end;
-      drawLine(sheet, lane, sheet.x(starts[piece]), to, roles[piece]);
+    for (let piece = spanIndexAt(starts, first - 1); piece < starts.length && starts[piece] <= last; piece++) {
+      const to = piece + 1 < starts.length ? Math.min(canvas.x(starts[piece + 1]), end) : end;
+      drawLine(canvas, lane, canvas.x(starts[piece]), to, roles[piece]);
     }
     for (const [before, after] of pieces.silences[lane]) {
-      if (after >= first && before <= last) drawSilence(sheet, lane, before, after);
+      if (after >= first && before <= last) drawStall(canvas, lane, before, after);
     }
   });
 }
 
-function drawLine(sheet: Sheet, lane: number, from: number, to: number, role: number): void {
-  const { colours, context, y } = sheet;
-  const start = Math.max(from, LEFT);
+function drawLine(canvas: LaneCanvas, lane: number, from: number, to: number, role: number): void {
+  const { colours, context, y } = canvas;
+  const start = Math.max(from, MARGIN_LEFT);
   if (to <= start) return;
   context.strokeStyle = role === ABSENT ? colours.faint : colours.roles[role];
   context.lineWidth = THICKNESS[role];
@@ -50,7 +50,7 @@ function drawLine(sheet: Sheet, lane: number, from: number, to: number, role: nu
   context.lineTo(to, y[lane]);
   context.stroke();
   context.setLineDash([]);
-  if (role !== ABSENT || from < sheet.x(1)) return;
+  if (role !== ABSENT || from < canvas.x(1)) return;
   context.lineWidth = 2;
   context.strokeStyle = colours.ink;
   context.beginPath();
@@ -60,14 +60,14 @@ function drawLine(sheet: Sheet, lane: number, from: number, to: number, role: nu
 }
 
 /** Draws a stalled period as an outline. */
-function drawSilence(sheet: Sheet, lane: number, before: number, after: number): void {
-  const { colours, context, y } = sheet;
-  const [from, to] = [Math.max(sheet.x(before) + 3, 0), Math.min(sheet.x(after) - 3, sheet.size.width + 9)];
+function drawStall(canvas: LaneCanvas, lane: number, before: number, after: number): void {
+  const { colours, context, y } = canvas;
+  const [from, to] = [Math.max(canvas.x(before) + 3, 0), Math.min(canvas.x(after) - 3, canvas.size.width + 9)];
   if (to - from < 2) return;
-  const half = THICKNESS[sheet.role(lane, before)] / 2;
+  const half = THICKNESS[canvas.role(lane, before)] / 2;
   context.fillStyle = colours.paper;
   context.fillRect(from, y[lane] - half - 1, to - from, 2 * half + 2);
-  context.strokeStyle = colours.roles[sheet.role(lane, before)];
+  context.strokeStyle = colours.roles[canvas.role(lane, before)];
   context.lineWidth = 1;
   context.setLineDash([4, 3]);
   context.strokeRect(from, y[lane] - half, to - from, 2 * half);
@@ -75,13 +75,13 @@ function drawSilence(sheet: Sheet, lane: number, before: number, after: number):
 }
 
 /** The names of the nodes, with the shape of the role that they have at a step. */
-export function drawNames(sheet: Sheet, selected: number): void {
-  const { colours, context, lanes: { nodes }, y } = sheet;
+export function drawNames(canvas: LaneCanvas, selected: number): void {
+  const { colours, context, lanes: { nodes }, y } = canvas;
   context.textBaseline = "middle";
   context.textAlign = "left";
   nodes.forEach((node, lane) => {
-    const role = sheet.role(lane, selected);
-    drawShape(sheet, role, 13, y[lane], 6);
+    const role = canvas.role(lane, selected);
+    drawShape(canvas, role, 13, y[lane], 6);
     context.fillStyle = role === ABSENT ? colours.faint : colours.ink;
     context.fillText(node < 100 ? `node ${node}` : `${node}`, 24, y[lane] + 0.5);
   });

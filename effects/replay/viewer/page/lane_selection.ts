@@ -3,38 +3,38 @@
  *
  * @module
  */
-import type { Sent } from "../moment.ts";
+import type { SentMessageView } from "../moment.ts";
 import { addArrow, addCross } from "./draw_shape.ts";
-import { BOTTOM, type Sheet } from "./sheet.ts";
+import { type LaneCanvas, MARGIN_BOTTOM } from "./sheet.ts";
 
 export interface Selection {
   readonly selected: number;
   /** The step's outgoing messages. Empty until the worker responds. */
-  readonly sent: readonly Sent[];
+  readonly sent: readonly SentMessageView[];
   /** The playback position, which can lie between steps. Null when paused. */
   readonly now: number | null;
 }
 
-export function drawSelection(sheet: Sheet, { now, selected, sent }: Selection): void {
-  const { colours, context, lanes: { columns }, size } = sheet;
-  const x = now === null ? sheet.x(selected) : sheet.xAt(now);
+export function drawSelection(canvas: LaneCanvas, { now, selected, sent }: Selection): void {
+  const { colours, context, lanes: { columns }, size } = canvas;
+  const x = now === null ? canvas.x(selected) : canvas.xAt(now);
   context.strokeStyle = colours.mark;
   context.lineWidth = 1.5;
   context.beginPath();
   context.moveTo(x, 2);
-  context.lineTo(x, size.height - BOTTOM + 6);
+  context.lineTo(x, size.height - MARGIN_BOTTOM + 6);
   context.stroke();
   if (selected === 0 || now !== null) return;
-  const y = sheet.yOfStep(selected);
+  const y = canvas.yOfStep(selected);
   context.beginPath();
   context.arc(x, y, 8, 0, 2 * Math.PI);
   context.stroke();
   const [lines, heads] = [new Path2D(), new Path2D()];
   const cause = columns.cause[selected - 1];
   if (cause > 0 && columns.node[cause - 1] !== columns.node[selected - 1]) {
-    addArrow(lines, heads, { x: sheet.x(cause), y: sheet.yOfStep(cause) }, { x, y });
+    addArrow(lines, heads, { x: canvas.x(cause), y: canvas.yOfStep(cause) }, { x, y });
   }
-  drawSent(sheet, { x, y }, sent, lines, heads);
+  drawSent(canvas, { x, y }, sent, lines, heads);
   context.lineWidth = 2;
   context.strokeStyle = context.fillStyle = colours.mark;
   context.stroke(lines);
@@ -43,18 +43,18 @@ export function drawSelection(sheet: Sheet, { now, selected, sent }: Selection):
 
 /** Draws delivered messages as arrows, and lost ones as stubs that end in a cross. */
 function drawSent(
-  sheet: Sheet,
+  canvas: LaneCanvas,
   from: { readonly x: number; readonly y: number },
-  sent: readonly Sent[],
+  sent: readonly SentMessageView[],
   lines: Path2D,
   heads: Path2D,
 ): void {
-  const { colours, context, lanes: { nodes }, y } = sheet;
+  const { colours, context, lanes: { nodes }, y } = canvas;
   const [lost, crosses] = [new Path2D(), new Path2D()];
   for (const { fate, received, to } of sent) {
     const lane = nodes.indexOf(to);
     if (lane < 0 || y[lane] === from.y) continue;
-    if (received !== null) addArrow(lines, heads, from, { x: sheet.x(received), y: y[lane] });
+    if (received !== null) addArrow(lines, heads, from, { x: canvas.x(received), y: y[lane] });
     else if (fate === "lost" || fate === "down") {
       const end = { x: from.x + 26, y: from.y + (y[lane] - from.y) * 0.62 };
       addArrow(lost, null, from, end);

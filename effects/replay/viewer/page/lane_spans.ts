@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { Sheet } from "./sheet.ts";
+import type { LaneCanvas } from "./sheet.ts";
 
 /** A finding's extent on the lanes. */
 export interface Span {
@@ -17,20 +17,20 @@ export interface Span {
 
 /** The minimum width in pixels, so that brief findings stay visible. */
 const MIN_WIDTH = 6;
-const HALF = 15;
+const HALF_HEIGHT = 15;
 
 /** Draws the highlights. Call it first, because they are the background. */
-export function drawSpans(sheet: Sheet, spans: readonly Span[]): void {
-  const { colours, context, size, y } = sheet;
+export function drawSpans(canvas: LaneCanvas, spans: readonly Span[]): void {
+  const { colours, context, size, y } = canvas;
   for (const { from, isChosen, lanes, to } of spans) {
-    const [left, right] = [Math.max(sheet.xAt(from), -50), Math.min(sheet.xAt(to), size.width + 50)];
+    const [left, right] = [Math.max(canvas.xAt(from), -50), Math.min(canvas.xAt(to), size.width + 50)];
     if (right < 0 || left > size.width) continue;
     const width = Math.max(MIN_WIDTH, right - left);
     for (const lane of lanes) {
       context.globalAlpha = isChosen ? 0.22 : 0.1;
       context.fillStyle = colours.found;
       context.beginPath();
-      context.roundRect(left, y[lane] - HALF, width, 2 * HALF, 4);
+      context.roundRect(left, y[lane] - HALF_HEIGHT, width, 2 * HALF_HEIGHT, 4);
       context.fill();
       context.globalAlpha = 1;
       if (!isChosen) continue;

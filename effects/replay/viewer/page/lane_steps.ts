@@ -5,29 +5,31 @@
  */
 import { MARKS } from "../../timeline/timeline.ts";
 import { addCross, drawShape } from "./draw_shape.ts";
-import { LEFT, type Sheet } from "./sheet.ts";
+import { type LaneCanvas, MARGIN_LEFT } from "./sheet.ts";
 
 const LEADER = 3;
 /** Marks that sampling never skips. */
-const RARE = MARKS.role | MARKS.fault | MARKS.rejected | MARKS.lost;
+const ALWAYS_DRAWN_MARKS = MARKS.role | MARKS.fault | MARKS.rejected | MARKS.lost;
 /** The minimum spacing in pixels between labels, and between crosses. */
-const [SPACING, CROSSES] = [64, 14];
+const [LABEL_SPACING, CROSS_SPACING] = [64, 14];
 
 /** Draws the steps, with one path per style. Overlapping steps are drawn once. */
-export function drawSteps(sheet: Sheet): void {
-  const { colours, context, first, lanes: { columns }, last } = sheet;
+export function drawSteps(canvas: LaneCanvas): void {
+  const { colours, context, first, lanes: { columns }, last } = canvas;
   const [dots, snapshots, ticks, refused, lost] = Array.from({ length: 5 }, () => new Path2D());
   const roleChanges: number[] = [];
-  const isFree = spaceOn(sheet);
-  const r = Math.min(2.6, Math.max(1, sheet.perStep / 2.5));
+  const isFree = markerSpacer(canvas);
+  const r = Math.min(2.6, Math.max(1, canvas.perStep / 2.5));
   for (let number = first; number <= last; number++) {
     const marks = columns.marks[number - 1];
-    if ((marks & RARE) === 0 && !sheet.isSampled(number)) continue;
+    if ((marks & ALWAYS_DRAWN_MARKS) === 0 && !canvas.isSampled(number)) continue;
     const lane = columns.node[number - 1];
-    const [x, y] = [sheet.x(number), sheet.y[lane]];
+    const [x, y] = [canvas.x(number), canvas.y[lane]];
     if ((marks & MARKS.role) !== 0) roleChanges.push(number);
-    if ((marks & (MARKS.fault | MARKS.rejected)) !== 0 && isFree(0, lane, x, CROSSES)) addCross(refused, x, y - 11, 3);
-    if ((marks & MARKS.lost) !== 0 && isFree(1, lane, x, CROSSES)) addCross(lost, x, y + 11, 3);
+    if ((marks & (MARKS.fault | MARKS.rejected)) !== 0 && isFree(0, lane, x, CROSS_SPACING)) {
+      addCross(refused, x, y - 11, 3);
+    }
+    if ((marks & MARKS.lost) !== 0 && isFree(1, lane, x, CROSS_SPACING)) addCross(lost, x, y + 11, 3);
     if ((marks & MARKS.commit) !== 0 && isFree(2, lane, x, 3)) ticks.rect(x - 1, y - 14, 2, 8);
     if (!isFree(3, lane, x, 2 * r)) continue;
     const path = (marks & MARKS.snapshot) === 0 ? dots : snapshots;
@@ -44,13 +46,15 @@ export function drawSteps(sheet: Sheet): void {
   context.lineWidth = 1.6;
   context.stroke(refused);
   context.stroke(lost);
-  drawRoleChanges(sheet, roleChanges);
+  drawRoleChanges(canvas, roleChanges);
 }
 
 /**
  * Returns a function that reserves space for a marker, unless it would be within `apart` pixels of the previous one.
  */
-function spaceOn({ lanes: { nodes } }: Sheet): (kind: number, lane: number, x: number, apart: number) => boolean {
+function markerSpacer(
+  { lanes: { nodes } }: LaneCanvas,
+): (kind: number, lane: number, x: number, apart: number) => boolean {
   const taken = new Float64Array(4 * nodes.length).fill(-Infinity);
   return (kind, lane, x, apart) => {
     const at = kind * nodes.length + lane;
@@ -61,21 +65,21 @@ function spaceOn({ lanes: { nodes } }: Sheet): (kind: number, lane: number, x: n
 }
 
 /** New roles, and the terms of new leaders. */
-function drawRoleChanges(sheet: Sheet, roleChanges: readonly number[]): void {
-  const { colours, context, lanes: { columns }, size: { width } } = sheet;
+function drawRoleChanges(canvas: LaneCanvas, roleChanges: readonly number[]): void {
+  const { colours, context, lanes: { columns }, size: { width } } = canvas;
   let labelled = -Infinity;
   context.textAlign = "center";
   context.textBaseline = "alphabetic";
   for (const number of roleChanges) {
-    const [x, y, role] = [sheet.x(number), sheet.yOfStep(number), columns.role[number - 1]];
-    if (x < LEFT || x > width) continue;
-    drawShape(sheet, role, x, y, 6);
-    if (role !== LEADER || x - labelled < SPACING) continue;
+    const [x, y, role] = [canvas.x(number), canvas.yOfStep(number), columns.role[number - 1]];
+    if (x < MARGIN_LEFT || x > width) continue;
+    drawShape(canvas, role, x, y, 6);
+    if (role !== LEADER || x - labelled < LABEL_SPACING) continue;
     labelled = x;
     const label = `term ${columns.term[number - 1]}`;
     const half = context.measureText(label).width / 2;
     context.fillStyle = colours.ink;
-    context.fillText(label, Math.min(Math.max(x, LEFT + half), width - half - 4), 13);
+    context.fillText(label, Math.min(Math.max(x, MARGIN_LEFT + half), width - half - 4), 13);
     context.strokeStyle = colours.roles[LEADER];
     context.lineWidth = 1;
     context.setLineDash([2, 3]);

@@ -11,7 +11,7 @@ import { drawSelection, type Selection } from "./lane_selection.ts";
 import { drawSpans, type Span } from "./lane_spans.ts";
 import { drawSteps } from "./lane_steps.ts";
 import type { Palette } from "./palette.ts";
-import { type Lanes, LEFT, Sheet, type Size } from "./sheet.ts";
+import { LaneCanvas, type Lanes, MARGIN_LEFT, type Size } from "./sheet.ts";
 
 const FONT = "12px system-ui, sans-serif";
 
@@ -22,13 +22,13 @@ export function drawLanes(
   size: Size,
   colours: Palette,
 ): void {
-  const sheet = begin(context, lanes, size, colours);
-  drawFork(sheet, lanes.differsFrom);
-  drawSpans(sheet, lanes.spans);
-  drawAxis(sheet);
-  drawArrows(sheet);
-  drawLines(sheet);
-  drawSteps(sheet);
+  const canvas = beginDrawing(context, lanes, size, colours);
+  drawFork(canvas, lanes.differsFrom);
+  drawSpans(canvas, lanes.spans);
+  drawAxis(canvas);
+  drawArrows(canvas);
+  drawLines(canvas);
+  drawSteps(canvas);
   context.restore();
 }
 
@@ -40,20 +40,20 @@ export function drawSelected(
   size: Size,
   colours: Palette,
 ): void {
-  const sheet = begin(context, lanes, size, colours);
-  drawSelection(sheet, selection);
+  const canvas = beginDrawing(context, lanes, size, colours);
+  drawSelection(canvas, selection);
   context.restore();
-  drawNames(sheet, selection.selected);
+  drawNames(canvas, selection.selected);
 }
 
 /** Clears the canvas and clips out the name column. The caller must restore the context. */
-function begin(context: CanvasRenderingContext2D, lanes: Lanes, size: Size, colours: Palette): Sheet {
+function beginDrawing(context: CanvasRenderingContext2D, lanes: Lanes, size: Size, colours: Palette): LaneCanvas {
   context.clearRect(0, 0, size.width, size.height);
   context.lineCap = "butt";
   context.font = FONT;
   context.save();
   context.beginPath();
-  context.rect(LEFT, 0, size.width, size.height);
+  context.rect(MARGIN_LEFT, 0, size.width, size.height);
   context.clip();
-  return new Sheet(context, lanes, size, colours);
+  return new LaneCanvas(context, lanes, size, colours);
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import type { JSX } from "preact";
-import { Shape } from "./shape.tsx";
+import { RoleIcon } from "./shape.tsx";
 
 const ROLES = [
   ["leader", "leader"],
@@ -15,7 +15,7 @@ const ROLES = [
 ] as const;
 
 /** A legend symbol and its explanation. */
-interface Sign {
+interface LegendItem {
   readonly name: string;
   readonly kind: string;
   readonly width: number;
@@ -25,7 +25,7 @@ interface Sign {
   readonly means: string;
 }
 
-const SIGNS: readonly Sign[] = [
+const LEGEND_ITEMS: readonly LegendItem[] = [
   {
     name: "lost",
     kind: "bad",
@@ -53,7 +53,7 @@ const SIGNS: readonly Sign[] = [
   },
 ];
 
-const ARROWS =
+const ARROWS_HELP =
   "An arrow starts at the step that produced the message. Votes and acknowledgements wait for the fsync, so their arrows include that time.";
 
 /** The compact legend. */
@@ -62,12 +62,12 @@ export function Legend(): JSX.Element {
     <ul class="roles" aria-label="Legend">
       {ROLES.map(([role, name]) => (
         <li key={role}>
-          <Shape role={role} named /> {name}
+          <RoleIcon role={role} named /> {name}
         </li>
       ))}
-      {SIGNS.map((sign) => (
+      {LEGEND_ITEMS.map((sign) => (
         <li key={sign.name} title={sign.means}>
-          <SignIcon sign={sign} /> {sign.name}
+          <LegendIcon sign={sign} /> {sign.name}
         </li>
       ))}
     </ul>
@@ -75,29 +75,29 @@ export function Legend(): JSX.Element {
 }
 
 /** The full explanations, for users who cannot hover. */
-export function Meanings(): JSX.Element {
+export function LegendDetails(): JSX.Element {
   return (
     <>
       <h3>Symbols</h3>
       <dl>
-        {SIGNS.map((sign) => (
+        {LEGEND_ITEMS.map((sign) => (
           <div key={sign.name}>
             <dt>
-              <SignIcon sign={sign} /> {sign.name}
+              <LegendIcon sign={sign} /> {sign.name}
             </dt>
             <dd>{sign.means}</dd>
           </div>
         ))}
         <div>
           <dt>arrow</dt>
-          <dd>{ARROWS}</dd>
+          <dd>{ARROWS_HELP}</dd>
         </div>
       </dl>
     </>
   );
 }
 
-function SignIcon({ sign: { dashes, kind, path, stroke, width } }: { sign: Sign }): JSX.Element {
+function LegendIcon({ sign: { dashes, kind, path, stroke, width } }: { sign: LegendItem }): JSX.Element {
   return (
     <svg class={`sign ${kind}`} viewBox="0 0 16 16" width={width} height="12" aria-hidden="true">
       <path d={path} stroke="currentColor" stroke-width={stroke} stroke-dasharray={dashes} fill="none" />

@@ -5,12 +5,12 @@
  */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import type { Moment, NodeView } from "../moment.ts";
-import { branch, moment } from "./store.ts";
-import { Shape, shownRole } from "./shape.tsx";
+import type { NodeView, StepDetails } from "../moment.ts";
+import { branch, selectedDetails } from "./store.ts";
+import { displayedRole, RoleIcon } from "./shape.tsx";
 
 export function Logs(): JSX.Element | null {
-  const { value } = moment;
+  const { value } = selectedDetails;
   const region = useRef<HTMLDivElement>(null);
   const shown = useRef("");
   useEffect(() => {
@@ -46,7 +46,7 @@ export function Logs(): JSX.Element | null {
 }
 
 /** The last column that the step has changed, counted from 1; null if it changed none. */
-function columnToShow({ nodes, window }: Moment): number | null {
+function columnToShow({ nodes, window }: StepDetails): number | null {
   const marked = nodes.flatMap(({ marked }) => marked);
   return marked.length === 0 ? null : Math.max(...marked) - window.from + 1;
 }
@@ -71,7 +71,7 @@ function Row({ node, indexes }: { node: NodeView; indexes: readonly number[] }):
   return (
     <tr class={node.changed.includes("log") || node.changed.includes("commit") ? "changed" : ""} data-lane={lane}>
       <th scope="row">
-        <Shape role={shownRole(node)} /> {node.id}
+        <RoleIcon role={displayedRole(node)} /> {node.id}
       </th>
       {indexes.map((index, i) => <Cell key={i} node={node} index={index} term={node.log[i] ?? 0} />)}
     </tr>

@@ -7,18 +7,18 @@ import { effect } from "@preact/signals";
 import { render } from "preact";
 import { PRESETS } from "../playground/presets.ts";
 import { App } from "./app.tsx";
-import { goToAddress, syncUrl } from "./links.ts";
+import { goToFragment, syncUrl } from "./links.ts";
 import { loadSelected } from "./moments.ts";
 import { open } from "./open.ts";
 import { load, preset } from "./playground/store.ts";
-import { tab, theme } from "./store.ts";
+import { tab, themeVersion } from "./store.ts";
 
 load(PRESETS[0]);
 route();
 const root = document.getElementById("app");
 if (root !== null) render(<App />, root);
 
-matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => theme.value++);
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => themeVersion.value++);
 addEventListener("hashchange", route);
 addEventListener("dragover", (event) => event.preventDefault());
 addEventListener("drop", (event) => {
@@ -36,7 +36,7 @@ void open();
 
 function route(): void {
   const id = new URLSearchParams(location.hash.slice(1)).get("playground");
-  if (id === null) void goToAddress();
+  if (id === null) void goToFragment();
   else load(PRESETS.find((preset) => preset.id === id) ?? PRESETS[0]);
   tab.value = id === null ? "replay" : "playground";
 }

@@ -4,20 +4,32 @@
  * @module
  */
 import type { JSX } from "preact";
-import { placeOf, stepAt } from "./axis.ts";
+import { stepAt, stepPosition } from "./axis.ts";
 import { useCanvas } from "./canvas.ts";
-import { drawFrame, drawMap } from "./minimap.ts";
-import { axis, branch, length, moment, now, palette, pieces, selected, view } from "./store.ts";
-import { jump } from "./navigation.ts";
+import { drawMinimap, drawViewport } from "./minimap.ts";
+import {
+  axis,
+  branch,
+  length,
+  palette,
+  playbackPosition,
+  roleSpans,
+  selected,
+  selectedDetails,
+  view,
+} from "./store.ts";
+import { jumpToStep } from "./navigation.ts";
 
-export function MapView(): JSX.Element {
+export function MinimapView(): JSX.Element {
   const strip = useCanvas((context, size) => {
     const { value } = branch;
-    if (value !== null) drawMap(context, { ...value, pieces: pieces.value, axis: axis.value }, size, palette.value);
+    if (value !== null) {
+      drawMinimap(context, { ...value, pieces: roleSpans.value, axis: axis.value }, size, palette.value);
+    }
   });
   const frame = useCanvas((context, size) => {
-    const place = now.value ?? placeOf(axis.value, selected.value);
-    drawFrame(context, { axis: axis.value, place, view: view.value }, size, palette.value);
+    const place = playbackPosition.value ?? stepPosition(axis.value, selected.value);
+    drawViewport(context, { axis: axis.value, place, view: view.value }, size, palette.value);
   });
   const { from, to } = axis.value;
   return (
@@ -30,10 +42,10 @@ export function MapView(): JSX.Element {
         min={from}
         max={to}
         step="any"
-        value={placeOf(axis.value, selected.value)}
+        value={stepPosition(axis.value, selected.value)}
         aria-label="Step"
-        aria-valuetext={`Step ${selected.value} of ${length.value}: ${moment.value?.input ?? ""}`}
-        onInput={(event) => jump(stepAt(axis.value, Number(event.currentTarget.value)))}
+        aria-valuetext={`Step ${selected.value} of ${length.value}: ${selectedDetails.value?.input ?? ""}`}
+        onInput={(event) => jumpToStep(stepAt(axis.value, Number(event.currentTarget.value)))}
       />
     </div>
   );

@@ -4,32 +4,37 @@
  * @module
  */
 import { MARKS } from "../../timeline/timeline.ts";
-import { type Axis, placeOf } from "./axis.ts";
+import { type Axis, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";
-import { isLate, type Lanes, LEFT, RIGHT, type Size } from "./sheet.ts";
+import { isLate, type Lanes, MARGIN_LEFT, MARGIN_RIGHT, type Size } from "./sheet.ts";
 import type { View } from "./view.ts";
 
-export type Mapped = Omit<Lanes, "view">;
+export type MinimapData = Omit<Lanes, "view">;
 
 /** Line thickness as a fraction of the row height, by role. */
-const SHARES = [0.25, 0.45, 0.65, 0.9, 0];
+const THICKNESS_BY_ROLE = [0.25, 0.45, 0.65, 0.9, 0];
 /** The height in pixels of the strip that marks lost and late messages. */
-const FOOT = 8;
+const MARK_STRIP_HEIGHT = 8;
 
 /** Draws the static layer, which changes only with the size, timeline or theme. */
-export function drawMap(context: CanvasRenderingContext2D, mapped: Mapped, size: Size, colours: Palette): void {
+export function drawMinimap(
+  context: CanvasRenderingContext2D,
+  mapped: MinimapData,
+  size: Size,
+  colours: Palette,
+): void {
   const { width, height } = size;
   context.clearRect(0, 0, width, height);
   const { axis, length, nodes, pieces } = mapped;
-  const x = (number: number): number => xOn(placeOf(axis, number), axis, width);
-  const row = (height - FOOT) / Math.max(1, nodes.length);
+  const x = (number: number): number => positionToX(stepPosition(axis, number), axis, width);
+  const row = (height - MARK_STRIP_HEIGHT) / Math.max(1, nodes.length);
   nodes.forEach((_, lane) => {
     const [starts, roles] = [pieces.starts[lane], pieces.roles[lane]];
     const middle = 1 + (lane + 0.5) * row;
     // Draw thicker lines last, so that a short campaign stays visible.
     for (const role of [0, 1, 2, 3]) {
       context.fillStyle = colours.roles[role];
-      const thick = Math.max(1, SHARES[role] * row);
+      const thick = Math.max(1, THICKNESS_BY_ROLE[role] * row);
       roles.forEach((is, i) => {
         if (is !== role) return;
         const [from, to] = [x(starts[i]), x(starts[i + 1] ?? length)];
@@ -45,14 +50,14 @@ export function drawMap(context: CanvasRenderingContext2D, mapped: Mapped, size:
   drawLabels(context, nodes, row, colours);
 }
 
-function drawDeliveryMarks(context: CanvasRenderingContext2D, mapped: Mapped, size: Size, colours: Palette): void {
+function drawDeliveryMarks(context: CanvasRenderingContext2D, mapped: MinimapData, size: Size, colours: Palette): void {
   const { axis, columns, length } = mapped;
   const fates = new Uint8Array(Math.ceil(size.width) + 1);
   const interesting = MARKS.fault | MARKS.lost | MARKS.late;
   for (let number = 1; number <= length; number++) {
     const marks = columns.marks[number - 1];
     if ((marks & interesting) === 0) continue;
-    const at = Math.floor(xOn(placeOf(axis, number), axis, size.width));
+    const at = Math.floor(positionToX(stepPosition(axis, number), axis, size.width));
     const fate = (marks & MARKS.fault) !== 0 ? 3 : (marks & MARKS.lost) !== 0 ? 2 : isLate(columns, number) ? 1 : 0;
     if (fate > fates[at]) fates[at] = fate;
   }
@@ -68,18 +73,18 @@ function drawLabels(context: CanvasRenderingContext2D, nodes: readonly number[],
   context.fillStyle = colours.faint;
   context.textAlign = "right";
   context.textBaseline = "middle";
-  nodes.forEach((node, lane) => context.fillText(String(node), LEFT - 8, 1.5 + (lane + 0.5) * row));
+  nodes.forEach((node, lane) => context.fillText(String(node), MARGIN_LEFT - 8, 1.5 + (lane + 0.5) * row));
 }
 
 /** Draws the visible range and the selected step. */
-export function drawFrame(
+export function drawViewport(
   context: CanvasRenderingContext2D,
   { axis, place, view }: { readonly axis: Axis; readonly place: number; readonly view: View },
   { width, height }: Size,
   colours: Palette,
 ): void {
   context.clearRect(0, 0, width, height);
-  const [from, to] = [xOn(view.from, axis, width), xOn(view.to, axis, width)];
+  const [from, to] = [positionToX(view.from, axis, width), positionToX(view.to, axis, width)];
   context.fillStyle = colours.ink;
   context.globalAlpha = 0.07;
   context.fillRect(from, 1, Math.max(3, to - from), height - 2);
@@ -88,10 +93,10 @@ export function drawFrame(
   context.lineWidth = 1;
   context.strokeRect(from + 0.5, 1.5, Math.max(3, to - from - 1), height - 3);
   context.fillStyle = colours.mark;
-  context.fillRect(xOn(place, axis, width) - 1, 0, 2, height);
+  context.fillRect(positionToX(place, axis, width) - 1, 0, 2, height);
 }
 
 /** Converts an axis position to an x coordinate. */
-function xOn(place: number, { from, to }: Axis, width: number): number {
-  return LEFT + (place - from) / (to - from) * (width - LEFT - RIGHT);
+function positionToX(place: number, { from, to }: Axis, width: number): number {
+  return MARGIN_LEFT + (place - from) / (to - from) * (width - MARGIN_LEFT - MARGIN_RIGHT);
 }

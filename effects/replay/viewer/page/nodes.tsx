@@ -5,8 +5,8 @@
  */
 import type { JSX } from "preact";
 import type { NodeView } from "../moment.ts";
-import { roleName, Shape, shownRole } from "./shape.tsx";
-import { moment } from "./store.ts";
+import { displayedRole, RoleIcon, roleName } from "./shape.tsx";
+import { selectedDetails } from "./store.ts";
 
 const COLUMNS = ["role", "term", "vote", "lead", "commit", "applied", "stable", "last"] as const;
 const HELP: Readonly<Record<typeof COLUMNS[number], string>> = {
@@ -21,7 +21,7 @@ const HELP: Readonly<Record<typeof COLUMNS[number], string>> = {
 };
 
 export function Nodes(): JSX.Element | null {
-  const { value } = moment;
+  const { value } = selectedDetails;
   if (value === null) return null;
   const configurations = new Set(value.nodes.map(({ configuration }) => configuration));
   const alike = configurations.size === 1;
@@ -69,10 +69,10 @@ function Row({ node, isActing }: { node: NodeView; isActing: boolean }): JSX.Ele
 function valueOf(node: NodeView, name: typeof COLUMNS[number]): JSX.Element | string {
   switch (name) {
     case "role": {
-      const role = shownRole(node);
+      const role = displayedRole(node);
       return (
         <>
-          <Shape role={role} /> <span class="role">{roleName(role)}</span>
+          <RoleIcon role={role} /> <span class="role">{roleName(role)}</span>
         </>
       );
     }
@@ -87,7 +87,7 @@ function Card({ node, withConfiguration }: { node: NodeView; withConfiguration: 
   return (
     <div class="card">
       <h3>
-        <Shape role={shownRole(node)} /> Node {node.id}
+        <RoleIcon role={displayedRole(node)} /> Node {node.id}
       </h3>
       {withConfiguration && node.configuration !== ""
         ? <p class={node.changed.includes("configuration") ? "changed" : ""}>{node.configuration}</p>

@@ -6,31 +6,31 @@
 import { batch } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
 import type { Branch, WorkerEvent } from "../protocol.ts";
-import { parseAddress } from "./address.ts";
+import { parseFragment } from "./address.ts";
 import { client } from "./client.ts";
-import { numberOf } from "./links.ts";
+import { resolveFragment } from "./links.ts";
 import { play } from "./player.ts";
 import {
   axis,
   branches,
-  chosen,
-  complete,
+  errorMessage,
   following,
+  isLoaded,
   length,
   live,
-  moment,
-  now,
-  problem,
+  playbackPosition,
   progress,
   scale,
+  selectedDetails,
+  selectedFinding,
   tab,
 } from "./store.ts";
-import { selected, shown, status, view, waiting } from "./store.ts";
-import { choose, goToEnd, jump } from "./navigation.ts";
-import { moved, type View, whole, within } from "./view.ts";
+import { branchIndex, selected, status, view, waitReason } from "./store.ts";
+import { goToEnd, jumpToStep, selectFinding } from "./navigation.ts";
+import { clampView, fullView, panView, type View } from "./view.ts";
 
 /** The initial view, kept to detect whether the user has navigated. */
-let untouched: View | null = null;
+let initialView: View | null = null;
 
 /** Opens local files, or without any the server's recordings. */
 export async function open(files: readonly File[] = []): Promise<void> {
@@ -38,17 +38,17 @@ export async function open(files: readonly File[] = []): Promise<void> {
   else if (location.protocol === "file:") return showPlayground();
   client.start(onEvent);
   // A preview may lack the linked step, or number it differently.
-  const answer = await client.ask({ type: "open", files, whole: parseAddress(location.hash) !== null });
+  const answer = await client.ask({ type: "open", files, whole: parseFragment(location.hash) !== null });
   if (answer.type === "static") return showPlayground();
   if (answer.type === "failed") {
     status.value = "";
-    problem.value = answer.message;
+    errorMessage.value = answer.message;
   }
   if (answer.type !== "opened") return;
   live.value = answer.live;
-  complete.value = answer.complete;
+  isLoaded.value = answer.complete;
   if (answer.complete) progress.value = 1;
-  await begin(answer.branch);
+  await showFirstBranch(answer.branch);
 }
 
 function showPlayground(): void {
@@ -61,32 +61,32 @@ function reset(): void {
   batch(() => {
     tab.value = "replay";
     branches.value = [];
-    shown.value = selected.value = progress.value = 0;
-    moment.value = chosen.value = now.value = null;
+    branchIndex.value = selected.value = progress.value = 0;
+    selectedDetails.value = selectedFinding.value = playbackPosition.value = null;
     following.value = false;
-    problem.value = waiting.value = "";
+    errorMessage.value = waitReason.value = "";
     status.value = "Opening the file …";
   });
   history.replaceState(null, "", "#");
 }
 
 /** Shows the first branch. */
-async function begin(branch: Branch): Promise<void> {
-  const address = parseAddress(location.hash);
-  const step = address === null ? null : await numberOf(address, branch.length);
-  const plays = location.hash === PLAY && !matchMedia("(prefers-reduced-motion: reduce)").matches;
+async function showFirstBranch(branch: Branch): Promise<void> {
+  const address = parseFragment(location.hash);
+  const step = address === null ? null : await resolveFragment(address, branch.length);
+  const plays = location.hash === PLAY_FRAGMENT && !matchMedia("(prefers-reduced-motion: reduce)").matches;
   batch(() => {
     branches.value = [branch];
     status.value = "";
-    view.value = whole(axis.value);
-    if (step !== null) arrive(step);
+    view.value = fullView(axis.value);
+    if (step !== null) zoomToStep(step);
     else if (branch.safety?.report.violations.length) {
-      arrive(branch.safety.steps[branch.safety.report.violations[0].line]);
+      zoomToStep(branch.safety.steps[branch.safety.report.violations[0].line]);
     } else if (live.value) followFrom(RECENT_MS);
     else if (plays) play();
-    else if (branch.findings.length > 0) choose(branch.findings[0]);
+    else if (branch.findings.length > 0) selectFinding(branch.findings[0]);
     else selected.value = Math.min(1, branch.length);
-    untouched = view.value;
+    initialView = view.value;
   });
 }
 
@@ -95,23 +95,25 @@ const RECENT_MS = 20_000;
 
 function followFrom(ms: number): void {
   const { scale, to } = axis.value;
-  if (scale === "time") view.value = within({ from: to - ms, to }, axis.value);
+  if (scale === "time") view.value = clampView({ from: to - ms, to }, axis.value);
   goToEnd();
 }
 
 /** The URL fragment that starts playback. */
-const PLAY = "#play";
+const PLAY_FRAGMENT = "#play";
 /** The number of visible steps after following a link. */
-const STEPS = 120;
+const LINK_ZOOM_STEPS = 120;
 
 /** Selects a step and zooms to its surroundings. */
-function arrive(step: number): void {
-  const [from, to] = [step - STEPS / 2, step + STEPS / 2].map((at) => Math.min(Math.max(1, at), length.value));
+function zoomToStep(step: number): void {
+  const [from, to] = [step - LINK_ZOOM_STEPS / 2, step + LINK_ZOOM_STEPS / 2].map((at) =>
+    Math.min(Math.max(1, at), length.value)
+  );
   const { places } = axis.value;
   if (length.value > 0) {
     view.value = { from: places[from - 1], to: Math.max(places[to - 1], places[from - 1] + axis.value.minSpan) };
   }
-  jump(step);
+  jumpToStep(step);
 }
 
 function onEvent(news: WorkerEvent): void {
@@ -120,45 +122,45 @@ function onEvent(news: WorkerEvent): void {
       progress.value = news.total === 0 ? 0 : news.done / news.total;
       return;
     case "failed":
-      problem.value = news.message;
+      errorMessage.value = news.message;
       return;
     case "waiting":
-      waiting.value = news.message;
+      waitReason.value = news.message;
       return;
     case "grown":
-      waiting.value = "";
-      complete.value = true;
-      return void (branches.value.length === 0 ? begin(news.branch) : grown(news.branch));
+      waitReason.value = "";
+      isLoaded.value = true;
+      return void (branches.value.length === 0 ? showFirstBranch(news.branch) : extendBranch(news.branch));
   }
 }
 
 /** Replaces a branch with a longer version. The selected step is kept, even if it was renumbered. */
-async function grown(more: Branch): Promise<void> {
-  const was = moment.value;
+async function extendBranch(more: Branch): Promise<void> {
+  const was = selectedDetails.value;
   let number = selected.value;
-  if (was !== null && was.number === number && number > 0 && shown.value === more.branch) {
+  if (was !== null && was.number === number && number > 0 && branchIndex.value === more.branch) {
     const { node, run, step } = was;
     const answer = await client.ask({ type: "locate", branch: more.branch, node, run, step });
     if (answer.type === "found" && answer.number !== null) number = answer.number;
   }
-  const isUntouched = view.value === untouched && !live.value;
+  const isUntouched = view.value === initialView && !live.value;
   batch(() => {
     branches.value = branches.value.map((old) => old.branch === more.branch ? more : old);
-    chosen.value = more.findings.find((finding) => isAlike(finding, chosen.value)) ?? null;
-    if (shown.value !== more.branch) return;
+    selectedFinding.value = more.findings.find((finding) => isSameIncident(finding, selectedFinding.value)) ?? null;
+    if (branchIndex.value !== more.branch) return;
     if (following.value) return goToEnd();
-    if (isUntouched) view.value = whole(axis.value);
-    if (isUntouched && more.findings.length > 0) return choose(more.findings[0]);
+    if (isUntouched) view.value = fullView(axis.value);
+    if (isUntouched && more.findings.length > 0) return selectFinding(more.findings[0]);
     const by = number - selected.value;
     selected.value = number;
-    if (scale.value === "steps" && by !== 0) view.value = moved(view.value, by, axis.value);
+    if (scale.value === "steps" && by !== 0) view.value = panView(view.value, by, axis.value);
   });
 }
 
 /** Whether two findings describe the same incident before and after an update. */
-function isAlike({ cause, from }: Finding, other: Finding | null): boolean {
-  return other !== null && cause.type === other.cause.type && Math.abs(from - other.from) < SAME_MS;
+function isSameIncident({ cause, from }: Finding, other: Finding | null): boolean {
+  return other !== null && cause.type === other.cause.type && Math.abs(from - other.from) < SAME_INCIDENT_MS;
 }
 
 /** Findings of one type that start within this interval are the same incident. */
-const SAME_MS = 500;
+const SAME_INCIDENT_MS = 500;

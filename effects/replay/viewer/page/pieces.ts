@@ -7,7 +7,7 @@ import { lastUpTo } from "../../timeline/ascending.ts";
 import type { Branch } from "../protocol.ts";
 
 /** The pieces of all lines. */
-export interface Pieces {
+export interface RoleSpans {
   /** For each node, the steps with which its pieces begin, in ascending order. */
   readonly starts: readonly (readonly number[])[];
   /** For each node, the roles of its pieces. */
@@ -20,19 +20,19 @@ export interface Pieces {
 export const ABSENT = 4;
 
 /** A longer interval without any step, even a tick, counts as a stall. */
-const SILENT_MS = 1_000;
+const STALL_MS = 1_000;
 
 /** The pieces of a timeline. Nodes are followers before their first step, unless they began to run later than others. */
-export function piecesOf(
+export function buildRoleSpans(
   { columns, length, nodes, runs }: Pick<Branch, "columns" | "length" | "nodes" | "runs">,
-): Pieces {
+): RoleSpans {
   const { at: times } = columns;
   const starts = nodes.map(() => [0]);
   const roles = nodes.map(() => [0]);
   const silences = nodes.map((): [number, number][] => []);
   const own = nodes.map((_, lane) => runs.filter((run) => run.lane === lane && run.first > 0));
   own.forEach(([run], lane) => {
-    if (run !== undefined && times[run.first - 1] - times[0] > SILENT_MS) roles[lane][0] = ABSENT;
+    if (run !== undefined && times[run.first - 1] - times[0] > STALL_MS) roles[lane][0] = ABSENT;
   });
   const begin = (lane: number, step: number, role: number): void => {
     if (roles[lane][roles[lane].length - 1] === role) return;
@@ -46,7 +46,7 @@ export function piecesOf(
     const [last, role] = [before[lane], columns.role[number - 1]];
     before[lane] = number;
     const isAbsent = roles[lane][roles[lane].length - 1] === ABSENT;
-    if (last > 0 && !isAbsent && times[number - 1] - times[last - 1] > SILENT_MS) silences[lane].push([last, number]);
+    if (last > 0 && !isAbsent && times[number - 1] - times[last - 1] > STALL_MS) silences[lane].push([last, number]);
     if (roles[lane][roles[lane].length - 1] !== role) begin(lane, number, role);
     const run = own[lane][at[lane]];
     if (run === undefined || run.last !== number) continue;
@@ -57,13 +57,13 @@ export function piecesOf(
 }
 
 /** A node's role at a step. It still counts as running at the last step of a run. */
-export function roleAt({ roles, starts }: Pieces, lane: number, number: number): number {
-  const piece = pieceAt(starts[lane], number);
+export function roleAt({ roles, starts }: RoleSpans, lane: number, number: number): number {
+  const piece = spanIndexAt(starts[lane], number);
   const isLast = roles[lane][piece] === ABSENT && starts[lane][piece] === number && piece > 0;
   return roles[lane][isLast ? piece - 1 : piece];
 }
 
 /** The index of the piece that contains a step. */
-export function pieceAt(starts: readonly number[], number: number): number {
+export function spanIndexAt(starts: readonly number[], number: number): number {
   return lastUpTo(starts.length, (i) => starts[i], number);
 }

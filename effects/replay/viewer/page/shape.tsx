@@ -7,9 +7,9 @@ import type { JSX } from "preact";
 import type { NodeView } from "../moment.ts";
 
 /** A role, or none because the node does not run. */
-export type Shown = NodeView["role"] | "down";
+export type DisplayedRole = NodeView["role"] | "down";
 
-const SHAPES: Readonly<Record<Shown, readonly [path: string, name: string]>> = {
+const SHAPES: Readonly<Record<DisplayedRole, readonly [path: string, name: string]>> = {
   follower: ["M8 2.6a5.4 5.4 0 1 0 0 10.8a5.4 5.4 0 1 0 0-10.8z", "follower"],
   preCandidate: ["M8 1.5 14.5 8 8 14.5 1.5 8z", "pre-candidate"],
   candidate: ["M8 2 14.5 13.5H1.5z", "candidate"],
@@ -18,7 +18,7 @@ const SHAPES: Readonly<Record<Shown, readonly [path: string, name: string]>> = {
 };
 
 /** A role's symbol. With `named`, a label is next to it, so it is hidden from screen readers. */
-export function Shape({ role, named = false }: { role: Shown; named?: boolean }): JSX.Element {
+export function RoleIcon({ role, named = false }: { role: DisplayedRole; named?: boolean }): JSX.Element {
   const [path, name] = SHAPES[role];
   const label = named ? { "aria-hidden": true } as const : { role: "img", "aria-label": name } as const;
   return (
@@ -30,11 +30,11 @@ export function Shape({ role, named = false }: { role: Shown; named?: boolean })
 }
 
 /** The role of a node as it is shown. */
-export function shownRole({ role, running }: NodeView): Shown {
+export function displayedRole({ role, running }: NodeView): DisplayedRole {
   return running ? role : "down";
 }
 
 /** The name of a role. */
-export function roleName(role: Shown): string {
+export function roleName(role: DisplayedRole): string {
   return SHAPES[role][1];
 }

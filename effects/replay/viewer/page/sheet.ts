@@ -4,9 +4,9 @@
  * @module
  */
 import { MARKS, type TimelineColumns } from "../../timeline/timeline.ts";
-import { type Axis, placeOf, stepAt } from "./axis.ts";
+import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";
-import { type Pieces, roleAt } from "./pieces.ts";
+import { roleAt, type RoleSpans } from "./pieces.ts";
 import type { View } from "./view.ts";
 
 /** The data needed to draw the lanes. */
@@ -17,7 +17,7 @@ export interface Lanes {
   /** How many steps there are. */
   readonly length: number;
   /** The roles of the nodes. */
-  readonly pieces: Pieces;
+  readonly pieces: RoleSpans;
   readonly axis: Axis;
   readonly view: View;
 }
@@ -29,27 +29,27 @@ export interface Size {
 }
 
 /** The left margin in pixels, for node names. */
-export const LEFT = 72;
+export const MARGIN_LEFT = 72;
 /** The top margin in pixels, for term labels. */
-export const TOP = 24;
+export const MARGIN_TOP = 24;
 /** The bottom margin in pixels, for axis labels. */
-export const BOTTOM = 26;
-export const RIGHT = 8;
+export const MARGIN_BOTTOM = 26;
+export const MARGIN_RIGHT = 8;
 
 /** Converts an x coordinate to an axis position. */
-export function placeAt(x: number, { from, to }: View, width: number): number {
-  return from + (x - LEFT) / (width - LEFT - RIGHT) * (to - from);
+export function xToPosition(x: number, { from, to }: View, width: number): number {
+  return from + (x - MARGIN_LEFT) / (width - MARGIN_LEFT - MARGIN_RIGHT) * (to - from);
 }
 
 /** The lane at a y coordinate. */
 export function laneAt(y: number, count: number, height: number): number {
-  return Math.floor((y - TOP) / (height - TOP - BOTTOM) * count);
+  return Math.floor((y - MARGIN_TOP) / (height - MARGIN_TOP - MARGIN_BOTTOM) * count);
 }
 
 /** The number of steps sampled per pixel. */
-const PER_PIXEL = 6;
+const SAMPLES_PER_PIXEL = 6;
 
-export class Sheet {
+export class LaneCanvas {
   /** The first visible step. */
   readonly first: number;
   /** The last visible step. */
@@ -73,10 +73,10 @@ export class Sheet {
     const { height, width } = size;
     this.first = Math.max(1, stepAt(axis, view.from));
     this.last = Math.min(length, stepAt(axis, view.to) + 1);
-    this.y = nodes.map((_, i) => TOP + (i + 0.5) * (height - TOP - BOTTOM) / nodes.length);
-    this.perStep = (width - LEFT - RIGHT) / Math.max(1, this.last - this.first);
-    this.scale = (width - LEFT - RIGHT) / (view.to - view.from);
-    this.#share = PER_PIXEL * this.perStep * 2 ** 32;
+    this.y = nodes.map((_, i) => MARGIN_TOP + (i + 0.5) * (height - MARGIN_TOP - MARGIN_BOTTOM) / nodes.length);
+    this.perStep = (width - MARGIN_LEFT - MARGIN_RIGHT) / Math.max(1, this.last - this.first);
+    this.scale = (width - MARGIN_LEFT - MARGIN_RIGHT) / (view.to - view.from);
+    this.#share = SAMPLES_PER_PIXEL * this.perStep * 2 ** 32;
   }
 
   /**
@@ -89,12 +89,12 @@ export class Sheet {
 
   /** A step's x coordinate. */
   x(number: number): number {
-    return this.xAt(placeOf(this.lanes.axis, number));
+    return this.xAt(stepPosition(this.lanes.axis, number));
   }
 
   /** The x coordinate of an axis position. */
   xAt(place: number): number {
-    return LEFT + (place - this.lanes.view.from) * this.scale;
+    return MARGIN_LEFT + (place - this.lanes.view.from) * this.scale;
   }
 
   yOfStep(number: number): number {

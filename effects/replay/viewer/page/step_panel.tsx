@@ -5,15 +5,15 @@
  */
 import type { ComponentChildren, JSX } from "preact";
 import type { Fate } from "../../timeline/timeline.ts";
-import type { Sent } from "../moment.ts";
-import { shortTime } from "./format_time.ts";
-import { branch, moment } from "./store.ts";
-import { jump } from "./navigation.ts";
+import type { SentMessageView } from "../moment.ts";
+import { formatTime } from "./format_time.ts";
+import { branch, selectedDetails } from "./store.ts";
+import { jumpToStep } from "./navigation.ts";
 
 export function StepPanel(): JSX.Element {
-  const { value } = moment;
+  const { value } = selectedDetails;
   if (value === null) return <section class="step" aria-busy="true" />;
-  const when = value.at === null ? "" : `, ${shortTime(value.at, branch.value?.columns.at[0] ?? 0)}`;
+  const when = value.at === null ? "" : `, ${formatTime(value.at, branch.value?.columns.at[0] ?? 0)}`;
   return (
     <section class="step" aria-labelledby="step">
       <h2 id="step">
@@ -54,7 +54,7 @@ export function StepLink({ number, children }: { number: number; children: Compo
       href={`#step=${number}`}
       onClick={(event) => {
         event.preventDefault();
-        jump(number);
+        jumpToStep(number);
       }}
     >
       {children}
@@ -72,14 +72,19 @@ function Lines({ title, lines, none }: { title: string; lines: readonly string[]
 }
 
 /** Why a message was not received. */
-const ENDS: Readonly<Partial<Record<Fate, string>>> = { down: "the receiver was down", unknown: "outcome unknown" };
+const UNDELIVERED_LABELS: Readonly<Partial<Record<Fate, string>>> = {
+  down: "the receiver was down",
+  unknown: "outcome unknown",
+};
 
-function deliveryLine({ what, to, fate, received }: Sent): JSX.Element {
-  const end = received === null ? <b class={fate === "unknown" ? "none" : "bad"}>{ENDS[fate] ?? "lost"}</b> : (
-    <>
-      {fate === "late" ? <b class="late">late,</b> : null}
-      <StepLink number={received}>step {received}</StepLink>
-    </>
-  );
+function deliveryLine({ what, to, fate, received }: SentMessageView): JSX.Element {
+  const end = received === null
+    ? <b class={fate === "unknown" ? "none" : "bad"}>{UNDELIVERED_LABELS[fate] ?? "lost"}</b>
+    : (
+      <>
+        {fate === "late" ? <b class="late">late,</b> : null}
+        <StepLink number={received}>step {received}</StepLink>
+      </>
+    );
   return <>{what} to {to}: {end}</>;
 }

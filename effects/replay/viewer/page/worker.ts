@@ -8,14 +8,14 @@ import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../fork/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
 import { MARKS, type Timeline } from "../../timeline/timeline.ts";
-import { messageIn } from "../../message_log/any_message.ts";
+import { decodeAnyMessage } from "../../message_log/any_message.ts";
 import type { LogReport } from "../../message_log/report.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
-import { type Moment, momentOf } from "../moment.ts";
-import type { Answer, Branch, FromWorker, Request, RequestEnvelope, ServedSources } from "../protocol.ts";
+import { type StepDetails, stepDetails } from "../moment.ts";
+import type { Branch, FromWorker, Request, RequestEnvelope, ServedSources, WorkerResponse } from "../protocol.ts";
 import { find } from "../search.ts";
-import { NO_VERDICT, safetyOf, verdictOf } from "../verdict.ts";
+import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../verdict.ts";
 import { describeFiles, sourcesOf } from "./sources.ts";
 
 /** The recorded timeline, and its forks. */
@@ -29,10 +29,10 @@ const port: Pick<MessagePort, "onmessage" | "postMessage"> =
   Reflect.get(globalThis.document?.currentScript ?? {}, "port") ?? self;
 
 port.onmessage = ({ data }: MessageEvent<RequestEnvelope>) => {
-  void answer(data.request).then((answer) => post({ id: data.id, answer }));
+  void handleRequest(data.request).then((answer) => post({ id: data.id, answer }));
 };
 
-async function answer(request: Request): Promise<Answer> {
+async function handleRequest(request: Request): Promise<WorkerResponse> {
   try {
     switch (request.type) {
       case "open":
@@ -40,7 +40,7 @@ async function answer(request: Request): Promise<Answer> {
         return await open(request.whole || localFiles.length > 0);
       case "moment": {
         const { branch, number, entries } = request;
-        const moment = momentOf(timelines[branch], number, entries);
+        const moment = stepDetails(timelines[branch], number, entries);
         return { type: "moment", moment: report?.isIllustration ? withoutLosses(moment) : moment };
       }
       case "search":
@@ -57,7 +57,7 @@ async function answer(request: Request): Promise<Answer> {
   }
 }
 
-async function open(whole: boolean): Promise<Answer> {
+async function open(whole: boolean): Promise<WorkerResponse> {
   for (;;) {
     const served = localFiles.length > 0 ? await describeFiles(localFiles) : await fetchSources();
     if (served === null) return { type: "static" };
@@ -65,15 +65,15 @@ async function open(whole: boolean): Promise<Answer> {
     const bytes = sizeOf(served);
     // A prefix of a message log would give an incomplete safety report.
     const isLog = served.sources.some(({ format }) => format === "log");
-    let share = live || isLog || whole || bytes <= SHORT_BYTES ? 1 : PREVIEW_BYTES / bytes;
+    let share = live || isLog || whole || bytes <= MAX_BYTES_WITHOUT_PREVIEW ? 1 : PREVIEW_BYTES / bytes;
     let built = await load(served, share);
     // The preview may not reach the requested run, so retry with the whole file.
     if (E.isLeft(built) && share < 1) built = await load(served, share = 1);
     if (E.isRight(built)) {
       timelines[0] = built.right;
       if (live) setTimeout(refresh, POLL_MS);
-      else if (share < 1) setTimeout(refresh, FIRST_MS);
-      return { type: "opened", branch: branchOf(0, "recorded", 0, share === 1), live, complete: share === 1 };
+      else if (share < 1) setTimeout(refresh, BACKGROUND_LOAD_DELAY_MS);
+      return { type: "opened", branch: toBranch(0, "recorded", 0, share === 1), live, complete: share === 1 };
     }
     if (!live) return { type: "failed", message: built.left };
     // The nodes may not have begun yet.
@@ -87,9 +87,9 @@ function sizeOf({ sources }: ServedSources): number {
 }
 
 /** The delay before loading the rest, during which the page can request its first step. */
-const FIRST_MS = 150;
+const BACKGROUND_LOAD_DELAY_MS = 150;
 /** Recordings up to this size load in about a second and need no preview. */
-const SHORT_BYTES = 1 << 20;
+const MAX_BYTES_WITHOUT_PREVIEW = 1 << 20;
 /** The size of the preview of a larger recording. */
 const PREVIEW_BYTES = 1 << 18;
 
@@ -112,7 +112,7 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
 const POLL_MS = 500;
 const POLL_BACKOFF = 2;
 /** The source list at the last poll, kept to skip rebuilding an unchanged timeline. */
-let seen = "";
+let lastSources = "";
 
 /** Loads the complete recordings in the background, and keeps polling live ones. */
 async function refresh(): Promise<void> {
@@ -120,8 +120,8 @@ async function refresh(): Promise<void> {
   try {
     const served = await fetchSources();
     const now = JSON.stringify(served);
-    if (served !== null && now !== seen) await readAgain(served);
-    seen = now;
+    if (served !== null && now !== lastSources) await reloadSources(served);
+    lastSources = now;
   } catch {
     // The server may be restarting, so keep polling.
     if (live) {
@@ -135,11 +135,11 @@ async function refresh(): Promise<void> {
   if (live) setTimeout(refresh, Math.max(POLL_MS, POLL_BACKOFF * (performance.now() - began)));
 }
 
-async function readAgain(served: ServedSources): Promise<void> {
+async function reloadSources(served: ServedSources): Promise<void> {
   const built = await load(served);
   if (E.isRight(built)) {
     timelines[0] = built.right;
-    post({ id: null, news: { type: "grown", branch: branchOf(0, "recorded", 0) } });
+    post({ id: null, news: { type: "grown", branch: toBranch(0, "recorded", 0) } });
   } else if (live) post({ id: null, news: { type: "waiting", message: built.left } });
   else post({ id: null, news: { type: "failed", message: built.left } });
 }
@@ -152,7 +152,7 @@ async function fetchSources(): Promise<ServedSources | null> {
   throw new Error(await response.text());
 }
 
-function search({ backwards, branch, from, text }: Extract<Request, { readonly type: "search" }>): Answer {
+function search({ backwards, branch, from, text }: Extract<Request, { readonly type: "search" }>): WorkerResponse {
   const timeline = timelines[branch];
   const next = find(timeline, text, { from, backwards });
   // Wrap around at the end.
@@ -163,10 +163,10 @@ function search({ backwards, branch, from, text }: Extract<Request, { readonly t
     : { type: "found", number: found.right, problem: null };
 }
 
-function fork({ branch, fork: { at, drop, insert } }: Extract<Request, { readonly type: "fork" }>): Answer {
+function fork({ branch, fork: { at, drop, insert } }: Extract<Request, { readonly type: "fork" }>): WorkerResponse {
   const inserted: { readonly node: number; readonly message: Message }[] = [];
   for (const { node, message } of insert) {
-    const decoded = messageIn(message);
+    const decoded = decodeAnyMessage(message);
     if (E.isLeft(decoded)) return { type: "failed", message: `Invalid message: ${decoded.left}` };
     inserted.push({ node, message: decoded.right });
   }
@@ -176,10 +176,10 @@ function fork({ branch, fork: { at, drop, insert } }: Extract<Request, { readonl
     forkTimeline(timelines[branch], { at, drop, insert: inserted }),
   );
   const name = drop.length > 0 ? `without step ${drop[0]}` : `changed after step ${at}`;
-  return { type: "opened", branch: branchOf(number, name, at + 1), live, complete: true };
+  return { type: "opened", branch: toBranch(number, name, at + 1), live, complete: true };
 }
 
-function branchOf(branch: number, name: string, differsFrom: number, isWhole = true): Branch {
+function toBranch(branch: number, name: string, differsFrom: number, isWhole = true): Branch {
   const timeline = timelines[branch];
   const { columns, length, nodes, runs } = timeline;
   if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
@@ -187,13 +187,13 @@ function branchOf(branch: number, name: string, differsFrom: number, isWhole = t
     .map(({ end, first, last, node }) => ({ lane: nodes.indexOf(node), first, last, end }));
   return {
     ...{ branch, name, nodes, length, columns, runs: spans, events: eventsOf(timeline), differsFrom },
-    safety: branch === 0 && report !== undefined ? safetyOf(timeline, report) : null,
-    ...isWhole && branch === 0 && !report?.isIllustration ? verdictOf(timeline) : NO_VERDICT,
+    safety: branch === 0 && report !== undefined ? linkSafetyReport(timeline, report) : null,
+    ...isWhole && branch === 0 && !report?.isIllustration ? diagnoseTimeline(timeline) : NO_DIAGNOSIS,
   };
 }
 
 // A message that the reducer would send and another implementation's log lacks may never have been sent.
-function withoutLosses(moment: Moment): Moment {
+function withoutLosses(moment: StepDetails): StepDetails {
   return {
     ...moment,
     deliveries: moment.deliveries.map((sent) => sent.received === null ? { ...sent, fate: "unknown" } : sent),

@@ -7,10 +7,10 @@ import * as O from "fp-ts/lib/Option.js";
 import { sameId } from "../../../../core/entry.ts";
 import type { AppendResponse, Log } from "../../../../core/mod.ts";
 import {
-  demandDurableCommit,
-  demandDurableLog,
-  demandDurablePromise,
-  demandDurableVotes,
+  assertDurableCommit,
+  assertDurableLog,
+  assertDurablePromise,
+  assertDurableVotes,
   DISK_INVARIANTS,
 } from "../../../../effects/replay/invariants/disks.ts";
 import { describeEntry, isSameEntry, position } from "../../../../effects/testing/invariants/mod.ts";
@@ -23,7 +23,7 @@ export function electionsAreDurable(): Check {
     name: DISK_INVARIANTS.elections,
     stepped({ before, after }, world) {
       if (after.role !== "leader" || before.role === "leader") return;
-      demandDurableVotes(after, (id) => world.host(id).disk);
+      assertDurableVotes(after, (id) => world.host(id).disk);
     },
   };
 }
@@ -35,7 +35,7 @@ export function commitsAreDurable(): Check {
     stepped({ before, after }, world) {
       if (after.role !== "leader" || after.commit === before.commit) return;
       const { id, configuration, log, commit } = after;
-      demandDurableCommit(id, configuration, log.at(commit), (other) => world.host(other).disk);
+      assertDurableCommit(id, configuration, log.at(commit), (other) => world.host(other).disk);
     },
   };
 }
@@ -55,7 +55,7 @@ export function promisesAreDurable(): Check {
       }
     },
     released(message, host) {
-      demandDurablePromise(message, host.disk);
+      assertDurablePromise(message, host.disk);
       if (message.type === "AppendResponse" && O.isNone(message.hint)) demandLeadersLog(message, host);
     },
   };
@@ -80,7 +80,7 @@ export function stableIsDurable(): Check {
   return {
     name: DISK_INVARIANTS.stable,
     stepped({ host: { disk }, before, after }) {
-      if (after.stable > before.stable) demandDurableLog(before, after, disk);
+      if (after.stable > before.stable) assertDurableLog(before, after, disk);
     },
   };
 }

@@ -5,7 +5,7 @@
  */
 import { allChecks as checksOfNodes } from "../../../../effects/testing/invariants/mod.ts";
 import type { Check } from "../check.ts";
-import { logsSayWhatTheyWrote, wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";
+import { logWritesAreReported, wholeLogsMatch } from "../../../../effects/replay/invariants/whole_logs.ts";
 import { commitsAreDurable, electionsAreDurable, promisesAreDurable, stableIsDurable, writesAddUp } from "./disks.ts";
 import { appliesAreContiguous, configurationsAgree, statesAgree } from "./state_machines.ts";
 
@@ -14,7 +14,7 @@ export function allChecks(): readonly Check[] {
   return [
     ...checksOfNodes(),
     wholeLogsMatch(),
-    logsSayWhatTheyWrote(),
+    logWritesAreReported(),
     statesAgree(),
     electionsAreDurable(),
     commitsAreDurable(),

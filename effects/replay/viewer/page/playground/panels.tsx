@@ -7,7 +7,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { Node } from "../../../../../core/node.ts";
 import { detailsOf } from "../../../timeline/describe.ts";
-import { Shape } from "../shape.tsx";
+import { RoleIcon } from "../shape.tsx";
 import { PacketSymbol } from "./ring.tsx";
 import {
   act,
@@ -90,7 +90,7 @@ export function LogTable(): JSX.Element {
             {nodes.map((node) => (
               <tr key={node.id}>
                 <th scope="row">
-                  <Shape role={cluster.value.isUp(node.id) ? node.role : "down"} /> {node.id}
+                  <RoleIcon role={cluster.value.isUp(node.id) ? node.role : "down"} /> {node.id}
                 </th>
                 {indexes.map((index) => <EntryCell key={index} node={node} index={index} />)}
               </tr>

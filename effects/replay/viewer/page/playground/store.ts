@@ -9,7 +9,7 @@ import type { Action } from "../../playground/action.ts";
 import type { Note } from "../../playground/narrate.ts";
 import { framesOf, type Preset, PRESETS } from "../../playground/presets.ts";
 import { type Frame, nextFrame } from "../../playground/run.ts";
-import { problem } from "../store.ts";
+import { errorMessage } from "../store.ts";
 
 /** The duration of a tick at normal speed. */
 const TICK_MS = 200;
@@ -41,7 +41,7 @@ export function load(next: Preset): void {
     preset.value = next;
     runs.value = [framesOf(next)];
     selectedNode.value = 1;
-    problem.value = "";
+    errorMessage.value = "";
     seek(0, 0);
     playing.value = !matchMedia("(prefers-reduced-motion: reduce)").matches;
   });
@@ -79,7 +79,7 @@ export function act(action: Action): void {
     });
   } catch (error) {
     playing.value = false;
-    problem.value = error instanceof Error ? error.message : String(error);
+    errorMessage.value = error instanceof Error ? error.message : String(error);
   }
 }
 
