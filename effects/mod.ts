@@ -62,7 +62,7 @@ export { BadInput } from "./runtime/input/bad_input.ts";
 
 // Conformance checks against recordings of etcd-io/raft.
 export { Judge, judgeFile, type JudgeFileOptions } from "./replay/etcd/judge_file.ts";
-export type { StepFunction } from "./replay/etcd/subject.ts";
+export type { StepFunction } from "./replay/etcd/tracked_node.ts";
 export type { Disagreement, Report, Summary, Tally } from "./replay/etcd/report.ts";
 export type { Difference } from "./replay/etcd/difference.ts";
 export type { RuleName } from "./replay/etcd/exclusions.ts";

@@ -24,7 +24,7 @@ import {
   type Report,
   tallyOf,
 } from "../../effects/replay/etcd/report.ts";
-import { RunCache } from "../../effects/replay/etcd/run_memory.ts";
+import { RunCache } from "../../effects/replay/etcd/run_cache.ts";
 import { CapturedOutput } from "../../effects/cli/terminal/output.ts";
 import { testsThatNeed } from "../permissions.ts";
 import { longTest, times } from "../long.ts";

@@ -9,7 +9,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { checkConformance } from "./judge.ts";
+import { checkConformance } from "./check_conformance.ts";
 import type { ConformOptions } from "./options.ts";
 import { allRecordings, shippedRecordings } from "./recordings.ts";
 

@@ -8,7 +8,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { formatNote, type LogIncident, type LogNote, LogNotes } from "../../replay/explain/log_notes.ts";
 import { Narrator, type Sentence } from "../../replay/explain/sentence.ts";
-import { isDated, type TimeRange, timeRangeOf } from "../../replay/explain/times.ts";
+import { isDated, type TimeRange, timeRangeOf } from "../../replay/explain/format_time.ts";
 import type { KnownElsewhere } from "../../replay/findings/explain_findings.ts";
 import { findLogs, readLogLines } from "../../replay/open/log_files.ts";
 import { many } from "../../replay/timeline/describe.ts";
@@ -17,7 +17,7 @@ import { nodesOf } from "../../runtime/findings/concerned.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
-import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./chosen_time.ts";
+import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./time_options.ts";
 
 /** The evidence found in node logs. */
 export interface LogReport {

@@ -4,11 +4,11 @@
  * @module
  */
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { StepFunction } from "../../replay/etcd/subject.ts";
+import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { checkConformance, type ConformanceResult } from "./judge.ts";
+import { checkConformance, type ConformanceResult } from "./check_conformance.ts";
 import type { ReplayOptions } from "./options.ts";
 import { formatNumber, formatTable, reasonRows } from "./summary_table.ts";
 

@@ -11,7 +11,7 @@ import type { Differences } from "./difference.ts";
 import { describeEntry, toSnapshot } from "./entries.ts";
 import type { ExpectedState } from "./expected.ts";
 import type { RecordedInit } from "./recorded.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 import { toOptions } from "./to_node.ts";
 
 /** Starts a node from its recorded storage, adds any differences to `found` and returns the outbox. */

@@ -15,10 +15,10 @@ import {
 import { equalBytes } from "../../runtime/bytes.ts";
 import type { Differences } from "./difference.ts";
 import type { ExpectedState } from "./expected.ts";
-import { withoutForeignFields } from "./foreign.ts";
+import { withoutForeignFields } from "./foreign_fields.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedProgress } from "./recorded_state.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 import type { ComparedStep } from "./compared_step.ts";
 
 export function compareLeader(leader: Leader, outcome: ComparedStep, found: Differences): void {

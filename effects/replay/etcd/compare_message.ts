@@ -9,7 +9,7 @@ import { type Header, type NodeId, type PeerMessage, type Proposal, proposal } f
 import { toBase64 } from "../../runtime/bytes.ts";
 import { describeEntry, matchesEntry, matchesProposal, matchesSnapshot, toRecordedSnapshot } from "./entries.ts";
 import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 import { NO_RECORDED_ENTRIES, TRANSFER_CONTEXT } from "./message.ts";
 
 /** Encodes a read position as a heartbeat context. An invalid position yields a string that matches no context. */

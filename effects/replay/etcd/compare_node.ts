@@ -23,7 +23,7 @@ import {
 import { type ExpectedState, lastIndex } from "./expected.ts";
 import type { RecordedSnapshot } from "./recorded_message.ts";
 import type { RecordedLogDelta, RecordedOptions } from "./recorded_state.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 import { progressMismatch } from "./to_node.ts";
 import { compareLeader, compareRequests } from "./compare_leader.ts";
 import type { ComparedStep } from "./compared_step.ts";

@@ -9,12 +9,12 @@ import { toBase64 } from "../../runtime/bytes.ts";
 import type { Differences } from "./difference.ts";
 import { comparePersist } from "./compare_persist.ts";
 import { sameConfiguration, toRecordedConfig } from "./entries.ts";
-import { withoutForeignFields } from "./foreign.ts";
+import { withoutForeignFields } from "./foreign_fields.ts";
 import { describeMessage, matchesMessage } from "./compare_message.ts";
 import type { RecordedRead, TransitionLine } from "./recorded.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** The outbox's `Refused` or `Fault` effect, if any. */
 export function findRefusal(outbox: Outbox): Refused | Fault | undefined {

@@ -10,7 +10,7 @@ import type { Differences } from "./difference.ts";
 import { describeEntry, matchesSnapshot, sameEntry, sameNumbers, toRecordedSnapshot } from "./entries.ts";
 import { appliableIndex, type PendingReady, toRecordedHardState } from "./pending_ready.ts";
 import type { ReadyLine, RecordedHardState, RecordedRawNode } from "./recorded.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** Adds each difference to `found`, then clears the accumulated effects. */
 export function compareReady(

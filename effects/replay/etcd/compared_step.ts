@@ -6,7 +6,7 @@
 import type { Node } from "../../../core/mod.ts";
 import type { ExpectedState } from "./expected.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** A node after a step, and what it is compared with. */
 export interface ComparedStep {

@@ -19,7 +19,7 @@ import {
 } from "../../../core/mod.ts";
 import { equalBytes, toBase64 } from "../../runtime/bytes.ts";
 import type { RecordedConfChange, RecordedConfig, RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** Converts a recorded entry. */
 export function toEntry(recorded: RecordedEntry, cache: RunCache): Entry {

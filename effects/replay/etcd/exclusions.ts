@@ -11,8 +11,8 @@ import type { ExpectedState } from "./expected.ts";
 import { sameEntry, toEntry } from "./entries.ts";
 import type { RunKind, TransitionLine } from "./recorded.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
-import { hasForeignField } from "./foreign.ts";
-import type { RunCache } from "./run_memory.ts";
+import { hasForeignField } from "./foreign_fields.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** The name of a rule that excludes a transition from the conformance check. */
 export type RuleName = "ForeignTerm" | "ForeignMember" | "ForeignReport" | "StateSetByHand";

@@ -14,7 +14,7 @@ import type {
   RecordedProgress,
   RecordedState,
 } from "./recorded_state.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** A mutable recorded log, with converted entries. */
 export interface ExpectedLog {

@@ -20,8 +20,8 @@ import {
   type Tally,
   tallyOf,
 } from "./report.ts";
-import { RunCache } from "./run_memory.ts";
-import { type LineResult, type StepFunction, TrackedNode } from "./subject.ts";
+import { RunCache } from "./run_cache.ts";
+import { type LineResult, type StepFunction, TrackedNode } from "./tracked_node.ts";
 
 /** Options for {@linkcode judgeFile}. */
 export interface JudgeFileOptions {

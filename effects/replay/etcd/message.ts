@@ -9,9 +9,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { HostMessage, Message, Node, NodeId } from "../../../core/mod.ts";
 import { NO_SNAPSHOT, toEntries, toProposals, toSnapshot } from "./entries.ts";
-import { isValidReadContext } from "./foreign.ts";
+import { isValidReadContext } from "./foreign_fields.ts";
 import type { RecordedEntry, RecordedMessage } from "./recorded_message.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** Marks a message that is addressed to a storage thread and is not a reducer input. */
 export type Unrepresentable = "NoInput";

@@ -13,9 +13,9 @@ import { Disagreement, type Place, type PlacedRecord, RecordingError } from "../
 import { type Input, type Run, runOf } from "../run/run.ts";
 import { recordsOf } from "../run/write_run.ts";
 import type { HeaderLine, Line, LoadLine, PokeLine, TransitionLine } from "./recorded.ts";
-import { RunCache } from "./run_memory.ts";
+import { RunCache } from "./run_cache.ts";
 import { storageReports } from "./storage_reports.ts";
-import { type LineResult, TrackedNode } from "./subject.ts";
+import { type LineResult, TrackedNode } from "./tracked_node.ts";
 
 /** The recording of one node in a run. */
 export interface TranslatedRecording {

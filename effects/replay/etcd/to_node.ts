@@ -28,7 +28,7 @@ import type { ExpectedLog, ExpectedState } from "./expected.ts";
 import { toMessage } from "./message.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 
 /** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */
 export function toNode(expected: ExpectedState, cache: RunCache): Either<string, Node> {

@@ -6,7 +6,7 @@
 import { pushTo } from "../timeline/push_to.ts";
 import { MARKS, type Timeline, type TimelineStep } from "../timeline/timeline.ts";
 import { describeMessage, describeObjection, describeRejection, many, position } from "../timeline/describe.ts";
-import { findOverwrittenEntries } from "./replaced.ts";
+import { findOverwrittenEntries } from "./overwritten_entries.ts";
 import { formatSteps, formatStepTime, Narrator, type Sentence } from "./sentence.ts";
 import { listInWords } from "../../runtime/words.ts";
 

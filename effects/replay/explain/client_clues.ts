@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import { clueIn } from "../../runtime/findings/clue.ts";
-import { type ParsedTime, parseTimes } from "./typed_time.ts";
+import { type ParsedTime, parseTimes } from "./parse_time.ts";
 
 /** The details found in an error message. */
 export interface ClientClues {

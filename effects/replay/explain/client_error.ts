@@ -15,8 +15,8 @@ import { findKeyWrites, type KeyWrite } from "./key_writes.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
 import { explainRange } from "./time_range.ts";
 import { describeStep } from "./step.ts";
-import { formatExtent, type TimeRange, timeRangeOf } from "./times.ts";
-import { matchingRanges } from "./typed_time.ts";
+import { formatExtent, type TimeRange, timeRangeOf } from "./format_time.ts";
+import { matchingRanges } from "./parse_time.ts";
 
 /** The tolerated clock skew between clients and nodes. */
 const CLOCK_SKEW_MS = 2_000;

@@ -13,7 +13,7 @@ import { checkVote } from "../../../core/vote.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { type Fate, MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
-import { countUpTo } from "../timeline/ascending.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
 import { describeVoteRefusal, many, position } from "../timeline/describe.ts";
 import { laterRun } from "./run_end.ts";
 import { unrecordedMembers } from "./unrecorded.ts";

@@ -6,9 +6,9 @@
 import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { position } from "../timeline/describe.ts";
-import { narrateClientReply } from "./client_answer.ts";
+import { narrateClientReply } from "./client_reply.ts";
 import { narrateApplied, narrateCommit } from "./commitment.ts";
-import { narrateReplication } from "./copies.ts";
+import { narrateReplication } from "./replication.ts";
 import { type EntryHistory, type IndexHistory, indexHistory } from "./entry_history.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { type EntryOrigin, narrateOrigin } from "./origin.ts";

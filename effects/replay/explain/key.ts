@@ -10,9 +10,9 @@ import type { Timeline } from "../timeline/timeline.ts";
 import type { DescribeOptions } from "./describe_entry.ts";
 import { explainIndex } from "./entry.ts";
 import type { KeyWrite, KeyWrites } from "./key_writes.ts";
-import { findingsInRanges } from "./findings_in.ts";
+import { findingsInRanges } from "./findings_in_range.ts";
 import { Narrator, type Sentence } from "./sentence.ts";
-import { formatTime, type TimeRange, timeRangeOf } from "./times.ts";
+import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";
 
 const MAX_LISTED = 20;
 /** Writes that take at least this long count as slow, and their cause is looked up. */

@@ -12,8 +12,8 @@ import type { DescribeOptions } from "./describe_entry.ts";
 import { decodeKvEntry, describeKvCommand, quoted } from "./kv_data.ts";
 import { keysChangedBy, partAffectingKey } from "./kv_keys.ts";
 import { proposalAt } from "./proposal.ts";
-import { allProposedEntries, type ProposedEntry } from "./proposed.ts";
-import { keyInterpretations, keyText } from "./typed_key.ts";
+import { allProposedEntries, type ProposedEntry } from "./proposed_entries.ts";
+import { keyInterpretations, keyText } from "./parse_key.ts";
 
 const UTF_8 = new TextEncoder();
 const LATIN_1 = new TextDecoder("latin1");

@@ -24,7 +24,7 @@ import {
   Narrator,
   type Sentence,
 } from "./sentence.ts";
-import { narrateElectionTimeout } from "./silence.ts";
+import { narrateElectionTimeout } from "./election_timeout.ts";
 import { capital, listInWords, nodesInWords } from "../../runtime/words.ts";
 
 /**

@@ -6,8 +6,8 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import { type LogEvent, parseLogLine } from "./log_line.ts";
-import { formatTime, type TimeRange } from "./times.ts";
-import { overlap } from "./typed_time.ts";
+import { formatTime, type TimeRange } from "./format_time.ts";
+import { overlap } from "./parse_time.ts";
 
 /** A log message and its repetitions. */
 export interface LogNote {

@@ -6,20 +6,20 @@
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { countUpTo } from "../timeline/ascending.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
 import { describeRejection, many } from "../timeline/describe.ts";
 import { pushTo } from "../timeline/push_to.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings, type KnownElsewhere } from "../findings/explain_findings.ts";
 import { hasTicks } from "../findings/recorded_cluster.ts";
-import { findingsInRanges } from "./findings_in.ts";
+import { findingsInRanges } from "./findings_in_range.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { collectElections, type Leadership } from "./elections.ts";
 import { SLOW_WRITE_MS, writeOutcome } from "./key.ts";
 import { formatSteps, Narrator, type Sentence } from "./sentence.ts";
-import { formatTime, type TimeRange, timeRangeOf } from "./times.ts";
-import { writeLatenciesIn, type WriteLatency } from "./write_waits.ts";
+import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";
+import { writeLatenciesIn, type WriteLatency } from "./write_latency.ts";
 
 /** The maximum number of slow writes listed. */
 const MAX_LISTED = 5;

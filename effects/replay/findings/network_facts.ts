@@ -16,7 +16,7 @@ import {
   subtract,
 } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
-import { countUpTo } from "../timeline/ascending.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
 import { type Link, linksOf } from "./links.ts";
 import { type RecordedCluster, SHUTDOWN_MS } from "./recorded_cluster.ts";
 

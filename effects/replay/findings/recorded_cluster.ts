@@ -11,7 +11,7 @@ import { THRESHOLDS } from "../../runtime/diagnosis/thresholds.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
-import { countUpTo } from "../timeline/ascending.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
 import type { Timeline, TimelineEvidence, TimelineRun } from "../timeline/timeline.ts";
 import { evidenceIn } from "./evidence.ts";
 

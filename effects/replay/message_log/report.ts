@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { Narrator, type Sentence } from "../explain/sentence.ts";
 import type { ProofLine, SafetyRule, SafetyViolation } from "../safety/rules.ts";
-import { countUpTo } from "../timeline/ascending.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
 import { many } from "../timeline/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { LogFormat } from "./log_event.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import { countUpTo } from "./ascending.ts";
+import { countUpTo } from "./binary_search.ts";
 import type { StepOrder } from "./order.ts";
 import type { Track, TrackRun } from "./track.ts";
 

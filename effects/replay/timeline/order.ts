@@ -5,7 +5,7 @@
  * @module
  */
 import type { Place } from "../recording/record.ts";
-import { lastUpTo } from "./ascending.ts";
+import { lastUpTo } from "./binary_search.ts";
 import { alignToMedianClock, clockOffsets, localTimes, type SendReceivePair } from "./clocks.ts";
 import { pushTo } from "./push_to.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";

@@ -9,7 +9,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Place } from "../recording/record.ts";
-import { countUpTo, lastUpTo } from "./ascending.ts";
+import { countUpTo, lastUpTo } from "./binary_search.ts";
 import type {
   Delivery,
   Fate,

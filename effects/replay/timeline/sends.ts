@@ -1,11 +1,11 @@
 /**
  * Matches received messages to sent ones. Identical messages, such as an idle leader's heartbeats, are matched by time
- * (`pair_up.ts`).
+ * (`match_by_delay.ts`).
  *
  * @module
  */
-import { lastUpTo } from "./ascending.ts";
-import { matchByDelay } from "./pair_up.ts";
+import { lastUpTo } from "./binary_search.ts";
+import { matchByDelay } from "./match_by_delay.ts";
 import { NO_KEY, type Track } from "./track.ts";
 
 /** Marks a receipt with no recorded send. */

@@ -7,8 +7,8 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { RunEnd, TimelineColumns } from "../timeline/timeline.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 import type { TimelineEvent } from "./events.ts";
-import type { StepDetails } from "./moment.ts";
-import type { Diagnosis, LinkedSafetyReport } from "./verdict.ts";
+import type { StepDetails } from "./step_details.ts";
+import type { Diagnosis, LinkedSafetyReport } from "./diagnosis.ts";
 
 /** A recording that the server has. */
 export interface SourceInfo extends Omit<FoundRecording, "files"> {

@@ -12,7 +12,7 @@ import {
   stepDifferences,
 } from "../../../effects/replay/diff/difference.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
-import { everyChange } from "../recording/changed.ts";
+import { everyChange } from "../recording/mutations.ts";
 import * as samples from "../../runtime/wire/samples.ts";
 
 const { follower, leader } = samples.NODES;

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { linesOfSentences } from "../../../effects/replay/mod.ts";
 import { explainRange } from "../../../effects/replay/explain/time_range.ts";
-import { writeLatenciesIn } from "../../../effects/replay/explain/write_waits.ts";
+import { writeLatenciesIn } from "../../../effects/replay/explain/write_latency.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { timelineOf } from "../stories/chaos.ts";
 import { LEADER_PARTITIONED, runsIn, timelineIn } from "../stories/stories.ts";

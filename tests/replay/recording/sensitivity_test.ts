@@ -10,7 +10,7 @@ import { stateHash } from "../../../effects/replay/recording/state_hash.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { nodesOfEachRole } from "../../core/properties/pool.ts";
 import * as samples from "../../runtime/wire/samples.ts";
-import { type Changed, everyChange } from "./changed.ts";
+import { type Changed, everyChange } from "./mutations.ts";
 
 const NODES: readonly Node[] = [...Object.values(samples.NODES), ...nodesOfEachRole(5)];
 

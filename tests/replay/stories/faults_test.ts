@@ -56,7 +56,7 @@ for (const [i, { left, name, step }] of FAULTS.entries()) {
   const allWrong = (): readonly Divergence[] => walked ??= firstDivergences(step);
 
   (i < 4 ? test : longTest)(
-    `"${name}" is found at the first step that it changes, in every nodeRun of every node`,
+    `"${name}" is found at the first step that it changes, in every run of every node`,
     async () => {
       const wrong = allWrong();
       await inRecordings(async (folder) => {

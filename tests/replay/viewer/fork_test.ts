@@ -2,7 +2,7 @@ import { assert, assertEquals, assertGreater, assertLess, assertNotEquals, asser
 import { forkTimeline } from "../../../effects/replay/fork/fork_timeline.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
-import { stepDetails } from "../../../effects/replay/viewer/moment.ts";
+import { stepDetails } from "../../../effects/replay/viewer/step_details.ts";
 import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { testsThatNeed } from "../../permissions.ts";
 import { demoTimeline, firstStep, secondLeader } from "./timelines.ts";

@@ -1,7 +1,7 @@
 /** The axis, the visible range and the pieces of lanes. */
 import { assert, assertEquals } from "@std/assert";
 import { type Axis, type AxisUnit, buildAxis, stepAt, stepPosition } from "../../../effects/replay/viewer/page/axis.ts";
-import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/page/pieces.ts";
+import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/page/role_spans.ts";
 import {
   centredView,
   fullView,

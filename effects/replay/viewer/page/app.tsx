@@ -6,7 +6,7 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { hasTimestamps } from "./axis.ts";
-import { Toolbar } from "./bar.tsx";
+import { Toolbar } from "./toolbar.tsx";
 import { Events } from "./events.tsx";
 import { Findings } from "./findings.tsx";
 import { formatTimeRange } from "./format_time.ts";
@@ -15,7 +15,7 @@ import { Icon, IconButton } from "./icon.tsx";
 import { KEYS, listenToKeys, timelineShortcut } from "./keys.ts";
 import { Legend, LegendDetails } from "./legend.tsx";
 import { Logs } from "./logs.tsx";
-import { MinimapView } from "./map.tsx";
+import { MinimapView } from "./minimap_view.tsx";
 import { Nodes } from "./nodes.tsx";
 import { open } from "./open.ts";
 import { Playground } from "./playground/playground.tsx";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { countUpTo } from "../../timeline/ascending.ts";
+import { countUpTo } from "../../timeline/binary_search.ts";
 import type { Branch } from "../protocol.ts";
 
 /** The axis unit: milliseconds or steps. */

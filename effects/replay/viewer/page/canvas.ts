@@ -6,7 +6,7 @@
 import { useEffect, useRef } from "preact/hooks";
 import type { RefObject } from "preact";
 import { effect } from "@preact/signals";
-import type { Size } from "./sheet.ts";
+import type { Size } from "./lane_canvas.ts";
 
 /** Draws on a canvas. It is called again, at most once a frame, when a signal that it has read or the size changes. */
 export type Draw = (context: CanvasRenderingContext2D, size: Size) => void;

@@ -3,8 +3,8 @@
  *
  * @module
  */
-import { ABSENT } from "./pieces.ts";
-import type { LaneCanvas } from "./sheet.ts";
+import { ABSENT } from "./role_spans.ts";
+import type { LaneCanvas } from "./lane_canvas.ts";
 
 /**
  * A circle for a follower, a diamond for a pre-candidate, a triangle for a candidate, a square for a leader, and an empty

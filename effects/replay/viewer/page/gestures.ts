@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { xToPosition } from "./sheet.ts";
+import { xToPosition } from "./lane_canvas.ts";
 import { axis, view } from "./store.ts";
 import { panView, zoomView } from "./view.ts";
 

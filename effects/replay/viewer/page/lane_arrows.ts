@@ -5,7 +5,7 @@
  */
 import { stepPosition } from "./axis.ts";
 import { addArrow } from "./draw_shape.ts";
-import { isLate, type LaneCanvas } from "./sheet.ts";
+import { isLate, type LaneCanvas } from "./lane_canvas.ts";
 
 /** How many steps past the right edge to scan for messages that were sent within the view. */
 const LOOKAHEAD_STEPS = 400;

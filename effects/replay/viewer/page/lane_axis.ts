@@ -4,7 +4,7 @@
  * @module
  */
 import { formatTime } from "./format_time.ts";
-import { type LaneCanvas, MARGIN_BOTTOM, MARGIN_LEFT, MARGIN_TOP } from "./sheet.ts";
+import { type LaneCanvas, MARGIN_BOTTOM, MARGIN_LEFT, MARGIN_TOP } from "./lane_canvas.ts";
 
 /** The width in pixels of a label, and of each extra decimal. */
 const [LABEL_WIDTH, DIGIT_WIDTH] = [78, 9];

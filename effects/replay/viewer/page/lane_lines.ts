@@ -4,8 +4,8 @@
  * @module
  */
 import { drawShape } from "./draw_shape.ts";
-import { ABSENT, spanIndexAt } from "./pieces.ts";
-import { type LaneCanvas, MARGIN_LEFT } from "./sheet.ts";
+import { ABSENT, spanIndexAt } from "./role_spans.ts";
+import { type LaneCanvas, MARGIN_LEFT } from "./lane_canvas.ts";
 
 // By role: follower, pre-candidate, candidate, leader, and a node that does not run.
 const THICKNESS = [3, 3, 4, 8, 1];

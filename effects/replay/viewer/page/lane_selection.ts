@@ -3,9 +3,9 @@
  *
  * @module
  */
-import type { SentMessageView } from "../moment.ts";
+import type { SentMessageView } from "../step_details.ts";
 import { addArrow, addCross } from "./draw_shape.ts";
-import { type LaneCanvas, MARGIN_BOTTOM } from "./sheet.ts";
+import { type LaneCanvas, MARGIN_BOTTOM } from "./lane_canvas.ts";
 
 export interface Selection {
   readonly selected: number;

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import type { LaneCanvas } from "./sheet.ts";
+import type { LaneCanvas } from "./lane_canvas.ts";
 
 /** A finding's extent on the lanes. */
 export interface Span {

@@ -5,7 +5,7 @@
  */
 import { MARKS } from "../../timeline/timeline.ts";
 import { addCross, drawShape } from "./draw_shape.ts";
-import { type LaneCanvas, MARGIN_LEFT } from "./sheet.ts";
+import { type LaneCanvas, MARGIN_LEFT } from "./lane_canvas.ts";
 
 const LEADER = 3;
 /** Marks that sampling never skips. */

@@ -11,7 +11,7 @@ import { drawSelection, type Selection } from "./lane_selection.ts";
 import { drawSpans, type Span } from "./lane_spans.ts";
 import { drawSteps } from "./lane_steps.ts";
 import type { Palette } from "./palette.ts";
-import { LaneCanvas, type Lanes, MARGIN_LEFT, type Size } from "./sheet.ts";
+import { LaneCanvas, type Lanes, MARGIN_LEFT, type Size } from "./lane_canvas.ts";
 
 const FONT = "12px system-ui, sans-serif";
 

@@ -4,7 +4,7 @@
  * @module
  */
 import type { JSX } from "preact";
-import { RoleIcon } from "./shape.tsx";
+import { RoleIcon } from "./role_icon.tsx";
 
 const ROLES = [
   ["leader", "leader"],

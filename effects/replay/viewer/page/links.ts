@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { formatFragment, parseFragment, type StepFragment } from "./address.ts";
+import { formatFragment, parseFragment, type StepFragment } from "./url_fragment.ts";
 import { client } from "./client.ts";
 import {
   branches,

@@ -5,9 +5,9 @@
  */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import type { NodeView, StepDetails } from "../moment.ts";
+import type { NodeView, StepDetails } from "../step_details.ts";
 import { branch, selectedDetails } from "./store.ts";
-import { displayedRole, RoleIcon } from "./shape.tsx";
+import { displayedRole, RoleIcon } from "./role_icon.tsx";
 
 export function Logs(): JSX.Element | null {
   const { value } = selectedDetails;

@@ -8,7 +8,7 @@ import { render } from "preact";
 import { PRESETS } from "../playground/presets.ts";
 import { App } from "./app.tsx";
 import { goToFragment, syncUrl } from "./links.ts";
-import { loadSelected } from "./moments.ts";
+import { loadSelected } from "./load_details.ts";
 import { open } from "./open.ts";
 import { load, preset } from "./playground/store.ts";
 import { tab, themeVersion } from "./store.ts";

@@ -6,7 +6,7 @@
 import { MARKS } from "../../timeline/timeline.ts";
 import { type Axis, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";
-import { isLate, type Lanes, MARGIN_LEFT, MARGIN_RIGHT, type Size } from "./sheet.ts";
+import { isLate, type Lanes, MARGIN_LEFT, MARGIN_RIGHT, type Size } from "./lane_canvas.ts";
 import type { View } from "./view.ts";
 
 export type MinimapData = Omit<Lanes, "view">;

@@ -6,7 +6,7 @@
 import { batch } from "@preact/signals";
 import { nodesOf } from "../../../runtime/findings/concerned.ts";
 import type { Finding } from "../../../runtime/findings/finding.ts";
-import { countUpTo } from "../../timeline/ascending.ts";
+import { countUpTo } from "../../timeline/binary_search.ts";
 import { type AxisUnit, stepAt, stepPosition } from "./axis.ts";
 import {
   axis,

@@ -4,8 +4,8 @@
  * @module
  */
 import type { JSX } from "preact";
-import type { NodeView } from "../moment.ts";
-import { displayedRole, RoleIcon, roleName } from "./shape.tsx";
+import type { NodeView } from "../step_details.ts";
+import { displayedRole, RoleIcon, roleName } from "./role_icon.tsx";
 import { selectedDetails } from "./store.ts";
 
 const COLUMNS = ["role", "term", "vote", "lead", "commit", "applied", "stable", "last"] as const;

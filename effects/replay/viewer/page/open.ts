@@ -6,7 +6,7 @@
 import { batch } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
 import type { Branch, WorkerEvent } from "../protocol.ts";
-import { parseFragment } from "./address.ts";
+import { parseFragment } from "./url_fragment.ts";
 import { client } from "./client.ts";
 import { resolveFragment } from "./links.ts";
 import { play } from "./player.ts";

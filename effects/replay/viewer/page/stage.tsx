@@ -10,10 +10,10 @@ import { nodesOf } from "../../../runtime/findings/concerned.ts";
 import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import { useCanvas } from "./canvas.ts";
 import { Gestures } from "./gestures.ts";
-import { type Tooltip, tooltipAt, TooltipBox } from "./hint.tsx";
+import { type Tooltip, tooltipAt, TooltipBox } from "./tooltip.tsx";
 import type { Span } from "./lane_spans.ts";
 import { drawLanes, drawSelected } from "./lanes.ts";
-import { laneAt, type Lanes, xToPosition } from "./sheet.ts";
+import { laneAt, type Lanes, xToPosition } from "./lane_canvas.ts";
 import {
   axis,
   branch,

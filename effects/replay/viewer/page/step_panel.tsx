@@ -5,7 +5,7 @@
  */
 import type { ComponentChildren, JSX } from "preact";
 import type { Fate } from "../../timeline/timeline.ts";
-import type { SentMessageView } from "../moment.ts";
+import type { SentMessageView } from "../step_details.ts";
 import { formatTime } from "./format_time.ts";
 import { branch, selectedDetails } from "./store.ts";
 import { jumpToStep } from "./navigation.ts";

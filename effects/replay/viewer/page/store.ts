@@ -5,11 +5,11 @@
  */
 import { computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
-import type { StepDetails } from "../moment.ts";
+import type { StepDetails } from "../step_details.ts";
 import type { Branch } from "../protocol.ts";
 import { type Axis, type AxisUnit, buildAxis } from "./axis.ts";
 import { currentPalette, type Palette } from "./palette.ts";
-import { buildRoleSpans, type RoleSpans } from "./pieces.ts";
+import { buildRoleSpans, type RoleSpans } from "./role_spans.ts";
 import type { View } from "./view.ts";
 
 export const tab: Signal<"playground" | "replay"> = signal("replay");

@@ -12,10 +12,10 @@ import { decodeAnyMessage } from "../../message_log/any_message.ts";
 import type { LogReport } from "../../message_log/report.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
-import { type StepDetails, stepDetails } from "../moment.ts";
+import { type StepDetails, stepDetails } from "../step_details.ts";
 import type { Branch, FromWorker, Request, RequestEnvelope, ServedSources, WorkerResponse } from "../protocol.ts";
 import { find } from "../search.ts";
-import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../verdict.ts";
+import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../diagnosis.ts";
 import { describeFiles, sourcesOf } from "./sources.ts";
 
 /** The recorded timeline, and its forks. */

@@ -7,7 +7,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { Node } from "../../../../../core/node.ts";
 import { detailsOf } from "../../../timeline/describe.ts";
-import { RoleIcon } from "../shape.tsx";
+import { RoleIcon } from "../role_icon.tsx";
 import { PacketSymbol } from "./ring.tsx";
 import {
   act,

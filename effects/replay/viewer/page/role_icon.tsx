@@ -4,7 +4,7 @@
  * @module
  */
 import type { JSX } from "preact";
-import type { NodeView } from "../moment.ts";
+import type { NodeView } from "../step_details.ts";
 
 /** A role, or none because the node does not run. */
 export type DisplayedRole = NodeView["role"] | "down";

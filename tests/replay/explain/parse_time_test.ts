@@ -1,6 +1,6 @@
 /** Parsing times from the command line and from log lines. */
 import { assertEquals } from "@std/assert";
-import { matchingRanges, parseTimes } from "../../../effects/replay/explain/typed_time.ts";
+import { matchingRanges, parseTimes } from "../../../effects/replay/explain/parse_time.ts";
 
 const EXTENT = { from: Date.parse("2026-12-18T00:46:05Z"), to: Date.parse("2026-12-18T00:46:25Z") };
 

@@ -28,7 +28,7 @@ import { compareInit } from "./compare_init.ts";
 import { toMessages, type Unrepresentable } from "./message.ts";
 import type { LoadLine, PokeLine, ReadyLine, RecordedRawNode, RunKind, TransitionLine } from "./recorded.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
-import type { RunCache } from "./run_memory.ts";
+import type { RunCache } from "./run_cache.ts";
 import { toNode } from "./to_node.ts";
 
 /** The outcome of checking one line. */

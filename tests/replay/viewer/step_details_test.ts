@@ -13,9 +13,9 @@ import { buildTimeline, placedRecordsOf, runOf } from "../../../effects/replay/m
 import { MARKS, type Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { findKeyWrites } from "../../../effects/replay/explain/key_writes.ts";
-import { logWindow, stepDetails } from "../../../effects/replay/viewer/moment.ts";
+import { logWindow, stepDetails } from "../../../effects/replay/viewer/step_details.ts";
 import { find } from "../../../effects/replay/viewer/search.ts";
-import { diagnoseTimeline, NO_DIAGNOSIS } from "../../../effects/replay/viewer/verdict.ts";
+import { diagnoseTimeline, NO_DIAGNOSIS } from "../../../effects/replay/viewer/diagnosis.ts";
 import { MESSAGE_TYPES } from "../../../effects/runtime/wire/message_table.ts";
 import { right } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";

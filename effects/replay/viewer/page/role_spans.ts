@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { lastUpTo } from "../../timeline/ascending.ts";
+import { lastUpTo } from "../../timeline/binary_search.ts";
 import type { Branch } from "../protocol.ts";
 
 /** The pieces of all lines. */

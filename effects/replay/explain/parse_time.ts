@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { formatDate, isDated, type TimeRange } from "./times.ts";
+import { formatDate, isDated, type TimeRange } from "./format_time.ts";
 
 /** A time that may lack its date. */
 export interface ParsedTime {

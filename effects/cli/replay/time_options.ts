@@ -13,8 +13,8 @@ import {
   isDated,
   type TimeRange,
   timeRangeOf,
-} from "../../replay/explain/times.ts";
-import { matchingRanges, overlap, parseTimes, rangesAround } from "../../replay/explain/typed_time.ts";
+} from "../../replay/explain/format_time.ts";
+import { matchingRanges, overlap, parseTimes, rangesAround } from "../../replay/explain/parse_time.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput, refused } from "../../runtime/input/bad_input.ts";
 import type { Problem } from "../../runtime/problem.ts";

@@ -21,7 +21,7 @@ import {
   type Summary,
   type Tally,
 } from "../../replay/etcd/report.ts";
-import type { StepFunction } from "../../replay/etcd/subject.ts";
+import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";

@@ -6,9 +6,9 @@
 import type { EntryId } from "../../../core/entry.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
-import { countUpTo } from "../timeline/ascending.ts";
+import { countUpTo } from "../timeline/binary_search.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import type { TimeRange } from "./times.ts";
+import type { TimeRange } from "./format_time.ts";
 
 /** Writes that a leader appended together. */
 export interface WriteLatency {

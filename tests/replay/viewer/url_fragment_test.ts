@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { formatFragment, parseFragment } from "../../../effects/replay/viewer/page/address.ts";
+import { formatFragment, parseFragment } from "../../../effects/replay/viewer/page/url_fragment.ts";
 
 Deno.test("a link holds the step's number in the timeline and in its node's run", () => {
   for (
