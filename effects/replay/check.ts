@@ -35,7 +35,7 @@ export interface Stepped {
   readonly host: HostView;
   /** The state before the step. */
   readonly before: Node;
-  /** The input. */
+  /** The message that the node received. */
   readonly message: Message;
   /** The state after the step. */
   readonly after: Node;

@@ -366,7 +366,7 @@ test("parseLine() accepts a mutated line unchanged, or returns a short error", a
   assert(refused > numRuns / 3, `only ${refused} of the changes were refused`);
 });
 
-// Bad input.
+// An invalid input and its expected error.
 
 interface BadInputCase {
   readonly what: string;
@@ -553,7 +553,7 @@ function applyAlteration(
   return undefined;
 }
 
-/** Whether there is something at `path`. */
+/** Whether a field exists at `path`. */
 function has(value: unknown, [name, ...rest]: readonly string[]): boolean {
   if (name === undefined) return true;
   if (typeof value !== "object" || value === null) return false;
@@ -562,7 +562,7 @@ function has(value: unknown, [name, ...rest]: readonly string[]): boolean {
   return key !== undefined && members.has(key) && has(members.get(key), rest);
 }
 
-/** `value` with another value at `path`; undefined if the path leads nowhere. */
+/** A copy of `value` with the field at `path` changed; undefined if there is no such field. */
 function alter(value: unknown, path: readonly string[], change: (value: unknown) => unknown): unknown {
   if (typeof value !== "object" || value === null) return undefined;
   const entries: (readonly [string, unknown])[] = Object.entries(value);

@@ -1,5 +1,5 @@
 /**
- * The run that the demonstration shows: three nodes elect a leader, replicate, lose their leader, and recover.
+ * The demo run: three nodes elect a leader, replicate, lose their leader, and recover.
  *
  * @module
  */

@@ -23,7 +23,10 @@ import { type Progress, withProgress } from "../terminal/progress.ts";
 import { readTimeline } from "./open_nodes.ts";
 import { countingReducer, type LoadedRecording, readRuns } from "./runs.ts";
 
-/** The first difference of a node. A run is identified by its first segment, or by name in an etcd recording. */
+/**
+ * The first difference in a node's recordings. A run is identified by its first segment, or by name in an etcd
+ * recording.
+ */
 export interface NodeDifference<Name extends number | string = number> {
   readonly node: NodeId;
   readonly run: Name;
@@ -58,7 +61,7 @@ export interface ReducerVersion {
   readonly step: Reducer;
 }
 
-/** One of two sides that are compared. */
+/** One side of a comparison: a path and its recordings. */
 export interface Side {
   readonly path: string;
   readonly recordings: readonly OpenRecording[];

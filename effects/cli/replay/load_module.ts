@@ -1,5 +1,5 @@
 /**
- * Modules that are named on the command line.
+ * Loads the modules given on the command line.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import type { Reducer } from "../../replay/run/run.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 
-/** What a module exports, by name. */
+/** A module's exports, by name. */
 export type ModuleExports = Readonly<Record<string, unknown>>;
 
 /** Whether an argument is a URL or package name. A one-letter scheme is a Windows drive. */

@@ -1,5 +1,5 @@
 /**
- * Files and folders that commands write.
+ * Creates the output files and directories of commands.
  *
  * @module
  */

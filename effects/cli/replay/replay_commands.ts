@@ -158,7 +158,7 @@ export const demoCommand = command({
   load: async () => (await import("./demo.ts")).demo,
 });
 
-/** In the order of `--help`. */
+/** All replay commands, in the order that `--help` lists them. */
 export const replayCommands: readonly AnyCommand[] = [
   conformCommand,
   replayCommand,

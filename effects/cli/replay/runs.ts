@@ -20,7 +20,7 @@ import { withProgress } from "../terminal/progress.ts";
 import { ReplayDiverged } from "./failures.ts";
 import { UnfinishedRuns } from "./unfinished.ts";
 
-/** A recording and the runs in it. */
+/** A recording with its runs loaded into memory. */
 export interface LoadedRecording {
   readonly name: string;
   readonly runs: readonly Run[];

@@ -14,7 +14,7 @@ export function formatTable(rows: readonly Row[]): readonly string[] {
   return ["", ...rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`)];
 }
 
-/** A row for each reason, the most frequent first. */
+/** One row per reason, most frequent first. */
 export function reasonRows(title: string, counts: ReadonlyMap<string, number>): readonly Row[] {
   const sorted = [...counts].sort(([, a], [, b]) => b - a);
   return sorted.map(([reason, count], i) => [i === 0 ? title : "", `${inWords(reason)}: ${formatNumber(count)}`]);

@@ -50,7 +50,7 @@ export interface InitialDisk {
 export interface Packet {
   /** Identifies the packet within its run. */
   readonly id: number;
-  /** The message. */
+  /** The peer message that the packet carries. */
   readonly message: PeerMessage;
   /** The tick at which it was sent. */
   readonly sentAt: number;

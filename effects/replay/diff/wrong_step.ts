@@ -34,7 +34,7 @@ import { describeEffect, describeMessage } from "../timeline/describe.ts";
 export interface WrongStep {
   /** The step's position and which hash differs. */
   readonly difference: ReplayDifference;
-  /** The state before the step, where it is known. */
+  /** The state before the step, if known. */
   readonly before: Node | null;
   /** The message that the node received; null if a keyframe differs. */
   readonly message: Message | null;

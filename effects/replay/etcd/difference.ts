@@ -20,7 +20,7 @@ export interface Difference {
 export class Differences {
   readonly list: Difference[] = [];
 
-  /** Notes a difference if `got` is not `expected`. */
+  /** Records a difference if `got` is not `expected`. */
   same(field: string, expected: unknown, got: unknown): void {
     if (expected !== got) this.add(field, expected, got);
   }
@@ -29,7 +29,7 @@ export class Differences {
     this.list.push({ field, expected, got, echo });
   }
 
-  /** Whether nothing differs. */
+  /** Whether no difference has been recorded. */
   get none(): boolean {
     return this.list.length === 0;
   }

@@ -67,14 +67,14 @@ export function matchesEntry(entry: Entry, recorded: RecordedEntry, cache: RunCa
     matchesProposal(entry, recorded, cache);
 }
 
-/** Whether `proposal` is the one that was recorded, the encoded size included. */
+/** Whether `proposal` equals the recorded one, including its encoded size. */
 export function matchesProposal(proposal: Proposal, recorded: RecordedEntry, cache: RunCache): boolean {
   const { type, data, size } = proposal;
   return type === entryType(recorded) && size === encodedSize(recorded, data.length) &&
     equalBytes(data, cache.bytes(recorded.data));
 }
 
-/** Whether both entries are the same in all respects. */
+/** Whether two entries are equal in every field. */
 export function sameEntry(a: Entry, b: Entry): boolean {
   return a === b ||
     (a.index === b.index && a.term === b.term && a.type === b.type && a.size === b.size && equalBytes(a.data, b.data));
@@ -96,38 +96,38 @@ export function toSnapshot(recorded: RecordedSnapshot, cache: RunCache): Snapsho
 /** The zero value for a MsgSnap without a snapshot. */
 export const NO_SNAPSHOT: Snapshot = { index: 0, term: 0, configuration: NO_MEMBERS, data: NO_BYTES };
 
-/** Whether `snapshot` is the one that was recorded. */
+/** Whether `snapshot` equals the recorded one. */
 export function matchesSnapshot(snapshot: Snapshot, recorded: RecordedSnapshot, cache: RunCache): boolean {
   return snapshot.index === recorded.index && snapshot.term === recorded.term &&
     sameConfiguration(snapshot.configuration, recorded.confState) &&
     equalBytes(snapshot.data, cache.bytes(recorded.data));
 }
 
-/** A snapshot as it would be recorded. */
+/** Converts a snapshot to the recorded form. */
 export function toRecordedSnapshot({ index, term, configuration, data }: Snapshot): RecordedSnapshot {
   const recorded = { index, term, confState: toRecordedConfig(configuration) };
   return data.length === 0 ? recorded : { ...recorded, data: toBase64(data) };
 }
 
-/** A configuration as it would be recorded. */
+/** Converts a configuration to the recorded form. */
 export function toRecordedConfig(configuration: ConfigurationIds): RecordedConfig {
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = configuration;
   return { voters, votersOutgoing, learners, learnersNext, autoLeave };
 }
 
-/** Whether both name the same members in the same order. */
+/** Whether two configurations list the same members in the same order. */
 export function sameConfiguration(a: ConfigurationIds, b: RecordedConfig): boolean {
   return a === b || (a.autoLeave === b.autoLeave && sameNumbers(a.voters, b.voters) &&
     sameNumbers(a.votersOutgoing, b.votersOutgoing) && sameNumbers(a.learners, b.learners) &&
     sameNumbers(a.learnersNext, b.learnersNext));
 }
 
-/** An id as it is recorded: 0 is none. */
+/** Converts an optional node ID to the recorded form, in which 0 means none. */
 export function toRecordedId(id: Option<NodeId>): number {
   return O.isSome(id) ? id.value : 0;
 }
 
-/** Whether both hold the same numbers in the same order. */
+/** Whether two lists hold the same numbers in the same order. */
 export function sameNumbers(a: readonly number[], b: readonly number[]): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;

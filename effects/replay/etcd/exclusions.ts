@@ -60,7 +60,7 @@ export interface Mismatch {
   readonly kind: RunKind;
   readonly line: TransitionLine;
   readonly before: Node;
-  /** The recorded state: after the transition, or before it where the library panicked. */
+  /** The recorded state after the transition, or before it if etcd panicked. */
   readonly expected: ExpectedState;
   readonly differences: readonly Difference[];
   readonly cache: RunCache;
@@ -104,13 +104,13 @@ function hasReadWithoutEntry(line: TransitionLine, { readOnly, pendingReadIndex 
   return requests.some(({ entries = [] }) => entries.length === 0);
 }
 
-/** Whether a request that only a host makes carries a term. */
+/** Whether a local request, which normally has no term, carries one. */
 function carriesTerm({ type, from, term = 0 }: RecordedMessage, { id }: Node): boolean {
   if (term === 0) return false;
   return type === "MsgProp" ? from === undefined || from === id : type === "MsgReadIndex" && from === undefined;
 }
 
-/** Whether the entries reported as applied are those that come next, as they are in the log. */
+/** Whether the entries reported as applied match the next unapplied entries in the log. */
 function isValidApplyReport({ entries = [] }: RecordedMessage, { log, applied }: Node, cache: RunCache): boolean {
   return entries.every((recorded, i) => {
     const entry = toEntry(recorded, cache);

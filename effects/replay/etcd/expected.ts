@@ -94,7 +94,7 @@ function applyProgressDelta(
   }
 }
 
-/** The index of the last entry, or of the position before the first. */
+/** The index of the last entry, or the snapshot index if the log is empty. */
 export function lastIndex(log: ExpectedLog): number {
   return log.snapshot.index + log.entries.length;
 }

@@ -52,7 +52,7 @@ function termOnlyMessage(to: NodeId, term: number): Message {
   return { type: "RequestVoteResponse", from: 0, to, term, granted: false };
 }
 
-/** Whether a message comes from the node's own host: those have no sender and no term. */
+/** Whether a message is a local request from the host, which has no sender and no term. */
 export function isHostMessage(message: Message): message is HostMessage {
   return !("from" in message);
 }

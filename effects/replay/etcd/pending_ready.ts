@@ -26,7 +26,7 @@ export class PendingReady {
   hardState: HardState | undefined;
   /** The snapshot to write, if there is one. */
   snapshot: Snapshot | undefined;
-  /** The hard state that the host has, if that is known. */
+  /** The last hard state that the host received, if known. */
   taken: HardState | undefined;
   /** The last index emitted in an `Apply`. */
   through: number;
@@ -169,7 +169,7 @@ function hardStateOf({ term, vote, commit }: Node): HardState {
   return { term, vote, commit };
 }
 
-/** A hard state as it is recorded. */
+/** Converts a hard state to the recorded form. */
 export function toRecordedHardState({ term, vote, commit }: HardState): RecordedHardState {
   return { term, vote: toRecordedId(vote), commit };
 }

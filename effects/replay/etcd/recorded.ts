@@ -16,7 +16,7 @@ export interface HeaderLine {
   readonly run: string;
   readonly kind: RunKind;
   readonly source: string;
-  /** The settings of the simulation; informative. */
+  /** The simulation's settings, for information only. */
   readonly parameters?: { readonly [name: string]: unknown };
 }
 
@@ -46,17 +46,17 @@ export interface LoadLine {
   readonly load: RecordedState;
   /** The inputs from which the node was constructed. Present only for a new node. */
   readonly init?: RecordedInit;
-  /** Present where the application collects the pending work in ready lines. */
+  /** Present if the application collects pending work through `Ready` lines. */
   readonly rawNode?: RecordedRawNode;
 }
 
-/** Something outside of the library has changed the state of a node. */
+/** A direct change to a node's state, made outside etcd's library, such as by a test. */
 export interface PokeLine {
   readonly node: string;
   readonly poke: RecordedDelta;
 }
 
-/** A read that is confirmed for the node itself. */
+/** A confirmed read that was requested on this node. */
 export interface RecordedRead {
   readonly index: number;
   readonly context?: string;
@@ -75,12 +75,12 @@ export interface RecordedOutcome {
   readonly panic?: string;
 }
 
-/** The node was given a message. */
+/** A call of `Step`: the node received a message. */
 export interface StepLine extends RecordedOutcome {
   readonly step: RecordedMessage;
 }
 
-/** The node was ticked. */
+/** A call of `Tick`. */
 export interface TickLine extends RecordedOutcome {
   readonly tick: true;
 }
@@ -90,7 +90,7 @@ export interface ConfLine extends RecordedOutcome {
   readonly conf: RecordedConfChange;
 }
 
-/** One call of one node. */
+/** One recorded call on one node. */
 export type TransitionLine = StepLine | TickLine | ConfLine;
 
 /** etcd's SoftState. */

@@ -48,7 +48,7 @@ export interface RecordedSnapshot {
   readonly data?: string;
 }
 
-/** The names of the messages that a node can be given. */
+/** The etcd message types that a node can receive. */
 export type RecordedMessageType = keyof typeof MESSAGE_TYPES;
 
 /** A sender or receiver: a node, or one of the local storage threads. */

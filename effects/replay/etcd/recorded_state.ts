@@ -51,14 +51,14 @@ export interface RecordedPendingRead {
   readonly request: RecordedMessage;
 }
 
-/** The reads of a leader. */
+/** A leader's pending ReadIndex requests. */
 export interface RecordedReadOnly {
   readonly confirmed: number;
   readonly pending: readonly RecordedPendingRead[];
   readonly acks: { readonly [id: string]: number };
 }
 
-/** A node's settings; `null` is no limit. */
+/** A node's options. Null means no limit. */
 export interface RecordedOptions {
   readonly electionTick: number;
   readonly heartbeatTick: number;
@@ -84,7 +84,7 @@ export interface RecordedFields {
   readonly isLearner: boolean;
   readonly commit: number;
   readonly applied: number;
-  /** The snapshot that storage would give to a peer; `null`: it has none at the moment. */
+  /** The snapshot that storage would provide for a peer, or null if none is available. */
   readonly snapshot: RecordedSnapshot | null;
   readonly config: RecordedConfig;
   readonly votes: { readonly [id: string]: boolean };

@@ -12,11 +12,11 @@ import type { RunKind } from "./recorded.ts";
 export interface Tally {
   /** All checked lines. */
   total: number;
-  /** Lines on which the reducer does what was recorded. */
+  /** Lines on which the reducer matches the recording. */
   agree: number;
-  /** Lines that a named rule leaves out. */
+  /** Lines that an exclusion rule covers. */
   excluded: number;
-  /** Lines on which the two differ. */
+  /** Lines on which the reducer and the recording differ. */
   disagree: number;
 }
 
@@ -62,13 +62,13 @@ export interface Summary {
 
 /** The results of a conformance check, updated in place for each line. */
 export interface Report {
-  /** Lines that show a transition. */
+  /** The tally of transition lines. */
   readonly transitions: Tally;
-  /** Lines that show a `Ready`. */
+  /** The tally of `Ready` lines. */
   readonly ready: Tally;
-  /** Load lines that show a start. */
+  /** The tally of load lines that start a node. */
   readonly init: Tally;
-  /** How many lines each rule left out. */
+  /** The number of excluded lines, by rule. */
   readonly exclusions: Map<RuleName, number>;
   /** Transition lines by the kind of their run. */
   readonly byKind: Map<RunKind, Tally>;

@@ -11,7 +11,7 @@ export class RunCache {
   readonly #bytes = new Map<string, Bytes>();
   readonly #contexts: string[] = [];
 
-  /** The bytes of `base64`; absent is empty. */
+  /** Decodes `base64`. An absent value yields no bytes. */
   bytes(base64: string | undefined): Bytes {
     if (base64 === undefined || base64 === "") return NO_BYTES;
     let bytes = this.#bytes.get(base64);
@@ -22,7 +22,7 @@ export class RunCache {
     return bytes;
   }
 
-  /** A new ticket, for a request with this `context`. */
+  /** Allocates a ticket for a request with this `context`. */
   ticket(context: string = ""): Ticket {
     return this.#contexts.push(context) - 1;
   }

@@ -19,30 +19,30 @@ import { type LineResult, TrackedNode } from "./tracked_node.ts";
 
 /** The recording of one node in a run. */
 export interface TranslatedRecording {
-  /** The file, and the node. */
+  /** The file name followed by the node. */
   readonly name: string;
-  /** The file holds the steps of all nodes in their order. */
+  /** Always true: the file lists the steps of all nodes in execution order. */
   readonly sequenced: true;
   /** Line numbers replace timestamps. */
   readonly timed: false;
-  /** Tests of the library have several nodes with one id. */
+  /** Some of etcd's tests create several nodes with the same ID. */
   readonly sharesId: true;
   records(): Iterable<readonly PlacedRecord[]>;
 }
 
-/** A run: the recordings of its nodes. */
+/** The per-node recordings of one run. */
 export interface TranslatedRun {
   readonly run: string;
-  /** One for each node, in the order in which they were loaded. */
+  /** One recording per node, in load order. */
   readonly recordings: readonly TranslatedRecording[];
 }
 
 /** A recorded state and the inputs that follow, up to the next state that was set directly. */
 interface RunPart {
-  /** Where the state is recorded. */
+  /** The file position of the recorded state. */
   readonly place: Place;
   readonly node: Node;
-  /** How many steps the node has taken before. */
+  /** The number of steps that precede this part in the node's run. */
   readonly before: number;
   readonly inputs: Input[];
 }
@@ -142,7 +142,7 @@ function translateStateChange(incarnation: Incarnation, line: PokeLine, place: P
   else for (const message of reports) addInput(incarnation, message, place);
 }
 
-/** From here on the node has the recorded state. */
+/** Replaces the node's state with the recorded one, starting a new part. */
 function setState(incarnation: Incarnation, place: Place): void {
   const { parts, subject: { node } } = incarnation;
   incarnation.node = E.isRight(node) ? node.right : null;
@@ -180,7 +180,7 @@ function lastLine({ parts }: Incarnation): number {
   return inputs.length === 0 ? place.at : inputs[inputs.length - 1].ms;
 }
 
-/** The records of `runs`, which begin at `places`. */
+/** Yields the records of `runs` with file positions. `places` holds the position at which each run starts. */
 function* withFilePositions(runs: readonly Run[], places: readonly Place[]): Generator<PlacedRecord> {
   let part = -1;
   for (const record of recordsOf(runs)) {

@@ -9,7 +9,7 @@ import { type EntryId, type Message, NO_BYTES, type Node, step } from "../../../
 import { findRefusal } from "./compare_outbox.ts";
 import type { RecordedDelta } from "./recorded_state.ts";
 
-/** The messages that lead from `before` to `after` by way of `change`; null if more than the storage has changed. */
+/** The host messages that apply `change` to get from `before` to `after`; null if anything besides storage changed. */
 export function storageReports(change: RecordedDelta, before: Node, after: Node): readonly Message[] | null {
   const { log: { snapshot: cut, ...entries } = {}, snapshot: _, ...others } = change;
   if (Object.keys({ ...entries, ...others }).length > 0) return null;

@@ -1,5 +1,5 @@
 /**
- * The node that a recorded state describes.
+ * Converts a recorded state to a reducer state.
  *
  * @module
  */
@@ -110,7 +110,7 @@ function toVotes(votes: { readonly [id: string]: boolean }): Votes {
   return Object.entries(votes).map(([from, granted]) => ({ from: Number(from), granted }));
 }
 
-/** The settings of a node; `null` is no limit. */
+/** Converts recorded options, in which null means no limit. */
 export function toOptions(recorded: RecordedOptions): Options {
   return {
     ...recorded,

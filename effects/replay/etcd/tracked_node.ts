@@ -42,11 +42,11 @@ export type StepFunction = (node: Node, message: Message) => Step;
 
 /** One node under comparison. */
 export class TrackedNode {
-  /** The effects of the last transition; none where there was no step. */
+  /** The effects of the last transition. Empty if it ran no step. */
   outbox: Outbox = NO_EFFECTS;
   /** The inputs of the last transition. Empty if they cannot be represented. */
   input: readonly Message[] = NO_INPUTS;
-  /** How many entries were recorded to have been committed in the last transition. */
+  /** The number of entries that the last transition committed, according to the recording. */
   committed = 0;
   readonly #kind: RunKind;
   readonly #cache: RunCache;
@@ -55,7 +55,7 @@ export class TrackedNode {
   readonly #expected: ExpectedState;
   /** The result of checking the node's start, if the load line has an `init`. */
   readonly init: LineResult | undefined;
-  /** The node that equals the recorded state, or why there is none; undefined until it is asked for. */
+  /** Caches the result of `node`. Undefined until first requested. */
   #node: Either<string, Node> | undefined;
   #pendingReady: PendingReady | undefined;
 
@@ -109,7 +109,7 @@ export class TrackedNode {
     return found.none ? AGREE : { type: "disagree", differences: found.list };
   }
 
-  /** The node that equals the recorded state, or why there is none. */
+  /** The reducer state that equals the recorded state, or the reason why it cannot be represented. */
   get node(): Either<string, Node> {
     return this.#current();
   }

@@ -22,7 +22,7 @@ export interface TranslateOptions {
 
 type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
 
-/** Whether the first line of a file says that it is a recording of etcd's library. */
+/** Whether the first line of a file is the header of an etcd-io/raft recording. */
 export function isEtcdHeader(text: string): boolean {
   const line = parseLine(text);
   return E.isRight(line) && "run" in line.right;
@@ -52,7 +52,7 @@ export async function translateRun(
   return found;
 }
 
-/** Every run of `file`, one after the other, whether the reducer agrees with them or not. */
+/** Yields every run of `file` in order, without verifying it against the reducer. */
 export async function* translateRuns(file: string, lines: LineBatches): AsyncGenerator<TranslatedRun> {
   const reading = new FileTranslator(file, false, () => true);
   for await (const some of lines) {
@@ -97,7 +97,7 @@ class FileTranslator {
     this.#isWanted = isWanted;
   }
 
-  /** Takes the next line; returns the run that ends before it. */
+  /** Processes the next line. Returns the previous run if this line starts a new one. */
   take(text: string): TranslatedRun | null {
     this.#line++;
     if (isBlank(text)) return null;
@@ -109,7 +109,7 @@ class FileTranslator {
     return null;
   }
 
-  /** There are no more lines; returns the last run. */
+  /** Call after the last line. Returns the last run. */
   finish(): TranslatedRun | null {
     const run = this.#run?.translated() ?? null;
     this.#run = null;

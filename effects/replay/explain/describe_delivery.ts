@@ -1,5 +1,5 @@
 /**
- * Why a message was not received.
+ * Describes why a message was not received.
  *
  * @module
  */

@@ -99,7 +99,7 @@ function hasTimestamps(timeline: Timeline, from: number, to: number): boolean {
   return a !== null && b !== null && a < b;
 }
 
-/** The last step before `before` in which `node` got a message that only the leader sends. */
+/** The last step before `before` in which `node` received a message that only a leader sends. */
 export function lastLeaderContact(timeline: Timeline, node: NodeId, leader: NodeId, before: number): number | null {
   const position = timeline.nodes.indexOf(node);
   const { message, node: nodes } = timeline.columns;

@@ -49,7 +49,7 @@ export type CampaignOutcome =
 /** One election or pre-vote round of one candidate. */
 export interface Campaign {
   readonly node: NodeId;
-  /** The term that the candidate wants to lead. */
+  /** The term that the candidate campaigns for. */
   readonly term: number;
   readonly preVote: boolean;
   /** The step in which the campaign started. */
@@ -83,9 +83,9 @@ export interface InferredLeader {
 
 /** All campaigns and leaders of a timeline. */
 export interface Elections {
-  /** In start order. */
+  /** The campaigns, in start order. */
   readonly campaigns: readonly Campaign[];
-  /** In election order. */
+  /** The leaderships, in election order. */
   readonly leaderships: readonly Leadership[];
   readonly inferred: readonly InferredLeader[];
   /** Whether every member has a recording, so that a term without a known leader had none. */

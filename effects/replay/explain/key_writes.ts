@@ -34,7 +34,7 @@ export interface KeyWrite {
   readonly failure: string | null;
 }
 
-/** The writes of a key. */
+/** The writes to a key. */
 export interface KeyWrites {
   /** The quoted key as stored in the log, or as typed if nothing writes it. */
   readonly key: string;
@@ -55,7 +55,7 @@ interface KeyMatch {
   readonly what: string;
 }
 
-/** How to find the writes of a key. */
+/** Options for finding the writes to a key. */
 export interface KeyOptions extends DescribeOptions {
   /** Match only keys of RaftKV commands, not words in other payloads. */
   readonly onlyKeys?: boolean;
@@ -176,7 +176,7 @@ function keyMatcher(
   };
 }
 
-/** Whether `word` is in `text`, and not only as a part of another word. */
+/** Whether `text` contains `word` as a whole word. */
 function hasWord(text: string, word: string): boolean {
   for (let at = text.indexOf(word); at >= 0; at = text.indexOf(word, at + 1)) {
     if (!WORD_PATTERN.test(text.charAt(at - 1)) && !WORD_PATTERN.test(text.charAt(at + word.length))) return true;

@@ -1,5 +1,5 @@
 /**
- * Why the leadership changed, term by term.
+ * Explains leadership changes, term by term.
  *
  * @module
  */
@@ -215,7 +215,7 @@ function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narra
   narrateCampaignOutcome(timeline, node, end, narrator);
 }
 
-/** Whether the node was a follower before, and not a candidate that tries again. */
+/** Whether the campaign was started by a follower, rather than retried by a candidate. */
 function isFirstCampaign(timeline: Timeline, step: number): boolean {
   return timeline.before(step).role === "follower";
 }
@@ -312,7 +312,7 @@ function narrateLeadership(timeline: Timeline, elections: Elections, leadership:
   narrator.say(1, `It leads until step ${step}${formatStepTime(timeline, step)}: ${how}.`, [step]);
 }
 
-/** How long there was no leader before `leadership`. */
+/** Reports how long the cluster had no leader before `leadership`. */
 function narrateLeaderlessTime(
   timeline: Timeline,
   { inferred, isComplete, leaderships }: Elections,

@@ -1,5 +1,5 @@
 /**
- * Times as people type them or paste them from a log: `00:46`, `00:46:18,147`, `2026-12-18T00:46Z`, `18/Dec/2026:01:46:18 +0100`,
+ * Parses times that users type or paste from a log: `00:46`, `00:46:18,147`, `2026-12-18T00:46Z`, `18/Dec/2026:01:46:18 +0100`,
  * milliseconds since 1970. Without an offset they are UTC, as in the logs of the nodes.
  *
  * @module
@@ -37,7 +37,7 @@ const TIME_PATTERN = new RegExp(
 /** Seconds or milliseconds since 1970, from 2001 on. */
 const EPOCH_PATTERN = /(?<![\d.])(\d{10})(?:\.(\d{1,9})|(\d{3}))?(?![\d.])/g;
 
-/** The times in a text, those with a date first. */
+/** Parses all times in a text. Times with a date come first. */
 export function parseTimes(text: string): readonly ParsedTime[] {
   const times: ParsedTime[] = [];
   for (const match of text.matchAll(TIME_PATTERN)) {

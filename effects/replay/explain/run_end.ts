@@ -1,5 +1,5 @@
 /**
- * How a run of a node ended.
+ * Describes how a node's run ended.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /**
- * What a step did, and why.
+ * Explains what a step did, and why.
  *
  * @module
  */

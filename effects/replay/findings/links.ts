@@ -13,9 +13,9 @@ import type { SentMessages, TimelineColumns } from "../timeline/timeline.ts";
 export interface Link {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** When each was sent. */
+  /** The send time of each message. */
   readonly sent: readonly number[];
-  /** When each arrived; NaN if it never did. */
+  /** The arrival time of each message; NaN if it never arrived. */
   readonly received: readonly number[];
   /** The sorted arrival times of all messages, including those that waited for an fsync. */
   readonly heard: readonly number[];

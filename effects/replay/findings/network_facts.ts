@@ -66,7 +66,7 @@ export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
   }
 }
 
-/** When a node ran, was not paused, and had had time to reconnect after a restart. */
+/** The periods in which a node was running, not paused, and past the reconnection delay after a restart. */
 function responsiveSpans({ span, timeoutMs, uptimes }: RecordedCluster, node: NodeId): readonly Span[] {
   return (uptimes.get(node) ?? []).flatMap(({ from, stalls, to }) =>
     subtract(

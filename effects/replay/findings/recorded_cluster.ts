@@ -44,7 +44,7 @@ export const SHUTDOWN_MS = 3_000;
 export const LEADER: number = ROLE_NAMES.code("leader");
 const TICK = MESSAGE_TYPES.code("Tick");
 const TIMEOUT_NOW = MESSAGE_TYPES.code("TimeoutNow");
-/** Closer ticks are a burst that makes up for missed ones. */
+/** Ticks that are closer together than this are a burst that catches up on missed ticks. */
 const MIN_TICK_MS = 5;
 
 export function indexCluster(timeline: Timeline): RecordedCluster {

@@ -58,7 +58,7 @@ export class ForkSimulation {
     return this.#steps.length >= this.#limit;
   }
 
-  /** Gives a node a message that was not recorded. */
+  /** Delivers a message that is not in the recording. */
   insert(node: NodeId, message: Message): void {
     this.#diverge(node, this.#now);
     this.#step(node, message, "changed", null);

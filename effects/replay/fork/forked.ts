@@ -1,5 +1,5 @@
 /**
- * The edits, the options and the result of the fork of a cluster.
+ * The types for forking a cluster: edits, options and result.
  *
  * @module
  */

@@ -20,7 +20,7 @@ import { encode, writeMessage } from "../../runtime/wire/mod.ts";
 import { differencesOf } from "../diff/difference.ts";
 import type { Reducer } from "../run/run.ts";
 
-/** A message of an outbox, for a peer or for the node itself. */
+/** An outgoing message, addressed to a peer or to the node itself. */
 export interface SentMessage {
   readonly message: PeerMessage | Persisted;
   /** The write that must be durable first; null if the message is sent immediately. */
@@ -35,7 +35,7 @@ export interface TakenStep {
   readonly sent: readonly SentMessage[];
 }
 
-/** A node with its host. */
+/** A node together with its simulated disk and state machine. */
 export class ForkedNode {
   readonly #reducer: Reducer;
   #host: Host;

@@ -21,7 +21,7 @@ interface RecordedSend {
 /** The number of steps before the fork from which message delays are sampled. */
 const DELAY_SAMPLE_STEPS = 2_000;
 
-/** How the messages of a timeline were delivered, from the step of a fork on. */
+/** The recorded message deliveries after the fork point. */
 export class RecordedNetwork {
   readonly #timeline: Timeline;
   readonly #at: number;

@@ -17,7 +17,7 @@ export interface Commits {
 
 /** A committed entry. */
 export interface Committed {
-  /** The entry. */
+  /** The log entry that was committed. */
   readonly entry: Entry;
   /** The term of the first node seen to commit it: the leader, unless the commit was read from disk at startup. */
   readonly term: number;

@@ -115,7 +115,7 @@ export function assertDurableCommit(
   violated(DISK_INVARIANTS.commits, `${what}, which is not on the disks of a majority of ${missing}`);
 }
 
-/** The disk of a node; undefined if there is no such node. */
+/** Returns a node's disk, or undefined for an unknown node. */
 export type DiskLookup = (id: NodeId) => DurableState | undefined;
 
 /** Describes the voter set in which no majority satisfies the predicate, or returns null. */

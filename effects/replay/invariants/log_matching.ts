@@ -8,7 +8,7 @@ import type { Log } from "../../../core/log.ts";
 import { type Check, violated } from "../check.ts";
 import { describeEntry, isSameEntry } from "./entries.ts";
 
-/** An entry that was once in a log. */
+/** An entry that was observed in some node's log. */
 interface SeenEntry {
   readonly entry: Entry;
   /** The term of the entry before it. */

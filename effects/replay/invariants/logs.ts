@@ -25,7 +25,7 @@ export function firstReplaced(before: Log, after: Log): number {
   return 0;
 }
 
-/** Whether `after` has everything that `before` has, in its log or in the snapshot before it. */
+/** Whether every entry of `before` is still in `after` or covered by its snapshot. */
 export function isAppendOnly(before: Log, after: Log): boolean {
   return after.last.index >= before.last.index && firstReplaced(before, after) === 0;
 }

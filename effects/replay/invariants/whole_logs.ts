@@ -32,7 +32,7 @@ export function assertLogsMatch(id: NodeId, log: Log, otherId: NodeId, other: Lo
   violated(WHOLE_LOGS_MATCH, `the logs of nodes ${id} and ${otherId} match at a later index, but have ${entries}`);
 }
 
-/** A log changes only where it reports that it was written. */
+/** A log changes only at the indexes that it reports as written. */
 export function logWritesAreReported(): Check {
   const name = "A log says what was written";
   return {

@@ -1,5 +1,5 @@
 /**
- * Folds a message log: every message through the reducer, node by node.
+ * Runs every message of a log through its receiver's reducer.
  *
  * @module
  */

@@ -45,9 +45,9 @@ const WIDE_NUMBER_TAG = 0x9e3779b9 | 0;
  * ```
  */
 export class Hasher {
-  /** The upper lane, before the last mixing. */
+  /** The upper lane, before the final mixing. */
   #a = HIGH_SEED;
-  /** The lower lane. */
+  /** The lower lane, before the final mixing. */
   #b = LOW_SEED;
 
   /** Returns to the initial state. */
@@ -98,7 +98,7 @@ export class Hasher {
     this.word(rest);
   }
 
-  /** The hash of everything so far; more may follow. */
+  /** The hash of the values added so far. More values can still be added. */
   hash(): Hash {
     return { high: avalanche(this.#a ^ Math.imul(this.#b, 0x2c1b3c6d)) >>> 0, low: avalanche(this.#b) >>> 0 };
   }
@@ -162,7 +162,7 @@ export function hexadecimal({ high, low }: Hash): string {
   return hex32(high) + hex32(low);
 }
 
-/** 32 bits in eight hexadecimal digits. */
+/** Formats 32 bits as eight hexadecimal digits. */
 export function hex32(word: number): string {
   return word.toString(16).padStart(8, "0");
 }

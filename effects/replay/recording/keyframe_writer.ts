@@ -1,5 +1,5 @@
 /**
- * Writes keyframes: a state at once, and then its log, a slice at a time.
+ * Writes keyframes: the state immediately, then its log in slices.
  *
  * @module
  */
@@ -39,7 +39,7 @@ export class KeyframeWriter {
     return this.#slices !== null;
   }
 
-  /** How many bytes the keyframe takes. */
+  /** The size of the keyframe in bytes. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -33,7 +33,7 @@ export async function* readJsonLines(
   reading.end();
 }
 
-/** The state of a reader between two lines. */
+/** A stateful reader that consumes one line at a time. */
 class RecordReader {
   readonly #continuity = new Continuity();
   #line = 0;

@@ -55,7 +55,7 @@ export async function* readRecording(
   if (rest.length > 0) yield rest;
 }
 
-/** The state of a reader between two chunks. */
+/** A stateful reader that consumes one chunk at a time. */
 class RecordReader {
   readonly #continuity = new Continuity();
   #decoder = new SegmentDecoder("");

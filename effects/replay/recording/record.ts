@@ -104,7 +104,7 @@ export interface GapRecord {
 export interface EndRecord {
   /** The record type. */
   readonly type: "End";
-  /** How many steps the run had. */
+  /** The number of steps in the run. */
   readonly before: number;
   /** The error that stopped the node, if any. Since format 1.2. */
   readonly why?: string | undefined;
@@ -114,7 +114,7 @@ export interface EndRecord {
 export interface CutRecord {
   /** The record type. */
   readonly type: "Cut";
-  /** How many steps of the run were read. */
+  /** The number of the run's steps that were read. */
   readonly before: number;
   /** The size of the torn record at the end of the file. */
   readonly bytes: number;
@@ -130,7 +130,7 @@ export type RecordingRecord = WrittenRecord | CutRecord;
 
 /** A record with its file position. */
 export interface PlacedRecord {
-  /** The record. */
+  /** The decoded record. */
   readonly record: RecordingRecord;
   /** The file and offset or line. */
   readonly place: Place;

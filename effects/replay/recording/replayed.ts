@@ -61,7 +61,7 @@ export interface Difference {
   readonly step: number;
   /** The type of the step's input; null if a keyframe differs. */
   readonly message: MessageType | null;
-  /** What differs. */
+  /** The part of the outcome that differs. */
   readonly what: "outbox" | "state" | "outbox and state" | "keyframe" | "error";
   /** A description of the divergence. */
   readonly details: string;
@@ -73,7 +73,7 @@ export interface Difference {
 export interface CutEnd {
   /** The number of the run's first segment; 0 if the file has no segment record. */
   readonly run: number;
-  /** How many steps of the run were read. */
+  /** The number of the run's steps that were read. */
   readonly steps: number;
   /** The size of the torn record at the end of the file. */
   readonly bytes: number;

@@ -44,7 +44,7 @@ export class Replayer {
   /** Whether the current run is still open. */
   #running = false;
   #checks = new StepChecks("full");
-  /** The state, once it is known. */
+  /** The replayed state, once a keyframe has provided it. */
   #node: Node | null = null;
   #keyframe: Keyframe | null = null;
   #keyframePlace: Place | null = null;

@@ -19,7 +19,7 @@ interface ClosedSegment {
   readonly bytes: number;
 }
 
-/** The folder of one recording. */
+/** The segment files in one recording's directory. */
 export class SegmentFiles {
   #closed: ClosedSegment[] = [];
   #next = 1;
@@ -132,7 +132,7 @@ export class SegmentFiles {
     }
   }
 
-  /** Closes everything and unlocks the folder. */
+  /** Closes the current segment and unlocks the directory. */
   close(): void {
     this.end();
     this.#unlock?.();

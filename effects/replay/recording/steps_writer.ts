@@ -13,7 +13,7 @@ import type { PayloadStripper } from "./payload.ts";
 import { beginSteps, endSteps } from "./record_codec.ts";
 import type { StepChecks } from "./step_checks.ts";
 
-/** No frame is open. */
+/** Marks that no frame is open. */
 const NO_FRAME = -1;
 
 /** Appends steps to an open frame at the end of the buffer. */

@@ -1,5 +1,5 @@
 /**
- * Where the messages that a node receives come from: its peers, the node itself, or its host.
+ * Classifies a received message by origin: a peer, the node itself, or its host.
  *
  * @module
  */

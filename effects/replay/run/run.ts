@@ -59,7 +59,7 @@ export function stateAfter(run: Run, number: number, reducer: Reducer = coreStep
   return node;
 }
 
-/** Puts the runs of a recording together, record by record. */
+/** Assembles the runs of a recording from its records. */
 export class RunCollector {
   readonly #runs: Run[] = [];
   #segment: SegmentRecord | null = null;

@@ -82,7 +82,7 @@ export function* play(script: Script, reducer: Reducer = coreStep): Generator<Sc
   }
 }
 
-/** The nodes of a script, and which messages they can receive. */
+/** Runs a script's nodes and tracks which messages are deliverable. */
 class ScriptPlayer {
   readonly #machines = new Map<NodeId, ForkedNode>();
   readonly #numbers = new Map<NodeId, number>();

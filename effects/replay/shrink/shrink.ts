@@ -21,7 +21,7 @@ export interface CheckedStep {
   readonly number: number;
   /** The state before the step. */
   readonly before: Node;
-  /** The input. */
+  /** The message that the node received. */
   readonly message: Message;
   /** The state after the step. */
   readonly after: Node;

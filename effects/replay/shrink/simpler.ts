@@ -1,5 +1,5 @@
 /**
- * Simpler scripts: states and messages with smaller values.
+ * Generates simpler scripts, whose states and messages have smaller values.
  *
  * @module
  */
@@ -47,7 +47,7 @@ export function complexityOf(value: unknown): number {
   return sum;
 }
 
-/** The node as it would be in a new cluster of the same voters. */
+/** The node's state in a freshly bootstrapped cluster with the same voters. */
 function asFreshNode(node: Node): Node {
   const { id, options, configuration } = node;
   if (!isVoter(configuration, id)) return node;

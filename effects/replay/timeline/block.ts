@@ -81,7 +81,7 @@ export class BlockWriter {
   }
 }
 
-/** Replays a block as far as it is needed. */
+/** Replays a block lazily, up to the requested step. */
 export class BlockReplayer {
   readonly #reader: Reader;
   readonly #messages: Message[] = [];

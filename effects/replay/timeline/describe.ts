@@ -222,7 +222,7 @@ export function describeObjection(reason: { readonly type: string }): string {
   return members.length === 0 ? inWords(reason.type) : `${inWords(reason.type)} (${members.join(", ")})`;
 }
 
-/** A name in words: "ElectionTimeout" is "election timeout". */
+/** Converts a type name to words: "ElectionTimeout" becomes "election timeout". */
 export function inWords(name: string): string {
   return name.replace(/(?!^)([A-Z])/g, " $1").toLowerCase();
 }

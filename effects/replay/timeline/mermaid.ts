@@ -102,7 +102,7 @@ function drawEffects({ node, number, outbox }: TimelineStep): readonly string[] 
   });
 }
 
-/** Messages that are not received, or only after the last step that is drawn. */
+/** Draws the messages that are never received, or are received after the last drawn step. */
 function drawUnreceived(timeline: Timeline, { deliveries, node, number }: TimelineStep, to: number): readonly string[] {
   return deliveries.flatMap((delivery: Delivery): readonly string[] => {
     const { message, received } = delivery;

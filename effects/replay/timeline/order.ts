@@ -146,13 +146,13 @@ class TrackMerger {
   readonly #local: Int32Array<ArrayBuffer>;
   readonly #at: Float64Array<ArrayBuffer>;
   readonly #numbers: readonly Int32Array<ArrayBuffer>[];
-  /** For each track the position of its next step. */
+  /** The position of each track's next step. */
   readonly #heads: number[];
   #count = 0;
   readonly #tracks: readonly Track[];
   readonly #sends: SendIndex;
   readonly #times: readonly Float64Array[];
-  /** For each track the message that each step received. */
+  /** The message that each step received, by track. */
   readonly #messages: readonly Int32Array[];
 
   constructor(

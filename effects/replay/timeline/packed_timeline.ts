@@ -39,7 +39,7 @@ export interface TimelineParts {
   readonly step: (node: Node, message: Message) => Step;
 }
 
-/** A step and the block that it is in. */
+/** A step and the block that contains it. */
 interface LocatedStep {
   readonly block: BlockReplayer;
   /** The step's position in the block. */

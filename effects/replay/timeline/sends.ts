@@ -39,7 +39,7 @@ export class SendIndex {
   readonly #keys: number;
   readonly #byKey: KeyGroups;
   readonly #receipts: KeyGroups;
-  /** For each message the position of the step that sent it in its track. */
+  /** The track position of the step that sent each message. */
   readonly #locals: Int32Array<ArrayBuffer>;
 
   /** `keys` is the number of distinct messages. */

@@ -80,7 +80,7 @@ export type Fate = "received" | "late" | "lost" | "down" | "unknown";
 export interface Delivery {
   /** The message. A `Persisted` is listed only if delivered, because a later one can replace it. */
   readonly message: PeerMessage | Persisted;
-  /** The receiver. */
+  /** The ID of the receiving node. */
   readonly to: NodeId;
   /** The delivery outcome. */
   readonly fate: Fate;

@@ -76,21 +76,21 @@ export interface PackedTrack {
 export class Track {
   readonly blocks: Block[] = [];
   readonly runs: TrackRun[] = [];
-  /** For each step the key of the message that it received. */
+  /** The key of the message that each step received. */
   readonly receives: GrowableWords = growableWords();
   /** For each step, the peer that sent its message; 0 for local input. */
   readonly senders: GrowableWords = growableWords();
   /** The number of unapplied log entries after each step. */
   readonly unapplied: GrowableWords = growableWords();
-  /** For each step the tag of its message. */
+  /** The type tag of each step's message. */
   readonly tags: GrowableBytes = growableBytes();
-  /** For each step the role after it, from 0 to 3. */
+  /** The role after each step: 0 follower, 1 pre-candidate, 2 candidate, 3 leader. */
   readonly roles: GrowableBytes = growableBytes();
   /** For each step, a bit set of {@linkcode MARKS}. */
   readonly marks: GrowableBytes = growableBytes();
-  /** For each step the term after it. */
+  /** The term after each step. */
   readonly terms: GrowableNumbers = growableNumbers();
-  /** For each step the commit index after it. */
+  /** The commit index after each step. */
   readonly commits: GrowableNumbers = growableNumbers();
   /** The recorded time of each step. */
   readonly times: GrowableNumbers = growableNumbers();

@@ -50,7 +50,7 @@ export function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): Forke
   return { runs: all.map(({ begun, end, last }) => ({ ...begun, end, last })), positions };
 }
 
-/** How many steps of its run a node has taken up to step `at`. */
+/** The number of steps that a node has taken in its run, up to timeline step `at`. */
 function stepsUpTo(base: Timeline, run: TimelineRun, at: number): number {
   const { columns, nodes } = base;
   const lane = nodes.indexOf(run.node);

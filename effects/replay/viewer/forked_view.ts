@@ -22,7 +22,7 @@ import { forEachSent, marksOf } from "../timeline/track.ts";
 import { MESSAGE_TYPES } from "../../runtime/wire/message_table.ts";
 import { ROLE_NAMES } from "../../runtime/wire/names.ts";
 
-/** A step with a message: the start of a node is part of its next step. */
+/** A forked step that has a message. A restart is merged into the node's next step. */
 type AddedStep = ForkedStep & { readonly message: Message };
 
 /** The timeline of a fork. */
@@ -133,7 +133,7 @@ export class ForkedView implements Timeline {
     return { ...step, message, outbox, deliveries };
   }
 
-  /** The step that has sent the message of each new step; 0 if no node did. */
+  /** Finds the step that sent each new step's message; 0 if no node sent it. */
   #findCauses(): Int32Array {
     const causes = new Int32Array(this.#steps.length);
     const sent = new Map<string, string[]>();

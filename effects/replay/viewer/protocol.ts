@@ -10,7 +10,7 @@ import type { TimelineEvent } from "./events.ts";
 import type { StepDetails } from "./step_details.ts";
 import type { Diagnosis, LinkedSafetyReport } from "./diagnosis.ts";
 
-/** A recording that the server has. */
+/** A recording that the server provides. */
 export interface SourceInfo extends Omit<FoundRecording, "files"> {
   /** The URLs of its files, in order. */
   readonly segments: readonly string[];
@@ -58,7 +58,7 @@ export type Request =
 
 /** A period during which a node ran without interruption. */
 export interface RunSpan {
-  /** The position of the node among those of the branch. */
+  /** The node's index in the branch's node list. */
   readonly lane: number;
   /** The number of its first step. */
   readonly first: number;
@@ -67,7 +67,7 @@ export interface RunSpan {
   readonly end: RunEnd;
 }
 
-/** A timeline that can be shown. */
+/** The recorded timeline or a fork of it, as the page displays it. */
 export interface Branch extends Diagnosis {
   /** The branch number. 0 is the recorded timeline. */
   readonly branch: number;

@@ -19,15 +19,15 @@ import { describeConfiguration, describeEffect, describeMessage, describeReason 
 export interface StepDetails {
   /** The number of the step. */
   readonly number: number;
-  /** The node that took it. */
+  /** The node that took the step. */
   readonly node: NodeId;
   /** The number of the run. */
   readonly run: number;
   /** The step's number within its run. */
   readonly step: number;
-  /** Milliseconds, as in the timeline. */
+  /** The step's time in milliseconds, as in the timeline. */
   readonly at: number | null;
-  /** The input of the node. */
+  /** A description of the step's input. */
   readonly input: string;
   /** Descriptions of the message's first few entries. */
   readonly contents: readonly string[];
@@ -41,22 +41,22 @@ export interface StepDetails {
   readonly effects: readonly string[];
   /** The outcomes of the messages that the step sent. */
   readonly deliveries: readonly SentMessageView[];
-  /** Which entries of the logs are shown. */
+  /** The range of log indexes that is shown. */
   readonly window: LogWindow;
   /** Every node after the step. */
   readonly nodes: readonly NodeView[];
 }
 
-/** A message that was sent. */
+/** An outgoing message and its delivery outcome. */
 export interface SentMessageView {
   readonly what: string;
   readonly to: NodeId;
   readonly fate: Fate;
-  /** The step that received it. */
+  /** The step that received the message. */
   readonly received: number | null;
 }
 
-/** A node at an instant. */
+/** A node's state after a step, as the page displays it. */
 export interface NodeView {
   readonly id: NodeId;
   /** Whether the node is running. A stopped node shows its last state. */
@@ -69,9 +69,9 @@ export interface NodeView {
   readonly applied: number;
   /** The last durable index. */
   readonly stable: number;
-  /** The position before its first entry. */
+  /** The snapshot position, which precedes the first log entry. */
   readonly snapshot: { readonly index: number; readonly term: number };
-  /** The end of its log. */
+  /** The position of the last log entry. */
   readonly last: { readonly index: number; readonly term: number };
   /** The terms of the entries that are shown, from {@linkcode LogWindow.from} on; 0 where there is none. */
   readonly log: readonly number[];
@@ -97,7 +97,7 @@ export interface ProgressView {
   readonly state: Progress["state"];
 }
 
-/** Which entries of the logs are shown. */
+/** The range of log indexes that is shown. */
 export interface LogWindow {
   readonly from: number;
   readonly count: number;
@@ -114,7 +114,7 @@ export function logWindow(nodes: Iterable<Node>, max: number): LogWindow {
   return { from, count: Math.max(0, last - from + 1) };
 }
 
-/** The step `number` of `timeline`, with up to `entries` entries of each log. */
+/** Builds the details of step `number`, with up to `entries` entries of each log. */
 export function stepDetails(timeline: Timeline, number: number, entries: number): StepDetails {
   const states = timeline.state(number);
   const window = logWindow(states.values(), entries);

@@ -37,7 +37,7 @@ const FILES: ReadonlyMap<string, string> = new Map(
   ),
 );
 
-/** Runs `body` in a folder with the recordings of two stories, and two modules. */
+/** Runs `body` in a directory with the recordings of two scenarios, and two modules. */
 export async function inFolder(body: (folder: string) => Promise<void>): Promise<void> {
   const folder = await Deno.makeTempDir();
   try {
@@ -73,7 +73,7 @@ export function run(...args: readonly string[]): Promise<CommandResult> {
   return runWith({}, ...args);
 }
 
-/** Runs the CLI with some members of its output replaced. */
+/** Runs the CLI with some fields of its `Output` overridden. */
 export async function runWith(changed: Partial<Output>, ...args: readonly string[]): Promise<CommandResult> {
   const output = new CapturedOutput();
   const { err, out, terminal } = output;

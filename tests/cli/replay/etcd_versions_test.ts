@@ -1,4 +1,4 @@
-/** Recordings of etcd's library under another version of the reducer. */
+/** Running the replay commands on etcd-io/raft recordings, including with another reducer version. */
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { type Message, type Node, type Step, step } from "../../../core/mod.ts";
 import { judgeFile } from "../../../effects/replay/etcd/judge_file.ts";

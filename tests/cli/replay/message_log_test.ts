@@ -122,7 +122,7 @@ test("per-node logs are merged into one timeline", async () => {
   });
 });
 
-/** A run of etcd's library. */
+/** A run from an etcd-io/raft recording. */
 async function etcd(): Promise<string> {
   const file = await Deno.open(`${ROOT}/tests/recordings/examples.jsonl.gz`);
   const text = await new Response(file.readable.pipeThrough(new DecompressionStream("gzip"))).text();

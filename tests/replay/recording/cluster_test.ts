@@ -94,16 +94,16 @@ Deno.test("a buggy reducer is located at its first diverging step", async () => 
   assertEquals([differences[0].step, differences[0].what, differences[0].message], [wrong, "state", "RequestVote"]);
 });
 
-/** A run of a node, as it happened. */
+/** The actual steps of one run of a node. */
 interface Run {
   readonly node: Node;
   readonly outbox: Outbox;
   readonly steps: string[];
-  /** The process was killed: what was not written yet is lost. */
+  /** Whether the process was killed, which loses its unflushed steps. */
   lost: boolean;
 }
 
-/** What was recorded of one node, and what happened. */
+/** One node's recording and its actual steps. */
 interface Recorded {
   readonly disk: MemoryDisk;
   readonly runs: Run[];
@@ -129,7 +129,7 @@ async function recordedCluster(payloads: Payloads): Promise<ReadonlyMap<NodeId, 
     for (let i = 0; i < count; i++) right(await cluster.waitFor(leader.propose(1)));
   };
   await write(30);
-  // A follower is away for so long that it is sent a snapshot.
+  // A follower is down long enough to need a snapshot.
   const { id: away } = await cluster.follower();
   await cluster.stop(away);
   await write(60);
@@ -150,7 +150,7 @@ async function recordedCluster(payloads: Payloads): Promise<ReadonlyMap<NodeId, 
   await write(20);
   await start(killed);
   await cluster.clock.advance(3_000);
-  // A member leaves, and everybody is restarted.
+  // A member is removed, and all nodes restart.
   const leaves = [1, 2, 3].find((id) => id !== killed && id !== away) ?? 0;
   right(await cluster.waitFor((await cluster.leader()).changeMembers({ remove: [leaves] })));
   await write(10);

@@ -125,7 +125,7 @@ export interface SingleNodeWorkload {
   readonly first?: Node;
 }
 
-/** A node that is alone in its cluster and applies one command after the other. */
+/** A run of a single-node cluster that applies commands sequentially. */
 export function singleNodeRun(
   { commands, bytes = 20, compactEvery = Infinity, first = newNode() }: SingleNodeWorkload,
 ): NodeRun {

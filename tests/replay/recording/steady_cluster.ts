@@ -37,7 +37,7 @@ export interface SteadyWorkload {
   readonly recorder?: Partial<FileRecorderOptions>;
 }
 
-/** The recording of a node: its segments, each in pieces. */
+/** A node's recording, as the chunks of each segment. */
 export interface Recorded {
   readonly id: NodeId;
   readonly segments: readonly { readonly name: string; readonly chunks: readonly Bytes[] }[];
@@ -69,7 +69,7 @@ class ManualClock implements Clock {
     this.#callbacks.push(callback);
   }
 
-  /** Lets `ms` milliseconds pass. */
+  /** Advances the clock by `ms` milliseconds. */
   pass(ms: number): void {
     this.#now += ms;
     const callbacks = this.#callbacks;
@@ -78,7 +78,7 @@ class ManualClock implements Clock {
   }
 }
 
-/** A disk that keeps what is appended to each file, in pieces. */
+/** A disk that keeps the chunks appended to each file. */
 class ChunkDisk {
   readonly files = new Map<string, Bytes[]>();
   readonly disk: Disk;

@@ -271,7 +271,7 @@ test("an etcd recording cannot be combined with others, and its errors name file
   });
 });
 
-/** The names of the runs in a recording of etcd's library. */
+/** The names of the runs in an etcd-io/raft recording. */
 async function runNames(path: string): Promise<readonly string[]> {
   return (await decompressed(path)).split("\n").flatMap((line) => /^\{"run":"([^"]*)"/.exec(line)?.slice(1) ?? []);
 }

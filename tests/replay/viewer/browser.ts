@@ -62,7 +62,7 @@ export function inBrowser(
   return {
     name,
     ignore: PROGRAM === undefined,
-    // The browser is another process, which playwright looks after.
+    // The browser is a separate process that Playwright manages.
     sanitizeOps: false,
     sanitizeResources: false,
     async fn() {

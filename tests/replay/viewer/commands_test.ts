@@ -26,7 +26,7 @@ class HeardOutput extends CapturedOutput {
   };
 }
 
-/** The first address in a text. */
+/** The first URL in a text. */
 function urlIn(text: string): string {
   return /http:\/\/127\.0\.0\.1:\d+\//.exec(text)?.[0] ?? "";
 }
@@ -51,7 +51,7 @@ function demoed(given: Given<typeof demoCommand>, output: CapturedOutput, signal
   );
 }
 
-/** Runs a command that serves, asks the page that it names for its sources, and interrupts it. */
+/** Runs a command that starts the viewer, fetches its source list, and interrupts it. */
 async function served(
   run: (output: CapturedOutput, signal: AbortSignal) => Promise<number>,
 ): Promise<readonly [code: number, sources: number, output: CapturedOutput]> {

@@ -58,7 +58,7 @@ async function copyBeginnings(from: string, to: string): Promise<void> {
   }
 }
 
-/** Opens the page of the long recording at an address. */
+/** Opens the long recording's page at a URL fragment. */
 async function opened(
   page: Page,
   hash: (long: Long) => string,
@@ -72,7 +72,7 @@ async function opened(
   });
 }
 
-/** The address of a step, as the page writes it. */
+/** The URL fragment that the page writes for a step. */
 function addressOf(timeline: Timeline, number: number): string {
   const { node, run, step } = timeline.step(number);
   return `#step=${number}&at=${node}.${run}.${step}`;

@@ -75,7 +75,7 @@ async function record(steps: number, folder: string): Promise<{ readonly steps: 
   return { steps: taken, bytes };
 }
 
-/** Moves the scrubber over all steps, a bit in every frame. */
+/** Drags the scrubber across all steps, a little per frame. */
 async function scrub(page: Page): Promise<Pick<Measured, "frames" | "work" | "processor" | "settled">> {
   const session = await page.context().newCDPSession(page);
   await session.send("Performance.enable", { timeDomain: "threadTicks" });

@@ -12,12 +12,12 @@ function logs(page: Page): Locator {
   return page.getByRole("region", { name: "Logs, side by side" });
 }
 
-/** Where the region of the logs is scrolled to. */
+/** The scroll position of the log panel. */
 function scrolled(page: Page): Promise<number> {
   return logs(page).evaluate(({ scrollLeft }) => scrollLeft);
 }
 
-/** Whether something is within the region of the logs, right of the names of the nodes. */
+/** Whether an element is visible in the log panel, to the right of the node names. */
 async function isSeen(page: Page, what: Locator): Promise<boolean> {
   const [box, names, region] = [
     await what.boundingBox(),

@@ -1,4 +1,4 @@
-/** The viewer of a module that came over the network, as registries bring modules. */
+/** The viewer works when the package is imported over HTTP, as from a registry. */
 import { assertEquals } from "@std/assert";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { testsThatNeed } from "../../permissions.ts";

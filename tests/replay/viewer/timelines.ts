@@ -8,7 +8,7 @@ import { openTimeline } from "../../../effects/replay/timeline/open_timeline.ts"
 import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { right } from "../../either.ts";
 
-/** The run of the demonstration. */
+/** The timeline of the demo run. */
 export async function demoTimeline(): Promise<Timeline> {
   const folder = await Deno.makeTempDir();
   try {
@@ -24,7 +24,7 @@ export async function timelineAt(path: string, run?: string): Promise<Timeline> 
   return right(await openTimeline([path], run === undefined ? {} : { run }));
 }
 
-/** The number of the first step from `from` on for which `holds`. */
+/** The first step, starting at `from`, that satisfies `holds`. */
 export function firstStep(timeline: Timeline, holds: (number: number) => boolean, from = 1): number {
   for (let number = from; number <= timeline.length; number++) if (holds(number)) return number;
   throw new Error("There is no such step.");

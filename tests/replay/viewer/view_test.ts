@@ -1,4 +1,4 @@
-/** The axis, the visible range and the pieces of lanes. */
+/** The axis, the visible range and the role spans of lanes. */
 import { assert, assertEquals } from "@std/assert";
 import { type Axis, type AxisUnit, buildAxis, stepAt, stepPosition } from "../../../effects/replay/viewer/page/axis.ts";
 import { ABSENT, buildRoleSpans, roleAt } from "../../../effects/replay/viewer/page/role_spans.ts";
@@ -11,7 +11,7 @@ import {
   zoomView,
 } from "../../../effects/replay/viewer/page/view.ts";
 
-/** Steps of these lanes, roles and times. */
+/** Builds timeline columns from each step's lane, role and time. */
 function columnsOf(lanes: readonly number[], roles: readonly number[] = [], times: readonly number[] = []) {
   const none = new Float64Array(lanes.length);
   return {

@@ -1,5 +1,5 @@
 /**
- * The shapes of roles and marks, on a canvas.
+ * Draws role and marker shapes on a canvas.
  *
  * @module
  */

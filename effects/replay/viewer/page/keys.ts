@@ -8,7 +8,7 @@ import { axis, selected, view } from "./store.ts";
 import { goToEnd, goToStep, jumpToStep, nextEvent, nextStepOfNode, zoom, ZOOM_IN, ZOOM_OUT } from "./navigation.ts";
 import { fullView } from "./view.ts";
 
-/** Keys and what they do, for the help. */
+/** The keyboard shortcuts and their descriptions, for the help panel. */
 export const KEYS: readonly (readonly [keys: string, what: string])[] = [
   ["← →", "one step"],
   ["Shift ← →", "ten steps"],

@@ -1,5 +1,5 @@
 /**
- * The messages between nodes, as arrows from the step that sent to the step that received.
+ * Draws messages as arrows from the sending step to the receiving step.
  *
  * @module
  */

@@ -14,9 +14,9 @@ export interface Lanes {
   /** The nodes, from top to bottom. */
   readonly nodes: readonly number[];
   readonly columns: TimelineColumns;
-  /** How many steps there are. */
+  /** The number of steps. */
   readonly length: number;
-  /** The roles of the nodes. */
+  /** Each node's role over time. */
   readonly pieces: RoleSpans;
   readonly axis: Axis;
   readonly view: View;
@@ -56,7 +56,7 @@ export class LaneCanvas {
   readonly last: number;
   /** The y coordinate of each lane. */
   readonly y: readonly number[];
-  /** Pixels for each step, on the average. */
+  /** The average number of pixels per step. */
   readonly perStep: number;
   /** Pixels per axis unit. */
   readonly scale: number;

@@ -1,5 +1,5 @@
 /**
- * The lines of the nodes and their names.
+ * Draws each node's lane line and name.
  *
  * @module
  */
@@ -7,7 +7,7 @@ import { drawShape } from "./draw_shape.ts";
 import { ABSENT, spanIndexAt } from "./role_spans.ts";
 import { type LaneCanvas, MARGIN_LEFT } from "./lane_canvas.ts";
 
-// By role: follower, pre-candidate, candidate, leader, and a node that does not run.
+// Line thickness by role: follower, pre-candidate, candidate, leader, down.
 const THICKNESS = [3, 3, 4, 8, 1];
 const DASHES: readonly (readonly number[])[] = [[], [2, 3], [6, 3], [], [1, 5]];
 
@@ -74,7 +74,7 @@ function drawStall(canvas: LaneCanvas, lane: number, before: number, after: numb
   context.setLineDash([]);
 }
 
-/** The names of the nodes, with the shape of the role that they have at a step. */
+/** Draws each node's name and the symbol of its role at a step. */
 export function drawNames(canvas: LaneCanvas, selected: number): void {
   const { colours, context, lanes: { nodes }, y } = canvas;
   context.textBaseline = "middle";

@@ -64,7 +64,7 @@ function markerSpacer(
   };
 }
 
-/** New roles, and the terms of new leaders. */
+/** Draws a marker for each role change, and the term of each new leader. */
 function drawRoleChanges(canvas: LaneCanvas, roleChanges: readonly number[]): void {
   const { colours, context, lanes: { columns }, size: { width } } = canvas;
   let labelled = -Infinity;

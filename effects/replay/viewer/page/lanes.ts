@@ -32,7 +32,7 @@ export function drawLanes(
   context.restore();
 }
 
-/** The selected step, and the names of the nodes with the roles that they have there. */
+/** Draws the selected step, and each node's name and role at that step. */
 export function drawSelected(
   context: CanvasRenderingContext2D,
   lanes: Lanes,

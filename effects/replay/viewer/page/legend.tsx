@@ -1,5 +1,5 @@
 /**
- * What shapes, colours and lines mean.
+ * The legend of the lanes' shapes, colours and lines.
  *
  * @module
  */

@@ -6,9 +6,9 @@
 import { client } from "./client.ts";
 import { branch, branchIndex, length, selected, selectedDetails } from "./store.ts";
 
-/** Entries of each log that are shown. */
+/** The maximum number of entries shown per log. */
 const MAX_SHOWN_ENTRIES = 28;
-/** Milliseconds between two updates of the text: while the user scrubs, smooth lanes matter more. */
+/** The minimum interval between updates of the details panel, which keeps the lanes smooth during scrubbing. */
 const THROTTLE_MS = 80;
 
 /** The step to request next, if any. */

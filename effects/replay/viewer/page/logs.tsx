@@ -45,7 +45,7 @@ export function Logs(): JSX.Element | null {
   );
 }
 
-/** The last column that the step has changed, counted from 1; null if it changed none. */
+/** The last column that the step changed, from 1; null if it changed none. */
 function columnToShow({ nodes, window }: StepDetails): number | null {
   const marked = nodes.flatMap(({ marked }) => marked);
   return marked.length === 0 ? null : Math.max(...marked) - window.from + 1;

@@ -23,7 +23,7 @@ import {
 } from "./store.ts";
 import { centredView, clampView, paddedView, viewIncluding, zoomView } from "./view.ts";
 
-/** Selects a step, and shows it. */
+/** Selects a step and scrolls it into view. */
 export function goToStep(number: number): void {
   const at = Math.min(Math.max(Math.round(number), 0), length.value);
   batch(() => {
@@ -34,7 +34,7 @@ export function goToStep(number: number): void {
   });
 }
 
-/** Selects a step, and shows it in the middle. */
+/** Selects a step and centres the view on it. */
 export function jumpToStep(number: number): void {
   batch(() => {
     goToStep(number);

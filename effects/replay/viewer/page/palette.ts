@@ -22,7 +22,7 @@ export interface Palette {
   readonly bad: string;
   readonly late: string;
   readonly commit: string;
-  /** The selection. */
+  /** The selected step and its messages. */
   readonly mark: string;
   /** Findings. */
   readonly found: string;

@@ -1,12 +1,12 @@
 /**
- * The shape of a role, as in the lanes.
+ * The icon for a role, matching its shape in the lanes.
  *
  * @module
  */
 import type { JSX } from "preact";
 import type { NodeView } from "../step_details.ts";
 
-/** A role, or none because the node does not run. */
+/** A role, or the marker for a node that is down. */
 export type DisplayedRole = NodeView["role"] | "down";
 
 const SHAPES: Readonly<Record<DisplayedRole, readonly [path: string, name: string]>> = {
@@ -29,7 +29,7 @@ export function RoleIcon({ role, named = false }: { role: DisplayedRole; named?:
   );
 }
 
-/** The role of a node as it is shown. */
+/** The role to display for a node, which may be down. */
 export function displayedRole({ role, running }: NodeView): DisplayedRole {
   return running ? role : "down";
 }

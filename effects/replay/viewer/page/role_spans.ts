@@ -1,16 +1,16 @@
 /**
- * Splits each node's lane into pieces of constant role, and finds the periods in which it stalled.
+ * Splits each node's lane into spans of constant role, and finds the periods in which it stalled.
  *
  * @module
  */
 import { lastUpTo } from "../../timeline/binary_search.ts";
 import type { Branch } from "../protocol.ts";
 
-/** The pieces of all lines. */
+/** The role spans and stalls of all lanes. */
 export interface RoleSpans {
-  /** For each node, the steps with which its pieces begin, in ascending order. */
+  /** For each node, the first step of each span, in ascending order. */
   readonly starts: readonly (readonly number[])[];
-  /** For each node, the roles of its pieces. */
+  /** For each node, the role in each span. */
   readonly roles: readonly (readonly number[])[];
   /** For each node, the steps just before and after each stall. */
   readonly silences: readonly (readonly (readonly [before: number, after: number])[])[];
@@ -22,7 +22,9 @@ export const ABSENT = 4;
 /** A longer interval without any step, even a tick, counts as a stall. */
 const STALL_MS = 1_000;
 
-/** The pieces of a timeline. Nodes are followers before their first step, unless they began to run later than others. */
+/**
+ * Computes the role spans. A node counts as a follower before its first step, unless it started later than the others.
+ */
 export function buildRoleSpans(
   { columns, length, nodes, runs }: Pick<Branch, "columns" | "length" | "nodes" | "runs">,
 ): RoleSpans {
@@ -63,7 +65,7 @@ export function roleAt({ roles, starts }: RoleSpans, lane: number, number: numbe
   return roles[lane][isLast ? piece - 1 : piece];
 }
 
-/** The index of the piece that contains a step. */
+/** The index of the span that contains a step. */
 export function spanIndexAt(starts: readonly number[], number: number): number {
   return lastUpTo(starts.length, (i) => starts[i], number);
 }

@@ -71,7 +71,7 @@ function Lines({ title, lines, none }: { title: string; lines: readonly string[]
   );
 }
 
-/** Why a message was not received. */
+/** The label for each reason why a message was not received. */
 const UNDELIVERED_LABELS: Readonly<Partial<Record<Fate, string>>> = {
   down: "the receiver was down",
   unknown: "outcome unknown",

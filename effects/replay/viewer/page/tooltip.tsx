@@ -27,7 +27,7 @@ const MARK_LABELS: readonly (readonly [mark: number, word: string])[] = [
   [MARKS.lost, "something it sent was lost"],
 ];
 
-/** The hint for a step; null for none. */
+/** The tooltip for a step, or null if there is no step. */
 export function tooltipAt(branch: Branch | null, number: number, event: PointerEvent, width: number): Tooltip | null {
   if (branch === null || number === 0) return null;
   const { columns, nodes } = branch;

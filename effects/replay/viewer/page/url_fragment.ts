@@ -8,7 +8,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 
 /** A parsed link to a step. */
 export interface StepFragment {
-  /** The number in the timeline. */
+  /** The step's number in the timeline. */
   readonly step: number;
   /** The step's position in its node's recording, if given. */
   readonly at: { readonly node: NodeId; readonly run: number; readonly step: number } | null;

@@ -35,7 +35,7 @@ export function panView(view: View, by: number, axis: Axis): View {
   return clampView({ from: view.from + by, to: view.to + by }, axis);
 }
 
-/** The view that shows a step: this one if it does, otherwise one with the step in the middle. */
+/** Returns the view unchanged if the step is visible, and otherwise centres it on the step. */
 export function viewIncluding(view: View, number: number, axis: Axis): View {
   const place = stepPosition(axis, number);
   const margin = (view.to - view.from) / 40;

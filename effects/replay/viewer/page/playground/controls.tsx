@@ -29,7 +29,7 @@ import {
 /** The command to propose. If it is empty, a numbered one is used. */
 const command = signal("");
 
-/** The shortcuts, for the help. */
+/** The keyboard shortcuts and their descriptions, for the help panel. */
 export const KEYS: readonly (readonly [keys: string, description: string])[] = [
   ["Space", "play or pause"],
   ["← →", "previous or next event"],
