@@ -36,7 +36,7 @@ const EXAMPLES = `${RECORDINGS}examples.jsonl.gz`;
 const RANDOM = `${RECORDINGS}random/random-03.jsonl.gz`;
 const FUZZ = `${RECORDINGS}fuzz/fuzz-02.jsonl.gz`;
 
-longTest("the shipped recordings agree, and the totals say so", async () => {
+longTest("the reducer agrees with the shipped recordings, and the totals are reported", async () => {
   const output = new CapturedOutput();
   assertEquals(await conformCommand.run({ files: await shippedRecordings() }, output), 0, output.lines.join("\n"));
   const [total, ready, init] = output.lines.slice(-3);
@@ -45,7 +45,7 @@ longTest("the shipped recordings agree, and the totals say so", async () => {
   assertMatch(init, /^INIT: \d+, \d+ agree, 0 excluded, 0 disagree$/);
 });
 
-test("replay recognizes a recording and sums it up", async () => {
+test("replay detects an etcd recording and prints a summary", async () => {
   const output = new CapturedOutput();
   assertEquals(await replayCommand.run({ files: [EXAMPLES] }, output), 0);
   const text = output.lines.join("\n");
@@ -55,7 +55,7 @@ test("replay recognizes a recording and sums it up", async () => {
   }
 });
 
-test("--json writes one object with everything in it", async () => {
+test("--json prints the whole report as one object", async () => {
   const output = new CapturedOutput();
   assertEquals(await main(["conform", "--json", EXAMPLES], output), 0);
   assertEquals(output.lines.length, 1);
@@ -89,7 +89,7 @@ const hasTwo = (line: Line): boolean => "send" in line && list(line.send).length
 const ALTERATIONS: readonly Alteration[] = [
   { what: "a term", path: ["set", "term"], change: more, field: /^(term|Persist)/ },
   { what: "a commit", path: ["set", "commit"], change: more, field: /^(commit|Persist)/ },
-  { what: "a commit that is not there", path: ["set", "commit"], change: without, field: /^(commit|Persist)/ },
+  { what: "a missing commit index", path: ["set", "commit"], change: without, field: /^(commit|Persist)/ },
   { what: "a vote", path: ["set", "vote"], change: more, field: /^vote/ },
   { what: "a leader", path: ["set", "lead"], change: more, field: /^lead/ },
   { what: "a role", path: ["set", "role"], change: () => "preCandidate", field: /^role/ },
@@ -102,8 +102,8 @@ const ALTERATIONS: readonly Alteration[] = [
     field: /^heartbeatElapsed/,
     file: RANDOM,
   },
-  { what: "an answer in a campaign", path: ["set", "votes", "*"], change: not, field: /^votes/ },
-  { what: "a lost answer in a campaign", path: ["set", "votes", "*"], change: without, field: /^votes/ },
+  { what: "a vote response", path: ["set", "votes", "*"], change: not, field: /^votes/ },
+  { what: "a missing vote response", path: ["set", "votes", "*"], change: without, field: /^votes/ },
   {
     what: "the order of messages",
     path: ["send"],
@@ -112,12 +112,12 @@ const ALTERATIONS: readonly Alteration[] = [
     where: hasTwo,
   },
   { what: "a missing message", path: ["send"], change: (v) => list(v).slice(1), field: /^send\[/ },
-  { what: "a doubled message", path: ["send"], change: (v) => [...list(v), list(v)[0]], field: /^send\[/ },
+  { what: "a duplicated message", path: ["send"], change: (v) => [...list(v), list(v)[0]], field: /^send\[/ },
   { what: "no messages", path: ["send"], change: without, field: /^send\[/ },
   { what: "a receiver", path: ["send", "0", "to"], change: more, field: /^send\[0/ },
   { what: "a sender", path: ["send", "0", "from"], change: more, field: /^send\[0/ },
   { what: "the type of a message", path: ["send", "0", "type"], change: () => "MsgBeat", field: /^send\[0/ },
-  { what: "a member too many", path: ["send", "0", "vote"], change: () => 1, field: /^send\[0/, add: true },
+  { what: "an extra message field", path: ["send", "0", "vote"], change: () => 1, field: /^send\[0/, add: true },
   { what: "the entries of a message", path: ["send", "*", "entries"], change: without, field: /^send\[/ },
   { what: "the data of an entry", path: ["send", "*", "entries", "0", "data"], change: () => "AAAA", field: /^send\[/ },
   {
@@ -132,7 +132,7 @@ const ALTERATIONS: readonly Alteration[] = [
   { what: "a refusal", path: ["after", "0", "reject"], change: without, field: /^after\[0/, file: RANDOM },
   { what: "a hint", path: ["after", "0", "rejectHint"], change: more, field: /^after\[0/, file: RANDOM },
   { what: "a progress", path: ["set", "progress", "*", "match"], change: more, field: /^progress/, where: leads },
-  { what: "what is sent next", path: ["set", "progress", "*", "next"], change: more, field: /^progress/, where: leads },
+  { what: "a next index", path: ["set", "progress", "*", "next"], change: more, field: /^progress/, where: leads },
   {
     what: "a sent commit",
     path: ["set", "progress", "*", "sentCommit"],
@@ -150,7 +150,7 @@ const ALTERATIONS: readonly Alteration[] = [
   },
   { what: "a learner", path: ["set", "progress", "*", "isLearner"], change: not, field: /^progress/ },
   {
-    what: "the bytes on their way",
+    what: "the bytes in flight",
     path: ["set", "progress", "*", "inflights", "0", "1"],
     change: more,
     field: /^progress/,
@@ -159,13 +159,13 @@ const ALTERATIONS: readonly Alteration[] = [
   { what: "an entry's term", path: ["set", "log", "entries", "0", "term"], change: more, field: /^log/ },
   { what: "an entry's index", path: ["set", "log", "entries", "0", "index"], change: more, field: /^(log|Persist)/ },
   { what: "an entry's size", path: ["set", "log", "entries", "0", "type"], change: () => "normal", field: /^log/ },
-  { what: "where the log changes", path: ["set", "log", "from"], change: more, field: /^(log|Persist)/ },
-  { what: "what is stable", path: ["set", "log", "stable"], change: (v) => Number(v) - 1, field: /^log.stable/ },
+  { what: "the first changed index", path: ["set", "log", "from"], change: more, field: /^(log|Persist)/ },
+  { what: "the stable index", path: ["set", "log", "stable"], change: (v) => Number(v) - 1, field: /^log.stable/ },
   { what: "a snapshot", path: ["set", "log", "pendingSnapshot", "term"], change: more, field: /^log.pendingSnapshot/ },
   { what: "a configuration", path: ["set", "config", "voters"], change: (v) => [...list(v), 99], field: /^config/ },
   { what: "a returned configuration", path: ["confState", "autoLeave"], change: not, field: /^confState/ },
   { what: "a read", path: ["reads", "0", "index"], change: more, field: /^reads\[0/, file: RANDOM },
-  { what: "which read", path: ["reads", "0", "context"], change: () => "AAAA", field: /^reads\[0/, file: RANDOM },
+  { what: "a read's context", path: ["reads", "0", "context"], change: () => "AAAA", field: /^reads\[0/, file: RANDOM },
   { what: "a missing read", path: ["reads"], change: without, field: /^reads\[0/, file: RANDOM },
   {
     what: "confirmed reads",
@@ -176,7 +176,7 @@ const ALTERATIONS: readonly Alteration[] = [
     where: leads,
   },
   {
-    what: "who confirmed",
+    what: "the read acknowledgements",
     path: ["set", "readOnly", "acks", "*"],
     change: more,
     field: /^readOnly/,
@@ -226,15 +226,15 @@ const ALTERATIONS: readonly Alteration[] = [
   { what: "a timeout that was not drawn", path: ["drew"], change: without, field: /^timeout/ },
   { what: "an invented draw", path: ["drew"], change: () => [13], field: /^(drew|timeout)/, where: isTick, add: true },
   { what: "an invented panic", path: ["panic"], change: () => "no", field: /^panic/, where: isTick, add: true },
-  { what: "a panic that is not there", path: ["panic"], change: without, field: /^panic/, file: FUZZ },
-  { what: "a message that was given", path: ["step", "term"], change: (v) => Number(v) + 7, field: /./ },
+  { what: "a missing panic", path: ["panic"], change: without, field: /^panic/, file: FUZZ },
+  { what: "an input message", path: ["step", "term"], change: (v) => Number(v) + 7, field: /./ },
   { what: "written entries", path: ["ready", "entries", "1"], change: more, field: /^ready.entries/ },
   { what: "no written entries", path: ["ready", "entries"], change: without, field: /^ready.entries/ },
   { what: "a written hard state", path: ["ready", "hardState", "commit"], change: more, field: /^ready.hardState/ },
   { what: "no written hard state", path: ["ready", "hardState"], change: without, field: /^ready.hardState/ },
   { what: "a written snapshot", path: ["ready", "snapshot"], change: without, field: /^ready.snapshot/ },
   { what: "a sync", path: ["ready", "mustSync"], change: not, field: /^ready.mustSync/ },
-  { what: "who leads", path: ["ready", "softState", "lead"], change: more, field: /^ready.softState/ },
+  { what: "the soft state's leader", path: ["ready", "softState", "lead"], change: more, field: /^ready.softState/ },
   {
     what: "applied entries",
     path: ["ready", "committedEntries", "1"],
@@ -287,7 +287,7 @@ for (const alteration of ALTERATIONS) {
   });
 }
 
-test("every run that is altered here agrees as it is", async () => {
+test("the runs used for alterations agree when unaltered", async () => {
   for (const file of [EXAMPLES, RANDOM, FUZZ]) {
     for (const run of (await runsOf(file)).slice(0, 3)) {
       assertEquals(judgeLines(run.map((line) => JSON.stringify(line))).transitions.disagree, 0);
@@ -307,7 +307,7 @@ longTest("exclusions for fuzz runs do not apply to other runs", async () => {
   }
 });
 
-test("more exclusions than are allowed are a failure", () => {
+test("exceeding the exclusion limit is a failure", () => {
   for (const kind of ["example", "random", "suite", "fuzz"] as const) {
     const report = emptyReport();
     const tally = tallyOf(report, kind);
@@ -392,7 +392,7 @@ const BAD_INPUTS: readonly BadInputCase[] = [
     says: /:2: a line must be a JSON object/,
   },
   {
-    what: "a line of no kind",
+    what: "a line of unknown kind",
     content: `${HEADER}{"x":1}\n`,
     says: /:2: a line must be a JSON object with one of the fields step, /,
   },
@@ -442,7 +442,7 @@ test("invalid input exits 2 with a message: a truncated or corrupt gzip", async 
   await Deno.remove(folder, { recursive: true });
 });
 
-test("a compressed file is recognized by its content, whatever its name, and so is a plain one", async () => {
+test("gzip is detected by content, not by file name", async () => {
   const folder = await Deno.makeTempDir();
   await Deno.copyFile(EXAMPLES, `${folder}/compressed`);
   const lines: string[] = [];

@@ -153,7 +153,7 @@ test("fork continues a whole cluster", async () => {
 });
 
 subprocessTest(
-  "shrink writes a recording that replays and a test that runs, and fails as the property does",
+  "shrink writes a replayable recording, and a test that fails with the property's message",
   async () => {
     await inFolder(async (folder) => {
       const out = `${folder}/found/vote`;
@@ -181,7 +181,7 @@ subprocessTest(
 );
 
 subprocessTest(
-  "shrink finds the least by which two versions differ, and checks of a cluster over all nodes",
+  "shrink minimizes a difference between two reducers, and a violation of a cluster-wide check",
   async () => {
     await inFolder(async (folder) => {
       const out = `${folder}/versions`;
@@ -403,7 +403,7 @@ test("help text is wrapped only once", async () => {
   }
 });
 
-test("every command shows how it is used, with examples", async () => {
+test("every command's help has usage and examples", async () => {
   for (const name of ["replay", "explain", "diff", "fork", "shrink", "export"]) {
     const { code, out } = await run(name, "--help");
     assertEquals(code, 0);

@@ -112,7 +112,7 @@ test("export draws one run of several", async () => {
   });
 });
 
-test("a run of etcd's library can be exported, and is a recording like any other one", async () => {
+test("an etcd run exports as an ordinary recording", async () => {
   await inExamples(async (folder, examples) => {
     for (const name of ["example/restart", "example/snapshot-catch-up", "example/single-node"]) { // all change states
       const out = `${folder}/${name}`;
@@ -130,7 +130,7 @@ test("a run of etcd's library can be exported, and is a recording like any other
   });
 });
 
-test("a run of etcd's library can be forked and shrunk", async () => {
+test("an etcd run can be forked and shrunk", async () => {
   await inExamples(async (folder, examples) => {
     const chosen = [examples, "--run", RUN];
     const forked = await run("fork", ...chosen, "--at", "100", "--out", `${folder}/same`, "--json");

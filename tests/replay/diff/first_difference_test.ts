@@ -9,7 +9,7 @@ import { singleNodeRun } from "../recording/node_runs.ts";
 const NODE_RUN = singleNodeRun({ commands: 200 });
 const RUN = runOf(NODE_RUN.first, NODE_RUN.steps.map(({ message }) => message));
 
-Deno.test("a run does not differ from itself, nor from one that was read again", () => {
+Deno.test("a run does not differ from itself or from a copy", () => {
   assertEquals(firstDifference(RUN, RUN), null);
   assertEquals(firstDifference(RUN, copyRun()), null);
   assertEquals(reducersDiffer(RUN, step), null);

@@ -128,7 +128,7 @@ Deno.test("a host cannot reply if it stopped or has not applied the entry", asyn
   );
 });
 
-Deno.test("a forwarded proposal whose entry was replaced: its host does not learn that", async () => {
+Deno.test("the host is not notified when a forwarded proposal's entry is overwritten", async () => {
   const timeline = await timelineIn([
     ...LEADER_ELECTED,
     { type: "propose", node: 3, count: 1 },

@@ -22,7 +22,7 @@ test("a healthy cluster has no findings", async () => {
   assertEquals(await findingsWith([], { seconds: 4 }), []);
 });
 
-test("a leader that stalled, and who was elected meanwhile", async () => {
+test("a stalled leader is reported with its successor", async () => {
   const { cause, effects } = assertSingleFinding(
     await findingsWith([{ type: "freezes", at, node: "leader", forMs }], { seconds: 4 }),
   );
@@ -32,19 +32,19 @@ test("a leader that stalled, and who was elected meanwhile", async () => {
   assertGreater(elected.type === "Elected" ? elected.at : NaN, at);
 });
 
-test("a node that crashed", async () => {
+test("a crashed node is reported", async () => {
   const { cause } = assertSingleFinding(await findingsWith([{ type: "crashes", at, node: 2, forMs }], { seconds: 4 }));
   assertEquals(cause, { type: "Crashed", node: 2, leader: false, times: 1 });
 });
 
-test("a node that was cut off", async () => {
+test("a partitioned node is reported", async () => {
   const { cause } = assertSingleFinding(
     await findingsWith([{ type: "partitions", at, mask: 1, forMs }], { seconds: 4 }),
   );
   assertEquals(cause, { type: "Cut", senders: [1], receivers: [2, 3], bothWays: true });
 });
 
-test("messages that were slow", async () => {
+test("slow messages are reported", async () => {
   const event = { type: "slowLinks", at, node: 2, delayMs: 300, forMs } as const;
   const { cause } = assertSingleFinding(await findingsWith([event], { seconds: 4 }));
   assertEquals(cause.type, "SlowMessages");
@@ -61,7 +61,7 @@ test("a transfer is reported, and a removed member is not", async () => {
   assertEquals(await findingsWith([{ type: "memberChanges", at, node: 3, change: "remove" }], { seconds: 4 }), []);
 });
 
-test("a node that stopped by itself says why", async () => {
+test("a node that stopped on an error is reported with the reason", async () => {
   const [{ cause }] = await findingsWith([{ type: "fullDisks", at, node: 2, forMs }], { seconds: 4 });
   assertEquals(
     cause.type === "Refused" && cause.stopped && /disk is full/.test(cause.what),

@@ -11,7 +11,7 @@ function fresh(id: number): Node {
   return right(bootstrap({ id, options }, [1, 2, 3]));
 }
 
-Deno.test("a recorder steps as the core does, and its log folds to the same states", () => {
+Deno.test("recordLog's step matches the core reducer, and its log folds to the same states", () => {
   const { first, steps } = singleNodeRun({ commands: 20, compactEvery: 10 });
   const log = recordLog();
   const last = steps.reduce((node, { message }) => log.step(node, message)[0], first);

@@ -177,7 +177,7 @@ test("--json prints one object", async () => {
   });
 });
 
-test("a difference is named, and the exit code is 1", async () => {
+test("a divergence is reported with exit code 1", async () => {
   await inFolder(async (folder) => {
     let count = 0;
     const options = {
@@ -201,7 +201,7 @@ test("a difference is named, and the exit code is 1", async () => {
   });
 });
 
-test("a damaged recording is an error that names file and place, and the exit code is 2", async () => {
+test("a corrupt recording is reported with file and position, and exit code 2", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/one/00000002.recording`;
     const bytes = await Deno.readFile(path);
@@ -254,7 +254,7 @@ test("recordings are detected by content, not by name", async () => {
   });
 });
 
-test("segments that are named one by one are one recording, in this order", async () => {
+test("segments passed individually form one recording, in the given order", async () => {
   await inFolder(async (folder) => {
     const segments = [1, 2, 3].map((n) => `${folder}/one/0000000${n}.recording`);
     const { code, out } = await run(replayRecordings, segments, {});
@@ -284,7 +284,7 @@ test("an export replays like its source", async () => {
   });
 });
 
-test("compressed lines that are cut off or damaged are an error that names file and line", async () => {
+test("truncated or corrupt gzipped JSON Lines are reported with file and line", async () => {
   await inFolder(async (folder) => {
     const path = `${folder}/one.jsonl.gz`;
     assertEquals((await run(exportRecording, [`${folder}/one`], { out: path })).code, 0);

@@ -118,7 +118,7 @@ Deno.test("a truncated segment is an error, or an unfinished run if it is the la
   }
 });
 
-Deno.test("segments in another order, of another run or under another name are an error", async () => {
+Deno.test("reordered, foreign or renamed segments are an error", async () => {
   const [first, last] = FILES;
   const place = /^0000000\d\.recording at byte \d+: /;
   const damaged: readonly Files[] = [
@@ -133,7 +133,7 @@ Deno.test("segments in another order, of another run or under another name are a
   for (const [i, some] of damaged.entries()) assertNamed(await attempt(readRecording(files(some))), place, `case ${i}`);
 });
 
-Deno.test("versions that are not known are refused in both forms", async () => {
+Deno.test("unknown versions are rejected in both formats", async () => {
   for (const major of [0, 2, 255, 65_535]) {
     const bytes = FILES[0].bytes.slice();
     new DataView(bytes.buffer, bytes.byteOffset).setUint16(6, major, true);

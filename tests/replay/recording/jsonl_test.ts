@@ -34,7 +34,7 @@ Deno.test("a state of every role round-trips through JSON", () => {
   }
 });
 
-Deno.test("numbers that JSON does not have are written as text", () => {
+Deno.test("non-finite numbers are written as strings", () => {
   const numbers = [0, -0, 0.1, 1e300, NaN, Infinity, -Infinity, 2 ** 53 - 1, 5e-324];
   assertEquals(numbers.map((n) => JSON.stringify(anyNumber.encode(n))), [
     ...["0", '"-0"', "0.1", "1e+300", '"NaN"', '"Infinity"', '"-Infinity"', "9007199254740991", "5e-324"],
@@ -153,7 +153,7 @@ Deno.test("errors name the file, line and field", async () => {
   );
 });
 
-Deno.test("lines that are missing, doubled or cut off are errors", async () => {
+Deno.test("missing, duplicated or truncated lines are errors", async () => {
   for (let at = 0; at < LINES.length; at++) {
     await assertFails(LINES.toSpliced(at, 1), /^run.jsonl:\d+: /);
     await assertFails(LINES.slice(0, at), /^run.jsonl:\d+: the (recording is truncated here|file is empty)/);

@@ -113,7 +113,7 @@ Deno.test("a truncated segment is an error if the run continues", async () => {
   }
 });
 
-Deno.test("a flipped bit is found, and file and place are named", async () => {
+Deno.test("a flipped bit is reported with file and offset", async () => {
   for (let at = 0; at < WHOLE.length; at++) {
     const damaged = WHOLE.with(at, WHOLE[at] ^ (1 << (at % 8)));
     const error = await assertFails([file(1, damaged)], /^00000001\.recording at byte \d+: /);
@@ -135,7 +135,7 @@ Deno.test("a recording is readable after its oldest segments were deleted", asyn
   assertGreater(summary.steps, 100);
 });
 
-Deno.test("segments in another order, or twice, are an error", async () => {
+Deno.test("reordered or duplicated segments are an error", async () => {
   const [a, b, c] = SEGMENTS.map(({ file }) => file);
   await assertFails([a, c, b], /^00000003\.recording at byte 8: segment 2 is missing/);
   await assertFails([b, a, c], /^00000001\.recording at byte 8: segment 3 is missing/);

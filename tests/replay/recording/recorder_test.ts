@@ -111,7 +111,7 @@ Deno.test("only a closed run has an end record", async () => {
   assertEquals(await last(true), { type: "Cut", before: SHORT.steps.length, bytes: 0, whole: false });
 });
 
-Deno.test("every start of a node is a run of its own in the same folder", async () => {
+Deno.test("each node start records a separate run in the same directory", async () => {
   const nodeRuns = [SHORT, singleNodeRun({ commands: 20 }), SHORT];
   const disk = await record(nodeRuns, { crash: true });
   const records = await recordsOn(disk);
@@ -202,7 +202,7 @@ Deno.test("the oldest segments are deleted, and the rest still replays", async (
   assert(numbers.length > 500, `${numbers.length} steps`);
 });
 
-Deno.test("without a limit every segment stays", async () => {
+Deno.test("without a size limit, no segment is deleted", async () => {
   const disk = await record([SHORT, SHORT, SHORT], { mostBytes: Infinity });
   assertEquals(disk.list("").filter((name) => name.endsWith(".recording")).length, 3);
 });
@@ -438,7 +438,7 @@ Deno.test("a slow disk is written to less often", async () => {
   await assertAllReplay(await recordsOn(slow), LONG);
 });
 
-Deno.test("two recorders do not record into one folder", async () => {
+Deno.test("two recorders cannot share a directory", async () => {
   const disk = memoryDisk();
   const recording = new Recording(disk);
   assertThrows(() => new Recording(disk), DiskError, "Another process is recording into this directory");
@@ -495,7 +495,7 @@ Deno.test("a closed recorder ignores steps, and closing is idempotent", async ()
   assertEquals(recording.used(), used);
 });
 
-Deno.test("a recorder that is closed leaves no timer behind", async () => {
+Deno.test("closing a recorder cancels its timers", async () => {
   const clock = new SimulatedClock();
   const timers = new Set<symbol>();
   const after = (ms: number, callback: () => void): Cancel => {

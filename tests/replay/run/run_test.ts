@@ -17,7 +17,7 @@ Deno.test("runs round-trip through a recording and replay", async () => {
   }
 });
 
-Deno.test("the runs of a recording on a disk have the inputs that were recorded", async () => {
+Deno.test("runs read from disk have the recorded inputs", async () => {
   const nodeRun = singleNodeRun({ commands: 300, compactEvery: 50 });
   const records = await recordsOn(await record([nodeRun, nodeRun], { segmentBytes: 4_000, keyframeEvery: 100 }));
   const runs = await readRuns([records]);

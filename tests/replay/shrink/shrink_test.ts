@@ -100,7 +100,7 @@ const ONE_LEADER: Property = (): Check => {
   };
 };
 
-Deno.test("a check of a cluster is shrunk over all nodes: two votes in one term elect two leaders", async () => {
+Deno.test("shrinks a cluster-wide violation across all nodes: a double vote elects two leaders", async () => {
   const twice = FAULTS.find(({ name }) => name === "a second vote in the same term");
   assertExists(twice);
   const others = { slow: 0, idle: 0, shuffle: 0, ticking: false };

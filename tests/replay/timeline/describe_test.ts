@@ -45,7 +45,7 @@ Deno.test("a message's description includes its fields", () => {
   assertEquals(describeChange(change), "auto [addNode 4]");
 });
 
-Deno.test("lists and numbers read like English", () => {
+Deno.test("lists and counts are formatted as English phrases", () => {
   assertEquals([1, 2, 3].map((n) => listInWords(Array.from({ length: n }, (_, i) => i + 1))), [
     "1",
     "1 and 2",

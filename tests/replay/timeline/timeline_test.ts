@@ -130,7 +130,7 @@ Deno.test("a message is late if a later one on the same link overtook it", async
   assert(counts.late > times(50, 15) && counts.twice > 3 && counts.waited > 20, JSON.stringify(counts));
 });
 
-Deno.test("the states of all nodes can be seen after any step", async () => {
+Deno.test("every node's state is available after any step", async () => {
   for (const story of STORIES.slice(0, 10)) {
     const timeline = await timelineOf(await recordStory(story, { ...FINE, dated: true }), { keepEvery: 5 });
     const states = new Map(timeline.state(0));
@@ -166,7 +166,7 @@ Deno.test("runs report where a node started and how it stopped", async () => {
   assert(restarts > 5, `${restarts} restarts`);
 });
 
-Deno.test("times never go back, and a step is found by its number in its run", async () => {
+Deno.test("times are monotonic, and a step can be found by its number in its run", async () => {
   const timeline = await timelineOf(await recordStory(STORIES[0], { ...COARSE, dated: true }));
   assert(new Set(timeline.columns.at).size > timeline.length / 2, "the steps of a record have the same time");
   let last = 1e12;

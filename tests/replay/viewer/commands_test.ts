@@ -111,7 +111,7 @@ test("view rejects invalid files and invalid or busy ports", () =>
     taken.close();
   }));
 
-test("view refuses a damaged recording before it serves anything, and says where the damage is", () =>
+test("view rejects a corrupt recording before serving, and reports the position", () =>
   inFolder(async (folder) => {
     await recordDemo(folder);
     const path = `${folder}/node-2/00000001.recording`;
@@ -137,7 +137,7 @@ test("view refuses a damaged recording before it serves anything, and says where
     assertStringIncludes(output.errors.join("\n"), "etcd.jsonl:2: ");
   }));
 
-test("view shows one run of a recording of etcd's library, which has to be chosen if there are several", async () => {
+test("view requires --run for an etcd recording with several runs", async () => {
   const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
   const cases: readonly (readonly [args: readonly string[], error: string])[] = [
     [[], 'there are 14 runs in this file, each with its own cluster. Choose one with --run: "example/failover", '],
@@ -154,7 +154,7 @@ test("view shows one run of a recording of etcd's library, which has to be chose
   assertEquals([code, sources], [0, 1]);
 });
 
-test("view --run is for recordings of etcd's library only", () =>
+test("view --run applies only to etcd recordings", () =>
   inFolder(async (folder) => {
     await recordDemo(folder);
     const output = new CapturedOutput();
@@ -191,7 +191,7 @@ test("demo --text deterministically explains an election, a crash and a failover
   assertEquals(first.errors, []);
 });
 
-test("demo shows the run in the viewer until it is interrupted, and leaves nothing behind", async () => {
+test("demo serves the viewer until interrupted, then cleans up", async () => {
   const [code, sources, { lines }] = await served((output, signal) =>
     demoed({ open: false, port: "0" }, output, signal)
   );

@@ -16,7 +16,7 @@ async function onlyVote(): Promise<number> {
   return secondLeader(await demo());
 }
 
-test("a fork in which nothing is changed is the run itself", async () => {
+test("a fork without edits equals the original run", async () => {
   const base = await demo();
   const view = new ForkedView(base, forkTimeline(base, { at: 100 }));
   assertEquals(view.length, base.length);
@@ -31,7 +31,7 @@ test("a fork in which nothing is changed is the run itself", async () => {
   }
 });
 
-test("without the vote that made it the leader, a candidate does not lead", async () => {
+test("dropping the deciding vote prevents the election", async () => {
   const base = await demo();
   const vote = await onlyVote();
   const { node } = base.step(vote);
@@ -52,7 +52,7 @@ test("without the vote that made it the leader, a candidate does not lead", asyn
   }
 });
 
-test("a node that is asked to campaign asks for votes, and every message has its cause", async () => {
+test("an inserted Campaign sends vote requests, and every message links to its sending step", async () => {
   const base = await demo();
   const at = firstStep(base, (number) => base.columns.commit[number - 1] >= 1);
   const node = base.nodes.find((id) => base.state(at).get(id)?.role === "follower") ?? 0;
@@ -88,7 +88,7 @@ test("a fork can be forked, and every step of it can be shown", async () => {
   }
 });
 
-test("there is no step beyond the end", async () => {
+test("a step number past the end is rejected", async () => {
   const base = await demo();
   const view = new ForkedView(base, forkTimeline(base, { at: 10 }));
   assertThrows(() => view.step(view.length + 1), RangeError, `There is no step ${view.length + 1}`);

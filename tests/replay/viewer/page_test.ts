@@ -59,7 +59,7 @@ function hasDrawn(page: Page, selector: string): Promise<void> {
 }
 
 Deno.test(inBrowser(
-  "buttons and keys step, and go to events and to the ends",
+  "buttons and keys move by step, by event and to either end",
   (page) =>
     opened(page, async (timeline) => {
       const button = (name: string): Promise<void> => page.getByRole("button", { name, exact: true }).click();
@@ -115,7 +115,7 @@ Deno.test(inBrowser("playback advances by recorded time and can be paused", asyn
 }));
 
 Deno.test(
-  inBrowser("the page of the demonstration plays by itself, and the leader dies within ten seconds", async (page) => {
+  inBrowser("the demo page autoplays, and the leader crashes within ten seconds", async (page) => {
     await page.clock.install({ time: 0 });
     await opened(page, async () => {
       await page.getByRole("button", { name: "Pause" }).waitFor();

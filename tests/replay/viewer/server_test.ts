@@ -99,12 +99,12 @@ test("a foreign Host header is refused", () =>
     }
   }));
 
-test("nothing can be written", () =>
+test("write methods are rejected", () =>
   serving(async (url) => {
     for (const method of ["POST", "PUT", "DELETE"]) assertEquals((await get(url, { method }))[0], 405);
   }));
 
-test("it listens on this machine only", () =>
+test("the server listens on loopback only", () =>
   serving((url) => {
     assertEquals(new URL(url).hostname, "127.0.0.1");
     return Promise.resolve();
@@ -122,7 +122,7 @@ test("deleted files and unavailable recordings return 404", async () => {
   await server.close();
 });
 
-test("a recording of etcd's library is recognized by its header, and opened alone", async () => {
+test("an etcd recording is detected by its header and must be opened alone", async () => {
   const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
   assertEquals(orThrow(await findRecordings([path])()), [{ name: path, format: "etcd", files: [path] }]);
   const [chosen] = orThrow(await findRecordings([path], "example/restart")());

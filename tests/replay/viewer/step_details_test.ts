@@ -70,7 +70,7 @@ test("every step's details are cloneable and name the input", async () => {
   }
 });
 
-test("the leader that lost its power is down until it restarts", async () => {
+test("a crashed leader is shown as down until it restarts", async () => {
   const timeline = await demo();
   const [first, second] = timeline.runs.filter(({ node }) =>
     timeline.runs.filter((run) => run.node === node).length === 2
@@ -80,7 +80,7 @@ test("the leader that lost its power is down until it restarts", async () => {
   assertEquals([first.last, first.last + 1, second.first - 1, second.first].map(runs), [true, false, false, true]);
 });
 
-test("the demonstration elects, loses its leader, and recovers", async () => {
+test("the demo run elects a leader, loses it, and recovers", async () => {
   const timeline = await demo();
   const events = eventsOf(timeline);
   const [crash] = timeline.runs.filter(({ end }) => end === "cut");
@@ -132,7 +132,7 @@ test("search finds terms, nodes, message types, marks and steps in both directio
   assertEquals(found(timeline, "fault"), null);
 });
 
-test("an index is found where it is proposed, sent, acknowledged and committed", async () => {
+test("searching an index finds the steps that propose, send, acknowledge and commit it", async () => {
   const timeline = await demo();
   const types: string[] = [];
   let commits = 0;
@@ -145,7 +145,7 @@ test("an index is found where it is proposed, sent, acknowledged and committed",
   assertEquals(commits, 3, "on every node once");
 });
 
-test("a ticket is found where the request is made, and where it is turned down later", async () => {
+test("searching a ticket finds the request and its later rejection", async () => {
   const timeline = await demo();
   const at = firstStep(timeline, (number) => timeline.step(number).message.type === "Propose");
   const { message } = timeline.step(at);
@@ -229,7 +229,7 @@ test("an invalid query lists the valid terms", async () => {
   assertEquals(problem("--index 3"), "understood", "the options of explain are words as well");
 });
 
-test("a key is found where it is proposed, one write after the other", async () => {
+test("searching a key finds each proposed write in turn", async () => {
   const timeline = await demo();
   const key = [..."abcdefgh"].find((key) => findKeyWrites(timeline, key).writes.length > 1) ?? "a";
   const [first] = findKeyWrites(timeline, key).writes.map(({ step }) => step).reverse();
@@ -241,7 +241,7 @@ test("a key is found where it is proposed, one write after the other", async () 
   assertStringIncludes(E.isLeft(none) ? none.left : "", "No write of constructor is in these recordings.");
 });
 
-test("a time is where the search begins, and a step of a node has its own number", async () => {
+test("a timestamp sets the search's starting point, and node:step uses the node's numbering", async () => {
   const timeline = await demo();
   const { at } = timeline.columns;
   const from = firstStep(timeline, (number) => at[number - 1] >= at[0] + 1_500);
@@ -252,7 +252,7 @@ test("a time is where the search begins, and a step of a node has its own number
   assertEquals(found(timeline, `step ${node}:17`), timeline.find(node, 1, 17));
 });
 
-test("a time of day is found in a line of a log, and one that is not there is refused", async () => {
+test("a time of day is parsed from a log line, and an out-of-range time is rejected", async () => {
   const timeline = await storyOf([{ type: "Tick", random: 0 }, { type: "Tick", random: 0 }, {
     type: "Tick",
     random: 0,

@@ -75,14 +75,14 @@ Deno.test("a view stays within the timeline", () => {
   assertEquals(fullView(axisAt([])), { from: 0, to: 12 }, "an empty story has a view too");
 });
 
-Deno.test("zooming keeps what is under the pointer where it is, within limits", () => {
+Deno.test("zooming is anchored at the pointer and stays within limits", () => {
   assertEquals(zoomView({ from: 100, to: 200 }, 0.5, 150, STEPS), { from: 125, to: 175 });
   assertEquals(zoomView({ from: 100, to: 200 }, 0.5, 100, STEPS), { from: 100, to: 150 });
   assertEquals(zoomView({ from: 100, to: 112 }, 0.1, 106, STEPS), { from: 100, to: 112 }, "no fewer than 12 steps");
   assertEquals(zoomView({ from: 0, to: 900 }, 9, 450, STEPS), { from: 0, to: 1_001 }, "no more than there are");
 });
 
-Deno.test("a selected step is brought into view, and a view that shows it stays", () => {
+Deno.test("the view scrolls to a selected step only if it is not visible", () => {
   const view = { from: 100, to: 200 };
   assertEquals(viewIncluding(view, 150, STEPS), view);
   assertEquals(viewIncluding(view, 300, STEPS), { from: 250, to: 350 });
@@ -108,7 +108,7 @@ function pieces(
   return buildRoleSpans({ columns: columnsOf(lanes, roles, times), length: lanes.length, nodes: [1, 2], runs });
 }
 
-Deno.test("a line is a piece for each role, and a node that does not run between two runs is absent", () => {
+Deno.test("a lane has one span per role, and a node is absent between two runs", () => {
   const found = pieces([0, 0, 1, 0, 1, 0, 0], [0, 2, 0, 3, 0, 0, 0], [
     { lane: 0, first: 1, last: 4, end: "cut" },
     { lane: 1, first: 3, last: 5, end: "cut" },
