@@ -101,9 +101,9 @@ function buildChapters(
       const logs: TaskEither<Problem, LogReport | null> = options.logs.length === 0
         ? TE.right(null)
         : readLogs(timeline, options.logs, { findings, range });
-      const tell = (logs: LogReport | null): Either<Problem, readonly Chapter[]> =>
+      const withLogs = (logs: LogReport | null): Either<Problem, readonly Chapter[]> =>
         attemptNow(() => buildOverview(timeline, { findings, logs, range }, words));
-      return pipe(logs, TE.flatMapEither(tell));
+      return pipe(logs, TE.flatMapEither(withLogs));
     }),
   );
 }

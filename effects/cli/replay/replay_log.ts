@@ -112,9 +112,13 @@ function formatResult({ name, nodes, report, story }: FoldedLog): readonly strin
 }
 
 function describeSample({ count, first, last }: EventSample): readonly string[] {
-  const tell = ({ line, node, text }: NotableEvent): string => `  line ${line}: node ${node} ${text}`;
+  const formatEvent = ({ line, node, text }: NotableEvent): string => `  line ${line}: node ${node} ${text}`;
   const between = count - first.length - last.length;
-  return [...first.map(tell), ...between > 0 ? [`  … and ${formatNumber(between)} more`] : [], ...last.map(tell)];
+  return [
+    ...first.map(formatEvent),
+    ...between > 0 ? [`  … and ${formatNumber(between)} more`] : [],
+    ...last.map(formatEvent),
+  ];
 }
 
 function toJson({ name, nodes, report, story }: FoldedLog): object {

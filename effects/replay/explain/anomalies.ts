@@ -79,8 +79,8 @@ function narrateRejections(timeline: Timeline, narrator: Narrator): void {
 function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
   const replaced = findOverwrittenEntries(timeline);
   if (replaced.length === 0) return;
-  const told = replaced.slice(0, MAX_LISTED);
-  const list = told.map(({ entry, step }) => `${position(entry)} (detected in step ${step})`);
+  const listed = replaced.slice(0, MAX_LISTED);
+  const list = listed.map(({ entry, step }) => `${position(entry)} (detected in step ${step})`);
   if (replaced.length > MAX_LISTED) list.push(`${(replaced.length - MAX_LISTED).toLocaleString("en")} more`);
   narrator.say(
     0,
@@ -92,7 +92,7 @@ function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
         many(replaced.length, "proposed entry", "proposed entries")
       } were discarded, because different entries were committed at ` +
         `their indexes: ${listInWords(list)}. Use --index for details.`,
-    told.map(({ step }) => step),
+    listed.map(({ step }) => step),
   );
 }
 

@@ -48,7 +48,7 @@ export function explainClientError(
   if (meaning !== "") narrator.say(0, meaning);
   const found = time === null ? [] : [...node === null ? [] : [`node ${node}`], time.text];
   if (tookMs !== null) found.push(`after ${durationInWords(tookMs)}`);
-  const tell = (by: readonly string[], story: readonly Sentence[]): ClientErrorExplanation => {
+  const explanation = (by: readonly string[], story: readonly Sentence[]): ClientErrorExplanation => {
     return { meaning, clues: by, sentences: story.length === 0 ? [] : [...narrator.sentences, ...story] };
   };
 
@@ -57,7 +57,7 @@ export function explainClientError(
     const story = writes.length === 0
       ? explainIndex(timeline, index, options)
       : explainKey(timeline, { leftOut: 0, writes }, options);
-    return tell([`index ${index}`, ...found], story);
+    return explanation([`index ${index}`, ...found], story);
   }
   if (index !== null) narrator.say(0, `No recorded node held index ${index} in these recordings.`);
   const extent = timeRangeOf(timeline);
@@ -68,7 +68,9 @@ export function explainClientError(
     const named = findKeyWrites(timeline, clues.keys, options);
     const all = named.writes.length > 0 ? named : findKeyWrites(timeline, clues.words, { ...options, onlyKeys: true });
     const writes = likeliestWrites(timeline, all.writes, times, clues);
-    if (writes.length > 0) return tell([`key ${all.key}`, ...found], explainKey(timeline, { ...all, writes }, options));
+    if (writes.length > 0) {
+      return explanation([`key ${all.key}`, ...found], explainKey(timeline, { ...all, writes }, options));
+    }
     if (all.writes.length > 0) {
       narrator.say(0, `No write of ${all.key} is recorded at that time: the request did not reach a recorded leader.`);
     }
@@ -76,10 +78,10 @@ export function explainClientError(
   const range = times[times.length - 1];
   if (range !== undefined) {
     const around = { from: range.from - (tookMs ?? 0) - CLOCK_SKEW_MS, to: range.to + CLOCK_SKEW_MS };
-    return tell(found, explainRange(timeline, around, options));
+    return explanation(found, explainRange(timeline, around, options));
   }
-  if (reason !== null) return tell([reason, ...found], rejectionsFor(timeline, reason));
-  return tell([...index === null ? [] : [`index ${index}`], ...found], []);
+  if (reason !== null) return explanation([reason, ...found], rejectionsFor(timeline, reason));
+  return explanation([...index === null ? [] : [`index ${index}`], ...found], []);
 }
 
 const OUTCOME_SENTENCES = {

@@ -57,9 +57,9 @@ function narrateRouteOutcome(
   if (appended !== null) return narrateAppended(timeline, proposal, end, narrator);
   if (lost !== null) return narrateLost(timeline, hops, lost, narrator);
   const who = hops.length === 0 ? `node ${node}` : `${describeRoute(hops, "node")}, which`;
-  const told = hops.length > 0 ? HOST_NOT_NOTIFIED : "Its host is notified immediately and may retry.";
+  const notification = hops.length > 0 ? HOST_NOT_NOTIFIED : "Its host is notified immediately and may retry.";
   const why = rejected !== null
-    ? `rejected it in step ${step}, because ${describeRejection(rejected)}. ${told}`
+    ? `rejected it in step ${step}, because ${describeRejection(rejected)}. ${notification}`
     : refused !== null
     ? `refused it in step ${step}: ${describeObjection(refused)}.`
     : `ignored it in step ${step}.`;

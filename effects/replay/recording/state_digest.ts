@@ -30,7 +30,7 @@ class CachedHash<A> {
     this.#of = of;
   }
 
-  tell(hasher: Hasher, value: A): void {
+  addTo(hasher: Hasher, value: A): void {
     if (value !== this.#value) {
       this.#value = value;
       this.#kept.reset();
@@ -79,8 +79,8 @@ export class StateDigest {
   #members(hasher: Hasher, node: Node): void {
     hasher.word(ROLE_NAMES.code(node.role));
     hasher.number(node.id);
-    this.#options.tell(hasher, node.options);
-    this.#configuration.tell(hasher, node.configuration);
+    this.#options.addTo(hasher, node.options);
+    this.#configuration.addTo(hasher, node.configuration);
     this.#maybe(hasher, this.#snapshot, node.snapshot);
     hasher.number(node.term);
     hasher.optional(node.vote);
@@ -135,7 +135,7 @@ export class StateDigest {
     hasher.word(own.progress.length);
     for (let i = 0; i < own.progress.length; i++) {
       if (i === this.#progress.length) this.#progress.push(new CachedHash(hashProgress));
-      this.#progress[i].tell(hasher, own.progress[i]);
+      this.#progress[i].addTo(hasher, own.progress[i]);
     }
   }
 
@@ -144,7 +144,7 @@ export class StateDigest {
       hasher.word(0);
     } else {
       hasher.word(1);
-      kept.tell(hasher, option.value);
+      kept.addTo(hasher, option.value);
     }
   }
 

@@ -34,7 +34,7 @@ Deno.test("a state of every role round-trips through JSON", () => {
   }
 });
 
-Deno.test("non-finite numbers are written as strings", () => {
+Deno.test("NaN, the infinities and negative zero are written as strings", () => {
   const numbers = [0, -0, 0.1, 1e300, NaN, Infinity, -Infinity, 2 ** 53 - 1, 5e-324];
   assertEquals(numbers.map((n) => JSON.stringify(anyNumber.encode(n))), [
     ...["0", '"-0"', "0.1", "1e+300", '"NaN"', '"Infinity"', '"-Infinity"', "9007199254740991", "5e-324"],

@@ -182,12 +182,12 @@ Deno.test("segments respect the size option and start with a keyframe", async ()
 });
 
 Deno.test("the oldest segments are deleted, and the rest still replays", async () => {
-  const most = 60_000;
+  const maxBytes = 60_000;
   const peaks: number[] = [];
   const disk = memoryDisk({ onOperation: () => void peaks.push(disk.used()) });
-  await recordOn(disk, [LONG, LONG], { segmentBytes: 10_000, mostBytes: most, msPerStep: 10 });
-  assert(Math.max(...peaks) <= most, `${Math.max(...peaks)} bytes at most`);
-  assert(disk.used() > most / 2, `${disk.used()} bytes`);
+  await recordOn(disk, [LONG, LONG], { segmentBytes: 10_000, mostBytes: maxBytes, msPerStep: 10 });
+  assert(Math.max(...peaks) <= maxBytes, `${Math.max(...peaks)} bytes at most`);
+  assert(disk.used() > maxBytes / 2, `${disk.used()} bytes`);
   const records = await recordsOn(disk);
   const [{ record: first }] = records;
   assert(first.type === "Segment", first.type);
@@ -208,19 +208,23 @@ Deno.test("without a size limit, no segment is deleted", async () => {
 });
 
 Deno.test("total size stays within the limit as keyframes grow", async () => {
-  const most = 1_000_000;
+  const maxBytes = 1_000_000;
   const peaks: number[] = [];
   const disk = memoryDisk({ onOperation: () => void peaks.push(disk.used()) });
   const nodeRuns = [LONG, LONG, withLongLog({ entries: 1_800, bytes: 100, commands: 2_500 })];
-  await recordOn(disk, nodeRuns, { segmentBytes: most / 64, mostBytes: most, msPerStep: 10 });
-  assert(Math.max(...peaks) <= most, `${Math.max(...peaks)} bytes at most`);
-  assert(disk.used() > most / 2, `${disk.used()} bytes`);
+  await recordOn(disk, nodeRuns, { segmentBytes: maxBytes / 64, mostBytes: maxBytes, msPerStep: 10 });
+  assert(Math.max(...peaks) <= maxBytes, `${Math.max(...peaks)} bytes at most`);
+  assert(disk.used() > maxBytes / 2, `${disk.used()} bytes`);
   await assertReplayable(disk);
 });
 
 Deno.test("recording pauses while the log is too large, then resumes", async () => {
-  const [most, log] = [200_000, { entries: 1_000, bytes: 100 }];
-  const recording = new Recording(memoryDisk(), { mostBytes: most, segmentBytes: most / 64, mostLogBytes: most / 4 });
+  const [maxBytes, log] = [200_000, { entries: 1_000, bytes: 100 }];
+  const recording = new Recording(memoryDisk(), {
+    mostBytes: maxBytes,
+    segmentBytes: maxBytes / 64,
+    mostLogBytes: maxBytes / 4,
+  });
   recording.recorder.begin(LONG.first, []);
   await recording.take(LONG.steps.slice(0, 2_000));
   const tooLong = withLongLog(log).first;
@@ -229,10 +233,10 @@ Deno.test("recording pauses while the log is too large, then resumes", async () 
     Array.from({ length: 200 }, () => ({ ...last, after: { ...last.after, log: tooLong.log } })),
     100,
   );
-  assert(recording.used() <= most, `${recording.used()} bytes`);
+  assert(recording.used() <= maxBytes, `${recording.used()} bytes`);
   await recording.take(LONG.steps.slice(2_000), 10);
   await recording.close();
-  assert(recording.used() <= most, `${recording.used()} bytes`);
+  assert(recording.used() <= maxBytes, `${recording.used()} bytes`);
   assertEquals(recording.said.map((line) => line.split(" {")[0]), [
     "error: The recorder cannot write",
     "info: The recorder resumed",

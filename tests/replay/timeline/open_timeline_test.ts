@@ -48,7 +48,7 @@ async function inFolder(body: (folder: string) => Promise<void>): Promise<void> 
 
 test("directories, segment files and JSON Lines yield the same timeline", async () => {
   await inFolder(async (folder) => {
-    const expected = told(await open([`${folder}/binary`]));
+    const expected = serializeTimeline(await open([`${folder}/binary`]));
     assertEquals(expected.length, STORY.steps.length);
     await compress(`${folder}/lines/3.jsonl`, `${folder}/3.jsonl.gz`);
     const ways: readonly (readonly string[])[] = [
@@ -56,7 +56,7 @@ test("directories, segment files and JSON Lines yield the same timeline", async 
       [1, 2, 3].map((id) => `${folder}/binary/${id}`),
       [`${folder}/lines/1.jsonl`, `${folder}/binary/2`, `${folder}/3.jsonl.gz`],
     ];
-    for (const paths of ways) assertEquals(told(await open(paths)), expected);
+    for (const paths of ways) assertEquals(serializeTimeline(await open(paths)), expected);
     const count = { bytes: 0 };
     await open([`${folder}/lines`], { count });
     let bytes = 0;
@@ -70,7 +70,7 @@ test("a file that is not a recording is named in the error", async () => {
     await Deno.writeTextFile(`${folder}/text`, "Hello\n");
     await Deno.writeTextFile(`${folder}/empty`, "");
     for (const path of [`${folder}/text`, `${folder}/empty`, `${folder}/missing`]) {
-      const { message } = await refused([`${folder}/binary/1`, path]);
+      const { message } = await openError([`${folder}/binary/1`, path]);
       assert(message.startsWith(`${path}: `), message);
     }
   });
@@ -86,7 +86,7 @@ test("a flipped bit anywhere in a segment is reported with file and offset", asy
       const at = run < 12 ? run : Math.floor(random.next() * whole.length);
       damaged[at] ^= 1 << Math.floor(random.next() * 8);
       await Deno.writeFile(path, damaged);
-      const { message, place } = await refused([`${folder}/binary`]);
+      const { message, place } = await openError([`${folder}/binary`]);
       if (at < 4) continue; // corrupts the magic number
       assert(message.startsWith(`${path} at byte `), message);
       // A corrupt minor version is detected in the segment record, which repeats it.
@@ -100,7 +100,7 @@ test("a flipped bit that changes a line's meaning is reported with file and line
   await inFolder(async (folder) => {
     const path = `${folder}/lines/2.jsonl`;
     const whole = await Deno.readFile(path);
-    const expected = seen(await open([path]));
+    const expected = serializeStates(await open([path]));
     const random = seededRandom(2);
     let refusals = 0;
     for (let run = 0; run < times(200); run++) {
@@ -112,7 +112,7 @@ test("a flipped bit that changes a line's meaning is reported with file and line
         assert(timeline.left.message.startsWith(`${path}:`), timeline.left.message);
         refusals++;
       } else {
-        assertEquals(seen(timeline.right), expected);
+        assertEquals(serializeStates(timeline.right), expected);
       }
     }
     assert(refusals > times(160, 10), `${refusals} refusals`);
@@ -125,7 +125,7 @@ test("truncated, reordered, missing and duplicated lines are reported by line nu
     const lines = (await Deno.readTextFile(path)).split("\n").slice(0, -1);
     const refuses = async (others: readonly string[], what: string): Promise<void> => {
       await Deno.writeTextFile(path, others.join("\n"));
-      const { message, place } = await refused([`${folder}/lines`]);
+      const { message, place } = await openError([`${folder}/lines`]);
       assert(message.startsWith(`${path}:`), `${what}: ${message}`);
       assert(place === null || place.unit === "line", `${what}: ${place?.unit}`);
     };
@@ -144,7 +144,7 @@ test("a newer major version is rejected, and unknown fields of a newer minor ver
     const path = `${folder}/lines/2.jsonl`;
     const lines = (await Deno.readTextFile(path)).split("\n");
     await Deno.writeTextFile(path, lines.with(0, '{"recording":{"major":2,"minor":0}}').join("\n"));
-    const newer = await refused([path]);
+    const newer = await openError([path]);
     assertEquals(newer.message, `${path}:1: recording format 2.0 is newer than 1.x, which this version reads`);
     const later = lines.map((line) => line.replace(/^\{"step":\{/, '{"note":7,"step":{"seen":true,'));
     await Deno.writeTextFile(path, sealed(later.with(0, '{"recording":{"major":1,"minor":9}}')).join("\n"));
@@ -153,7 +153,7 @@ test("a newer major version is rejected, and unknown fields of a newer minor ver
     const segment = `${folder}/binary/2/00000001.recording`;
     const bytes = await Deno.readFile(segment);
     await Deno.writeFile(segment, bytes.with(6, 2));
-    const { message, place } = await refused([`${folder}/binary`]);
+    const { message, place } = await openError([`${folder}/binary`]);
     assert(/recording format 2\.2 is newer/.test(message), message);
     assertEquals(place, { file: segment, at: 0, unit: "byte" });
   });
@@ -166,16 +166,16 @@ test("a step that diverges from the recording is an error unless verification is
     const lines = text.split("\n");
     const at = lines.findIndex((line) => line.startsWith('{"step"'));
     await Deno.writeTextFile(path, sealed(lines.with(at, lines[at].replace(/"check":"./, '"check":"!'))).join("\n"));
-    assertMatch((await refused([path])).message, /:\d+: "step.check" is invalid/);
+    assertMatch((await openError([path])).message, /:\d+: "step.check" is invalid/);
     const other = JSON.parse(lines[at]);
     other.step.check = other.step.check === "00000000" ? "00000001" : "00000000";
     await Deno.writeTextFile(path, sealed(lines.with(at, JSON.stringify(other))).join("\n"));
-    const { message, place } = await refused([path]);
+    const { message, place } = await openError([path]);
     assert(/^.*2\.jsonl:\d+: run 1 of node 2, step 1: .* differs from the recording/.test(message), message);
     assertEquals(place?.file, path);
     const unchecked = await open([path], { verify: false });
     await Deno.writeTextFile(path, text);
-    assertEquals(told(unchecked), told(await open([path])));
+    assertEquals(serializeTimeline(unchecked), serializeTimeline(await open([path])));
   });
 });
 
@@ -208,7 +208,7 @@ test("an etcd recording with several runs requires choosing one", async () => {
   const names = await runNames(path);
   assertEquals(names.length, 14);
   const [one, two, three] = names;
-  const { message, place } = await refused([path]);
+  const { message, place } = await openError([path]);
   assertEquals({ message, place }, {
     message: `${path}: there are 14 runs in this file, each with its own cluster. ` +
       `Choose one with --run: "${one}", "${two}", "${three}" and 11 more.`,
@@ -217,10 +217,10 @@ test("an etcd recording with several runs requires choosing one", async () => {
   const flow = `${ETCD}suite/raft_flow_control_test.jsonl.gz`;
   const both = (await runNames(flow)).map((name) => `"${name}"`).join(", ");
   assertStringIncludes(
-    (await refused([flow])).message,
+    (await openError([flow])).message,
     `there are 2 runs in this file, each with its own cluster. Choose one with --run: ${both}.`,
   );
-  const missing = await refused([path], { run: "nothing" });
+  const missing = await openError([path], { run: "nothing" });
   assert(
     /there are 14 runs in this file, and none is called "nothing"\. Choose/.test(missing.message),
     missing.message,
@@ -237,11 +237,11 @@ test("an etcd recording with several runs requires choosing one", async () => {
 test("an etcd recording cannot be combined with others, and its errors name file and line", async () => {
   await inFolder(async (folder) => {
     const [etcd, copy] = [`${ETCD}examples.jsonl.gz`, `${folder}/copy.jsonl`];
-    const along = await refused([`${folder}/binary`, etcd]);
+    const along = await openError([`${folder}/binary`, etcd]);
     assert(along.message.startsWith(`${etcd}: this is a recording of a whole cluster`), along.message);
     const lines = (await decompressed(etcd)).split("\n").slice(0, 400);
     await Deno.writeTextFile(copy, lines.join("\n"));
-    const expected = seen(await open([copy]));
+    const expected = serializeStates(await open([copy]));
     const random = seededRandom(4);
     let refusals = 0;
     for (let run = 0; run < times(100); run++) {
@@ -257,16 +257,16 @@ test("an etcd recording cannot be combined with others, and its errors name file
         assert(timeline.left.message.startsWith(`${copy}:`), timeline.left.message);
         refusals++;
       } else if (!/^\{"(run|node":"[^"]*","ready)/.test(lines[at])) {
-        assertEquals(seen(timeline.right), expected);
+        assertEquals(serializeStates(timeline.right), expected);
       }
     }
     assert(refusals > times(60, 4), `${refusals} refusals`);
     const written = lines.findIndex((line) => /"step":.*"set":\{"log":\{"from"/.test(line));
     await Deno.writeTextFile(copy, lines.toSpliced(written, 1).join("\n"));
-    assertStringIncludes((await refused([copy])).message, `${copy}:`);
+    assertStringIncludes((await openError([copy])).message, `${copy}:`);
     const compressed = await Deno.readFile(etcd);
     await Deno.writeFile(copy, compressed.slice(0, compressed.length >> 1));
-    const cut = await refused([copy]);
+    const cut = await openError([copy]);
     assert(/the compressed data is truncated or corrupt/.test(cut.message), cut.message);
   });
 });
@@ -280,12 +280,12 @@ async function open(paths: readonly string[], options: TimelineOptions = {}): Pr
   return right(await openTimeline(paths, options));
 }
 
-async function refused(paths: readonly string[], options: TimelineOptions = {}): Promise<TimelineError> {
+async function openError(paths: readonly string[], options: TimelineOptions = {}): Promise<TimelineError> {
   return left(await openTimeline(paths, options));
 }
 
 /** Serializes a timeline without file positions. */
-function told(timeline: Timeline): readonly string[] {
+function serializeTimeline(timeline: Timeline): readonly string[] {
   return Array.from({ length: timeline.length }, (_, i) => {
     const { cause, message, node, run, step } = timeline.step(i + 1);
     return `${node} ${run} ${step} ${cause} ${canonical(message)} ${observable(timeline.after(i + 1))}`;
@@ -293,7 +293,7 @@ function told(timeline: Timeline): readonly string[] {
 }
 
 /** Serializes a timeline's states and outboxes. */
-function seen(timeline: Timeline): readonly string[] {
+function serializeStates(timeline: Timeline): readonly string[] {
   return Array.from(
     { length: timeline.length },
     (_, i) => `${canonical(timeline.step(i + 1).outbox)} ${observable(timeline.after(i + 1))}`,

@@ -18,16 +18,18 @@ import { steadyCluster } from "../recording/steady_cluster.ts";
 import { randomStories, recordStory, timelineOf } from "../stories/timeline_story.ts";
 import { longTest } from "../../long.ts";
 
-const LIFE = singleNodeRun({ commands: 60, compactEvery: 20 });
-const RECORDS = await recordsOn(await record([LIFE, LIFE], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 }));
+const NODE_RUN = singleNodeRun({ commands: 60, compactEvery: 20 });
+const RECORDS = await recordsOn(
+  await record([NODE_RUN, NODE_RUN], { hashEvery: 10, keyframeEvery: 40, msPerStep: 10 }),
+);
 
 Deno.test("a run counts as closed only if it has an end record", async () => {
   const end = RECORDS.findLastIndex(({ record }) => record.type === "End");
   const { place } = RECORDS[end];
-  const cut: PlacedRecord = { record: { type: "Cut", before: LIFE.steps.length, bytes: 0 }, place };
+  const cut: PlacedRecord = { record: { type: "Cut", before: NODE_RUN.steps.length, bytes: 0 }, place };
   const timeline = await built([RECORDS.with(end, cut)]);
   assertEquals(timeline.runs.map(({ end, run }) => [run, end]), [[1, "closed"], [2, "cut"]]);
-  assertEquals(timeline.length, 2 * LIFE.steps.length);
+  assertEquals(timeline.length, 2 * NODE_RUN.steps.length);
 });
 
 Deno.test("unrecorded steps split a run at a gap", async () => {
@@ -41,7 +43,7 @@ Deno.test("unrecorded steps split a run at a gap", async () => {
   const records = RECORDS.with(at - 1, { record: gap, place: steps.place })
     .with(at, { record: { ...keyframe.record, cause: "gap" }, place: keyframe.place });
   const timeline = await built([records]);
-  assertEquals(timeline.length, 2 * LIFE.steps.length - messages.length);
+  assertEquals(timeline.length, 2 * NODE_RUN.steps.length - messages.length);
   const [first, second, third] = timeline.runs;
   assertEquals([first.run, first.end, first.leftOut, first.last], [1, "gap", messages.length, before]);
   assertEquals([second.run, second.end, second.before, second.first], [

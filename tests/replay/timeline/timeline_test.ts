@@ -16,11 +16,11 @@ import { times } from "../../long.ts";
 const STORIES = randomStories(times(20, 10), 80, 4).filter(({ steps }) => steps.length > 20);
 const FINE: StoryRecording = { hashEvery: 1, flushMs: 1 };
 const COARSE: StoryRecording = {};
-const TIMELESS: StoryRecording = { msPerStep: 0 };
+const WITHOUT_TIMES: StoryRecording = { msPerStep: 0 };
 
 Deno.test("a timeline holds every step of every node, in the node's own order, with its states and outbox", async () => {
   for (const story of STORIES.slice(0, 7)) {
-    for (const recording of [FINE, COARSE, TIMELESS]) {
+    for (const recording of [FINE, COARSE, WITHOUT_TIMES]) {
       const timeline = await timelineOf(await recordStory(story, recording), { keepEvery: 7 });
       assertEquals(timeline.length, story.steps.length);
       for (const id of timeline.nodes) {
@@ -36,7 +36,7 @@ Deno.test("a timeline holds every step of every node, in the node's own order, w
 Deno.test("every message is received after it was sent, by its addressee, and has one sender", async () => {
   let [causes, duplicates] = [0, 0];
   for (const story of STORIES) {
-    for (const recording of [FINE, COARSE, TIMELESS, { ...FINE, dated: true, skew: (id: NodeId) => 400 * id }]) {
+    for (const recording of [FINE, COARSE, WITHOUT_TIMES, { ...FINE, dated: true, skew: (id: NodeId) => 400 * id }]) {
       const timeline = await timelineOf(await recordStory(story, recording));
       const received = new Map<number, number>();
       for (const number of numbers(timeline)) {

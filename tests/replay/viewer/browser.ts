@@ -17,7 +17,7 @@ import { isThorough } from "../../long.ts";
 import { isGranted } from "../../permissions.ts";
 
 /** The browser's path. Undefined outside long runs, without permissions or without a browser. */
-const PROGRAM = isThorough && isGranted("read", "write", "run", "env", "net") &&
+const BROWSER_PATH = isThorough && isGranted("read", "write", "run", "env", "net") &&
     Deno.permissions.querySync({ name: "sys" }).state === "granted"
   ? await find([
     "/usr/bin/chromium",
@@ -31,16 +31,16 @@ const PROGRAM = isThorough && isGranted("read", "write", "run", "env", "net") &&
 
 /** Starts the browser. */
 export async function launch(): Promise<Browser> {
-  if (PROGRAM === undefined) throw new Error("There is no browser on this machine: install chromium.");
+  if (BROWSER_PATH === undefined) throw new Error("There is no browser on this machine: install chromium.");
   const { chromium } = await import("playwright-core");
   return await chromium.launch({
-    executablePath: PROGRAM,
+    executablePath: BROWSER_PATH,
     args: ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
   });
 }
 
 /** The browser of all tests of a file. */
-let shared: Promise<Browser> | null = null;
+let sharedBrowser: Promise<Browser> | null = null;
 let cleans = false;
 
 export interface PageOptions {
@@ -54,19 +54,22 @@ export function inBrowser(
   test: (page: Page) => Promise<void>,
   options: PageOptions = {},
 ): Deno.TestDefinition {
-  if (!cleans) Deno.test.afterAll(async () => await (await shared)?.close());
+  if (!cleans) Deno.test.afterAll(async () => await (await sharedBrowser)?.close());
   cleans = true;
-  if (PROGRAM === undefined && isThorough) {
+  if (BROWSER_PATH === undefined && isThorough) {
     console.warn(`SKIPPED: "${name}", because there is no browser, or it may not be run.`);
   }
   return {
     name,
-    ignore: PROGRAM === undefined,
+    ignore: BROWSER_PATH === undefined,
     // The browser is a separate process that Playwright manages.
     sanitizeOps: false,
     sanitizeResources: false,
     async fn() {
-      const page = await (await (shared ??= launch())).newPage({ viewport: { width: 1280, height: 900 }, ...options });
+      const page = await (await (sharedBrowser ??= launch())).newPage({
+        viewport: { width: 1280, height: 900 },
+        ...options,
+      });
       page.setDefaultTimeout(20_000);
       const errors: string[] = [];
       page.on("pageerror", ({ message }) => errors.push(message));

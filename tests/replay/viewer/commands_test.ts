@@ -15,7 +15,7 @@ import { inFolder } from "../../testing/processes/fake.ts";
 const test = testsThatNeed("read", "write", "net", "env");
 
 /** Captures output and passes each line to a callback. */
-class HeardOutput extends CapturedOutput {
+class CallbackOutput extends CapturedOutput {
   constructor(private readonly heard: (line: string) => void) {
     super();
   }
@@ -34,7 +34,7 @@ function urlIn(text: string): string {
 type Given<C extends { readonly parse: (given: never) => unknown }> = Parameters<C["parse"]>[0];
 
 /** Runs `view` until `signal` aborts. */
-function viewed(given: Given<typeof viewCommand>, output: CapturedOutput, signal: AbortSignal): Promise<number> {
+function runView(given: Given<typeof viewCommand>, output: CapturedOutput, signal: AbortSignal): Promise<number> {
   return pipe(
     TE.fromEither(viewCommand.parse(given)),
     TE.flatMap((options) => view(options, output, signal)),
@@ -43,7 +43,7 @@ function viewed(given: Given<typeof viewCommand>, output: CapturedOutput, signal
 }
 
 /** Runs `demo` until `signal` aborts. */
-function demoed(given: Given<typeof demoCommand>, output: CapturedOutput, signal: AbortSignal): Promise<number> {
+function runDemo(given: Given<typeof demoCommand>, output: CapturedOutput, signal: AbortSignal): Promise<number> {
   return pipe(
     TE.fromEither(demoCommand.parse(given)),
     TE.flatMap((options) => demo(options, output, signal)),
@@ -52,11 +52,11 @@ function demoed(given: Given<typeof demoCommand>, output: CapturedOutput, signal
 }
 
 /** Runs a command that starts the viewer, fetches its source list, and interrupts it. */
-async function served(
+async function fetchServedSources(
   run: (output: CapturedOutput, signal: AbortSignal) => Promise<number>,
 ): Promise<readonly [code: number, sources: number, output: CapturedOutput]> {
   const [asked, interrupt] = [Promise.withResolvers<string>(), new AbortController()];
-  const output = new HeardOutput((line) => urlIn(line) !== "" && asked.resolve(urlIn(line)));
+  const output = new CallbackOutput((line) => urlIn(line) !== "" && asked.resolve(urlIn(line)));
   const running = run(output, interrupt.signal);
   const { sources } = await (await fetch(`${await asked.promise}sources.json`)).json();
   interrupt.abort();
@@ -66,15 +66,17 @@ async function served(
 test("view prints its URL and serves the recordings until interrupted", () =>
   inFolder(async (folder) => {
     await recordDemo(folder);
-    const [code, sources, { lines }] = await served((output, signal) =>
-      viewed({ files: [folder], port: "0" }, output, signal)
+    const [code, sources, { lines }] = await fetchServedSources((output, signal) =>
+      runView({ files: [folder], port: "0" }, output, signal)
     );
     assertEquals([code, sources], [0, 3]);
     assert(
       /^Serving 3 recordings at http:\/\/127\.0\.0\.1:\d+\/\nPress Ctrl-C to stop\.$/.test(lines.join("\n")),
       lines.join(),
     );
-    const json = await served((output, signal) => viewed({ files: [folder], port: "0", json: true }, output, signal));
+    const json = await fetchServedSources((output, signal) =>
+      runView({ files: [folder], port: "0", json: true }, output, signal)
+    );
     const { recordings, url } = JSON.parse(json[2].lines.join("\n"));
     assertEquals(recordings, [1, 2, 3].map((id) => `${folder}/node-${id}`));
     assertEquals(urlIn(url), url);
@@ -83,8 +85,8 @@ test("view prints its URL and serves the recordings until interrupted", () =>
 test("view --follow serves recordings that grow", () =>
   inFolder(async (folder) => {
     await recordDemo(folder);
-    const [code, sources] = await served((output, signal) =>
-      viewed({ files: [folder], port: "0", follow: true }, output, signal)
+    const [code, sources] = await fetchServedSources((output, signal) =>
+      runView({ files: [folder], port: "0", follow: true }, output, signal)
     );
     assertEquals([code, sources], [0, 3]);
   }));
@@ -148,8 +150,8 @@ test("view requires --run for an etcd recording with several runs", async () => 
     assertEquals([await main(["view", path, ...args], output), output.lines], [2, []]);
     assertStringIncludes(output.errors.join("\n"), `error: ${path}: ${error}`);
   }
-  const [code, sources] = await served((output, signal) =>
-    viewed({ files: [path], port: "0", run: "example/restart" }, output, signal)
+  const [code, sources] = await fetchServedSources((output, signal) =>
+    runView({ files: [path], port: "0", run: "example/restart" }, output, signal)
   );
   assertEquals([code, sources], [0, 1]);
 });
@@ -192,8 +194,8 @@ test("demo --text deterministically explains an election, a crash and a failover
 });
 
 test("demo serves the viewer until interrupted, then cleans up", async () => {
-  const [code, sources, { lines }] = await served((output, signal) =>
-    demoed({ open: false, port: "0" }, output, signal)
+  const [code, sources, { lines }] = await fetchServedSources((output, signal) =>
+    runDemo({ open: false, port: "0" }, output, signal)
   );
   assertEquals([code, sources], [0, 3]);
   assertStringIncludes(lines.join("\n"), "Node");

@@ -22,7 +22,7 @@ async function record(): Promise<readonly [folder: string, timeline: Timeline]> 
 }
 
 /** Opens the demo run, by default at step 1. */
-export async function opened(
+export async function openDemoPage(
   page: Page,
   work: (timeline: Timeline, url: string) => Promise<void>,
   hash = "#step=1",
@@ -46,7 +46,7 @@ export async function press(page: Page, ...keys: readonly string[]): Promise<voi
 }
 
 /** Toggles the details element with this summary. */
-export function unfold(page: Page, name: string): Promise<void> {
+export function toggleDetails(page: Page, name: string): Promise<void> {
   return page.locator("summary", { hasText: name }).click();
 }
 

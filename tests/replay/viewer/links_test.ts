@@ -10,42 +10,42 @@ import { firstStep, timelineAt } from "./timelines.ts";
 /** The worker's preview size. */
 const PREVIEW_BYTES = 1 << 18;
 /** The largest size that the worker loads without a preview. */
-const SHORT_BYTES = 1 << 20;
+const MAX_BYTES_WITHOUT_PREVIEW = 1 << 20;
 
 /** A large recording, and a step that its preview numbers differently. */
-interface Long {
+interface LargeRecording {
   readonly folder: string;
   readonly timeline: Timeline;
   readonly number: number;
 }
 
-let long: Promise<Long> | null = null;
+let long: Promise<LargeRecording> | null = null;
 Deno.test.afterAll(async () => {
   if (long !== null) await Deno.remove((await long).folder, { recursive: true });
 });
 
-async function record(): Promise<Long> {
+async function record(): Promise<LargeRecording> {
   const folder = await recordedRun({ seconds: 120 });
   const timeline = await timelineAt(folder);
   let number = 0;
   await inFolder(async (preview) => {
-    await copyBeginnings(folder, preview);
+    await copyPrefixes(folder, preview);
     const beginning = await timelineAt(preview);
-    number = firstStep(timeline, (at) => addressOf(timeline, at) !== addressOf(beginning, at)) + 1;
+    number = firstStep(timeline, (at) => fragmentOf(timeline, at) !== fragmentOf(beginning, at)) + 1;
     assert(number < beginning.length, "the beginning has a step with this number");
   });
   return { folder, timeline, number };
 }
 
 /** Copies the prefix of each recording that the preview reads. */
-async function copyBeginnings(from: string, to: string): Promise<void> {
+async function copyPrefixes(from: string, to: string): Promise<void> {
   const nodes = [...Deno.readDirSync(from)].map(({ name: node }) => {
     const files = [...Deno.readDirSync(`${from}/${node}`)].map(({ name }) => name).sort();
     const sizes = files.map((name) => Deno.statSync(`${from}/${node}/${name}`).size);
     return { node, files, sizes, bytes: sizes.reduce((sum, size) => sum + size) };
   });
   const all = nodes.reduce((sum, { bytes }) => sum + bytes, 0);
-  assert(all > SHORT_BYTES, `${all} bytes are no long recording`);
+  assert(all > MAX_BYTES_WITHOUT_PREVIEW, `${all} bytes are no long recording`);
   for (const { bytes, files, node, sizes } of nodes) {
     await Deno.mkdir(`${to}/${node}`);
     let left = Math.ceil(bytes * PREVIEW_BYTES / all);
@@ -61,8 +61,8 @@ async function copyBeginnings(from: string, to: string): Promise<void> {
 /** Opens the long recording's page at a URL fragment. */
 async function opened(
   page: Page,
-  hash: (long: Long) => string,
-  work: (long: Long, url: string) => Promise<void>,
+  hash: (long: LargeRecording) => string,
+  work: (long: LargeRecording, url: string) => Promise<void>,
 ): Promise<void> {
   const recorded = await (long ??= record());
   await serving([recorded.folder], async (url) => {
@@ -73,18 +73,18 @@ async function opened(
 }
 
 /** The URL fragment that the page writes for a step. */
-function addressOf(timeline: Timeline, number: number): string {
+function fragmentOf(timeline: Timeline, number: number): string {
   const { node, run, step } = timeline.step(number);
   return `#step=${number}&at=${node}.${run}.${step}`;
 }
 
 /** Waits until the fully loaded page shows this step and its complete URL. */
-async function isAt(page: Page, timeline: Timeline, number: number, url: string): Promise<void> {
+async function waitUntilAt(page: Page, timeline: Timeline, number: number, url: string): Promise<void> {
   await page.getByText("Reading the rest").waitFor({ state: "detached" });
   const { node, run, step } = timeline.step(number);
   const name = new RegExp(`^Step ${number}: node ${node}\\s*its step ${step} of run ${run}\\b`);
   await page.getByRole("heading", { name }).waitFor();
-  await page.waitForURL(url + addressOf(timeline, number));
+  await page.waitForURL(url + fragmentOf(timeline, number));
 }
 
 Deno.test(inBrowser(
@@ -93,15 +93,15 @@ Deno.test(inBrowser(
     opened(
       page,
       ({ number }) => `#step=${number}`,
-      ({ number, timeline }, url) => isAt(page, timeline, number, url),
+      ({ number, timeline }, url) => waitUntilAt(page, timeline, number, url),
     ),
 ));
 
 Deno.test(inBrowser("a link finds a node's step even if the timeline was renumbered", (page) =>
   opened(
     page,
-    ({ number, timeline }) => addressOf(timeline, number).replace(/\d+/, "3"),
-    ({ number, timeline }, url) => isAt(page, timeline, number, url),
+    ({ number, timeline }) => fragmentOf(timeline, number).replace(/\d+/, "3"),
+    ({ number, timeline }, url) => waitUntilAt(page, timeline, number, url),
   )));
 
 Deno.test(inBrowser(
@@ -111,7 +111,7 @@ Deno.test(inBrowser(
       await page.getByRole("alert").getByText("Step 999999 in run 1 of node 1 is not in these recordings.").waitFor();
       await press(page, "End");
       await waitForStep(page, timeline.length);
-      await isAt(page, timeline, timeline.length, url);
+      await waitUntilAt(page, timeline, timeline.length, url);
     }),
 ));
 
@@ -120,6 +120,6 @@ Deno.test(inBrowser(
   (page) =>
     opened(page, () => "#step=3", async ({ number, timeline }, url) => {
       await page.evaluate(`location.hash = "#step=${number}"`);
-      await isAt(page, timeline, number, url);
+      await waitUntilAt(page, timeline, number, url);
     }),
 ));

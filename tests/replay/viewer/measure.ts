@@ -79,9 +79,9 @@ async function record(steps: number, folder: string): Promise<{ readonly steps: 
 async function scrub(page: Page): Promise<Pick<Measured, "frames" | "work" | "processor" | "settled">> {
   const session = await page.context().newCDPSession(page);
   await session.send("Performance.enable", { timeDomain: "threadTicks" });
-  const before = await processorTime(session);
+  const before = await cpuTime(session);
   const [frames, work] = await page.evaluate(SCRUB) as readonly [readonly number[], readonly number[]];
-  const processor = (await processorTime(session) - before) / frames.length;
+  const processor = (await cpuTime(session) - before) / frames.length;
   const began = performance.now();
   const [last] = /\d+/.exec(await page.getByRole("slider", { name: "Step" }).getAttribute("aria-valuetext") ?? "") ??
     [];
@@ -90,7 +90,7 @@ async function scrub(page: Page): Promise<Pick<Measured, "frames" | "work" | "pr
   return { frames: spread(frames), work: spread(work), processor: Math.round(10 * processor) / 10, settled };
 }
 
-async function processorTime(session: CDPSession): Promise<number> {
+async function cpuTime(session: CDPSession): Promise<number> {
   const { metrics } = await session.send("Performance.getMetrics");
   return 1_000 * (metrics.find(({ name }) => name === "TaskDuration")?.value ?? NaN);
 }

@@ -5,7 +5,7 @@ import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { recordDemo } from "../../../effects/cli/replay/demo_run.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { inBrowser, serving } from "./browser.ts";
-import { opened, press, search, unfold, until, waitForStep } from "./demo_page.ts";
+import { openDemoPage, press, search, toggleDetails, until, waitForStep } from "./demo_page.ts";
 import { findings } from "./accessibility.ts";
 import { firstStep, secondLeader } from "./timelines.ts";
 
@@ -17,7 +17,7 @@ Deno.test(
   inBrowser(
     "a recording opens at its first finding, and each finding links to its time",
     (page) =>
-      opened(page, async (timeline) => {
+      openDemoPage(page, async (timeline) => {
         const [crash] = timeline.runs.filter(({ end }) => end === "cut");
         const finding = page.getByRole("button", { name: new RegExp(`Leader ${crash.node} crashed`), pressed: true });
         await finding.waitFor();
@@ -33,7 +33,7 @@ Deno.test(
 Deno.test(inBrowser(
   "there is a lane, a log and a state for each node",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       await waitForStep(page, 1);
       assertStringIncludes(
         await page.getByRole("banner").innerText(),
@@ -61,7 +61,7 @@ function hasDrawn(page: Page, selector: string): Promise<void> {
 Deno.test(inBrowser(
   "buttons and keys move by step, by event and to either end",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       const button = (name: string): Promise<void> => page.getByRole("button", { name, exact: true }).click();
       await waitForStep(page, 1);
       await button("Next step");
@@ -96,7 +96,7 @@ Deno.test(inBrowser(
 
 Deno.test(inBrowser("playback advances by recorded time and can be paused", async (page) => {
   await page.clock.install({ time: 0 });
-  await opened(page, async (timeline) => {
+  await openDemoPage(page, async (timeline) => {
     await waitForStep(page, 1);
     await press(page, "0");
     await page.clock.pauseAt(3_600_000); // from here on, the test controls the clock
@@ -117,7 +117,7 @@ Deno.test(inBrowser("playback advances by recorded time and can be paused", asyn
 Deno.test(
   inBrowser("the demo page autoplays, and the leader crashes within ten seconds", async (page) => {
     await page.clock.install({ time: 0 });
-    await opened(page, async () => {
+    await openDemoPage(page, async () => {
       await page.getByRole("button", { name: "Pause" }).waitFor();
       const happened = (what: RegExp): Promise<void> =>
         page.getByRole("option", { selected: true }).getByText(what).waitFor();
@@ -138,7 +138,7 @@ Deno.test(inBrowser("step details are throttled while scrubbing", async (page) =
       return postMessage.call(this, message);
     };
   }`);
-  await opened(page, async (timeline) => {
+  await openDemoPage(page, async (timeline) => {
     await waitForStep(page, 1);
     const frames = 40;
     const asked = await page.evaluate(`new Promise((resolve) => {
@@ -159,7 +159,7 @@ Deno.test(inBrowser("step details are throttled while scrubbing", async (page) =
 }));
 
 Deno.test(inBrowser("the overview seeks by click and drag", (page) =>
-  opened(page, async (timeline) => {
+  openDemoPage(page, async (timeline) => {
     await waitForStep(page, 1);
     const map = page.getByRole("slider", { name: "Step" });
     assertStringIncludes(await map.getAttribute("aria-valuetext") ?? "", `Step 1 of ${timeline.length}`);
@@ -177,7 +177,7 @@ Deno.test(
   inBrowser(
     "hovering shows a tooltip, clicking selects and the wheel zooms",
     (page) =>
-      opened(page, async () => {
+      openDemoPage(page, async () => {
         await waitForStep(page, 1);
         const lanes = page.locator("canvas.lanes");
         const { height, width, x, y } = await lanes.boundingBox() ?? { x: 0, y: 0, width: 0, height: 0 };
@@ -198,7 +198,7 @@ Deno.test(
   inBrowser(
     "switching the axis unit keeps the selection",
     (page) =>
-      opened(page, async () => {
+      openDemoPage(page, async () => {
         await waitForStep(page, 60);
         const lanes = page.locator(".stage");
         const picture = async (): Promise<string> => (await lanes.screenshot()).toString("base64");
@@ -213,29 +213,32 @@ Deno.test(
 );
 
 Deno.test(
-  inBrowser("events can be filtered and selected by mouse or keyboard", (page) =>
-    opened(page, async (timeline) => {
-      await waitForStep(page, 1);
-      const events = eventsOf(timeline);
-      const list = page.getByRole("listbox", { name: "Events" });
-      assertEquals(await list.getByRole("option").count(), events.length);
-      const crash = events.findIndex(({ text }) => text.endsWith("crashes"));
-      await list.getByRole("option", { name: "crashes" }).click();
-      await waitForStep(page, events[crash].number);
-      await list.focus();
-      await press(page, "ArrowDown");
-      await waitForStep(page, events[crash + 1].number);
-      await page.getByRole("button", { name: "elections" }).click();
-      assertEquals(await list.getByText(/votes|leads/).count(), 0);
-      await press(page, "Tab", "Tab", "ArrowUp");
-      await waitForStep(page, events[crash].number);
-    })),
+  inBrowser(
+    "events can be filtered and selected by mouse or keyboard",
+    (page) =>
+      openDemoPage(page, async (timeline) => {
+        await waitForStep(page, 1);
+        const events = eventsOf(timeline);
+        const list = page.getByRole("listbox", { name: "Events" });
+        assertEquals(await list.getByRole("option").count(), events.length);
+        const crash = events.findIndex(({ text }) => text.endsWith("crashes"));
+        await list.getByRole("option", { name: "crashes" }).click();
+        await waitForStep(page, events[crash].number);
+        await list.focus();
+        await press(page, "ArrowDown");
+        await waitForStep(page, events[crash + 1].number);
+        await page.getByRole("button", { name: "elections" }).click();
+        assertEquals(await list.getByText(/votes|leads/).count(), 0);
+        await press(page, "Tab", "Tab", "ArrowUp");
+        await waitForStep(page, events[crash].number);
+      }),
+  ),
 );
 
 Deno.test(inBrowser(
   "search selects matching steps and reports failures",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       const { columns, nodes } = timeline;
       const first = (holds: (at: number) => boolean): number => firstStep(timeline, (number) => holds(number - 1));
       const problem = page.getByRole("alert");
@@ -268,7 +271,7 @@ Deno.test(inBrowser(
 Deno.test(inBrowser(
   "the URL and the selected step stay in sync",
   (page) =>
-    opened(page, async (timeline, url) => {
+    openDemoPage(page, async (timeline, url) => {
       await waitForStep(page, 60);
       await press(page, "ArrowRight");
       await waitForStep(page, 61);
@@ -282,7 +285,7 @@ Deno.test(inBrowser(
 Deno.test(inBrowser(
   "dropping the deciding vote creates a branch without a leader",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       const vote = secondLeader(timeline);
       const role = (): Promise<string> =>
         page.getByRole("region", { name: "State of the nodes" }).locator("tr.acting td").first().innerText();
@@ -304,13 +307,13 @@ Deno.test(inBrowser(
 Deno.test(inBrowser(
   "an inserted message forks the run, and an invalid one is rejected",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       await waitForStep(page, timeline.length);
       const at = secondLeader(timeline) + 50;
       await search(page, `step ${at}`);
       const node = timeline.nodes.find((id) => timeline.state(at).get(id)?.role === "follower") ?? 0;
       await waitForStep(page, at);
-      await unfold(page, "Fork from here");
+      await toggleDetails(page, "Fork from here");
       const kind = page.getByRole("combobox", { name: "Message", exact: true });
       const json = page.getByRole("textbox", { name: "The message as JSON" });
       assertEquals(await json.count(), 0, "nobody has to read JSON");
@@ -350,7 +353,7 @@ Deno.test(inBrowser("a broken recording is not shown: the error names the file a
 Deno.test(inBrowser(
   "the theme follows the system until it is toggled",
   (page) =>
-    opened(page, async () => {
+    openDemoPage(page, async () => {
       await waitForStep(page, 1);
       const paper = (): Promise<unknown> => page.evaluate("getComputedStyle(document.body).backgroundColor");
       assertEquals(await paper(), "rgb(20, 23, 27)");
@@ -364,11 +367,11 @@ for (const colorScheme of ["light", "dark"] as const) {
   Deno.test(inBrowser(
     `the page passes accessibility checks in the ${colorScheme} theme`,
     (page) =>
-      opened(page, async (timeline) => {
+      openDemoPage(page, async (timeline) => {
         await waitForStep(page, 1);
         await search(page, `step ${firstLeader(timeline)}`);
         await waitForStep(page, firstLeader(timeline));
-        for (const name of ["Fork from here", "Keys"]) await unfold(page, name);
+        for (const name of ["Fork from here", "Keys"]) await toggleDetails(page, name);
         await search(page, "nonsense");
         await page.getByRole("alert").waitFor();
         assertEquals(await findings(page), []);
@@ -380,7 +383,7 @@ for (const colorScheme of ["light", "dark"] as const) {
 Deno.test(inBrowser(
   "a crashed node and the messages sent to it are shown as down",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       const [down] = timeline.runs.filter(({ end }) => end === "cut");
       const turn = secondLeader(timeline);
       await waitForStep(page, 1);
@@ -399,11 +402,11 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser("on a phone nothing is wider than the screen", (page) =>
-  opened(page, async (timeline) => {
+  openDemoPage(page, async (timeline) => {
     await waitForStep(page, 1);
     await search(page, `step ${firstLeader(timeline)}`);
     await waitForStep(page, firstLeader(timeline));
-    await unfold(page, "Fork from here");
+    await toggleDetails(page, "Fork from here");
     assertEquals(await page.evaluate("[document.documentElement.scrollWidth, innerWidth]"), [390, 390]);
     const buttons = await page.getByRole("button").all();
     for (const button of buttons) {

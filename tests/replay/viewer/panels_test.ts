@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { Locator, Page } from "playwright-core";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { inBrowser } from "./browser.ts";
-import { opened, press, search, unfold, until, waitForStep } from "./demo_page.ts";
+import { openDemoPage, press, search, toggleDetails, until, waitForStep } from "./demo_page.ts";
 import { firstStep } from "./timelines.ts";
 
 const PHONE = { viewport: { width: 390, height: 844 } };
@@ -13,12 +13,12 @@ function logs(page: Page): Locator {
 }
 
 /** The scroll position of the log panel. */
-function scrolled(page: Page): Promise<number> {
+function scrollPosition(page: Page): Promise<number> {
   return logs(page).evaluate(({ scrollLeft }) => scrollLeft);
 }
 
 /** Whether an element is visible in the log panel, to the right of the node names. */
-async function isSeen(page: Page, what: Locator): Promise<boolean> {
+async function isVisibleInLogs(page: Page, what: Locator): Promise<boolean> {
   const [box, names, region] = [
     await what.boundingBox(),
     await logs(page).locator("thead th").first().boundingBox(),
@@ -29,36 +29,36 @@ async function isSeen(page: Page, what: Locator): Promise<boolean> {
 }
 
 /** The first step that commits the entry at `index`. */
-function committing(timeline: Timeline, index: number): number {
+function stepThatCommits(timeline: Timeline, index: number): number {
   return firstStep(timeline, (at) => timeline.before(at).commit < index && timeline.after(at).commit >= index);
 }
 
 Deno.test(inBrowser(
   "wide logs scroll to their end, or to the entries that a step changed",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       await waitForStep(page, timeline.length);
-      await until(async () => await scrolled(page) > 0);
-      assert(await isSeen(page, logs(page).locator("thead th").last()), "the end is hidden");
+      await until(async () => await scrollPosition(page) > 0);
+      assert(await isVisibleInLogs(page, logs(page).locator("thead th").last()), "the end is hidden");
       const [names, region] = [
         await logs(page).locator("tbody th").first().boundingBox(),
         await logs(page).boundingBox(),
       ];
       assertEquals(names?.x, region?.x, "the names of the nodes stay at the edge");
-      const end = await scrolled(page);
+      const end = await scrollPosition(page);
 
-      const commit = committing(timeline, 2);
+      const commit = stepThatCommits(timeline, 2);
       await search(page, `step ${commit}`);
       await waitForStep(page, commit);
       const marked = logs(page).locator("td.marked");
       await marked.first().waitFor();
       assertEquals(await marked.count(), timeline.after(commit).commit - timeline.before(commit).commit);
       assertMatch(await marked.first().getAttribute("title") ?? "", /, committed, changed by this step$/);
-      assert(await isSeen(page, marked.last()), "what has changed is hidden");
+      assert(await isVisibleInLogs(page, marked.last()), "what has changed is hidden");
 
       await search(page, `step ${timeline.length}`);
       await waitForStep(page, timeline.length);
-      await until(async () => await scrolled(page) === end);
+      await until(async () => await scrollPosition(page) === end);
     }, "#step=100000"),
   PHONE,
 ));
@@ -68,7 +68,7 @@ const CHANGING_NO_LOG = ["Tick", "ReadIndex", "Heartbeat", "HeartbeatResponse"];
 Deno.test(inBrowser(
   "steps that change no log keep the scroll position",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       const quiet = firstStep(
         timeline,
         (at) => [at, at + 1].every((at) => CHANGING_NO_LOG.includes(timeline.step(at).message.type)),
@@ -80,7 +80,7 @@ Deno.test(inBrowser(
       await logs(page).evaluate((region) => region.scrollLeft = 5);
       await page.getByRole("button", { name: "Next step" }).click();
       await waitForStep(page, quiet + 1);
-      assertEquals(await scrolled(page), 5);
+      assertEquals(await scrollPosition(page), 5);
     }, "#step=100000"),
   PHONE,
 ));
@@ -88,7 +88,7 @@ Deno.test(inBrowser(
 Deno.test(inBrowser(
   "shortcuts work while a button has focus, except Space and Enter",
   (page) =>
-    opened(page, async () => {
+    openDemoPage(page, async () => {
       await waitForStep(page, 1);
       const on = page.getByRole("button", { name: "Next step" });
       await on.click();
@@ -100,7 +100,7 @@ Deno.test(inBrowser(
       await press(page, "Enter");
       await waitForStep(page, 6);
       await page.getByRole("button", { name: "Play", exact: true }).waitFor();
-      await unfold(page, "Keys");
+      await toggleDetails(page, "Keys");
       await press(page, "ArrowLeft");
       await waitForStep(page, 5);
       await press(page, "Space");
@@ -111,13 +111,13 @@ Deno.test(inBrowser(
 Deno.test(inBrowser(
   "left and right scroll the logs while they have the focus, and other keys still step",
   (page) =>
-    opened(page, async (timeline) => {
+    openDemoPage(page, async (timeline) => {
       await waitForStep(page, timeline.length);
-      await until(async () => await scrolled(page) > 0);
-      const end = await scrolled(page);
+      await until(async () => await scrollPosition(page) > 0);
+      const end = await scrollPosition(page);
       await logs(page).focus();
       await press(page, "ArrowLeft");
-      await until(async () => await scrolled(page) < end);
+      await until(async () => await scrollPosition(page) < end);
       await waitForStep(page, timeline.length);
       await press(page, "Home");
       await waitForStep(page, 0);
@@ -126,7 +126,7 @@ Deno.test(inBrowser(
 ));
 
 Deno.test(inBrowser("buttons and pinching zoom", (page) =>
-  opened(page, async () => {
+  openDemoPage(page, async () => {
     await waitForStep(page, 40);
     const lanes = page.locator("canvas.lanes");
     const picture = async (): Promise<string> => (await lanes.screenshot()).toString("base64");
@@ -156,9 +156,9 @@ Deno.test(inBrowser("buttons and pinching zoom", (page) =>
   }, "#step=40"), PHONE));
 
 Deno.test(inBrowser("the help explains the symbols", (page) =>
-  opened(page, async () => {
+  openDemoPage(page, async () => {
     await waitForStep(page, 1);
-    await unfold(page, "symbols");
+    await toggleDetails(page, "symbols");
     const late = page.getByText("A reordered, duplicated or delayed message");
     await late.waitFor();
     await page.getByText(/Votes and acknowledgements wait for the fsync/).waitFor();

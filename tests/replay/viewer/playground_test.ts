@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { findings } from "./accessibility.ts";
 import { inBrowser } from "./browser.ts";
-import { opened, press, until, waitForStep } from "./demo_page.ts";
+import { openDemoPage, press, until, waitForStep } from "./demo_page.ts";
 
 const STATIC_PAGE = new URL("../../../effects/replay/viewer/built/page.html", import.meta.url);
 
@@ -117,7 +117,7 @@ Deno.test(
   inBrowser(
     "a dropped log replaces the recording and opens at its first violation",
     (page) =>
-      opened(page, async () => {
+      openDemoPage(page, async () => {
         await waitForStep(page, 1);
         await drop(page, "not a log");
         assertStringIncludes(await page.getByRole("alert").innerText(), "TinyKV");

@@ -11,7 +11,7 @@ import { inBrowser, serving } from "./browser.ts";
 import { timelineAt } from "./timelines.ts";
 
 /** The page's summary of the recordings, and its node table at the last step. */
-async function seen(page: Page, paths: readonly string[], run?: string): Promise<readonly string[]> {
+async function pageSummary(page: Page, paths: readonly string[], run?: string): Promise<readonly string[]> {
   let said: readonly string[] = [];
   await serving(paths, async (url) => {
     await page.goto(`${url}#step=100000`);
@@ -43,14 +43,14 @@ Deno.test(inBrowser(
         const file = await Deno.open(`${folder}/lines/${name}`);
         await Deno.writeFile(`${folder}/packed/${name}.gz`, file.readable.pipeThrough(new CompressionStream("gzip")));
       }
-      const segments = await seen(page, [`${folder}/run`]);
+      const segments = await pageSummary(page, [`${folder}/run`]);
       const timeline = await timelineAt(`${folder}/run`);
       const { length } = timeline;
       assertStringIncludes(segments[0], `${length.toLocaleString("en")} steps of 3 nodes`);
       assertStringIncludes(segments[1], timeline.after(length).role);
-      assertEquals(await seen(page, lines.sort()), segments);
-      assertEquals(await seen(page, packed.sort()), segments);
-      assertEquals(await seen(page, [`${folder}/packed`]), segments, "a folder with such files");
+      assertEquals(await pageSummary(page, lines.sort()), segments);
+      assertEquals(await pageSummary(page, packed.sort()), segments);
+      assertEquals(await pageSummary(page, [`${folder}/packed`]), segments, "a folder with such files");
     }),
 ));
 
@@ -60,7 +60,7 @@ Deno.test(inBrowser(
     const path = decodeURIComponent(new URL("../../recordings/examples.jsonl.gz", import.meta.url).pathname);
     for (const run of ["example/failover", "example/restart"]) {
       const { length, nodes: members } = await timelineAt(path, run);
-      const [what, nodes] = await seen(page, [path], run);
+      const [what, nodes] = await pageSummary(page, [path], run);
       assertEquals(what, `${length.toLocaleString("en")} steps of ${members.length} nodes`);
       assertStringIncludes(nodes, "leader");
     }
@@ -73,17 +73,17 @@ Deno.test(
       const path = decodeURIComponent(new URL("../message_log/by_hand.jsonl", import.meta.url).pathname);
       const file = await Deno.open(path);
       await Deno.writeFile(`${folder}/log`, file.readable.pipeThrough(new CompressionStream("gzip")));
-      const [what, nodes] = await seen(page, [path]);
+      const [what, nodes] = await pageSummary(page, [path]);
       assertEquals(what, "10 steps of 2 nodes");
       assertStringIncludes(nodes, "leader");
-      assertEquals(await seen(page, [`${folder}/log`]), [what, nodes]);
+      assertEquals(await pageSummary(page, [`${folder}/log`]), [what, nodes]);
     })),
 );
 
 Deno.test(inBrowser("a run beyond the preview is shown", async (page) => {
   const path = decodeURIComponent(new URL("../../recordings/random/random-03.jsonl.gz", import.meta.url).pathname);
   assert((await Deno.stat(path)).size > 2 * (1 << 18), "more than what is read of it at first");
-  const [what] = await seen(page, [path], "random/seed-60");
+  const [what] = await pageSummary(page, [path], "random/seed-60");
   assert(/^[\d,]+ steps of \d nodes$/.test(what), what);
 }));
 

@@ -182,7 +182,7 @@ test("appended, overwritten, truncated and committed entries are marked on the s
   const marked = (number: number) => stepDetails(story, number, 28).nodes.map(({ marked }) => marked);
   assertEquals([1, 2, 3, 4].map(marked), [[[1, 2, 3, 4]], [[2]], [[3]], [[]]]);
   // Truncated indexes stay in the window while another node's log still reaches them.
-  const [cut] = stepDetails(longer(story), 3, 28).nodes;
+  const [cut] = stepDetails(withLongerLog(story), 3, 28).nodes;
   assertEquals(cut.marked, [3, 4]);
 
   const timeline = await demo();
@@ -192,7 +192,7 @@ test("appended, overwritten, truncated and committed entries are marked on the s
 });
 
 /** Adds a node whose log keeps its length from step 1. */
-function longer(story: Timeline): Timeline {
+function withLongerLog(story: Timeline): Timeline {
   const { columns, length, nodes, runs } = story;
   return {
     ...{ columns, length, nodes, runs },
@@ -259,7 +259,11 @@ test("a time of day is parsed from a log line, and an out-of-range time is rejec
   }]);
   const noon = Date.parse("2026-12-18T12:00:00Z");
   const columns = { ...timeline.columns, at: Float64Array.of(noon, noon + 1_000, noon + 90_000) };
-  const dated = { ...longer(timeline), columns, step: (n: number) => ({ ...timeline.step(n), at: columns.at[n - 1] }) };
+  const dated = {
+    ...withLongerLog(timeline),
+    columns,
+    step: (n: number) => ({ ...timeline.step(n), at: columns.at[n - 1] }),
+  };
   assertEquals(found(dated, "12:00:01"), 2);
   assertEquals(found(dated, "12:01"), 3);
   assertEquals(found(dated, `{"time":"2026-12-18T12:00:01.000Z","level":"warn","message":"a write has failed"}`), 2);

@@ -99,7 +99,7 @@ Deno.test("a finding is shown with padding", () => {
   assertEquals(paddedView({ from: 990, to: 1_000 }, STEPS).to, 1_001);
 });
 
-function pieces(
+function roleSpans(
   lanes: readonly number[],
   roles: readonly number[],
   runs: Parameters<typeof buildRoleSpans>[0]["runs"],
@@ -109,7 +109,7 @@ function pieces(
 }
 
 Deno.test("a lane has one span per role, and a node is absent between two runs", () => {
-  const found = pieces([0, 0, 1, 0, 1, 0, 0], [0, 2, 0, 3, 0, 0, 0], [
+  const found = roleSpans([0, 0, 1, 0, 1, 0, 0], [0, 2, 0, 3, 0, 0, 0], [
     { lane: 0, first: 1, last: 4, end: "cut" },
     { lane: 1, first: 3, last: 5, end: "cut" },
     { lane: 0, first: 6, last: 7, end: "closed" },
@@ -120,7 +120,7 @@ Deno.test("a lane has one span per role, and a node is absent between two runs",
 });
 
 Deno.test("a node whose recording just ends is shown to the end", () => {
-  const { roles } = pieces([0, 1], [3, 0], [
+  const { roles } = roleSpans([0, 1], [3, 0], [
     { lane: 0, first: 1, last: 1, end: "cut" },
     { lane: 1, first: 2, last: 2, end: "cut" },
   ]);
@@ -133,6 +133,6 @@ Deno.test("a gap counts as a stall only while the node is running", () => {
     { lane: 1, first: 2, last: 3, end: "cut" },
     { lane: 1, first: 5, last: 5, end: "cut" },
   ] as const;
-  const { silences } = pieces([0, 1, 1, 0, 1], [], runs, [0, 0, 900, 4_000, 5_000]);
+  const { silences } = roleSpans([0, 1, 1, 0, 1], [], runs, [0, 0, 900, 4_000, 5_000]);
   assertEquals(silences, [[[1, 4]], []]);
 });
