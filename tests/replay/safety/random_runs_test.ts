@@ -99,6 +99,7 @@ describe("random runs in etcd's format", () => {
           const report = checkLog(logsOf(seed, PLAIN, reducer).foreign);
           return E.isRight(report) && report.right.violations[0]?.rule === rule;
         }),
+        `none of 30 seeds reported ${rule} as its first violation`,
       );
     });
   }
