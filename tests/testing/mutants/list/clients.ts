@@ -15,9 +15,8 @@ export const CLIENTS: readonly Mutant[] = [
     find: "    const position = message.read.value;\n",
     replace:
       "    const position = message.read.value;\n    this.#grants.set(message.to, { sentAt: this.#now(), promiseMs: this.#parts.promiseMs(message.to) });\n",
-    description:
-      "The lease is renewed when a heartbeat is sent, not when a quorum has answered: a leader that was cut " +
-      "off goes on answering.",
+    description: "The lease is renewed when a heartbeat is sent instead of when a quorum has responded, so a " +
+      "partitioned leader keeps serving reads.",
     detector: PARTITIONS_WITH_LEASES,
     expected: ["Leader Work", "Real-Time Order", "Reads are linearizable"],
   },
@@ -37,8 +36,8 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/clients/reads.ts",
     find: "for (const waiter of batch.waiters) waiter.discardPrepared();\n",
     replace: "",
-    description:
-      "A leader that was deposed looks up what is read, and answers that although another leader has confirmed the read.",
+    description: "A deposed leader returns the query result that it computed in advance, although the new leader " +
+      "confirmed the read.",
     detector: PARTITIONS,
     expected: ["Real-Time Order"],
   },
@@ -53,7 +52,8 @@ export const CLIENTS: readonly Mutant[] = [
       find: "      if (index < first.index) continue;",
       replace: "      if (index < Infinity) continue;",
     }],
-    description: "A client gets the reply to the entry that has replaced its own: its write is acknowledged, and lost.",
+    description:
+      "A client receives the reply to the entry that overwrote its own, so its write is acknowledged but lost.",
     detector: PARTITIONS,
     expected: ["Lasting Writes", "Right Replies"],
   },
@@ -74,7 +74,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/machine/apply_batch.ts",
     find: "        const position = this.#commands.push(decoded.right) - 1;",
     replace: "        const position = this.#commands.unshift(decoded.right) - 1;",
-    description: "Commands of one batch are applied in another order than in the log: replicas differ.",
+    description: "The commands of a batch are applied out of log order, so replicas diverge.",
     detector: PARTITIONS,
     expected: ["Complete Watches", "Equal Replicas"],
   },
@@ -84,7 +84,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/node/leader/seen_requests.ts",
     find: "    if (counter <= window.highest - WINDOW || window.seen.has(counter)) return false;",
     replace: "    if (counter <= window.highest - WINDOW) return false;",
-    description: "A request to the leader that the network duplicates is executed twice.",
+    description: "A forwarded request that the network duplicates is executed twice.",
     detector: NETWORK,
     expected: ["Exactly Once"],
   },
@@ -95,8 +95,8 @@ export const CLIENTS: readonly Mutant[] = [
     find: "    return pipe(response,",
     replace: `    if (O.isNone(response)) return O.some(E.left("NoLeader"));
     return pipe(response,`,
-    description: "A request to the leader that got no response counts as rejected and is sent again: it can be " +
-      "executed twice.",
+    description:
+      "A forwarded request that got no response counts as rejected and is sent again, so it can be executed twice.",
     detector: NETWORK,
     expected: ["Rejected Is Not Applied", "Exactly Once"],
   },
@@ -107,8 +107,7 @@ export const CLIENTS: readonly Mutant[] = [
     find: `{ type: "Unknown", message: "A snapshot took the place of the entry.", index: at }`,
     replace: `{ type: "Rejected", reason: "Replaced", leader: { _tag: "None" } }`,
     description:
-      "A client is told that its command has no effect when a snapshot has replaced the entry, although the " +
-      "outcome is unknown.",
+      "A proposal whose entry was replaced by a snapshot is reported as rejected, although its outcome is unknown.",
     detector: SNAPSHOTS,
     expected: ["Rejected Is Not Applied"],
   },
@@ -118,7 +117,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/runtime/session/sessions.ts",
     find: '    if (known !== undefined) return { type: "Repeat", kept: known };\n',
     replace: "    void known;\n",
-    description: "A command that a client sends again is applied again (thesis §6.3).",
+    description: "A command that a client retries is applied a second time (thesis §6.3).",
     detector: NETWORK,
     expected: ["Exactly Once"],
   },
@@ -133,7 +132,7 @@ export const CLIENTS: readonly Mutant[] = [
       find: "Math.max(date, previous + elapsedMs * SLEW_RATE)",
       replace: "date",
     }],
-    description: "Log time goes back when the clocks do.",
+    description: "Log time decreases when the wall clocks jump backward.",
     detector: PARTITIONS,
     expected: ["Equal Replicas"],
   },
@@ -143,7 +142,7 @@ export const CLIENTS: readonly Mutant[] = [
     file: "effects/kv/machine/key_changes.ts",
     find: "return time + lifetime.ms;",
     replace: "return Math.floor(time + performance.now() * 1_000 % lifetime.ms);",
-    description: "The deadline of a key depends on the clock of the node that applies the command.",
+    description: "A key's expiry time depends on the clock of the node that applies the command.",
     detector: NETWORK,
     expected: ["Integrity checks pass", "Equal Replicas", "Same as One Machine"],
   },
@@ -168,9 +167,8 @@ export const CLIENTS: readonly Mutant[] = [
       find: " || round.sentAt < (this.#grants.get(from)?.sentAt ?? -Infinity)",
       replace: "",
     }],
-    description:
-      "The lease counts from the response, not from the request: after a pause in between, another node may " +
-      "lead already.",
+    description: "The lease is measured from the response instead of the request. After a pause between the two, " +
+      "another node may already be the leader.",
     detector: SLOW_LEADERS,
     expected: ["Leader Work", "Real-Time Order"],
   },

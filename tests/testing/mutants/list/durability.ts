@@ -23,8 +23,8 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/persistence.ts",
     find: "      await storage.sync();",
     replace: "      storage.sync().catch(() => {});\n      await null;",
-    description: "Messages that depend on a write are sent before the sync: a crash loses acknowledged entries. A " +
-      "usual default of databases that want to be fast.",
+    description: "Messages that depend on a write are sent before the fsync, so a crash loses acknowledged entries. " +
+      "Databases often default to this for speed.",
     detector: SLOW_DISKS,
     expected: ["Promises are kept"],
   },
@@ -39,8 +39,8 @@ export const DURABILITY: readonly Mutant[] = [
       find: "message: reasonOf(error) });\n      return;",
       replace: "message: reasonOf(error) });",
     }],
-    description: "After a failed sync, the next successful one counts for both: the data of the first is lost. " +
-      "PostgreSQL did so until 2018.",
+    description: "After a failed fsync, the next successful one counts for both writes, so the first write is lost. " +
+      "PostgreSQL had this bug until 2018.",
     detector: CHAOS,
     expected: ["Promises are kept"],
   },
@@ -55,9 +55,8 @@ export const DURABILITY: readonly Mutant[] = [
       find: "const to = Math.min(after.commit, after.stable);",
       replace: "const to = after.commit;",
     }],
-    description:
-      "Committed entries are applied to a state machine on disk before they are durable in the log: after a " +
-      "crash, it is ahead of its log.",
+    description: "Committed entries are applied to a durable state machine before they are durable in the log. " +
+      "After a crash, the state machine is ahead of the log.",
     detector: DURABLE_MACHINES,
     expected: ["Only what is durable is applied"],
   },
@@ -87,7 +86,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/kv/store/memory_store.ts",
     find: "family < STORED_FAMILIES.length; family++",
     replace: "family < 3; family++",
-    description: "Snapshots do not contain the deadlines of keys: on a restored node, they live for ever.",
+    description: "Snapshots omit the expiry times of keys, so keys never expire on a restored node.",
     detector: SNAPSHOTS,
     expected: ["Equal Replicas", "Same as One Machine"],
   },
@@ -107,7 +106,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/cluster/admission.ts",
     find: "if (stored && stored.incarnation !== incarnation &&",
     replace: "if (stored && id < 0 &&",
-    description: "A node that has lost its disk comes back under its old id and votes again.",
+    description: "A node that has lost its disk rejoins under its old ID and votes again.",
     detector: only({ wipedDisks: 10 }),
     expected: ["A node that has lost its disk is refused"],
   },
@@ -117,8 +116,8 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/machine/applier.ts",
     find: "        records: () => system.changes(),",
     replace: "        records: () => [],",
-    description: "The applied index is stored without the configuration: after a restart, the node counts the " +
-      "majorities of the old one.",
+    description: "The applied index is stored without the configuration. After a restart, the node computes quorums " +
+      "from an old configuration.",
     detector: DURABLE_MEMBERS,
     expected: [
       "Correct nodes accept",
@@ -157,7 +156,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/storage/snapshots/snapshot_writer.ts",
     find: "    await file.sync();\n",
     replace: "",
-    description: "The log is compacted up to a snapshot of this node that is not durable yet.",
+    description: "The log is compacted up to a local snapshot that is not durable yet.",
     detector: SNAPSHOTS,
     expected: ["A crash damages nothing", "Nodes start"],
   },
@@ -167,7 +166,8 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/storage/snapshots/stored_snapshots.ts",
     find: "      this.folder.rename(file.name, name);\n      this.folder.sync();",
     replace: "      this.folder.rename(file.name, name);",
-    description: "A complete snapshot is renamed, but the folder is not synced: after a crash, the file is missing.",
+    description:
+      "A complete snapshot is renamed, but its directory is not synced, so the file is missing after a crash.",
     detector: SNAPSHOTS,
     expected: ["A crash damages nothing", "Nodes start"],
   },
@@ -177,7 +177,7 @@ export const DURABILITY: readonly Mutant[] = [
     file: "effects/runtime/node/machine/recover_machine.ts",
     find: "    return E.right(durability.index);",
     replace: "    return E.right(Math.max(log.snapshot.index, durability.index - 3));",
-    description: "After a restart, a state machine on disk gets entries that it has already applied.",
+    description: "After a restart, a durable state machine receives entries that it has already applied.",
     detector: DURABLE_MACHINES,
     expected: ["Exactly Once", "Equal Replicas"],
   },
@@ -193,7 +193,7 @@ export const DURABILITY: readonly Mutant[] = [
         "  return record !== null && record.position === header.start + at && record.previous === chain ? record : null;",
       replace: "  void [header, chain];\n  return record;",
     }],
-    description: "A record that was written only in part before a crash is read as if it were complete.",
+    description: "A record that was torn by a crash is read as if it were complete.",
     detector: TORN_WRITES,
     expected: [
       "Log Matching",

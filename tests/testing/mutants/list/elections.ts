@@ -26,9 +26,8 @@ export const ELECTIONS: readonly Mutant[] = [
     find: "  if (message.term < node.term) return stepStaleTerm(node, message);",
     replace: `  const obeyed = message.type === "Append" || message.type === "Heartbeat";
   if (message.term < node.term && !obeyed) return stepStaleTerm(node, message);`,
-    description:
-      "A node follows a leader of an earlier term, and goes back to that term: it can vote twice in a term. " +
-      "A popular solution of the TinyKV course does it, and passes all 75 of its tests.",
+    description: "A node follows a leader of an earlier term and lowers its own term, so it can vote twice in a " +
+      "term. A popular TinyKV solution has this bug and passes all 75 tests of the course.",
     detector: TWO_TERMS,
     expected: ["Term, commit and applied never go back"],
   },
@@ -40,8 +39,8 @@ export const ELECTIONS: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "RequestVoteResponse" ? stepRole(node, message) : stepStaleTerm(node, message);
   }`,
-    description: "A vote from an earlier term counts in the current one: a leader without a majority. The same " +
-      "solution of the TinyKV course does it; no test of the course notices.",
+    description: "A vote from an earlier term counts in the current term, so a leader can be elected without a " +
+      "majority. A popular TinyKV solution has this bug, and the course's tests miss it.",
     detector: TWO_TERMS,
     expected: ["Election Safety"],
   },
@@ -56,8 +55,8 @@ export const ELECTIONS: readonly Mutant[] = [
       find: " && isVoter(configuration, member)",
       replace: "",
     }],
-    description: "Votes of nodes that are not voters are counted. A popular solution of the TinyKV course counts " +
-      "even those of strangers; no test of the course notices.",
+    description: "Votes from non-voters are counted. A popular TinyKV solution even counts votes from non-members, " +
+      "and the course's tests miss it.",
     detector: MEMBERS,
     expected: ["An election has a majority of votes"],
   },
@@ -69,8 +68,8 @@ export const ELECTIONS: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "RequestVote" ? stepRequestVote(node, message) : stepStaleTerm(node, message);
   }`,
-    description: "A candidate of an earlier term gets a vote for the current term: two leaders in one term. From the " +
-      "same solution of the TinyKV course.",
+    description: "A candidate of an earlier term receives a vote for the current term, which allows two leaders in " +
+      "one term. Seen in a popular TinyKV solution.",
     detector: ELECTIONS_OF_FIVE,
     expected: ["A node votes once in a term"],
   },
@@ -80,8 +79,8 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/append.ts",
     find: "if (O.isNone(follower.lead) || follower.lead.value !== leader) after.lead = idOrNone(leader);",
     replace: "after.lead = O.none; void leader;",
-    description: "A follower does not remember who its leader is, so it cannot forward requests. From the same " +
-      "solution of the TinyKV course.",
+    description:
+      "A follower does not record its leader, so it cannot forward requests. Seen in a popular TinyKV solution.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery"],
   },
@@ -91,9 +90,8 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/term.ts",
     find: "const lead = isFromLeader(message) ? idOrNone(message.from) : O.none;",
     replace: "const lead = idOrNone(message.from);",
-    description:
-      "A node takes the sender of any message with a higher term for the leader: no candidate gets a vote. " +
-      "Seen in a solution of the TinyKV course, where another fault hides it.",
+    description: "A node treats the sender of any message with a higher term as the leader, so no candidate gets a " +
+      "vote. Seen in a TinyKV solution, where another bug hides it.",
     detector: NETWORK_OF_THREE,
     expected: ["The cluster recovers"],
   },
@@ -123,8 +121,8 @@ export const ELECTIONS: readonly Mutant[] = [
       find: "  return O.isNone(node.pendingSnapshot) && isVoter(node.configuration, node.id);",
       replace: "  return O.isNone(node.pendingSnapshot);",
     }],
-    description: "Learners and removed nodes campaign, and learners can lead. Seen in a solution of the TinyKV " +
-      "course, where a node that knows of no members elects itself.",
+    description: "Learners and removed nodes campaign, and learners can become leader. Seen in a TinyKV solution, " +
+      "where a node with an empty configuration elects itself.",
     detector: MEMBERS,
     expected: ["Only voters campaign"],
   },
@@ -134,8 +132,8 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/vote.ts",
     find: ", electionElapsed: 0",
     replace: "",
-    description: "Granting a vote does not restart the election timer (Figure 2, Rules for Followers): needless " +
-      "elections. Seen in a solution of the TinyKV course.",
+    description: "Granting a vote does not reset the election timer (Figure 2, Rules for Followers), which causes " +
+      "needless elections. Seen in a TinyKV solution.",
     detector: NETWORK,
     expected: ["A vote restarts the election timer"],
   },
@@ -145,9 +143,9 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/vote.ts",
     find: "leaderKnown(node.lead)",
     replace: "O.none",
-    description: "A follower that has not voted in this term grants a vote although it knows the leader of the term. " +
-      "Not unsafe by itself, since the leader has a majority already; it disturbs. Seen in a solution " +
-      "of the TinyKV course, where leaders are forgotten.",
+    description: "A follower that has not voted in this term grants a vote although it knows the term's leader. " +
+      "This is disruptive but safe, since the leader already has a majority. Seen in a TinyKV solution whose " +
+      "followers forget their leader.",
     detector: LATE_CANDIDATE,
     expected: ["No vote against a known leader"],
   },
@@ -157,8 +155,8 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/roles.ts",
     find: "term === node.term ? node.vote : O.none",
     replace: "O.none",
-    description: "A candidate that steps down forgets its vote and votes again in the same term: two leaders in one " +
-      "term.",
+    description: "A candidate that steps down forgets its vote and votes again in the same term, which allows two " +
+      "leaders in one term.",
     detector: NETWORK_OF_THREE,
     expected: ["A node votes once in a term", "Promises are kept"],
   },
@@ -169,8 +167,8 @@ export const ELECTIONS: readonly Mutant[] = [
     find: "  if (moved) persist.hardState = hardState(after);",
     replace:
       "  if (moved) persist.hardState = hardState(after.term === before.term ? after : { ...after, vote: O.none });",
-    description: "The new term is written first and the vote with the next write: after a crash in between, the node " +
-      "votes twice.",
+    description:
+      "The term and the vote are persisted in separate writes. After a crash between them, the node votes twice.",
     detector: NETWORK_OF_THREE,
     expected: ["Promises are kept"],
   },
@@ -180,8 +178,8 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/campaign.ts",
     find: "...requests, ...persist.then] }]",
     replace: "...persist.then] }, ...requests.map((request) => send(candidate, request))]",
-    description: "A candidate asks for votes before its own vote is durable: after a crash it can vote for another, " +
-      "and still be elected (thesis §3.8).",
+    description: "A candidate requests votes before its own vote is durable. After a crash it can vote for another " +
+      "node and still be elected (thesis §3.8).",
     detector: SLOWER_DISKS,
     expected: ["Promises are kept"],
   },
@@ -202,8 +200,8 @@ export const ELECTIONS: readonly Mutant[] = [
     find:
       "    return theirs.term > this.last.term || (theirs.term === this.last.term && theirs.index >= this.last.index);",
     replace: "    return theirs.index >= this.last.index;",
-    description: "The longer log wins, whatever the term of its last entry: a leader can lack committed entries " +
-      "(§5.4.1).",
+    description:
+      "Voters prefer the longer log regardless of its last term, so a leader can lack committed entries (§5.4.1).",
     detector: THREE_TERMS,
     expected: ["Leader Completeness"],
   },
@@ -219,8 +217,8 @@ export const ELECTIONS: readonly Mutant[] = [
       find: "    start({ id, options }, {",
       replace: "    start({ id, options: { ...options, preVote: O.isSome(hardState) } }, {",
     }],
-    description: "A pre-candidate of an earlier term gets no response, so it never learns the current term: if nodes " +
-      "enable pre-vote one by one, no leader is elected. etcd had it.",
+    description: "A pre-candidate of an earlier term gets no response, so it never learns the current term. If " +
+      "nodes enable pre-vote one at a time, no leader is elected. etcd had this bug.",
     detector: TWO_NODES,
     expected: ["The cluster recovers"],
   },
@@ -230,8 +228,8 @@ export const ELECTIONS: readonly Mutant[] = [
     file: "core/timeout.ts",
     find: "  return electionTick + Math.floor(random * electionTick);",
     replace: "  return electionTick + Math.floor(Math.random() * electionTick) + 0 * random;",
-    description: "Election timeouts come from a global random source: a run cannot be repeated. Seen in a solution " +
-      "of the TinyKV course.",
+    description:
+      "Election timeouts come from a global random source, so runs are not reproducible. Seen in a TinyKV solution.",
     detector: EACH_RUN_TWICE,
     expected: ["One seed is one run"],
   },
@@ -245,8 +243,8 @@ export const ELECTIONS: readonly Mutant[] = [
   after.lead = O.none;
   after.vote = O.none;
   after.commit`,
-    description: "A follower resets its leader and its vote with each heartbeat. A solution of the TinyKV " +
-      "course has such a routine.",
+    description:
+      "A follower resets its leader and its vote on each heartbeat. A TinyKV solution has such a reset function.",
     detector: NETWORK,
     expected: ["A node votes once in a term"],
   },

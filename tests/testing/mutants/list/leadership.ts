@@ -25,8 +25,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/propose.ts",
     find: `  if (pendingConfIndex > leader.applied) return "ConfChangePending";\n`,
     replace: "  void pendingConfIndex;\n",
-    description: "A configuration change is proposed while another one is in progress. The tests of TinyKV's reducer " +
-      "do not look for it.",
+    description: "A configuration change is accepted while another one is in progress. TinyKV's Raft unit tests do " +
+      "not check this.",
     detector: TWO_LEAVE,
     expected: ["One configuration change at a time"],
   },
@@ -48,7 +48,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/propose.ts",
     find: "  if (!configuration.autoLeave || applied < own.pendingConfIndex) return noEffects(leader);",
     replace: "  if (applied >= 0 || configuration.autoLeave || own.pendingConfIndex < 0) return noEffects(leader);",
-    description: "Nobody proposes to leave a joint configuration: no further change is possible.",
+    description: "The leader never proposes to leave a joint configuration, which blocks all further changes.",
     detector: MEMBERS,
     expected: ["The cluster recovers"],
   },
@@ -58,8 +58,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/leader.ts",
     find: "    own.transfer = O.none;\n",
     replace: "",
-    description: "A leadership transfer to a node that is gone never times out, and blocks all proposals (thesis " +
-      "§3.10). From the list of faults that the tests of the TinyKV course do not find.",
+    description: "A leadership transfer to an unreachable node never times out, and blocks all proposals (thesis " +
+      "§3.10). TinyKV's tests miss this bug.",
     detector: FAILED_TRANSFERS,
     expected: ["Recovery", "The cluster recovers"],
   },
@@ -69,8 +69,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/read_index.ts",
     find: "  if (!hasCommittedInTerm(leader)) {",
     replace: "  if (leader.term < 0) {",
-    description: "A new leader answers reads before it has committed an entry of its term (§8): they can miss " +
-      "acknowledged writes. etcd had it.",
+    description: "A new leader serves reads before it has committed an entry of its term (§8), so reads can miss " +
+      "acknowledged writes. etcd had this bug.",
     detector: A_READ,
     expected: ["Reads are linearizable"],
   },
@@ -85,9 +85,8 @@ export const LEADERSHIP: readonly Mutant[] = [
       find: '    case "leaseBased": // trusts',
       replace: '    case "safe": // trusts',
     }],
-    description:
-      "A leader answers reads without confirming that it still leads: a leader that was cut off returns old " +
-      "values. etcd and Consul did so by default for years, and Jepsen found it.",
+    description: "A leader serves reads without confirming its leadership, so a partitioned leader returns stale " +
+      "values. etcd and Consul did this by default for years, as Jepsen showed.",
     detector: A_READ,
     expected: ["Reads are linearizable"],
   },
@@ -97,7 +96,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/heartbeat.ts",
     find: "!confirmReads(after, from, read.value, replication)",
     replace: "!confirmReads(after, from, leader.own.reads.confirmed + leader.own.reads.pending.length, replication)",
-    description: "The response to an earlier heartbeat confirms a read that was asked later.",
+    description: "The response to an earlier heartbeat confirms a read that was requested later.",
     detector: TWO_READS,
     expected: ["Reads are linearizable"],
   },
@@ -119,8 +118,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "HeartbeatResponse" && node.role === "leader" ? stepRole(node, message) : stepStaleTerm(node, message);
   }`,
-    description: "After a restart, a leader numbers its reads from 1 again, and takes responses to earlier reads for " +
-      "confirmations. In etcd it was a read that was tried again under the same name (issue 20418).",
+    description: "After a restart, a leader numbers its reads from 1 again, so responses for earlier reads confirm " +
+      "new ones. In etcd, a retried read reused its context (issue 20418).",
     detector: A_READ_AND_A_RESTART,
     expected: ["The reducer refuses nothing", "Reads are linearizable"],
   },
@@ -131,9 +130,8 @@ export const LEADERSHIP: readonly Mutant[] = [
     file: "core/roles.ts",
     find: "    pendingConfIndex: lastIndex,",
     replace: "    pendingConfIndex: 0,",
-    description:
-      "A new leader changes the configuration before it has committed an entry of its term: two majorities " +
-      "may not overlap. Found in Raft's changes of one server in 2015.",
+    description: "A new leader changes the configuration before it has committed an entry of its term, so two " +
+      "majorities may not overlap. This bug was found in Raft's single-server membership changes in 2015.",
     detector: MEMBERS_WHILE_LEADERS_CHANGE,
     expected: ["One configuration change at a time"],
   },

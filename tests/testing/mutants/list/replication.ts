@@ -27,8 +27,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/heartbeat.ts",
     find: "  return withEffect(",
     replace: "  return noEffects(",
-    description: "Followers do not answer heartbeats: the leader cannot confirm that it still leads. A popular " +
-      "solution of the TinyKV course does it.",
+    description: "Followers do not respond to heartbeats, so the leader cannot confirm its leadership. Seen in a " +
+      "popular TinyKV solution.",
     detector: NETWORK_OF_THREE,
     expected: ["Leader Work", "Recovery", "The cluster recovers"],
   },
@@ -38,8 +38,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/candidate.ts",
     find: "  return appendNoop(becomeLeader(candidate));",
     replace: "  return noEffects(becomeLeader(candidate));",
-    description: "A new leader appends no empty entry: entries of earlier terms are not committed until a client " +
-      "writes (§8). Seen in a solution of the TinyKV course.",
+    description: "A new leader appends no empty entry, so entries of earlier terms stay uncommitted until a client " +
+      "writes (§8). Seen in a TinyKV solution.",
     detector: A_READ,
     expected: ["Goals are in reach"],
   },
@@ -49,7 +49,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/propose.ts",
     find: `  const replication = appendProposals(after, entries);`,
     replace: `  const replication = appendProposals(after, entries.length > 1 ? entries.slice(1) : entries);`,
-    description: "The leader does not append the first proposal of a batch. Seen in a solution of the TinyKV course.",
+    description: "The leader does not append the first proposal of a batch. Seen in a TinyKV solution.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "Right Replies", "Lasting Writes", "Timely Answers"],
   },
@@ -59,8 +59,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/propose.ts",
     find: `  return withEffect(node, rejection(request, "NoLeader"));`,
     replace: "  void request;\n  return noEffects(node);",
-    description: "A proposal is dropped silently while there is no leader: its client never gets an answer. From the " +
-      "same solution of the TinyKV course.",
+    description: "A proposal is silently dropped while there is no leader, so its client never gets a response. " +
+      "Seen in a TinyKV solution.",
     detector: BUSY,
     expected: ["Timely Answers"],
   },
@@ -91,9 +91,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "  return ackWhenDurable(after, accepted(follower, from, last));",
     replace: "  return ackWhenDurable(after, accepted(follower, from, after.log.last.index));",
-    description:
-      "A follower acknowledges its log up to the end, where it may have entries that the leader never had. " +
-      "No test of the TinyKV course notices.",
+    description: "A follower acknowledges its whole log, which may end in entries that the leader never had. " +
+      "TinyKV's tests miss this bug.",
     detector: NETWORK_OF_THREE,
     expected: ["An acknowledgement covers"],
   },
@@ -103,7 +102,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/progress.ts",
     find: `  return index > progress.match || (index === progress.match && progress.state === "probe");`,
     replace: "  void [progress, index];\n  return true;",
-    description: "A late acknowledgement lowers the match index of a follower. No test of the TinyKV course notices.",
+    description: "A late acknowledgement lowers a follower's match index. TinyKV's tests miss this bug.",
     detector: NETWORK,
     expected: ["What a leader knows"],
   },
@@ -113,8 +112,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "  const held = log.agreement(entries);",
     replace: "  const held = 0;",
-    description: "A late Append truncates entries that the follower has acknowledged since; Figure 2 says to delete " +
-      "only what conflicts.",
+    description: "A delayed Append truncates entries that the follower has since acknowledged. Figure 2 allows " +
+      "deleting only conflicting entries.",
     detector: NETWORK_OF_THREE,
     expected: ["The reducer refuses nothing", "Promises are kept", "A commit has a majority", "Leader Completeness"],
   },
@@ -124,8 +123,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "  after.commit = Math.max(commit, Math.min(message.commit, last));",
     replace: "  after.commit = Math.max(commit, message.commit);",
-    description: "The commit index of a message is accepted beyond the last entry that the message has verified " +
-      "(Figure 2).",
+    description:
+      "A follower advances its commit index beyond the last entry that the leader's message has verified (Figure 2).",
     detector: SHORT_MESSAGES,
     expected: ["The reducer refuses nothing"],
   },
@@ -135,8 +134,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/replicate.ts",
     find: "      const commit = Math.min(progress[i].match, committed);",
     replace: "      const commit = Math.min(progress[i].match, committed, 0);",
-    description: "Heartbeats carry no commit index: if the last Append is lost, a follower learns of the commit only " +
-      "with the next write. An implementation that passes all 75 tests of the TinyKV course can have it.",
+    description: "Heartbeats carry no commit index. If the last Append is lost, a follower learns of the commit " +
+      "only with the next write. An implementation with this bug can pass all 75 TinyKV tests.",
     detector: NO_CLIENTS,
     expected: ["The cluster recovers"],
   },
@@ -146,7 +145,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/replicate.ts",
     find: "      const commit = Math.min(progress[i].match, committed);",
     replace: "      const commit = committed;",
-    description: "Heartbeats carry the commit index of the leader even to followers whose logs may differ there.",
+    description:
+      "Heartbeats carry the leader's commit index even to followers whose logs may not match up to that index.",
     detector: NETWORK_OF_THREE,
     expected: ["The reducer refuses nothing", "What is committed stays"],
   },
@@ -156,7 +156,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/progress.ts",
     find: `  return live.state !== "snapshot" && live.paused ? { ...live, paused: false } : live;`,
     replace: "  return live;",
-    description: "A follower that is being probed gets one message: if that is lost, it never gets another.",
+    description: "The leader sends only one probe to a follower. If that message is lost, replication to the " +
+      "follower never resumes.",
     detector: NETWORK_OF_THREE,
     expected: ["Recovery", "The cluster recovers"],
   },
@@ -190,9 +191,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/install_snapshot.ts",
     find: "  after.configuration = restored.right;\n",
     replace: "",
-    description:
-      "Installing a snapshot does not replace the configuration: the node counts the majorities of the old " +
-      "one.",
+    description: "Installing a snapshot does not replace the configuration, so the node computes quorums from the " +
+      "old configuration.",
     detector: MEMBERS,
     expected: ["The cluster recovers", "An election has", "A commit has", "One configuration"],
   },
@@ -202,9 +202,9 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/durable.ts",
     find: "  const stored = term === node.term && last.index > node.stable && node.log.matches(last.index, last.term);",
     replace: "  const stored = last.index > node.stable && last.index <= node.log.last.index;",
-    description: "A write is reported as durable after its entries were replaced by others that are not. Even ones " +
-      "with the same index and term may have taken their place (ABA), which etcd had to rule out when it " +
-      "began to write in the background.",
+    description: "A write is reported as durable after its entries were replaced by entries that are not durable " +
+      "yet. The replacements can even have the same index and term (ABA), which etcd had to rule out when it added " +
+      "asynchronous writes.",
     detector: DISKS_BEHIND,
     expected: ["What a node takes to be durable"],
   },
@@ -215,7 +215,7 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/append.ts",
     find: "      after.stable = Math.min(follower.stable, first - 1);",
     replace: "      after.stable = follower.stable;",
-    description: "Entries that replace durable ones count as durable before they are written.",
+    description: "Entries that overwrite durable entries count as durable before they are written.",
     detector: DISKS_BEHIND,
     expected: ["What a node takes to be durable"],
   },
@@ -227,8 +227,8 @@ export const REPLICATION: readonly Mutant[] = [
     replace: `  if (message.term < node.term) {
     return message.type === "AppendResponse" && node.role === "leader" ? stepRole(node, message) : stepStaleTerm(node, message);
   }`,
-    description: "An acknowledgement from an earlier term counts in the current one: commits without a majority. No " +
-      "test of the TinyKV course notices.",
+    description: "An acknowledgement from an earlier term counts in the current term, so entries commit without a " +
+      "majority. TinyKV's tests miss this bug.",
     detector: MUCH_TOO_LATE,
     expected: ["A commit has", "Leader Completeness", "What is committed stays"],
   },
@@ -238,8 +238,8 @@ export const REPLICATION: readonly Mutant[] = [
     file: "core/compact.ts",
     find: "  after.log = node.log.compact(index);",
     replace: "  after.log = node.log;",
-    description: "Compaction keeps the entries in memory: the log grows without limit. No test of the reducer of " +
-      "TinyKV notices.",
+    description: "Compaction keeps the entries in memory, so the log grows without limit. TinyKV's Raft unit tests " +
+      "miss this bug.",
     detector: SNAPSHOTS,
     expected: ["Every queue has an end"],
   },
