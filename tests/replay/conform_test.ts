@@ -378,7 +378,7 @@ const HEADER = '{"run":"r","kind":"example","source":"test"}\n';
 
 const BAD_INPUTS: readonly BadInputCase[] = [
   { what: "a missing file", content: "nothing", says: /: there is no such file\. Check the path\.$/ },
-  { what: "a directory", content: "a directory", says: /: this is a directory\. Name the files in it, one by one\.$/ },
+  { what: "a directory", content: "a directory", says: /: this is a directory\. Pass the files in it instead\.$/ },
   { what: "an empty file", content: "", says: /: the file is empty\. / },
   { what: "a recording without a transition", content: HEADER, says: /: the file has no transitions\. / },
   {

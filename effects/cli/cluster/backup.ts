@@ -142,5 +142,5 @@ function asText(
   { index, term }: Snapshot,
 ): string {
   const received = `${size.toLocaleString("en")} bytes in ${(ms / 1_000).toFixed(1)} s`;
-  return `${file} holds everything up to index ${index}, term ${term}: ${received}, checked and durable.`;
+  return `${file} holds everything up to index ${index}, term ${term}: ${received}, verified and synced to disk.`;
 }

@@ -69,7 +69,7 @@ function withAdvice(problem: Problem, { http, listen, resp }: RaftKvSettings): P
   const advice = /in use|EADDRINUSE|os error 10048/i.test(problem.message)
     ? "Stop the program that uses it"
     : "Check the host and port";
-  return new BadInput(`${problem.message} ${advice}, or name another address with ${found[0]}.`);
+  return new BadInput(`${problem.message} ${advice}, or specify another address with ${found[0]}.`);
 }
 
 function untilStopped(started: RaftKvNode, signal: Promise<Deno.Signal>): TaskEither<Problem, ExitCode> {

@@ -49,7 +49,7 @@ export const serveOptions = {
   tlsKey: optional("<file>", "the private key of --tls-cert", text),
   tokenFile: optional("<file>", "the file that holds the token required of clients; or set RAFTFOLD_TOKEN", text),
   cors: optional("<list>", "origins allowed by CORS: https://shop.example, or *", listOf(origin)),
-  allowHost: optional("<list>", "further Host names to serve over HTTP, besides localhost", listOf(text)),
+  allowHost: optional("<list>", "additional Host names to serve over HTTP, besides localhost", listOf(text)),
   electionMs: withDefault("<ms>", "the election timeout; at least four times --heartbeat-ms", milliseconds, "1000"),
   heartbeatMs: withDefault("<ms>", "the interval between a leader's heartbeats", milliseconds, "100"),
   leaderPriority: optional(

@@ -21,7 +21,7 @@ export const startOptions = {
   ),
   store: withDefault("<kind>", "the key-value store: sqlite or memory", oneOf(STORES), "sqlite"),
   cors: optional("<list>", "origins allowed by CORS: https://shop.example, or *", listOf(origin)),
-  allowHost: optional("<list>", "further Host names to serve over HTTP, besides localhost", listOf(text)),
+  allowHost: optional("<list>", "additional Host names to serve over HTTP, besides localhost", listOf(text)),
   view: negatedFlag("disable recording and the live viewer"),
   json: flag("print one JSON object when the nodes are ready"),
 };

@@ -145,7 +145,7 @@ async function inTempDir<A>(work: (folder: string) => Promise<A>): Promise<A> {
 
 async function leaderOf(cluster: ProcessCluster): Promise<number> {
   const leader = await cluster.leader({ timeoutMs: 30_000 });
-  if (O.isNone(leader)) throw new Failure("Cannot measure: the nodes have not elected a leader within 30 s.");
+  if (O.isNone(leader)) throw new Failure("Cannot measure: the nodes did not elect a leader within 30 s.");
   return leader.value;
 }
 

@@ -31,7 +31,7 @@ export function historiesOf(
   if (!isOne) {
     return refuse("Exporting several runs requires a directory: pass one with --history.");
   }
-  if (json) return refuse("Cannot write a history and --json to the same output: name a file with --history.");
+  if (json) return refuse("Cannot write a history and --json to the same output: specify a file with --history.");
   return E.right({ type: "Lines" });
 }
 

@@ -115,10 +115,10 @@ function summaryOf(
   wrong: readonly string[],
   { folder, repeat }: { readonly folder: string; readonly repeat: string | null },
 ): readonly string[] {
-  if (repeat === null) return ["", `${count} incidents, each named on the first screen`];
+  if (repeat === null) return ["", `${count} incidents, all diagnosed on the first screen of explain`];
   return [
     "",
-    `${count} incidents, ${wrong.length} not named on the first screen: ${wrong.join(", ")}`,
+    `${count} incidents, ${wrong.length} not diagnosed on the first screen of explain: ${wrong.join(", ")}`,
     `Their recordings, logs and injected faults are in ${folder}.`,
     `To repeat them: ${repeat}`,
   ];

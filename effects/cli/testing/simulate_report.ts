@@ -98,12 +98,12 @@ function matrix({ coverage }: Tally): readonly string[] {
 }
 
 function describeMissing({ missing, rare, complete }: SimulationReport): readonly string[] {
-  const seen = rare.length === 0 ? [] : [`Not seen, and rare: ${describePairs(rare)}.`];
+  const seen = rare.length === 0 ? [] : [`Rare pairs not seen: ${describePairs(rare)}.`];
   if (missing.length === 0) return ["All required (message, role) pairs were covered.", ...seen];
   return [
     `Not seen: ${describePairs(missing)}.`,
     complete
-      ? "This many runs must cover these pairs: something prevents them from occurring."
+      ? "A batch of this size must cover these pairs, so something prevents them from occurring."
       : "This is not a failure: full coverage is required only from 100 default-size chaos runs.",
     ...seen,
   ];

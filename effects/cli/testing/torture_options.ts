@@ -13,14 +13,19 @@ import { electionMs, nodes } from "./cluster_options.ts";
 
 export const tortureOptions = {
   nodes: nodes(1),
-  minutes: withDefault("<n>", "how long faults happen", decimalNumber({ least: 0.01, most: 100_000 }), "1"),
+  minutes: withDefault(
+    "<n>",
+    "duration of the fault injection, in minutes",
+    decimalNumber({ least: 0.01, most: 100_000 }),
+    "1",
+  ),
   seed: optional(
     "<n>",
     "seed for faults and requests (default: random)",
     wholeNumber({ least: 0, most: MOST_SEED }),
   ),
-  clients: withDefault("<n>", "how many clients", wholeNumber({ least: 1, most: 1_000 }), "8"),
-  faults: optional("<list>", `which faults: ${CLUSTER_FAULTS.join(", ")}, all, none`, faultList),
+  clients: withDefault("<n>", "number of clients", wholeNumber({ least: 1, most: 1_000 }), "8"),
+  faults: optional("<list>", `faults to inject: ${CLUSTER_FAULTS.join(", ")}, all, none`, faultList),
   electionMs,
   recoveryMs: optional(
     "<ms>",

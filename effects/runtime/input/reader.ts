@@ -61,7 +61,7 @@ export async function checkFile(path: string): Promise<number> {
     if (error.code === "ENOENT") throw new BadInput(`${path}: there is no such file. Check the path.`);
     throw new BadInput(`${path}: cannot be read (${reasonOf(error)}).`);
   });
-  if (info.isDirectory()) throw new BadInput(`${path}: this is a directory. Name the files in it, one by one.`);
+  if (info.isDirectory()) throw new BadInput(`${path}: this is a directory. Pass the files in it instead.`);
   if (info.size === 0) throw new BadInput(`${path}: the file is empty. Record the run again, or copy the file again.`);
   return info.size;
 }

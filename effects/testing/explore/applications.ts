@@ -86,8 +86,8 @@ export class Applications {
             sentence:
               `the reply to entry ${index} of term ${term} is ${before.reply} on one node and ${reply} on another`,
             paths: [
-              `One has applied ${describePath(before.path)}.`,
-              `The other one has applied ${describePath(path.slice(0, steps))}.`,
+              `One node applied ${describePath(before.path)}.`,
+              `The other node applied ${describePath(path.slice(0, steps))}.`,
             ],
           };
         }
@@ -154,7 +154,7 @@ async function copied(chunks: AsyncIterable<Bytes>): Promise<AsyncIterable<Bytes
 
 function describePath(path: readonly Step[]): string {
   const words = path.map((step) =>
-    step.type === "restored" ? "a snapshot of that" : `[${step.entries.map(position).join(" ")}]`
+    step.type === "restored" ? "a snapshot of that state" : `[${step.entries.map(position).join(" ")}]`
   );
   return words.join(", then ");
 }

@@ -84,7 +84,7 @@ export function describeMessage(message: PeerMessage): string {
     case "Heartbeat":
       return `the heartbeat of node ${from} in term ${term} (commit ${message.commit})`;
     case "HeartbeatResponse":
-      return `the answer of node ${from} to a heartbeat in term ${term}`;
+      return `the heartbeat response of node ${from} in term ${term}`;
     case "InstallSnapshot":
       return `the snapshot of node ${from} in term ${term} (up to ${message.snapshot.index})`;
     case "ForwardedPropose":
@@ -92,7 +92,7 @@ export function describeMessage(message: PeerMessage): string {
     case "ForwardedReadIndex":
       return `the read forwarded by node ${from}`;
     case "ReadIndexResponse":
-      return `the answer of node ${from} to a read (index ${message.index})`;
+      return `the read response of node ${from} (index ${message.index})`;
     case "ForwardedTransferLeader":
       return `the transfer to ${message.transferee} forwarded by node ${from}`;
   }

@@ -46,7 +46,7 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
     states: 1_163_166,
   },
   members: {
-    purpose: "A node is removed, or comes back, one at a time.",
+    purpose: "Nodes are removed and added again, one at a time.",
     bounds: { terms: 2, proposals: 0, changes: 1, crashes: 1, inFlight: 1 },
     states: 1_417_391,
   },

@@ -110,7 +110,7 @@ function decodeLine(line: string): Either<string, Operation> {
   try {
     json = JSON.parse(line);
   } catch {
-    return E.left("Cannot read an operation: this is not JSON.");
+    return E.left("Cannot read an operation: the line is not valid JSON.");
   }
   const decoded = Line.decode(json);
   if (E.isLeft(decoded)) return E.left(`Cannot read an operation: ${PathReporter.report(decoded)[0]}`);

@@ -175,7 +175,7 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "down",
-    summary: "a node is killed, and nobody starts it again",
+    summary: "a node is killed and never restarted",
     async inject(stage) {
       const id = stage.any(stage.cluster.ids);
       const from = Date.now();
@@ -207,7 +207,7 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: "lossy-link",
-    summary: "the connection between two nodes breaks again and again, and messages are lost each time",
+    summary: "the connection between two nodes breaks repeatedly, losing messages each time",
     async inject(stage) {
       const pair = [await stage.leader(), await stage.follower()];
       const from = Date.now();

@@ -61,10 +61,10 @@ export function judgeScreen(screen: string, truth: readonly Truth[]): readonly s
   const others = claims.filter((claim) => !claimed.flat().includes(claim));
   const isCalm = /no problem was found/i.test(screen);
   return [
-    ...(truth.length === 0 && !isCalm ? ["It does not say that nothing was wrong."] : []),
-    ...(truth.length > 0 && isCalm ? ["It says that nothing was wrong."] : []),
+    ...(truth.length === 0 && !isCalm ? ["The report does not say that nothing was wrong."] : []),
+    ...(truth.length > 0 && isCalm ? ["The report says that nothing was wrong."] : []),
     ...truth.flatMap((happened, i) => missingIn(claimed[i], happened)),
-    ...others.map(({ sentence }) => `It names another cause: ${sentence}`),
+    ...others.map(({ sentence }) => `The report names another cause: ${sentence}`),
   ];
 }
 
@@ -76,22 +76,28 @@ function missingIn(
   claims: readonly Claim[],
   { cause, from, isMinor, launched = from, nodes, to }: Truth,
 ): readonly string[] {
-  if (claims.length === 0) return isMinor ? [] : [`It does not name the cause: ${cause} of ${nodes.join(", ")}.`];
+  if (claims.length === 0) {
+    return isMinor ? [] : [`The report does not name the cause: ${cause} of ${nodes.join(", ")}.`];
+  }
   const silent = nodes.filter((id) => !claims.some((claim) => claim.nodes.includes(id)));
   const differences = [
     ["begins", earliest(claims.map((claim) => claim.from)), from, from - launched],
     ["ends", latest(claims.map((claim) => claim.to)), to, 0],
   ] as const;
   return [
-    ...silent.map((id) => `It does not name node ${id}.`),
+    ...silent.map((id) => `The report does not name node ${id}.`),
     ...differences.flatMap(([what, said, real, mayBeEarlier]) => {
       if (said === null || real === null) {
-        return said === real ? [] : [said === null ? `It does not say when it ${what}.` : "It says that it has ended."];
+        return said === real ? [] : [
+          said === null
+            ? `The report does not say when the fault ${what}.`
+            : "The report says that the fault has ended.",
+        ];
       }
       const late = Math.round(apart(said, real));
       return late <= TOLERANCE_MS && late >= -TOLERANCE_MS - mayBeEarlier
         ? []
-        : [`It ${what} ${Math.abs(late)} ms too ${late > 0 ? "late" : "early"}.`];
+        : [`In the report, the fault ${what} ${Math.abs(late)} ms too ${late > 0 ? "late" : "early"}.`];
     }),
   ];
 }

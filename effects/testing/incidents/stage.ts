@@ -37,7 +37,7 @@ export class Stage {
   /** Waits for a leader and returns its id. */
   async leader(): Promise<NodeId> {
     const leader = await this.cluster.leader({ timeoutMs: TIMEOUT_MS });
-    if (O.isNone(leader)) throw new Problem(`The nodes have not elected a leader within ${TIMEOUT_MS / 1000} s.`);
+    if (O.isNone(leader)) throw new Problem(`The nodes did not elect a leader within ${TIMEOUT_MS / 1000} s.`);
     return leader.value;
   }
 
@@ -105,7 +105,7 @@ export class Stage {
     const { signal, clear } = deadline(cluster.clock, TIMEOUT_MS);
     const done = await client.askUntilDone({ op: "put", key: "stage", value: "x", expect: null }, signal);
     clear();
-    if (O.isNone(done)) throw new Problem(`Node ${id} has not taken a write within ${TIMEOUT_MS / 1000} s.`);
+    if (O.isNone(done)) throw new Problem(`Node ${id} did not acknowledge a write within ${TIMEOUT_MS / 1000} s.`);
   }
 
   /** Starts a node on its existing data. */

@@ -49,7 +49,7 @@ export class ProxiedNetwork {
   /** Where the peers of a node reach it. */
   addressOf(id: NodeId): Address {
     const listener = this.#listeners.get(id);
-    if (listener === undefined) throw new Error(`Cannot find node ${id}: the network was made without it.`);
+    if (listener === undefined) throw new Error(`Cannot find node ${id}: the network has no proxy for it.`);
     return `127.0.0.1:${listener.addr.port}`;
   }
 

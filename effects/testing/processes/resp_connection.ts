@@ -71,7 +71,7 @@ function outputOf({ op, expect }: OperationRequest, reply: Reply): string | null
   if (op === "cas" && expect === null && (reply === "OK" || reply === null)) return reply === null ? "0" : "1";
   const hasNumber = op === "append" || op === "incr" || op === "delete" || (op === "cas" && expect !== null);
   if (hasNumber && typeof reply === "number") return String(reply);
-  throw new Error(`Cannot understand the reply to ${op}: ${JSON.stringify(reply)}.`);
+  throw new Error(`Unexpected reply to ${op}: ${JSON.stringify(reply)}.`);
 }
 
 function isValue(reply: Reply): reply is string | null {

@@ -65,11 +65,11 @@ async function failOver(options: FailoverOptions, key: string): Promise<Either<s
   await cluster.kill(leader.value);
   const others = cluster.ids.filter((id) => id !== leader.value);
   const acknowledged = await firstWrite(options, others, key);
-  if (acknowledged === undefined) return E.left(`There was no write within ${boundMs} ms after the leader was killed.`);
+  if (acknowledged === undefined) return E.left(`No write succeeded within ${boundMs} ms after the leader was killed.`);
   const again = await cluster.start(leader.value);
   if (E.isLeft(again)) return again;
   const hasCaughtUp = await firstWrite(options, [leader.value], `${key}-after`);
-  if (hasCaughtUp === undefined) return E.left(`Node ${leader.value} did not come back within ${boundMs} ms.`);
+  if (hasCaughtUp === undefined) return E.left(`Node ${leader.value} did not rejoin within ${boundMs} ms.`);
   return E.right(acknowledged - killed);
 }
 

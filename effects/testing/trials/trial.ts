@@ -119,7 +119,7 @@ export async function findLostWrites(
   const problems: string[] = [];
   for (const [key, own] of groupBy(appends, ({ key }) => key)) {
     const outcome = await reader.askUntilDone({ op: "get", key, value: null, expect: null }, signal);
-    if (O.isNone(outcome)) problems.push(`${key} could not be read in the end.`);
+    if (O.isNone(outcome)) problems.push(`${key} could not be read after the last round.`);
     else problems.push(...missingWrites(own, outcome.value.output));
   }
   clear();

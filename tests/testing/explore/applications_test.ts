@@ -44,8 +44,8 @@ Deno.test("detects replies that depend on batch boundaries", async () => {
   const error = assertThrows(() => assertExplored(exploration), ExplorationFailure);
   assertEquals(error.message.split("\n"), [
     "Every node gives the same replies: the reply to entry 3 of term 1 is 1 on one node and 7 on another.",
-    "One has applied [1/1 2/1 3/1].",
-    "The other one has applied [1/1 2/1], then [3/1].",
+    "One node applied [1/1 2/1 3/1].",
+    "The other node applied [1/1 2/1], then [3/1].",
   ]);
 });
 
@@ -56,8 +56,8 @@ longTest("detects an incomplete snapshot", async () => {
   const error = assertThrows(() => assertExplored(exploration), ExplorationFailure);
   assertEquals(error.message.split("\n"), [
     "Every node gives the same replies: the reply to entry 3 of term 1 is 7 on one node and 1 on another.",
-    "One has applied [1/1 2/1 3/1].",
-    "The other one has applied [1/1 2/1], then a snapshot of that, then [3/1].",
+    "One node applied [1/1 2/1 3/1].",
+    "The other node applied [1/1 2/1], then a snapshot of that state, then [3/1].",
   ]);
 });
 

@@ -96,7 +96,7 @@ Deno.test("a report shows the end of the trace, and the shrunk failure only if i
   assertEquals(reference.slice(0, 3), [
     'Seed 17: At 3.21 s "Log Matching" was violated: they differ.',
     "To repeat it: do it",
-    "What happened last:",
+    "The last events:",
   ]);
   assertEquals([reference.length, reference.at(-1)], [28, "  line 99"]);
   const smaller = { ...failure, sentence: "they still differ", at: 100, story: [] };
@@ -108,7 +108,7 @@ Deno.test("a report shows the end of the trace, and the shrunk failure only if i
     smallest: { plan: PLAN, failure: smaller, runs: 5 },
   });
   assertEquals(told[2], "The recording: deno task replay r --unfinished");
-  assertEquals(told[3], "The smallest schedule that 5 runs have found:");
+  assertEquals(told[3], "The smallest failing schedule found in 5 runs:");
   assertEquals(told.at(-1), 'How it fails: At 0.1 s "Log Matching" was violated: they still differ.');
 });
 
@@ -120,7 +120,7 @@ Deno.test("a non-reproducible run is reported without a repeat command or schedu
     message,
     /^Seed 1: At .* was violated: .*\nThe run is not reproducible: .* uses a clock or random source other/,
   );
-  assertEquals([message.includes("To repeat it"), message.includes("The smallest schedule")], [false, false]);
+  assertEquals([message.includes("To repeat it"), message.includes("The smallest failing schedule")], [false, false]);
 });
 
 Deno.test("the trace marks the start of the recovery check and its clients", async () => {

@@ -114,7 +114,7 @@ Deno.test("a reply of the wrong type throws", () => {
     assertThrows(
       () => outcomeOf({ ...GET, op }, { type: "Reply", reply }),
       Error,
-      `Cannot understand the reply to ${op}`,
+      `Unexpected reply to ${op}`,
     );
   }
 });

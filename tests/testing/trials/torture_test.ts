@@ -113,7 +113,7 @@ Deno.test("the writes of all rounds are verified after the last round", async ()
   ]);
   await cluster.kill(...cluster.ids);
   const later = await clock.waitFor(findLostWrites({ ...options, recoveryMs: 10 }, appends));
-  assertEquals(later, ["never could not be read in the end."]);
+  assertEquals(later, ["never could not be read after the last round."]);
 });
 
 test("an interrupted trial does not pass", () =>

@@ -27,9 +27,9 @@ export function checkReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>
   }
   for (const { node, reply, bytes } of operation.replies) {
     if (position === 0) {
-      report("Lasting Writes", `node ${node} has acknowledged ${nameOf(operation)}, and no node has applied it`);
+      report("Lasting Writes", `node ${node} acknowledged ${nameOf(operation)}, but no node has applied it`);
     } else if (!equalBytes(bytes, sequence.commands[position - 1].reply)) {
-      const sentence = `node ${node} has replied ${show(reply)} to ${
+      const sentence = `node ${node} replied ${show(reply)} to ${
         nameOf(operation)
       }, but the state machine gave a different reply`;
       report("Right Replies", sentence);

@@ -61,13 +61,13 @@ export class Sequence<Command> {
   apply(count: number, applied: Applied<Command>): void {
     if (count < this.#applied.length) return this.#compare(count, applied);
     if (count > this.#applied.length) {
-      const sentence = `node ${applied.by} applies command ${count + 1}, and no node has applied the one before it`;
+      const sentence = `node ${applied.by} applies command ${count + 1}, but no node has applied the previous command`;
       return this.#report("Equal Replicas", sentence);
     }
     const before = this.#applied.at(-1);
     if (before !== undefined && applied.time < before.time) {
-      const sentence = `command ${count + 1} has the time ${applied.time} on node ${applied.by}, and the one before it`;
-      this.#report("Equal Replicas", `${sentence} ${before.time}: time goes back`);
+      const sentence = `command ${count + 1} has log time ${applied.time} on node ${applied.by}`;
+      this.#report("Equal Replicas", `${sentence}, which is before the previous command's ${before.time}`);
     }
     this.#applied.push(applied);
     const { operation } = applied;
@@ -95,7 +95,9 @@ export class Sequence<Command> {
     if (this.#indexes[at] === index ? known === count : known <= count && count <= next) return;
     this.#report(
       "Equal Replicas",
-      `node ${by} has applied ${count} commands up to index ${index}, others ${known} up to ${this.#indexes[at]}`,
+      `node ${by} has applied ${count} commands up to index ${index}, but other nodes have applied ${known} up to ${
+        this.#indexes[at]
+      }`,
     );
   }
 
@@ -111,16 +113,16 @@ export class Sequence<Command> {
     if (first.operation !== operation || (operation === 0 && show(first.command) !== show(applied.command))) {
       const before = this.positionOf(operation);
       if (before > 0 && before <= count) return this.#twice(applied, before, count);
-      const sentence = `${which} is ${nameOf(applied)} on node ${by}, and was ${nameOf(first)} on node ${first.by}`;
+      const sentence = `${which} is ${nameOf(applied)} on node ${by}, but ${nameOf(first)} on node ${first.by}`;
       this.#report("Equal Replicas", sentence);
     } else if (!equalBytes(first.reply, reply)) {
       const [ours, theirs] = [reply, first.reply].map((bytes) => show(bytes));
       this.#report(
         "Equal Replicas",
-        `node ${by} replies ${ours} to ${which}, ${nameOf(applied)}, and node ${first.by} has replied ${theirs}`,
+        `node ${by} replies ${ours} to ${which}, ${nameOf(applied)}, but node ${first.by} replied ${theirs}`,
       );
     } else if (time !== first.time) {
-      const sentence = `${which} has the time ${time} on node ${by}, and ${first.time} on node ${first.by}`;
+      const sentence = `${which} has log time ${time} on node ${by}, but ${first.time} on node ${first.by}`;
       this.#report("Equal Replicas", sentence);
     }
   }

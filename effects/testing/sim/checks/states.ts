@@ -32,7 +32,7 @@ export async function checkFinalStates<C, R, Q, A>(
     const watched = replicas.newest(id);
     if (raft === null || gone || watched === undefined) continue;
     if (watched.done !== count) {
-      report("Lasting Writes", `node ${id} has applied ${watched.done} of ${count} commands in the end`);
+      report("Lasting Writes", `node ${id} has applied ${watched.done} of ${count} commands at the end of the run`);
       return;
     }
     const restored = app.machine({ clock, random: world.chance(`the snapshot of node ${id}`) });
@@ -62,7 +62,7 @@ export async function checkFinalStates<C, R, Q, A>(
       if (isSame(answer, theirs)) continue;
       report(
         "Equal Replicas",
-        `in the end ${other.name} answers ${show(theirs)} to ${show(query)}, expected ${show(answer)}`,
+        `at the end of the run, ${other.name} answers ${show(theirs)} to ${show(query)}, expected ${show(answer)}`,
       );
     }
   }
@@ -72,7 +72,9 @@ export async function checkFinalStates<C, R, Q, A>(
     for (const { name, machine } of restored) {
       const theirs = await applySingle(machine, command, { index, time });
       if (equalBytes(reply, theirs)) continue;
-      const sentence = `in the end ${name} replies ${show(theirs)} to ${show(command)}, expected ${show(reply)}`;
+      const sentence = `at the end of the run, ${name} replies ${show(theirs)} to ${show(command)}, expected ${
+        show(reply)
+      }`;
       report("Equal Replicas", sentence);
     }
   }

@@ -71,7 +71,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
         // A response from a host that has just crashed never reaches the client.
         (answer) => end(this.#hostOf(node) === undefined ? O.none : O.some(answer)),
         (error) => {
-          this.#report("Timely Answers", `node ${node.id} throws at ${what()}: ${error}`);
+          this.#report("Timely Answers", `node ${node.id} throws while handling ${what()}: ${error}`);
           end(O.none);
         },
       );

@@ -32,17 +32,19 @@ function rare(reason: string, ...roles: readonly RoleName[]): Roles {
   return Object.fromEntries(roles.map((role) => [role, { never: false, reason }]));
 }
 
-const NO_FORWARDING = "nodes forward requests of their clients themselves, outside of the reducer";
+const NO_FORWARDING = "the runtime forwards client requests itself, outside the reducer";
 const BY_TICKS = "only tests send this message; running nodes use ticks";
-const LATE_ANSWER =
-  "the answer to a leader arrives when that one has stepped down, and its election timeout has passed";
+const LATE_ANSWER = "a response arrives after the leader has stepped down and its election timeout has passed";
 const LATE_SNAPSHOT = "a snapshot arrives when its receiver no longer follows the sender";
 const LATE_WORK = "the node's election timeout fires before the host completes its work";
 
 /** The exempt pairs. Peer messages can be delayed, so they can reach every role. */
 const UNUSUAL: Readonly<Partial<Record<MessageType, Roles>>> = {
   AppendResponse: rare(LATE_ANSWER, "preCandidate", "candidate"),
-  RequestVoteResponse: rare("the vote arrives when the candidate has given up and begins anew", "preCandidate"),
+  RequestVoteResponse: rare(
+    "a vote arrives after the candidate has timed out and started a new pre-vote",
+    "preCandidate",
+  ),
   HeartbeatResponse: rare(LATE_ANSWER, "candidate"),
   InstallSnapshot: rare(LATE_SNAPSHOT, "preCandidate", "candidate", "leader"),
   TimeoutNow: rare("the transfer target is already campaigning", "preCandidate", "candidate", "leader"),
@@ -61,9 +63,17 @@ const UNUSUAL: Readonly<Partial<Record<MessageType, Roles>>> = {
   },
   ReadIndex: {
     ...rare("a leader steps down just as it requests a read index", "follower", "preCandidate"),
-    candidate: { never: true, reason: "only a leader asks, and it cannot become a candidate at the same instant" },
+    candidate: {
+      never: true,
+      reason: "only a leader requests a read index, and it cannot become a candidate at the same instant",
+    },
   },
-  TransferLeader: rare("the operator asks a node that does not lead any more", "follower", "preCandidate", "candidate"),
+  TransferLeader: rare(
+    "the operator sends the request to a node that is no longer the leader",
+    "follower",
+    "preCandidate",
+    "candidate",
+  ),
   ForgetLeader: never("only tests send this message"),
   SnapshotStatus: rare(LATE_WORK, "follower", "preCandidate", "candidate"),
   ApplyConfChange: rare(LATE_WORK, "preCandidate", "candidate"),

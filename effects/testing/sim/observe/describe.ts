@@ -55,11 +55,11 @@ export function tellFailure(
     ...(typeof recording === "string" ? [`The recording: deno task replay ${recording} --unfinished`] : []),
     ...(typeof unrecorded === "string" ? [`There is no recording: ${unrecorded}`] : []),
     ...(smallest === null ? [] : [
-      `The smallest schedule that ${smallest.runs} runs have found:`,
+      `The smallest failing schedule found in ${smallest.runs} runs:`,
       ...describePlan(smallest.plan).map((line) => `  ${line}`),
       ...(last.sentence === failure.sentence ? [] : [`How it fails: ${describeFailure(last)}`]),
     ]),
-    ...(last.story.length === 0 ? [] : [smallest === null ? "What happened last:" : "What happened last in it:"]),
+    ...(last.story.length === 0 ? [] : [smallest === null ? "The last events:" : "The last events of that schedule:"]),
     ...last.story.slice(-LAST_LINES).map((line) => `  ${line}`),
   ];
 }

@@ -135,7 +135,7 @@ Deno.test("every reply to a retried command must match", () => {
   assertEquals(told([first], 1), []);
   assertEquals(told([again], 1), [[
     "Right Replies",
-    "node 3 has replied 9 to operation 1 (client 1: 1), but the state machine gave a different reply",
+    "node 3 replied 9 to operation 1 (client 1: 1), but the state machine gave a different reply",
   ]]);
 });
 
@@ -218,9 +218,9 @@ Deno.test("all replicas apply the same commands with the same replies, and none 
   sequence.apply(1, { ...second, reply: encode(4), by: 3 });
   sequence.apply(5, { ...second, by: 4 });
   assertEquals(violations, [
-    ["Equal Replicas", "command 1 is 2 (operation 2) on node 2, and was 1 (operation 1) on node 1"],
-    ["Equal Replicas", 'node 3 replies "4" to command 2, 2 (operation 2), and node 1 has replied "3"'],
-    ["Equal Replicas", "node 4 applies command 6, and no node has applied the one before it"],
+    ["Equal Replicas", "command 1 is 2 (operation 2) on node 2, but 1 (operation 1) on node 1"],
+    ["Equal Replicas", 'node 3 replies "4" to command 2, 2 (operation 2), but node 1 replied "3"'],
+    ["Equal Replicas", "node 4 applies command 6, but no node has applied the previous command"],
   ]);
 });
 
@@ -233,8 +233,8 @@ Deno.test("log time is equal on all nodes and never decreases", () => {
   sequence.apply(1, { ...next, by: 2, time: 11 });
   sequence.apply(2, { ...next, operation: 3, time: 9 });
   assertEquals(violations, [
-    ["Equal Replicas", "command 2 has the time 11 on node 2, and 10 on node 1"],
-    ["Equal Replicas", "command 3 has the time 9 on node 1, and the one before it 10: time goes back"],
+    ["Equal Replicas", "command 2 has log time 11 on node 2, but 10 on node 1"],
+    ["Equal Replicas", "command 3 has log time 9 on node 1, which is before the previous command's 10"],
   ]);
 });
 

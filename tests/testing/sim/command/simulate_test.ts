@@ -66,7 +66,7 @@ for (
     ],
     [
       ["--export", "porcupine", "--seeds", "1", "--json"],
-      "Cannot write a history and --json to the same output: name a file with --history.",
+      "Cannot write a history and --json to the same output: specify a file with --history.",
     ],
   ] as const
 ) {
@@ -97,7 +97,7 @@ test("passing runs exit with 0 and print their counters", async () => {
   assertMatch(text, /^Append +[1-9].* +\d/m);
   assertMatch(text, /^ReadIndex +\d+ +\d+ +- +\d/m);
   assertMatch(text, /^Not seen: .* at a .*\.$/m);
-  assertMatch(text, /^Not seen, and rare: .*InstallSnapshot at a .*\.$/m);
+  assertMatch(text, /^Rare pairs not seen: .*InstallSnapshot at a .*\.$/m);
   assertMatch(text, /^This is not a failure: full coverage/m);
 });
 
@@ -108,7 +108,10 @@ longTest(
     const enough = await run({}, overrides);
     assertEquals(enough.code, 1);
     assertMatch(enough.text, /^Not seen: Append at a follower, preCandidate, candidate, leader; AppendResponse at a /m);
-    assertMatch(enough.text, /^This many runs must cover these pairs: something prevents them from occurring\.$/m);
+    assertMatch(
+      enough.text,
+      /^A batch of this size must cover these pairs, so something prevents them from occurring\.$/m,
+    );
     assertEquals(JSON.parse((await run({ json: true }, overrides)).text).good, false);
     for (const flags of [{ seeds: "1..99" }, { profile: "calm" }, { seconds: "30" }, { nodes: "3" }]) {
       const { code, text } = await run(flags, overrides);
@@ -140,7 +143,7 @@ longTest(
       const { code, text } = await run(flags, overrides);
       assertEquals(code, 1);
       assertMatch(text, /^ +The run is not reproducible: /m);
-      assertEquals([text.includes("To repeat it"), text.includes("The smallest schedule")], [false, false]);
+      assertEquals([text.includes("To repeat it"), text.includes("The smallest failing schedule")], [false, false]);
     }),
 );
 
@@ -166,7 +169,7 @@ test("a failure reports its seed, repeat command, recording and shrunk schedule"
     const [, seed, words] =
       /^Seed (\d+): At .* was violated: .*\n +To repeat it: deno task simulate (.*)$/m.exec(text) ?? [];
     assertEquals(words, `--seeds ${seed} --profile crash --nodes 3 --clients 4 --seconds 3`);
-    assertMatch(text, /^ +The smallest schedule that \d+ runs have found:$/m);
+    assertMatch(text, /^ +The smallest failing schedule found in \d+ runs:$/m);
     const output = new CapturedOutput();
     assertEquals(
       await main(["replay", "--unfinished", `${folder}/failures/seed-${seed}`], output),
