@@ -5,7 +5,7 @@
  */
 import { stripVTControlCharacters } from "node:util";
 import { TextLineStream } from "../../testing/processes/lines.ts";
-import { ownProgram } from "../../testing/processes/own_program.ts";
+import { selfCommand } from "../../testing/processes/own_program.ts";
 import { STARTER_VARIABLE } from "../terminal/starter.ts";
 import { PORTS, type StartOptions } from "./start_options.ts";
 import { variableOf } from "../parameter.ts";
@@ -72,7 +72,7 @@ export function startChild(
   const hosts = allowHost === undefined ? [] : ["--allow-host", allowHost.join()];
   // Variables meant for a standalone `serve` must not reconfigure these nodes.
   const unset = Object.fromEntries([...Object.keys(serveOptions), "token"].map((name) => [variableOf(name), ""]));
-  const [program, ...before] = ownProgram();
+  const [program, ...before] = selfCommand();
   const child = new Deno.Command(program, {
     args: [...before, ...args, ...recorded, ...open, ...hosts, "--store", store, "--json"],
     env: { ...unset, [STARTER_VARIABLE]: `${Deno.pid}` },

@@ -11,7 +11,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { bundledWorkloads, touchYoungHeap, TUNED_V8_FLAGS } from "../../testing/bench/bundled.ts";
 import { measure, type Stopwatch, WORKLOADS } from "../../testing/bench/workloads.ts";
-import { isBundled, ownProgram } from "../../testing/processes/own_program.ts";
+import { isBundled, selfCommand } from "../../testing/processes/own_program.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { BenchOptions } from "./bench_options.ts";
@@ -41,7 +41,7 @@ export async function benchTuned(workload: string, operations: number, output: O
 
 // V8 reads its flags only at startup.
 async function spawnTuned(workload: string, operations: number, output: Output): Promise<ExitCode> {
-  const [program, ...args] = ownProgram(`--v8-flags=${TUNED_V8_FLAGS.join()}`);
+  const [program, ...args] = selfCommand(`--v8-flags=${TUNED_V8_FLAGS.join()}`);
   const child = await new Deno.Command(program, { args: [...args, "bench-tuned", workload, `${operations}`] }).output();
   const [stdout, stderr] = [child.stdout, child.stderr].map((bytes) => new TextDecoder().decode(bytes).trimEnd());
   if (stderr !== "") output.err(stderr);

@@ -12,7 +12,7 @@ import { withEtcd } from "../../testing/bench/etcd_target.ts";
 import { libraryTarget } from "../../testing/bench/library_target.ts";
 import { combineRounds, LOAD_NAMES, namedLoads } from "../../testing/bench/loads.ts";
 import { raftKvTarget } from "../../testing/bench/raftkv_target.ts";
-import { ownProgram } from "../../testing/processes/own_program.ts";
+import { selfCommand } from "../../testing/processes/own_program.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { measureCatchUp } from "../../testing/bench/follower_load.ts";
 import { ProcessCluster } from "../../testing/processes/cluster.ts";
@@ -121,7 +121,7 @@ function withCluster<A>(
       folder,
       electionMs: 1_000,
       heartbeatMs: 100,
-      program: [...ownProgram(), command],
+      program: [...selfCommand(), command],
       flags: ["--store", options.store, ...backlogFlags(options), ...tlsFlags(options)],
     });
     try {
@@ -171,7 +171,7 @@ async function reportCatchUp(
     ? { writes: catchUp ?? 0, valueBytes: 64 }
     : { writes: Math.ceil(snapshot * 1e6 / 1_000), valueBytes: 1_000 };
   const returned = await measureCatchUp(cluster, leader, backlog);
-  const sent = snapshot === undefined ? [] : await snapshotsSent(cluster.place(leader).log);
+  const sent = snapshot === undefined ? [] : await snapshotsSent(cluster.locationOf(leader).log);
   if (json) output.out(JSON.stringify({ ...backlog, ...returned, snapshots: sent }));
   else {
     const { seconds, elections, leaderMiB, followerMiB } = returned;

@@ -11,7 +11,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { Problem } from "../../runtime/problem.ts";
 import { ProcessCluster } from "../../testing/processes/cluster.ts";
 import { startAll } from "../../testing/trials/cluster.ts";
-import { type Failover, measureFailover } from "../../testing/trials/failover.ts";
+import { type FailoverResult, measureFailover } from "../../testing/trials/failover.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
@@ -49,7 +49,7 @@ async function measure(
   { times, nodes, electionMs }: Settings,
   makeCluster: MakeCluster,
   bar: Progress,
-): Promise<Either<string, Failover>> {
+): Promise<Either<string, FailoverResult>> {
   const folder = await Deno.makeTempDir({ prefix: "raftfold-failover-" });
   const cluster = makeCluster({
     nodes,
@@ -68,7 +68,10 @@ async function measure(
   }
 }
 
-function describe({ waits, medianMs, median }: Failover, { times, nodes, electionMs }: Settings): readonly string[] {
+function describe(
+  { waits, medianMs, median }: FailoverResult,
+  { times, nodes, electionMs }: Settings,
+): readonly string[] {
   return table([
     ["run", `killed the leader of ${nodes} nodes ${times} times; election timeout ${electionMs} ms`],
     ["waits", `${waits.map((wait) => wait.toFixed(0)).join(", ")} ms until a write was acknowledged`],

@@ -12,11 +12,11 @@ import type { Problem } from "../../runtime/problem.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import type { Incident } from "../../testing/incidents/incident.ts";
 import { INCIDENTS } from "../../testing/incidents/incidents.ts";
-import { firstScreen, judgeScreen } from "../../testing/incidents/judge.ts";
+import { checkScreen, firstScreen } from "../../testing/incidents/judge.ts";
 import { runIncident, type RunOptions } from "../../testing/incidents/run_incident.ts";
-import { describeTruth, type Truth } from "../../testing/incidents/truth.ts";
-import { ownProgram } from "../../testing/processes/own_program.ts";
-import { MOST_SEED } from "../../testing/sim/plan/seeds.ts";
+import { describeExpectedFinding, type ExpectedFinding } from "../../testing/incidents/truth.ts";
+import { selfCommand } from "../../testing/processes/own_program.ts";
+import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
@@ -26,7 +26,7 @@ import { table } from "./table.ts";
 
 /** The injected faults and the output of `explain`. */
 export interface Explained {
-  readonly truth: readonly Truth[];
+  readonly truth: readonly ExpectedFinding[];
   readonly explanation: string;
 }
 
@@ -36,14 +36,14 @@ export type Witness = (incident: Incident, options: RunOptions) => TaskEither<Pr
 /** An incident, the first screen of its explanation, and the errors in that screen. */
 interface CheckedIncident {
   readonly name: string;
-  readonly truth: readonly Truth[];
+  readonly truth: readonly ExpectedFinding[];
   readonly screen: string;
   readonly problems: readonly string[];
 }
 
 /** Runs the incidents in sequence. Exits with 1 if the first screen of an explanation misses its incident. */
 export function incidents(
-  { json, only, out, seed = Math.floor(systemRandom.next() * MOST_SEED) }: IncidentsOptions,
+  { json, only, out, seed = Math.floor(systemRandom.next() * MAX_SEED) }: IncidentsOptions,
   output: Output,
   witness: Witness = witnessProcesses,
 ): TaskEither<Problem, ExitCode> {
@@ -88,7 +88,7 @@ const witnessProcesses: Witness = (incident, options) =>
 
 function explain(recordings: string): TaskEither<Problem, string> {
   return async () => {
-    const [program, ...args] = ownProgram();
+    const [program, ...args] = selfCommand();
     const command = new Deno.Command(program, { args: [...args, "explain", recordings], env: { NO_COLOR: "1" } });
     const { code, stderr, stdout } = await command.output();
     const [text, errors] = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes));
@@ -98,12 +98,14 @@ function explain(recordings: string): TaskEither<Problem, string> {
 
 function checkIncident({ name }: Incident, { explanation, truth }: Explained): CheckedIncident {
   const screen = firstScreen(explanation);
-  return { name, truth, screen, problems: judgeScreen(screen, truth) };
+  return { name, truth, screen, problems: checkScreen(screen, truth) };
 }
 
 function describe({ name, problems, screen, truth }: CheckedIncident): readonly string[] {
   const rows = [
-    ...(truth.length === 0 ? ["nothing"] : truth.map(describeTruth)).map((text) => ["happened", text] as const),
+    ...(truth.length === 0 ? ["nothing"] : truth.map(describeExpectedFinding)).map((text) =>
+      ["happened", text] as const
+    ),
     ...screen.split("\n").map((line) => ["explain", line.trim()] as const),
     ...problems.map((problem) => ["wrong", problem] as const),
   ];

@@ -4,7 +4,7 @@
  * @module
  */
 import { INCIDENTS } from "../../testing/incidents/incidents.ts";
-import { MOST_SEED } from "../../testing/sim/plan/seeds.ts";
+import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { listOf, oneOf, text, wholeNumber } from "../option_parsers.ts";
 import { json, optional, type ValuesOf } from "../parameter.ts";
 
@@ -15,7 +15,7 @@ export const incidentsOptions = {
   seed: optional(
     "<n>",
     "seed for fault durations and target nodes (default: random)",
-    wholeNumber({ least: 0, most: MOST_SEED }),
+    wholeNumber({ least: 0, most: MAX_SEED }),
   ),
   out: optional("<folder>", "keep each incident's recordings, logs and injected faults in this directory", text),
   json,

@@ -4,7 +4,7 @@
  * @module
  */
 import * as E from "fp-ts/lib/Either.js";
-import { countSeeds, MOST_SEED, type SeedRange } from "../../testing/sim/plan/seeds.ts";
+import { countSeeds, MAX_SEED, type SeedRange } from "../../testing/sim/plan/seeds.ts";
 import type { Parser } from "../option_parsers.ts";
 
 const MAX_SEEDS = 100_000_000;
@@ -19,7 +19,7 @@ export const seedList: Parser<readonly SeedRange[]> = (text) => {
     }
     const [from, to] = [Number(first), Number(last)];
     if (from > to) return E.left(`"${part}" ends before it begins. Write ${to}..${from}`);
-    if (to > MOST_SEED) return E.left(`a seed must be at most ${MOST_SEED}, got ${to}`);
+    if (to > MAX_SEED) return E.left(`a seed must be at most ${MAX_SEED}, got ${to}`);
     ranges.push({ from, to });
   }
   return countSeeds(ranges) <= MAX_SEEDS

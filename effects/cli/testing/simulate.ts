@@ -15,7 +15,7 @@ import { BatchTotals } from "../../testing/sim/batch/totals.ts";
 import { missingPairs, unexpectedPairs } from "../../testing/sim/observe/coverage.ts";
 import type { PlanOptions } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILES } from "../../testing/sim/plan/profiles.ts";
-import { countSeeds, describeSeeds, MOST_SEED, type SeedRange, seedsIn } from "../../testing/sim/plan/seeds.ts";
+import { countSeeds, describeSeeds, MAX_SEED, type SeedRange, seedsIn } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress.ts";
@@ -146,5 +146,5 @@ async function runAll(
 /** Yields the listed seeds, then counts up from the highest. */
 function* seedsFrom(ranges: readonly SeedRange[]): Generator<number> {
   yield* seedsIn(ranges);
-  yield* seedsIn([{ from: Math.max(...ranges.map(({ to }) => to)) + 1, to: MOST_SEED }]);
+  yield* seedsIn([{ from: Math.max(...ranges.map(({ to }) => to)) + 1, to: MAX_SEED }]);
 }

@@ -4,7 +4,7 @@
  * @module
  */
 import type { Subject } from "../../testing/sim/batch/subject.ts";
-import { examine } from "../../testing/sim/examine.ts";
+import { investigateFailure } from "../../testing/sim/examine.ts";
 import type { FailedRun } from "../../testing/sim/observe/describe.ts";
 import type { FailedOutcome } from "../../testing/sim/observe/outcome.ts";
 import type { Output } from "../terminal/output.ts";
@@ -42,7 +42,9 @@ export async function examineAll(
       return (await subject.run(plan, recording)).outcome;
     };
     const shrinkRuns = options.shrink ? SHRINK_RUNS : 0;
-    runs.push(await examine(outcome, run, { repeat, recordings: folder, shrinkRuns }).finally(() => progress.stop()));
+    runs.push(
+      await investigateFailure(outcome, run, { repeat, recordings: folder, shrinkRuns }).finally(() => progress.stop()),
+    );
   }
   return runs;
 }

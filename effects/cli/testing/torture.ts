@@ -10,10 +10,10 @@ import { type Random, systemRandom } from "../../runtime/random/random.ts";
 import type { Problem } from "../../runtime/problem.ts";
 import { encodeHistory } from "../../testing/history/history.ts";
 import { ProcessCluster, type ProcessClusterOptions } from "../../testing/processes/cluster.ts";
-import { MOST_SEED } from "../../testing/sim/plan/seeds.ts";
+import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import type { Cluster } from "../../testing/trials/cluster.ts";
 import { CLUSTER_FAULTS } from "../../testing/trials/faults.ts";
-import { isGood, type TrialReport } from "../../testing/trials/report.ts";
+import { hasPassed, type TrialReport } from "../../testing/trials/report.ts";
 import { runTrial, type TrialOptions } from "../../testing/trials/trial.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
@@ -53,7 +53,7 @@ export function torture(
         return { folder, report };
       })),
     TE.map(({ folder, report }): ExitCode => {
-      const passed = isGood(report);
+      const passed = hasPassed(report);
       const file = passed && history === undefined ? undefined : history ?? `${folder}/history.jsonl`;
       if (file !== undefined) Deno.writeTextFileSync(file, encodeHistory(report.history));
       const repeat = repeatLine(flags, settings.seed);
@@ -94,7 +94,7 @@ export function trialSettings(
     clients,
     totalMs: minutes * 60_000,
     roundMs: ROUND_MS,
-    seed: seed ?? Math.floor(random.next() * MOST_SEED),
+    seed: seed ?? Math.floor(random.next() * MAX_SEED),
     faults: faults ?? CLUSTER_FAULTS,
     thinkMs: 10,
     recoveryMs: recoveryMs ?? Math.max(20_000, 20 * electionMs),
@@ -141,7 +141,7 @@ function describe(
   report: TrialReport,
   { folder, file, repeat }: { readonly folder: string; readonly file: string | undefined; readonly repeat: string },
 ): readonly string[] {
-  if (isGood(report)) return describeReport(report);
+  if (hasPassed(report)) return describeReport(report);
   return [
     ...describeReport(report),
     "",

@@ -5,7 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import { STORES } from "../../kv/serve/settings.ts";
-import { MOST_SEED } from "../../testing/sim/plan/seeds.ts";
+import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../testing/trials/faults.ts";
 import { flag, json, optional, type ValuesOf, withDefault } from "../parameter.ts";
 import { decimalNumber, oneOf, type Parser, text, wholeNumber } from "../option_parsers.ts";
@@ -22,7 +22,7 @@ export const tortureOptions = {
   seed: optional(
     "<n>",
     "seed for faults and requests (default: random)",
-    wholeNumber({ least: 0, most: MOST_SEED }),
+    wholeNumber({ least: 0, most: MAX_SEED }),
   ),
   clients: withDefault("<n>", "number of clients", wholeNumber({ least: 1, most: 1_000 }), "8"),
   faults: optional("<list>", `faults to inject: ${CLUSTER_FAULTS.join(", ")}, all, none`, faultList),

@@ -32,7 +32,7 @@ export interface CatchUp {
 export async function measureCatchUp(cluster: ProcessCluster, leader: NodeId, backlog: Backlog): Promise<CatchUp> {
   const follower = cluster.ids.find((id) => id !== leader) ?? 0;
   await cluster.stop(follower);
-  await write(cluster.place(leader).resp, backlog);
+  await write(cluster.locationOf(leader).resp, backlog);
   const before = await status(cluster, leader);
   const [leaderRss] = [rss(cluster, leader)];
   const started = await cluster.start(follower);
@@ -74,7 +74,7 @@ async function write(address: string, { writes, valueBytes }: Backlog): Promise<
 }
 
 async function status(cluster: ProcessCluster, id: NodeId): Promise<{ applied: number; commit: number; term: number }> {
-  const response = await fetch(`http://${cluster.place(id).http}/status`);
+  const response = await fetch(`http://${cluster.locationOf(id).http}/status`);
   return await response.json();
 }
 

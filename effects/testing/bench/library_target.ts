@@ -47,7 +47,7 @@ export async function serveLibraryNode(args: readonly string[]): Promise<void> {
 /** The target for a started cluster of {@linkcode serveLibraryNode}, in which node 1 leads. */
 export function libraryTarget(cluster: ProcessCluster): Target {
   return {
-    addresses: cluster.ids.map((id) => `http://${cluster.place(id).http}`),
+    addresses: cluster.ids.map((id) => `http://${cluster.locationOf(id).http}`),
     pids: cluster.ids.flatMap((id) => O.toUndefined(cluster.process(id))?.pid ?? []),
     connect(url) {
       const client = connect({ nodes: [url], codec });

@@ -12,7 +12,7 @@ import type { LoadClient, Target } from "./cluster_load.ts";
 export function raftKvTarget(cluster: ProcessCluster, leader: NodeId): Target {
   const ids = [leader, ...cluster.ids.filter((id) => id !== leader)];
   const pids = ids.flatMap((id) => O.toUndefined(cluster.process(id))?.pid ?? []);
-  return { addresses: ids.map((id) => cluster.place(id).resp), pids, connect };
+  return { addresses: ids.map((id) => cluster.locationOf(id).resp), pids, connect };
 }
 
 /** A minimal client without timers or reply parsing, because it competes with the servers for CPU. */

@@ -32,7 +32,7 @@ export function decodeAction(code: number): ActionCode {
 }
 
 /** Encodes an action with a different input. */
-export function renamedAction({ node, mode }: Omit<ActionCode, "input">, input: number): number {
+export function encodeWithInput({ node, mode }: Omit<ActionCode, "input">, input: number): number {
   switch (mode) {
     case "plain":
       return encodeAction(input, node, 0);

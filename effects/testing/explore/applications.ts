@@ -34,19 +34,19 @@ export interface Divergence {
 const MAX_PATHS = 20_000;
 
 /** The batches and snapshot restores seen in an exploration. */
-export class Applications {
+export class ApplyGraph {
   readonly #batches = new Map<string, Map<string, readonly Entry[]>>();
   readonly #snapshots = new Set<string>();
 
   /** Adds the batches and restores of one transition. */
-  note({ applied }: HostOutcome): void {
+  record({ applied }: HostOutcome): void {
     for (const work of applied) {
       if (work.type === "restore") this.#snapshots.add(position(work.at));
-      else this.#noteBatch(position(work.after), work.entries);
+      else this.#recordBatch(position(work.after), work.entries);
     }
   }
 
-  #noteBatch(from: string, entries: readonly Entry[]): void {
+  #recordBatch(from: string, entries: readonly Entry[]): void {
     const batches = this.#batches.get(from) ?? new Map<string, readonly Entry[]>();
     this.#batches.set(from, batches);
     const last = entries.at(-1);
@@ -77,7 +77,7 @@ export class Applications {
   ): Promise<Divergence | null> {
     const known = new Map<string, { readonly reply: string; readonly path: readonly Step[] }>();
     for (const path of this.paths()) {
-      for (const { place, reply, steps } of await replies(app, path)) {
+      for (const { place, reply, steps } of await repliesAlong(app, path)) {
         const before = known.get(place);
         if (before === undefined) known.set(place, { reply, path: path.slice(0, steps) });
         else if (before.reply !== reply) {
@@ -98,7 +98,7 @@ export class Applications {
 }
 
 /** A reply to a command. */
-interface Given {
+interface ObservedReply {
   /** The index and the term of the command. */
   readonly place: string;
   readonly reply: string;
@@ -106,29 +106,31 @@ interface Given {
   readonly steps: number;
 }
 
-async function replies<Command, Reply, Query, Answer>(
+async function repliesAlong<Command, Reply, Query, Answer>(
   app: App<Command, Reply, Query, Answer>,
   path: readonly Step[],
-): Promise<readonly Given[]> {
+): Promise<readonly ObservedReply[]> {
   const machineContext: MachineContext = { clock: new SimulatedClock(), random: seededRandom(1) };
-  const replies: Given[] = [];
+  const replies: ObservedReply[] = [];
   let machine = app.machine(machineContext);
   let index = 0;
   for (let i = 0; i < path.length; i++) {
     const step = path[i];
     if (step.type === "restored") {
-      const chunks = await copied(machine.snapshot());
+      const chunks = await copyChunks(machine.snapshot());
       machine = app.machine(machineContext);
       await machine.restore(chunks, { index, records: [] });
       continue;
     }
     index = step.entries[step.entries.length - 1].index;
-    for (const [place, reply] of await applied(machine, step.entries)) replies.push({ place, reply, steps: i + 1 });
+    for (const [place, reply] of await applyEntries(machine, step.entries)) {
+      replies.push({ place, reply, steps: i + 1 });
+    }
   }
   return replies;
 }
 
-async function applied<Command, Reply, Query, Answer>(
+async function applyEntries<Command, Reply, Query, Answer>(
   machine: StateMachine<Command, Reply, Query, Answer>,
   entries: readonly Entry[],
 ): Promise<readonly (readonly [place: string, reply: string])[]> {
@@ -144,7 +146,7 @@ async function applied<Command, Reply, Query, Answer>(
 }
 
 // A state machine may write each chunk into the same memory.
-async function copied(chunks: AsyncIterable<Bytes>): Promise<AsyncIterable<Bytes>> {
+async function copyChunks(chunks: AsyncIterable<Bytes>): Promise<AsyncIterable<Bytes>> {
   const all: Bytes[] = [];
   for await (const chunk of chunks) all.push(chunk.slice());
   return (async function* () {

@@ -121,8 +121,8 @@ export function limitsOf(bounds: Bounds): Either<string, Limits> {
     forwarding: false,
     delayedWrites: false,
     delayedApplies: false,
-    alphabet: addingAndRemoving(nodes + spares),
-    ...defined(given),
+    alphabet: singleNodeChanges(nodes + spares),
+    ...omitUndefined(given),
     settings,
   };
   if (!isCount(limits.terms, 1)) return E.left(`Cannot explore ${limits.terms} terms: choose at least 1.`);
@@ -143,11 +143,11 @@ export const UNLIMITED = 99;
 /** An encoded action has four bits for the node. */
 const MAX_NODES = 9;
 
-function isCount(n: number, least: number): boolean {
-  return Number.isInteger(n) && n >= least && n < 100;
+function isCount(n: number, min: number): boolean {
+  return Number.isInteger(n) && n >= min && n < 100;
 }
 
-function addingAndRemoving(nodes: number): readonly ConfChange[] {
+function singleNodeChanges(nodes: number): readonly ConfChange[] {
   const ids = Array.from({ length: nodes }, (_, i) => i + 1);
   return (["addNode", "removeNode"] as const).flatMap((type) =>
     ids.map((id): ConfChange => ({ transition: "auto", changes: [{ type, id }], context: new Uint8Array(0) }))
@@ -155,6 +155,6 @@ function addingAndRemoving(nodes: number): readonly ConfChange[] {
 }
 
 // A field that is explicitly undefined must not override its default.
-function defined<T extends object>(given: T): Partial<T> {
+function omitUndefined<T extends object>(given: T): Partial<T> {
   return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) as Partial<T>;
 }

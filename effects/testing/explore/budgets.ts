@@ -23,7 +23,7 @@ export interface EnabledInput {
 /** Interns vectors of remaining budgets. A `left` parameter is the ID of such a vector. */
 export class Budgets {
   readonly #left = new Interner<readonly number[]>((left) => left.join());
-  readonly #offers: (readonly EnabledInput[] | undefined)[] = [];
+  readonly #enabledInputs: (readonly EnabledInput[] | undefined)[] = [];
   readonly #spent: (number | undefined)[][] = [];
   readonly #limits: Limits;
   readonly #proposals: readonly Proposal[];
@@ -42,7 +42,7 @@ export class Budgets {
 
   /** The initial budgets. */
   first(): number {
-    return this.#left.numberOf(BUDGETS.map((name) => this.#limits[name]));
+    return this.#left.intern(BUDGETS.map((name) => this.#limits[name]));
   }
 
   leftOf(left: number, budget: Budget): number {
@@ -74,14 +74,14 @@ export class Budgets {
     const values = [...this.#left.at(left)];
     const position = BUDGETS.indexOf(budget);
     if (values[position] < UNLIMITED) values[position]--;
-    const after = values[position] < 0 ? -1 : this.#left.numberOf(values);
+    const after = values[position] < 0 ? -1 : this.#left.intern(values);
     this.#spent[left][position] = after;
     return after;
   }
 
   /** The inputs that these budgets allow. */
   of(left: number): readonly EnabledInput[] {
-    return this.#offers[left] ??= this.#make(left);
+    return this.#enabledInputs[left] ??= this.#make(left);
   }
 
   #make(left: number): readonly EnabledInput[] {

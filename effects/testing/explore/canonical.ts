@@ -11,12 +11,12 @@ const cached = new WeakMap<object, string>();
 export function canonical(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value !== "object" || value === null) return Object.is(value, -0) ? "-0" : String(value);
-  if (value instanceof Log) return canonicalOnce(value);
+  if (value instanceof Log) return memoizedCanonical(value);
   return canonicalObject(value);
 }
 
 /** A memoized {@linkcode canonical}, for immutable objects that many values share. */
-export function canonicalOnce(value: object): string {
+export function memoizedCanonical(value: object): string {
   let text = cached.get(value);
   if (text === undefined) {
     text = value instanceof Log ? canonicalLog(value) : canonicalObject(value);
@@ -40,6 +40,6 @@ function canonicalObject(value: object): string {
 // Uses the log's contents, because equal logs can differ in internal structure.
 function canonicalLog(log: Log): string {
   let entries = "";
-  for (let index = log.first; index <= log.last.index; index++) entries += canonicalOnce(log.at(index));
+  for (let index = log.first; index <= log.last.index; index++) entries += memoizedCanonical(log.at(index));
   return `Log(${log.snapshot.index}/${log.snapshot.term} ${entries})`;
 }

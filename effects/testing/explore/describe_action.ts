@@ -16,18 +16,18 @@ import type { Input } from "./input.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 
 /** Describes one action and its consequences. */
-export function sentenceOf(host: Host, input: Input, mode: Mode, outcome: HostOutcome): string {
+export function describeAction(host: Host, input: Input, mode: Mode, outcome: HostOutcome): string {
   if (mode === "drop" && input.type === "deliver") return `${describeMessage(input.message)} is lost.`;
   const copy = mode === "duplicate" ? " (a copy of it stays in flight)" : "";
   const { term } = outcome.host.node;
   const consequences = mode === "interrupted"
     ? [`it crashes before persisting and restarts in term ${term}`]
-    : [...answers(input, outcome), ...changes(host.node, outcome.host.node, outcome)];
-  const cause = causeOf(host.id, input) + copy;
-  return consequences.length === 0 ? `${cause}.` : `${cause}: ${listed(consequences)}.`;
+    : [...describeResponses(input, outcome), ...describeStateChanges(host.node, outcome.host.node, outcome)];
+  const cause = describeInput(host.id, input) + copy;
+  return consequences.length === 0 ? `${cause}.` : `${cause}: ${joinWithAnd(consequences)}.`;
 }
 
-function causeOf(id: number, input: Input): string {
+function describeInput(id: number, input: Input): string {
   switch (input.type) {
     case "deliver":
       return `${describeMessage(input.message)} reaches node ${id}`;
@@ -117,7 +117,7 @@ function describeChange({ changes, transition }: ConfChange): string {
   return `${words}${transition === "auto" ? "" : ` through a joint configuration`}`;
 }
 
-function answers(input: Input, { sent }: HostOutcome): readonly string[] {
+function describeResponses(input: Input, { sent }: HostOutcome): readonly string[] {
   if (input.type !== "deliver" && input.type !== "flush") return [];
   const words: string[] = [];
   for (const message of sent) {
@@ -134,10 +134,10 @@ function answers(input: Input, { sent }: HostOutcome): readonly string[] {
   return words;
 }
 
-function changes(before: Node, after: Node, { elected, committed }: HostOutcome): readonly string[] {
+function describeStateChanges(before: Node, after: Node, { elected, committed }: HostOutcome): readonly string[] {
   const words: string[] = [];
   if (after.role !== before.role || after.term !== before.term) {
-    words.push(elected > 0 ? `it is elected in term ${elected}` : `${ROLES[after.role]} in term ${after.term}`);
+    words.push(elected > 0 ? `it is elected in term ${elected}` : `${ROLE_PHRASES[after.role]} in term ${after.term}`);
   }
   if (after.log.last.index > before.log.last.index) {
     words.push(`its log ends at ${after.log.last.index}/${after.log.last.term}`);
@@ -151,13 +151,13 @@ function changes(before: Node, after: Node, { elected, committed }: HostOutcome)
   return words;
 }
 
-const ROLES: Readonly<Record<Node["role"], string>> = {
+const ROLE_PHRASES: Readonly<Record<Node["role"], string>> = {
   follower: "it is a follower",
   preCandidate: "it starts a pre-vote",
   candidate: "it campaigns",
   leader: "it leads",
 };
 
-function listed(words: readonly string[]): string {
+function joinWithAnd(words: readonly string[]): string {
   return words.length === 1 ? words[0] : `${words.slice(0, -1).join(", ")} and ${words[words.length - 1]}`;
 }

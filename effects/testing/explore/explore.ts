@@ -14,7 +14,7 @@ import type { ExploreOptions } from "./options.ts";
 import { Search } from "./search.ts";
 
 /** The invariant that the `app` option adds. */
-const SAME_REPLIES = "Every node gives the same replies";
+const SAME_REPLIES_INVARIANT = "Every node gives the same replies";
 
 /** Explores all states within `bounds`. Throws a `RangeError` for invalid bounds or options. */
 export async function explore<Command, Reply, Query, Answer>(
@@ -39,10 +39,14 @@ export async function explore<Command, Reply, Query, Answer>(
   if (unsound !== null) return await explore(bounds, { ...options, ...unsound });
   const divergence = app === undefined ? null : await search.applications.divergence(app);
   if (app === undefined) return exploration;
-  const invariants = [...exploration.invariants, SAME_REPLIES];
+  const invariants = [...exploration.invariants, SAME_REPLIES_INVARIANT];
   if (divergence === null) return { ...exploration, invariants };
   const { sentence, paths } = divergence;
-  return { ...exploration, invariants, counterexample: { check: SAME_REPLIES, sentence, story: paths, runs: [] } };
+  return {
+    ...exploration,
+    invariants,
+    counterexample: { check: SAME_REPLIES_INVARIANT, sentence, story: paths, runs: [] },
+  };
 }
 
 function commandsOf<Command, Reply, Query, Answer>(

@@ -1,6 +1,6 @@
 /**
  * History variables that invariants need: elected leaders, committed entries and pending reads. They are part of every
- * state; {@linkcode remember} updates and checks them.
+ * state; {@linkcode updateHistory} updates and checks them.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { ELECTION_SAFETY } from "../../replay/invariants/elections.ts";
 import { assertHasCommittedEntries } from "../../replay/invariants/leaders.ts";
 import { assertMatchesCommitted, COMMITTED_STAYS } from "../../replay/invariants/monotonic.ts";
 import { assertFreshRead } from "../../replay/invariants/reads.ts";
-import { canonicalOnce } from "./canonical.ts";
+import { memoizedCanonical } from "./canonical.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 
@@ -40,12 +40,12 @@ export const EMPTY_HISTORY: Ghost = { elected: [], committed: [], reads: [] };
 
 /** The key under which a history is interned. */
 export function ghostKey({ elected, committed, reads }: Ghost): string {
-  const entries = committed.map(({ entry, term }) => `${canonicalOnce(entry)}@${term}`).join(";");
+  const entries = committed.map(({ entry, term }) => `${memoizedCanonical(entry)}@${term}`).join(";");
   return `${elected} ${entries} ${reads}`;
 }
 
 /** Adds a transition to the history. `hosts` is the state after the transition. Throws a `Violation`. */
-export function remember(
+export function updateHistory(
   ghost: Ghost,
   { host, elected, committed, reads }: HostOutcome,
   hosts: readonly Host[],
@@ -53,7 +53,7 @@ export function remember(
   let after = ghost;
   if (elected > 0) after = withLeader(after, host, elected);
   for (const some of committed) after = withCommitted(after, some, host.id, hosts);
-  for (const answer of reads) after = withAnswer(after, host.id, answer);
+  for (const answer of reads) after = withAnsweredRead(after, host.id, answer);
   return after;
 }
 
@@ -94,7 +94,7 @@ function withCommitted(ghost: Ghost, some: Committed, id: NodeId, hosts: readonl
   return committed.length === ghost.committed.length ? ghost : { ...ghost, committed };
 }
 
-function withAnswer(ghost: Ghost, id: NodeId, { number, index }: ReadAnswer): Ghost {
+function withAnsweredRead(ghost: Ghost, id: NodeId, { number, index }: ReadAnswer): Ghost {
   assertFreshRead(id, index, ghost.reads[number - 1] ?? -1);
   const reads = ghost.reads.map((known, i) => i === number - 1 ? -1 : known);
   return { ...ghost, reads };

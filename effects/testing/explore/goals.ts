@@ -6,7 +6,7 @@
 import type { Limits } from "./bounds.ts";
 import { canonical } from "./canonical.ts";
 import type { CommittedEntry } from "./ghost.ts";
-import { firstConfiguration } from "./host_key.ts";
+import { initialConfiguration } from "./host_key.ts";
 import type { WorldView } from "./view.ts";
 
 /** A kind of state that should be reachable. */
@@ -24,16 +24,16 @@ export function builtInGoals({ nodes, terms, proposals, snapshots, changes, read
     holds: ({ past }) => (past.elected[i + 1] ?? 0) > 0,
   }));
   if (proposals > 0) {
-    goals.push({ name: "every proposal is committed", holds: (world) => commands(world) >= proposals });
+    goals.push({ name: "every proposal is committed", holds: (world) => countCommittedCommands(world) >= proposals });
     goals.push({
       name: "every proposal is applied by all nodes",
       holds: (world) =>
-        commands(world) >= proposals &&
+        countCommittedCommands(world) >= proposals &&
         world.hosts.every(({ machine }) => machine.index >= world.past.committed.length),
     });
   }
   if (changes > 0) {
-    const first = canonical(firstConfiguration(nodes));
+    const first = canonical(initialConfiguration(nodes));
     goals.push({
       name: "a configuration change is applied",
       holds: ({ hosts }) => hosts.some(({ machine }) => canonical(machine.configuration) !== first),
@@ -56,7 +56,7 @@ export function builtInGoals({ nodes, terms, proposals, snapshots, changes, read
   return goals;
 }
 
-function commands({ past }: WorldView): number {
+function countCommittedCommands({ past }: WorldView): number {
   const isCommand = ({ entry }: CommittedEntry): boolean =>
     "data" in entry && entry.type === "normal" && entry.data.length > 0;
   return past.committed.filter(isCommand).length;

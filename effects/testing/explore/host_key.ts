@@ -12,10 +12,10 @@ import type { Options } from "../../../core/options.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import { canonical, canonicalOnce } from "./canonical.ts";
+import { canonical, memoizedCanonical } from "./canonical.ts";
 
 /** The first configuration: voters 1 to `nodes`. */
-export function firstConfiguration(nodes: number): ConfigurationIds {
+export function initialConfiguration(nodes: number): ConfigurationIds {
   return { ...NO_MEMBERS, voters: Array.from({ length: nodes }, (_, i) => i + 1) };
 }
 
@@ -34,7 +34,7 @@ function persistKey(id: NodeId, { then, ...rest }: Persist): string {
 
 function nodeKey(node: Node): string {
   const { options: _, configuration, ...rest } = node; // options never change
-  return canonicalOnce(configuration) + canonical(rest);
+  return memoizedCanonical(configuration) + canonical(rest);
 }
 
 /**
@@ -57,12 +57,12 @@ function normalizeLeadership(own: Leadership, options: Options): Leadership {
     ...own,
     heartbeatElapsed: 0,
     uncommittedSize: options.maxUncommittedSize === Infinity ? 0 : uncommittedSize,
-    progress: unlimited(options) ? progress.map(withoutInflights) : progress,
+    progress: hasUnlimitedWindow(options) ? progress.map(withoutInflights) : progress,
   };
 }
 
 // No exploration can fill the default in-flight window.
-function unlimited({ maxInflightMsgs, maxInflightBytes }: Options): boolean {
+function hasUnlimitedWindow({ maxInflightMsgs, maxInflightBytes }: Options): boolean {
   return maxInflightMsgs >= 256 && maxInflightBytes === Infinity;
 }
 

@@ -23,7 +23,7 @@ export interface Reducer {
 }
 
 /** The production reducer. */
-export const PRODUCTION: Reducer = { step: production, start: startNode };
+export const PRODUCTION_REDUCER: Reducer = { step: production, start: startNode };
 
 /** How hosts behave. */
 export interface HostRules extends Reducer {
@@ -60,7 +60,7 @@ export interface Committed {
 }
 
 /** A state machine operation: applying entries or restoring a snapshot. */
-export type Applied =
+export type MachineOperation =
   | { readonly type: "restore"; readonly at: EntryId }
   | { readonly type: "apply"; readonly after: EntryId; readonly entries: readonly Entry[] };
 
@@ -72,10 +72,10 @@ export interface HostOutcome {
   readonly elected: number;
   readonly committed: readonly Committed[];
   readonly reads: readonly ReadAnswer[];
-  readonly applied: readonly Applied[];
+  readonly applied: readonly MachineOperation[];
   /** The invariant violation, if any. */
   readonly violation: Violation | null;
 }
 
 /** Called after every reducer step. */
-export type Listener = (message: Message, after: Node, outbox: Outbox) => void;
+export type StepListener = (message: Message, after: Node, outbox: Outbox) => void;

@@ -41,8 +41,8 @@ export class IntList {
     this.#length = 0;
   }
 
-  #grow(least: number): void {
-    const items = new Int32Array(Math.max(least, Math.ceil(this.items.length * 1.5)));
+  #grow(minCapacity: number): void {
+    const items = new Int32Array(Math.max(minCapacity, Math.ceil(this.items.length * 1.5)));
     items.set(this.items);
     this.items = items;
   }

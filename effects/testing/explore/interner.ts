@@ -5,13 +5,13 @@
  */
 
 export class Interner<T> {
-  readonly #numbers = new Map<string, number>();
+  readonly #ids = new Map<string, number>();
   readonly #values: T[] = [];
-  readonly #textOf: (value: T) => string;
+  readonly #keyOf: (value: T) => string;
 
   /** Values with the same `textOf` result are treated as equal. */
   constructor(textOf: (value: T) => string) {
-    this.#textOf = textOf;
+    this.#keyOf = textOf;
   }
 
   get size(): number {
@@ -19,12 +19,12 @@ export class Interner<T> {
   }
 
   /** Returns the ID of `value`, assigning the next free one if the value is new. */
-  numberOf(value: T): number {
-    const text = this.#textOf(value);
-    let number = this.#numbers.get(text);
+  intern(value: T): number {
+    const text = this.#keyOf(value);
+    let number = this.#ids.get(text);
     if (number === undefined) {
       number = this.#values.length;
-      this.#numbers.set(text, number);
+      this.#ids.set(text, number);
       this.#values.push(value);
     }
     return number;

@@ -23,35 +23,35 @@ import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 
 /** A permutation of node IDs: element `id - 1` is the new ID of node `id`. */
-export type Renaming = readonly NodeId[];
+export type Permutation = readonly NodeId[];
 
-export function renamedHost(names: Renaming, host: Host): Host {
+export function permuteHost(names: Permutation, host: Host): Host {
   const { node, disk, queue, machine, pending } = host;
   return {
-    id: nameOf(names, host.id),
-    node: renamedNode(names, node),
-    disk: renamedDisk(names, disk),
-    queue: queue.map((persist) => renamedPersist(names, persist)),
-    machine: { ...machine, configuration: renamedIds(names, machine.configuration) },
+    id: newIdOf(names, host.id),
+    node: permuteNode(names, node),
+    disk: permuteDisk(names, disk),
+    queue: queue.map((persist) => permutePersist(names, persist)),
+    machine: { ...machine, configuration: permuteIds(names, machine.configuration) },
     pending: pending.map((work) =>
-      "entry" in work ? { entry: renamedEntry(names, work.entry) } : { snapshot: renamedSnapshot(names, work.snapshot) }
+      "entry" in work ? { entry: permuteEntry(names, work.entry) } : { snapshot: permuteSnapshot(names, work.snapshot) }
     ),
   };
 }
 
-export function renamedMessage(names: Renaming, message: PeerMessage): PeerMessage {
-  const renamed = { ...message, from: nameOf(names, message.from), to: nameOf(names, message.to) };
-  return withMembers(renamed, (kind, _, value) => RENAMED[kind](names, value));
+export function permuteMessage(names: Permutation, message: PeerMessage): PeerMessage {
+  const renamed = { ...message, from: newIdOf(names, message.from), to: newIdOf(names, message.to) };
+  return withMembers(renamed, (kind, _, value) => FIELD_PERMUTERS[kind](names, value));
 }
 
 /** How to permute each kind of message field. */
-const RENAMED: { readonly [K in Kind]: (names: Renaming, value: Values[K]) => Values[K] } = {
-  node: nameOf,
-  entries: (names, entries) => entries.map((entry) => renamedEntry(names, entry)),
-  proposals: (names, proposals) => proposals.map((proposal) => renamedProposal(names, proposal)),
-  snapshot: renamedSnapshot,
-  configuration: renamedIds,
-  confChange: renamedChange,
+const FIELD_PERMUTERS: { readonly [K in Kind]: (names: Permutation, value: Values[K]) => Values[K] } = {
+  node: newIdOf,
+  entries: (names, entries) => entries.map((entry) => permuteEntry(names, entry)),
+  proposals: (names, proposals) => proposals.map((proposal) => permuteProposal(names, proposal)),
+  snapshot: permuteSnapshot,
+  configuration: permuteIds,
+  confChange: permuteChange,
   whole: unchanged,
   real: unchanged,
   boolean: unchanged,
@@ -61,20 +61,20 @@ const RENAMED: { readonly [K in Kind]: (names: Renaming, value: Values[K]) => Va
   "position?": unchanged,
 };
 
-function unchanged<A>(_: Renaming, value: A): A {
+function unchanged<A>(_: Permutation, value: A): A {
   return value;
 }
 
-export function renamedInput(names: Renaming, input: Input): Input {
+export function permuteInput(names: Permutation, input: Input): Input {
   switch (input.type) {
     case "deliver":
-      return { type: "deliver", message: renamedMessage(names, input.message) };
+      return { type: "deliver", message: permuteMessage(names, input.message) };
     case "change":
-      return { ...input, change: renamedChange(names, input.change) };
+      return { ...input, change: permuteChange(names, input.change) };
     case "transfer":
-      return { ...input, to: nameOf(names, input.to) };
+      return { ...input, to: newIdOf(names, input.to) };
     case "unreachable":
-      return { ...input, peer: nameOf(names, input.peer) };
+      return { ...input, peer: newIdOf(names, input.peer) };
     case "timeout":
     case "idle":
     case "crash":
@@ -89,116 +89,123 @@ export function renamedInput(names: Renaming, input: Input): Input {
   }
 }
 
-export function renamedChange(names: Renaming, change: ConfChange): ConfChange {
-  return { ...change, changes: change.changes.map(({ type, id }) => ({ type, id: nameOf(names, id) })) };
+export function permuteChange(names: Permutation, change: ConfChange): ConfChange {
+  return { ...change, changes: change.changes.map(({ type, id }) => ({ type, id: newIdOf(names, id) })) };
 }
 
-export function renamedGhost(names: Renaming, { elected, committed, reads }: Ghost): Ghost {
+export function permuteGhost(names: Permutation, { elected, committed, reads }: Ghost): Ghost {
   return {
-    elected: elected.map((id) => id === 0 ? 0 : nameOf(names, id)),
-    committed: committed.map(({ entry, term }) => ({ entry: renamedPosition(names, entry), term })),
+    elected: elected.map((id) => id === 0 ? 0 : newIdOf(names, id)),
+    committed: committed.map(({ entry, term }) => ({ entry: permutePosition(names, entry), term })),
     reads,
   };
 }
 
-function nameOf(names: Renaming, id: NodeId): NodeId {
+function newIdOf(names: Permutation, id: NodeId): NodeId {
   return id >= 1 && id <= names.length ? names[id - 1] : id;
 }
 
-function renamedNode(names: Renaming, node: Node): Node {
-  const renamed = configuration(renamedIds(names, node.configuration));
+function permuteNode(names: Permutation, node: Node): Node {
+  const renamed = configuration(permuteIds(names, node.configuration));
   const common = {
-    id: nameOf(names, node.id),
+    id: newIdOf(names, node.id),
     configuration: renamed,
-    snapshot: O.map((snapshot: Snapshot) => renamedSnapshot(names, snapshot))(node.snapshot),
-    vote: renamedId(names, node.vote),
-    lead: renamedId(names, node.lead),
-    log: renamedLog(names, node.log),
-    pendingSnapshot: O.map((snapshot: Snapshot) => renamedSnapshot(names, snapshot))(node.pendingSnapshot),
-    heldReads: node.heldReads.map((request) => renamedRead(names, request)),
+    snapshot: O.map((snapshot: Snapshot) => permuteSnapshot(names, snapshot))(node.snapshot),
+    vote: permuteId(names, node.vote),
+    lead: permuteId(names, node.lead),
+    log: permuteLog(names, node.log),
+    pendingSnapshot: O.map((snapshot: Snapshot) => permuteSnapshot(names, snapshot))(node.pendingSnapshot),
+    heldReads: node.heldReads.map((request) => permuteRead(names, request)),
   };
   switch (node.role) {
     case "follower":
       return { ...node, ...common };
     case "preCandidate":
     case "candidate":
-      return { ...node, ...common, own: node.own.map(({ from, granted }) => ({ from: nameOf(names, from), granted })) };
+      return {
+        ...node,
+        ...common,
+        own: node.own.map(({ from, granted }) => ({ from: newIdOf(names, from), granted })),
+      };
     case "leader":
-      return { ...node, ...common, own: renamedLeadership(names, node) };
+      return { ...node, ...common, own: permuteLeadership(names, node) };
   }
 }
 
-function renamedLeadership(
-  names: Renaming,
+function permuteLeadership(
+  names: Permutation,
   { configuration: { members }, own }: Extract<Node, { role: "leader" }>,
 ): Leadership {
   const { transfer, reads, progress } = own;
   // Progress is kept by position, in ascending order of the members.
-  const sorted = members.map((id, i) => ({ id: nameOf(names, id), progress: progress[i] })).sort((a, b) => a.id - b.id);
+  const sorted = members.map((id, i) => ({ id: newIdOf(names, id), progress: progress[i] })).sort((a, b) =>
+    a.id - b.id
+  );
   return {
     ...own,
     progress: sorted.map(({ progress }) => progress),
     transfer: O.isSome(transfer)
-      ? O.some({ ...transfer.value, transferee: nameOf(names, transfer.value.transferee) })
+      ? O.some({ ...transfer.value, transferee: newIdOf(names, transfer.value.transferee) })
       : O.none,
     reads: {
       ...reads,
-      pending: reads.pending.map(({ index, request }) => ({ index, request: renamedRead(names, request) })),
-      acks: reads.acks.map(({ from, position }) => ({ from: nameOf(names, from), position })),
+      pending: reads.pending.map(({ index, request }) => ({ index, request: permuteRead(names, request) })),
+      acks: reads.acks.map(({ from, position }) => ({ from: newIdOf(names, from), position })),
     },
   };
 }
 
-function renamedRead(names: Renaming, request: ReadRequest): ReadRequest {
+function permuteRead(names: Permutation, request: ReadRequest): ReadRequest {
   return request.type === "ReadIndex"
     ? request
-    : { ...request, from: nameOf(names, request.from), to: nameOf(names, request.to) };
+    : { ...request, from: newIdOf(names, request.from), to: newIdOf(names, request.to) };
 }
 
-function renamedDisk(names: Renaming, { hardState, log, snapshot }: DurableState): DurableState {
+function permuteDisk(names: Permutation, { hardState, log, snapshot }: DurableState): DurableState {
   return {
-    hardState: hardState === null ? null : { ...hardState, vote: renamedId(names, hardState.vote) },
-    log: renamedLog(names, log),
-    snapshot: snapshot === null ? null : renamedSnapshot(names, snapshot),
+    hardState: hardState === null ? null : { ...hardState, vote: permuteId(names, hardState.vote) },
+    log: permuteLog(names, log),
+    snapshot: snapshot === null ? null : permuteSnapshot(names, snapshot),
   };
 }
 
-function renamedPersist(names: Renaming, persist: Persist): Persist {
+function permutePersist(names: Permutation, persist: Persist): Persist {
   return {
     ...persist,
-    hardState: O.map((state: HardState) => ({ ...state, vote: renamedId(names, state.vote) }))(persist.hardState),
-    entries: persist.entries.map((entry) => renamedEntry(names, entry)),
-    snapshot: O.map((snapshot: Snapshot) => renamedSnapshot(names, snapshot))(persist.snapshot),
-    then: persist.then.map((message) => message.type === "Persisted" ? message : renamedMessage(names, message)),
+    hardState: O.map((state: HardState) => ({ ...state, vote: permuteId(names, state.vote) }))(persist.hardState),
+    entries: persist.entries.map((entry) => permuteEntry(names, entry)),
+    snapshot: O.map((snapshot: Snapshot) => permuteSnapshot(names, snapshot))(persist.snapshot),
+    then: persist.then.map((message) => message.type === "Persisted" ? message : permuteMessage(names, message)),
   };
 }
 
-function renamedLog(names: Renaming, log: Log): Log {
+function permuteLog(names: Permutation, log: Log): Log {
   const entries = log.slice(log.first, log.last.index);
-  return entries.some(isConfChange) ? Log.of(log.snapshot, entries.map((entry) => renamedEntry(names, entry))) : log;
+  return entries.some(isConfChange) ? Log.of(log.snapshot, entries.map((entry) => permuteEntry(names, entry))) : log;
 }
 
-function renamedPosition(names: Renaming, entry: Entry | EntryId): Entry | EntryId {
-  return "data" in entry ? renamedEntry(names, entry) : entry;
+function permutePosition(names: Permutation, entry: Entry | EntryId): Entry | EntryId {
+  return "data" in entry ? permuteEntry(names, entry) : entry;
 }
 
-function renamedEntry(names: Renaming, entry: Entry): Entry {
-  return isConfChange(entry) ? { ...entry, data: renamedProposal(names, entry).data } : entry;
+function permuteEntry(names: Permutation, entry: Entry): Entry {
+  return isConfChange(entry) ? { ...entry, data: permuteProposal(names, entry).data } : entry;
 }
 
-function renamedProposal<T extends Proposal>(names: Renaming, entry: T): T {
+function permuteProposal<T extends Proposal>(names: Permutation, entry: T): T {
   if (!isConfChange(entry)) return entry;
   const decoded = decodeConfChange(entry);
   if (E.isLeft(decoded) || decoded.right.changes.length === 0) return entry;
-  return { ...entry, data: proposeConfChange(renamedChange(names, decoded.right)).data };
+  return { ...entry, data: proposeConfChange(permuteChange(names, decoded.right)).data };
 }
 
-function renamedSnapshot(names: Renaming, snapshot: Snapshot): Snapshot {
-  return { ...snapshot, configuration: renamedIds(names, snapshot.configuration) };
+function permuteSnapshot(names: Permutation, snapshot: Snapshot): Snapshot {
+  return { ...snapshot, configuration: permuteIds(names, snapshot.configuration) };
 }
 
-function renamedIds(names: Renaming, ids: ConfigurationIds): ConfigurationIds {
-  const all = (list: readonly NodeId[]): readonly NodeId[] => list.map((id) => nameOf(names, id)).sort((a, b) => a - b);
+function permuteIds(names: Permutation, ids: ConfigurationIds): ConfigurationIds {
+  const all = (list: readonly NodeId[]): readonly NodeId[] =>
+    list.map((id) => newIdOf(names, id)).sort((a, b) => a - b);
   return {
     voters: all(ids.voters),
     votersOutgoing: all(ids.votersOutgoing),
@@ -208,6 +215,6 @@ function renamedIds(names: Renaming, ids: ConfigurationIds): ConfigurationIds {
   };
 }
 
-function renamedId(names: Renaming, id: O.Option<NodeId>): O.Option<NodeId> {
-  return O.isSome(id) ? O.some(nameOf(names, id.value)) : O.none;
+function permuteId(names: Permutation, id: O.Option<NodeId>): O.Option<NodeId> {
+  return O.isSome(id) ? O.some(newIdOf(names, id.value)) : O.none;
 }

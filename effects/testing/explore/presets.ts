@@ -60,7 +60,7 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
       changes: 1,
       crashes: 1,
       inFlight: 1,
-      alphabet: swaps(1, 2, 3),
+      alphabet: voterSwaps(1, 2, 3),
     },
     states: 105_123,
   },
@@ -76,7 +76,7 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
   },
 };
 
-function swaps(...ids: readonly NodeId[]): readonly ConfChange[] {
+function voterSwaps(...ids: readonly NodeId[]): readonly ConfChange[] {
   return ids.flatMap((id) =>
     ids.filter((other) => other !== id).map((other): ConfChange => ({
       transition: "auto",

@@ -17,7 +17,7 @@ import { Transitions } from "./transitions.ts";
 /** The maximum number of messages delivered between two campaigns. */
 const MAX_MESSAGES = 1_000;
 
-export class Recovery {
+export class RecoveryCheck {
   readonly #transitions: Transitions;
   #hosts: number[] = [];
   #inFlight: number[] = [];

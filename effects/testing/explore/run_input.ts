@@ -12,12 +12,12 @@ import { type ClusterView, Violation } from "../../replay/check.ts";
 import { apply, flush, type Host, type HostStep, isForPeer, runEffects } from "../../runtime/host/host.ts";
 import { makeSnapshot } from "../../runtime/host/start_host.ts";
 import { type Machine, machineOf } from "../../runtime/host/applied_state.ts";
-import { firstConfiguration, normalizeCounters } from "./host_key.ts";
+import { initialConfiguration, normalizeCounters } from "./host_key.ts";
 import type { Input } from "./input.ts";
 import { assertDurableLog, assertDurablePromise, assertValidWrite } from "../../replay/invariants/disks.ts";
 import { STEP_CHECKS } from "../../replay/invariants/step_checks.ts";
-import type { Applied, Committed, HostOutcome, HostRules, Listener, ReadAnswer } from "./host_outcome.ts";
-import { started } from "./start_host.ts";
+import type { Committed, HostOutcome, HostRules, MachineOperation, ReadAnswer, StepListener } from "./host_outcome.ts";
+import { startFromDisk } from "./start_host.ts";
 
 /**
  * Applies `input` to `host`. With `interrupted`, the host crashes right after the step: immediate messages are sent,
@@ -25,10 +25,10 @@ import { started } from "./start_host.ts";
  */
 export function runInput(host: Host, input: Input, rules: HostRules, more: {
   readonly interrupted?: boolean;
-  readonly listener?: Listener;
+  readonly listener?: StepListener;
   readonly restarted?: (node: Node, outbox: Outbox) => void;
 } = {}): HostOutcome {
-  const run = new Run(host, rules, more.listener, more.restarted);
+  const run = new InputRun(host, rules, more.listener, more.restarted);
   try {
     run.handle(input);
     if (more.interrupted) run.interrupt();
@@ -41,22 +41,22 @@ export function runInput(host: Host, input: Input, rules: HostRules, more: {
 }
 
 /** The checks of single steps do not look at other nodes. */
-const ALONE: ClusterView = { hosts: [] };
+const EMPTY_CLUSTER: ClusterView = { hosts: [] };
 
 /** Accumulates the effects of one input. */
-class Run {
+class InputRun {
   #host: Host;
   readonly #sent: PeerMessage[] = [];
   readonly #committed: Committed[] = [];
   readonly #reads: ReadAnswer[] = [];
-  readonly #applied: Applied[] = [];
+  readonly #applied: MachineOperation[] = [];
   #elected = 0;
   violation: Violation | null = null;
 
   constructor(
     host: Host,
     readonly rules: HostRules,
-    readonly listener: Listener | undefined,
+    readonly listener: StepListener | undefined,
     readonly restarted: ((node: Node, outbox: Outbox) => void) | undefined,
   ) {
     this.#host = host;
@@ -129,7 +129,7 @@ class Run {
     this.listener?.(message, after, outbox);
     const { id, log } = after;
     const stepped = { host: { id, incarnation: 1, node: after, log: () => log }, before, message, after, outbox };
-    for (const check of STEP_CHECKS) check.stepped?.(stepped, ALONE);
+    for (const check of STEP_CHECKS) check.stepped?.(stepped, EMPTY_CLUSTER);
     assertDurableLog(before, after, disk);
     if (after.commit > before.commit) this.#noteCommits(before, after);
     if (after.role === "leader" && (before.role !== "leader" || before.term !== after.term)) this.#elected = after.term;
@@ -184,9 +184,9 @@ class Run {
     const { id, disk } = this.#host;
     const { snapshot } = disk;
     const machine: Machine = snapshot === null
-      ? { index: 0, term: 0, configuration: firstConfiguration(this.rules.nodes) }
+      ? { index: 0, term: 0, configuration: initialConfiguration(this.rules.nodes) }
       : machineOf(snapshot);
-    const [host, outbox] = started(id, disk, machine, this.rules);
+    const [host, outbox] = startFromDisk(id, disk, machine, this.rules);
     if (snapshot !== null) this.#applied.push({ type: "restore", at: { index: snapshot.index, term: snapshot.term } });
     this.restarted?.(host.node, outbox);
     this.#route(runEffects(host, outbox));

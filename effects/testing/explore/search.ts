@@ -5,8 +5,8 @@
  */
 import { proposal } from "../../../core/entry.ts";
 import { Violation } from "../../replay/check.ts";
-import { Applications } from "./applications.ts";
-import { decodeAction, renamedAction } from "./action.ts";
+import { ApplyGraph } from "./applications.ts";
+import { decodeAction, encodeWithInput } from "./action.ts";
 import type { Limits } from "./bounds.ts";
 import type { ExploreOptions } from "./options.ts";
 import type { Counterexample, Exploration, ReachedGoal, Trace } from "./exploration.ts";
@@ -15,22 +15,22 @@ import { builtInGoals, type Goal } from "./goals.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import { EXPLORED_INVARIANTS } from "./invariants.ts";
 import { IntList } from "./int_list.ts";
-import { type HostRules, PRODUCTION } from "./host_outcome.ts";
-import { firstHost } from "./start_host.ts";
+import { type HostRules, PRODUCTION_REDUCER } from "./host_outcome.ts";
+import { initialHost } from "./start_host.ts";
 import { whyDiscardIsUnsound, whyNotSymmetric } from "./soundness.ts";
-import { Recovery } from "./recovery.ts";
-import { Space } from "./space.ts";
-import { renamedInput, type Renaming } from "./permute.ts";
+import { RecoveryCheck } from "./recovery.ts";
+import { StateSpace } from "./space.ts";
+import { type Permutation, permuteInput } from "./permute.ts";
 import { Symmetry } from "./symmetry.ts";
 import { type TracedAction, traceOf } from "./trace.ts";
 import { Transitions } from "./transitions.ts";
 import { viewOf } from "./view.ts";
 
 /** The name of the `invariant` in the options. */
-const OWN_INVARIANT = "The given invariant";
+const CUSTOM_INVARIANT = "The given invariant";
 
 /** The invariant that the option `recovery` adds. */
-const RECOVERY = "The cluster can always go on";
+const RECOVERY_INVARIANT = "The cluster can always go on";
 
 /** The number of states between progress reports and memory checks. */
 const PROGRESS_INTERVAL = 1 << 15;
@@ -38,10 +38,10 @@ const PROGRESS_INTERVAL = 1 << 15;
 export class Search {
   readonly #rules: HostRules;
   readonly #transitions: Transitions;
-  readonly #space: Space;
+  readonly #space: StateSpace;
   readonly #first: readonly Host[];
   readonly #symmetry: Symmetry;
-  readonly applications = new Applications();
+  readonly applications = new ApplyGraph();
   readonly #maxStates: number;
   readonly #maxBytes: number;
   readonly #seen = new Fingerprints();
@@ -49,7 +49,7 @@ export class Search {
   readonly #actions = new IntList();
   readonly #goals: Goal[];
   readonly #reached = new Map<string, number>();
-  readonly #recovery: Recovery | null;
+  readonly #recovery: RecoveryCheck | null;
   readonly #recovered = new Fingerprints();
   #level = new IntList();
   #nextLevel = new IntList();
@@ -64,22 +64,22 @@ export class Search {
     this.#maxStates = options.maxStates ?? 50_000_000;
     this.#maxBytes = options.maxBytes ?? 2 ** 32;
     this.#rules = {
-      step: options.step ?? PRODUCTION.step,
-      start: options.start ?? PRODUCTION.start,
+      step: options.step ?? PRODUCTION_REDUCER.step,
+      start: options.start ?? PRODUCTION_REDUCER.start,
       ...{ nodes, settings, delayedWrites, delayedApplies },
     };
     this.#transitions = new Transitions(
       this.#rules,
       !options.keepUseless,
-      (outcome) => this.applications.note(outcome),
+      (outcome) => this.applications.record(outcome),
       limits.ordered,
     );
     const proposals = Array.from(
       { length: limits.proposals },
       (_, i) => options.proposals?.[i] ?? proposal(Uint8Array.of(i + 1)),
     );
-    this.#space = new Space(limits, proposals, this.#transitions);
-    this.#first = Array.from({ length: nodes + spares }, (_, i) => firstHost(i + 1, this.#rules));
+    this.#space = new StateSpace(limits, proposals, this.#transitions);
+    this.#first = Array.from({ length: nodes + spares }, (_, i) => initialHost(i + 1, this.#rules));
     this.#symmetry = new Symmetry(
       this.#first,
       limits.changes > 0 ? limits.alphabet : [],
@@ -87,7 +87,7 @@ export class Search {
       this.#space.ghosts,
       options.symmetry ?? true,
     );
-    this.#recovery = options.recovery ? new Recovery(this.#rules) : null;
+    this.#recovery = options.recovery ? new RecoveryCheck(this.#rules) : null;
     this.#goals = [...builtInGoals(limits), ...options.goals ?? []];
   }
 
@@ -171,7 +171,7 @@ export class Search {
       if (!this.#reached.has(name) && holds(view)) this.#reached.set(name, number);
     }
     const sentence = invariant === undefined ? null : invariant(view);
-    if (sentence !== null) this.#space.violation ??= new Violation(OWN_INVARIANT, sentence);
+    if (sentence !== null) this.#space.violation ??= new Violation(CUSTOM_INVARIANT, sentence);
   }
 
   // Recovery depends only on the hosts, so one check covers many states.
@@ -179,7 +179,7 @@ export class Search {
     const { next, nodes, transitions } = this.#space;
     if (this.#recovery === null || !this.#recovered.add(next, nodes)) return;
     const why = this.#recovery.failureOf(Array.from({ length: nodes }, (_, i) => transitions.hosts.at(next[i])));
-    if (why !== null) this.#space.violation ??= new Violation(RECOVERY, why);
+    if (why !== null) this.#space.violation ??= new Violation(RECOVERY_INVARIANT, why);
   }
 
   #isOver(): boolean {
@@ -193,8 +193,8 @@ export class Search {
   #exploration(exhausted: boolean, ms: number): Exploration {
     const { invariant, recovery } = this.options;
     const invariants = [...EXPLORED_INVARIANTS];
-    if (invariant !== undefined) invariants.push(OWN_INVARIANT);
-    if (recovery) invariants.push(RECOVERY);
+    if (invariant !== undefined) invariants.push(CUSTOM_INVARIANT);
+    if (recovery) invariants.push(RECOVERY_INVARIANT);
     return {
       limits: this.limits,
       states: this.#count,
@@ -235,7 +235,7 @@ export class Search {
     const found = space.violation;
     space.violation = null;
     const sentence = this.options.invariant?.(viewOf(space, space.next, space.length)) ?? null;
-    return found ?? (sentence === null ? null : new Violation(OWN_INVARIANT, sentence));
+    return found ?? (sentence === null ? null : new Violation(CUSTOM_INVARIANT, sentence));
   }
 
   // The actions from the first state to `state`, followed by `last`. Afterwards `space.next` is the last state of the trace.
@@ -253,13 +253,13 @@ export class Search {
       const { node, input, mode } = decodeAction(action);
       const happening = {
         node: names[node] - 1,
-        input: renamedInput(names, this.#transitions.inputs.at(input)),
+        input: permuteInput(names, this.#transitions.inputs.at(input)),
         mode,
       };
       this.#follow(chosen, action);
-      names = composed(names, symmetry.renamings[symmetry.choose(space.next, space.length)]);
+      names = composePermutations(names, symmetry.renamings[symmetry.choose(space.next, space.length)]);
       chosen = space.next.slice(0, space.length);
-      this.#follow(previous, renamedAction(happening, this.#transitions.inputNumber(happening.input)));
+      this.#follow(previous, encodeWithInput(happening, this.#transitions.inputNumber(happening.input)));
       previous = space.next.slice(0, space.length);
       return happening;
     });
@@ -291,7 +291,7 @@ export class Search {
 }
 
 // Updates the mapping to trace IDs after `renaming` has permuted the state.
-function composed(names: Renaming, renaming: Renaming): Renaming {
+function composePermutations(names: Permutation, renaming: Permutation): Permutation {
   const after = new Array<number>(names.length);
   for (let i = 0; i < names.length; i++) after[renaming[i] - 1] = names[i];
   return after;

@@ -7,7 +7,7 @@
 import type { PeerMessage } from "../../../core/message.ts";
 import { canonical } from "./canonical.ts";
 import { hostKey } from "./host_key.ts";
-import { renamedHost, renamedInput, renamedMessage, type Renaming } from "./permute.ts";
+import { type Permutation, permuteHost, permuteInput, permuteMessage } from "./permute.ts";
 import { runInput } from "./run_input.ts";
 import type { Transitions } from "./transitions.ts";
 
@@ -49,18 +49,18 @@ function findReactionToStale(transitions: Transitions): string | null {
 }
 
 /** Returns why nodes are not interchangeable, or null if they are. */
-export function whyNotSymmetric(transitions: Transitions, renamings: readonly Renaming[]): string | null {
+export function whyNotSymmetric(transitions: Transitions, renamings: readonly Permutation[]): string | null {
   const { hosts, inputs, from, by, next, rules } = transitions;
   const { size } = transitions;
   for (let i = 0; i < size && renamings.length > 1; i++) {
     const names = renamings[1 + i % (renamings.length - 1)];
     const interrupted = by.items[i] < 0;
     const input = inputs.at(interrupted ? -1 - by.items[i] : by.items[i]);
-    const outcome = runInput(renamedHost(names, hosts.at(from.items[i])), renamedInput(names, input), rules, {
+    const outcome = runInput(permuteHost(names, hosts.at(from.items[i])), permuteInput(names, input), rules, {
       interrupted,
     });
-    const sent = sentBy(transitions, i).map((message) => canonical(renamedMessage(names, message))).sort();
-    const same = hostKey(outcome.host) === hostKey(renamedHost(names, hosts.at(next.items[i]))) &&
+    const sent = sentBy(transitions, i).map((message) => canonical(permuteMessage(names, message))).sort();
+    const same = hostKey(outcome.host) === hostKey(permuteHost(names, hosts.at(next.items[i]))) &&
       `${outcome.sent.map(canonical).sort()}` === `${sent}`;
     if (!same) return `the effect of ${input.type} on node ${outcome.host.id} depends on node IDs`;
   }

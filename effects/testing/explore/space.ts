@@ -11,20 +11,20 @@ import { Violation } from "../../replay/check.ts";
 import { assertLogsMatch } from "../../replay/invariants/whole_logs.ts";
 import { encodeAction } from "./action.ts";
 import type { Limits } from "./bounds.ts";
-import { EMPTY_HISTORY, type Ghost, ghostKey, remember, withRead } from "./ghost.ts";
+import { EMPTY_HISTORY, type Ghost, ghostKey, updateHistory, withRead } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 import { Interner } from "./interner.ts";
 import { Budgets, type EnabledInput } from "./budgets.ts";
 import { PairTable, UNKNOWN } from "./pair_table.ts";
-import type { Renaming } from "./permute.ts";
+import type { Permutation } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
 
 /** Is called for each successor: `space.next` and `space.length` are the state, `action` has led to it. */
-export type Visit = (action: number) => void;
+export type SuccessorVisitor = (action: number) => void;
 
 /** States and their successors. */
-export class Space {
+export class StateSpace {
   /** The number of hosts. */
   readonly nodes: number;
   readonly ghosts = new Interner<Ghost>(ghostKey);
@@ -57,13 +57,13 @@ export class Space {
   /** Writes the initial state to `next`. */
   begin(hosts: readonly Host[]): void {
     hosts.forEach((host, i) => this.next[i] = this.transitions.hostNumber(host));
-    this.next[this.nodes] = this.ghosts.numberOf(EMPTY_HISTORY);
+    this.next[this.nodes] = this.ghosts.intern(EMPTY_HISTORY);
     this.next[this.nodes + 1] = this.offers.first();
     this.length = this.nodes + 2;
   }
 
   /** Visits the successors of the state in the first `length` words, stopping at a violation. */
-  expand(words: Int32Array, length: number, visit: Visit): void {
+  expand(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const { nodes } = this;
     const left = words[nodes + 1];
     const duplicated = this.offers.spend(left, "duplicates");
@@ -105,7 +105,7 @@ export class Space {
 
   // Any input may be followed by a crash before its write is durable. If no message has left the node by then, the result is
   // the same as after a crash alone, with the input message still in flight.
-  #interrupt(words: Int32Array, length: number, visit: Visit): void {
+  #interrupt(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const left = words[this.nodes + 1];
     const crashed = this.offers.spend(left, "crashes");
     for (let at = this.nodes + 2; at < length; at++) {
@@ -160,7 +160,7 @@ export class Space {
     for (let i = 0; i < nodes; i++) next[i] = words[i];
     next[node] = after;
     next[nodes] = words[nodes];
-    if (read > 0) next[nodes] = this.ghosts.numberOf(withRead(this.ghosts.at(words[nodes]), read));
+    if (read > 0) next[nodes] = this.ghosts.intern(withRead(this.ghosts.at(words[nodes]), read));
     if (transitions.special[transition] !== null) this.#remember(transition);
     next[nodes + 1] = left;
     this.changed = node;
@@ -236,8 +236,8 @@ export class Space {
     for (let i = 0; i < nodes; i++) this.#hosts[i] = this.transitions.hosts.at(next[i]);
     try {
       const before = this.ghosts.at(ghost);
-      const after = remember(before, outcome, this.#hosts);
-      next[nodes] = this.ghosts.numberOf(after);
+      const after = updateHistory(before, outcome, this.#hosts);
+      next[nodes] = this.ghosts.intern(after);
       // A new commit is checked against the disks of the other nodes, which differ from state to state.
       if (after.committed.length === before.committed.length) this.#remembered.set(ghost, transition, next[nodes]);
     } catch (error) {
@@ -250,7 +250,7 @@ export class Space {
    * Checks Log Matching between the changed host and all others, and records any violation. `names` is the permutation
    * applied since the change.
    */
-  checkLogs(names: Renaming): void {
+  checkLogs(names: Permutation): void {
     const { next, nodes, transitions } = this;
     if (this.changed < 0) return;
     const changed = names[this.changed] - 1;

@@ -11,18 +11,23 @@ import { type DurableState, EMPTY_DISK } from "../../runtime/host/durable_state.
 import type { Host } from "../../runtime/host/host.ts";
 import { startHost } from "../../runtime/host/start_host.ts";
 import type { Machine } from "../../runtime/host/applied_state.ts";
-import { firstConfiguration } from "./host_key.ts";
+import { initialConfiguration } from "./host_key.ts";
 import { DISK_INVARIANTS } from "../../replay/invariants/disks.ts";
 import type { HostRules } from "./host_outcome.ts";
 
 /** The initial state of host `id`. */
-export function firstHost(id: NodeId, rules: HostRules): Host {
-  const machine: Machine = { index: 0, term: 0, configuration: firstConfiguration(rules.nodes) };
-  return started(id, EMPTY_DISK, machine, rules)[0];
+export function initialHost(id: NodeId, rules: HostRules): Host {
+  const machine: Machine = { index: 0, term: 0, configuration: initialConfiguration(rules.nodes) };
+  return startFromDisk(id, EMPTY_DISK, machine, rules)[0];
 }
 
 /** Starts host `id` from its durable state and returns it with the initial outbox. */
-export function started(id: NodeId, disk: DurableState, machine: Machine, rules: HostRules): readonly [Host, Outbox] {
+export function startFromDisk(
+  id: NodeId,
+  disk: DurableState,
+  machine: Machine,
+  rules: HostRules,
+): readonly [Host, Outbox] {
   const begun = startHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
   if (E.isLeft(begun)) violated(DISK_INVARIANTS.start, `node ${id}: ${JSON.stringify(begun.left)}`);
   return begun.right;

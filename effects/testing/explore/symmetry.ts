@@ -9,13 +9,13 @@ import type { Ghost } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import { hostKey } from "./host_key.ts";
 import type { Interner } from "./interner.ts";
-import { renamedChange, renamedGhost, renamedHost, renamedMessage, type Renaming } from "./permute.ts";
+import { type Permutation, permuteChange, permuteGhost, permuteHost, permuteMessage } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
 
 const UNKNOWN = -1;
 
 /** Memoizes the interned ID of each value under each permutation. */
-class Images {
+class PermutedIdCache {
   #images = new Int32Array(1024).fill(UNKNOWN);
   readonly #count: number;
   readonly #rename: (renaming: number, number: number) => number;
@@ -44,10 +44,10 @@ class Images {
 
 export class Symmetry {
   /** The permutations that preserve the initial state, starting with the identity. */
-  readonly renamings: readonly Renaming[];
-  readonly #hosts: Images;
-  readonly #messages: Images;
-  readonly #ghosts: Images;
+  readonly renamings: readonly Permutation[];
+  readonly #hosts: PermutedIdCache;
+  readonly #messages: PermutedIdCache;
+  readonly #ghosts: PermutedIdCache;
   readonly #best = new Int32Array(4096);
   readonly #other = new Int32Array(4096);
 
@@ -60,21 +60,21 @@ export class Symmetry {
   ) {
     this.renamings = wanted ? symmetriesOf(first, alphabet) : [first.map(({ id }) => id)];
     const { length } = this.renamings;
-    this.#hosts = new Images(
+    this.#hosts = new PermutedIdCache(
       length,
-      (renaming, host) => transitions.hostNumber(renamedHost(this.renamings[renaming], transitions.hosts.at(host))),
+      (renaming, host) => transitions.hostNumber(permuteHost(this.renamings[renaming], transitions.hosts.at(host))),
     );
-    this.#messages = new Images(length, (renaming, number) => {
+    this.#messages = new PermutedIdCache(length, (renaming, number) => {
       const input = transitions.inputs.at(number);
       if (input.type !== "deliver") return number;
       return transitions.inputNumber({
         type: "deliver",
-        message: renamedMessage(this.renamings[renaming], input.message),
+        message: permuteMessage(this.renamings[renaming], input.message),
       });
     });
-    this.#ghosts = new Images(
+    this.#ghosts = new PermutedIdCache(
       length,
-      (renaming, ghost) => ghosts.numberOf(renamedGhost(this.renamings[renaming], ghosts.at(ghost))),
+      (renaming, ghost) => ghosts.intern(permuteGhost(this.renamings[renaming], ghosts.at(ghost))),
     );
   }
 
@@ -90,13 +90,13 @@ export class Symmetry {
       const names = renamings[renaming];
       const other = this.#other;
       for (let i = 0; i < nodes; i++) other[names[i] - 1] = this.#hosts.of(renaming, words[i]);
-      let order = compared(other, best, 0, nodes);
+      let order = compareWords(other, best, 0, nodes);
       if (order > 0) continue;
       if (order === 0) { // equal hosts, so compare the rest of the state
         if (!whole) this.#rest(chosen, words, length, best);
         whole = true;
         this.#rest(renaming, words, length, other);
-        order = compared(other, best, nodes, length);
+        order = compareWords(other, best, nodes, length);
         if (order >= 0) continue;
         for (let i = nodes; i < length; i++) best[i] = other[i];
       } else {
@@ -128,18 +128,18 @@ export class Symmetry {
   }
 }
 
-function compared(a: Int32Array, b: Int32Array, from: number, to: number): number {
+function compareWords(a: Int32Array, b: Int32Array, from: number, to: number): number {
   for (let i = from; i < to; i++) if (a[i] !== b[i]) return a[i] - b[i];
   return 0;
 }
 
-function symmetriesOf(first: readonly Host[], alphabet: readonly ConfChange[]): readonly Renaming[] {
+function symmetriesOf(first: readonly Host[], alphabet: readonly ConfChange[]): readonly Permutation[] {
   const changes = new Set(alphabet.map(canonical));
   const ids = first.map(({ id }) => id);
   const texts = first.map((host) => settingsOf(host) + hostKey(host));
   return permutations(ids).filter((names) =>
-    alphabet.every((change) => changes.has(canonical(renamedChange(names, change)))) &&
-    first.every((host, i) => settingsOf(host) + hostKey(renamedHost(names, host)) === texts[names[i] - 1])
+    alphabet.every((change) => changes.has(canonical(permuteChange(names, change)))) &&
+    first.every((host, i) => settingsOf(host) + hostKey(permuteHost(names, host)) === texts[names[i] - 1])
   );
 }
 

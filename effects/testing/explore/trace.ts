@@ -12,7 +12,7 @@ import type { Host } from "../../runtime/host/host.ts";
 import type { Input } from "./input.ts";
 import type { HostOutcome, HostRules } from "./host_outcome.ts";
 import { runInput } from "./run_input.ts";
-import { sentenceOf } from "./describe_action.ts";
+import { describeAction } from "./describe_action.ts";
 
 export interface TracedAction {
   /** The host's index. */
@@ -34,23 +34,23 @@ export function traceOf(first: readonly Host[], actions: readonly TracedAction[]
   const runs: Run[][] = hosts.map(({ node }) => [{ node, outbox: [], steps: [] }]);
   const story = actions.map(({ node, input, mode }) => {
     const before = hosts[node];
-    if (mode === "drop") return sentenceOf(before, input, mode, nothing(before));
+    if (mode === "drop") return describeAction(before, input, mode, emptyOutcome(before));
     const outcome = runInput(before, input, real, {
       interrupted: mode === "interrupted",
       listener: (message, after, outbox) => runs[node].at(-1)?.steps.push({ message, after, outbox }),
       restarted: (restarted, outbox) => runs[node].push({ node: restarted, outbox, steps: [] }),
     });
     hosts[node] = outcome.host;
-    return sentenceOf(before, input, mode, outcome);
+    return describeAction(before, input, mode, outcome);
   });
   const recorded: readonly (readonly RecordedRun[])[] = runs;
-  return { story: story.map((line, i) => `${i + 1}. ${capitalized(line)}`), runs: recorded };
+  return { story: story.map((line, i) => `${i + 1}. ${capitalize(line)}`), runs: recorded };
 }
 
-function nothing(host: Host): HostOutcome {
+function emptyOutcome(host: Host): HostOutcome {
   return { host, sent: [], elected: 0, committed: [], reads: [], applied: [], violation: null };
 }
 
-function capitalized(line: string): string {
+function capitalize(line: string): string {
   return line[0].toUpperCase() + line.slice(1);
 }

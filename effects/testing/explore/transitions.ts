@@ -4,7 +4,7 @@
  * @module
  */
 import type { PeerMessage } from "../../../core/message.ts";
-import { canonicalOnce } from "./canonical.ts";
+import { memoizedCanonical } from "./canonical.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import { hostKey } from "./host_key.ts";
 import { type Input, inputKey } from "./input.ts";
@@ -73,7 +73,7 @@ export class Transitions {
   }
 
   hostNumber(host: Host): number {
-    const number = this.hosts.numberOf(host);
+    const number = this.hosts.intern(host);
     if (number === this.term.length) {
       const { node, disk: { hardState } } = host;
       const term = hardState === null ? 0 : hardState.term;
@@ -81,18 +81,18 @@ export class Transitions {
       this.nodeTerm.push(node.term);
       this.campaigns.push(node.role === "candidate" && node.term === term ? 1 : 0);
       this.leads.push(node.role === "leader" ? 1 : 0);
-      this.log.push(this.#logs.numberOf(canonicalOnce(node.log)));
+      this.log.push(this.#logs.intern(memoizedCanonical(node.log)));
     }
     return number;
   }
 
   inputNumber(input: Input): number {
-    const number = this.inputs.numberOf(input);
+    const number = this.inputs.intern(input);
     if (number === this.to.length) {
       const message = input.type === "deliver" ? input.message : null;
       this.to.push(message === null ? -1 : message.to - 1);
       this.link.push(message === null ? -1 : message.from * 16 + message.to);
-      this.staleAfterTerm.push(message === null ? NEVER : this.#staleAfterTerm(message));
+      this.staleAfterTerm.push(message === null ? NEVER_STALE : this.#staleAfterTerm(message));
       this.forCandidates.push(
         this.#discardsStale && message !== null && message.type === "RequestVoteResponse" ? 1 : 0,
       );
@@ -113,7 +113,7 @@ export class Transitions {
     this.next.push(this.hostNumber(outcome.host));
     for (const message of outcome.sent) this.sent.push(this.inputNumber({ type: "deliver", message }));
     this.sentFrom.push(this.sent.length);
-    this.special.push(isSpecial(outcome) ? outcome : null);
+    this.special.push(affectsHistory(outcome) ? outcome : null);
     this.#onTransition(outcome);
     return number;
   }
@@ -149,15 +149,15 @@ export class Transitions {
 
   #staleAfterTerm(message: PeerMessage): number {
     const { checkQuorum, preVote } = this.rules.settings[message.to - 1] ?? this.rules.settings[0];
-    if (!this.#discardsStale || message.term === 0 || message.type === "RequestPreVote") return NEVER;
+    if (!this.#discardsStale || message.term === 0 || message.type === "RequestPreVote") return NEVER_STALE;
     // The receiver answers a stale leader with the new term.
-    if ((message.type === "Append" || message.type === "Heartbeat") && (checkQuorum || preVote)) return NEVER;
+    if ((message.type === "Append" || message.type === "Heartbeat") && (checkQuorum || preVote)) return NEVER_STALE;
     return message.term;
   }
 }
 
-const NEVER = 0x7fffffff;
+const NEVER_STALE = 0x7fffffff;
 
-function isSpecial({ elected, committed, reads, violation }: HostOutcome): boolean {
+function affectsHistory({ elected, committed, reads, violation }: HostOutcome): boolean {
   return elected > 0 || committed.length > 0 || reads.length > 0 || violation !== null;
 }

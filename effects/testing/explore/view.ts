@@ -8,7 +8,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Budget } from "./bounds.ts";
 import type { Ghost } from "./ghost.ts";
 import type { Host } from "../../runtime/host/host.ts";
-import type { Space } from "./space.ts";
+import type { StateSpace } from "./space.ts";
 
 /** A state of the cluster. All of it is immutable. */
 export interface WorldView {
@@ -25,16 +25,16 @@ export interface WorldView {
 }
 
 /** Decodes the state in the first `length` words. */
-export function viewOf(space: Space, words: Int32Array, length: number): WorldView {
+export function viewOf(space: StateSpace, words: Int32Array, length: number): WorldView {
   return new StateView(space, words.slice(0, length));
 }
 
 // Fields are decoded lazily.
 class StateView implements WorldView {
-  readonly #space: Space;
+  readonly #space: StateSpace;
   readonly #words: Int32Array;
 
-  constructor(space: Space, words: Int32Array) {
+  constructor(space: StateSpace, words: Int32Array) {
     this.#space = space;
     this.#words = words;
   }

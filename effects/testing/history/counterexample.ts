@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { isReadOnly, observedValue, type Value, withoutAnswer } from "./model.ts";
+import { isReadOnly, observedValue, type Value, withUnknownOutcome } from "./model.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
 import { search } from "./search.ts";
 import { explainConflict } from "./explain_conflict.ts";
@@ -29,12 +29,12 @@ const SHRINK_STEP_LIMIT = 2_000;
 
 /** Minimizes `history`, which a search of at most `limit` steps has shown to be non-linearizable. */
 export function findCounterexample(history: readonly Operation[], limit: number): Counterexample {
-  const last = firstImpossible(history, limit);
-  const shrinking = new Shrinking(until(history, last), last, Math.min(limit, SHRINK_STEP_LIMIT));
+  const last = findFirstViolation(history, limit);
+  const shrinking = new HistoryShrinker(historyUntil(history, last), last, Math.min(limit, SHRINK_STEP_LIMIT));
   shrinking.run();
   const core = shrinking.core();
-  const operations = [...core, ...witnesses(history, core)].sort((a, b) => a.call - b.call);
-  const values = valuesBefore(until(operations, last), last) ?? valuesBefore(shrinking.demands(), last) ?? [];
+  const operations = [...core, ...observedWrites(history, core)].sort((a, b) => a.call - b.call);
+  const values = valuesBefore(historyUntil(operations, last), last) ?? valuesBefore(shrinking.demands(), last) ?? [];
   const found = { key: last.key, operations, last, values };
   const others = history.length - operations.length;
   return { ...found, others, story: explainConflict({ ...found, others }) };
@@ -43,35 +43,35 @@ export function findCounterexample(history: readonly Operation[], limit: number)
 /**
  * Finds the end of the shortest non-linearizable prefix. Binary search works because every longer prefix also fails.
  */
-function firstImpossible(history: readonly Operation[], limit: number): Operation {
-  const answered = history.filter(isDone).sort((a, b) => endOf(a) - endOf(b));
+function findFirstViolation(history: readonly Operation[], limit: number): Operation {
+  const answered = history.filter(isDone).sort((a, b) => returnTimeOf(a) - returnTimeOf(b));
   let [low, high] = [0, answered.length - 1];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (search(until(history, answered[middle]), { limit }).type === "Stuck") high = middle;
+    if (search(historyUntil(history, answered[middle]), { limit }).type === "Stuck") high = middle;
     else low = middle + 1;
   }
   return answered[low];
 }
 
 /** The history as of the return of `last`. Operations still in flight get an unknown outcome. */
-function until(history: readonly Operation[], last: Operation): readonly Operation[] {
-  const end = endOf(last);
+function historyUntil(history: readonly Operation[], last: Operation): readonly Operation[] {
+  const end = returnTimeOf(last);
   return history.filter((operation) => operation.call <= end && (isDone(operation) || isOpen(operation)))
-    .flatMap((operation) => endOf(operation) <= end ? [operation] : relax(operation));
+    .flatMap((operation) => returnTimeOf(operation) <= end ? [operation] : discardResponse(operation));
 }
 
 /** Discards an operation's response: a read is removed, and a write may take effect at any later time or never. */
-function relax(operation: Operation): readonly Operation[] {
-  return isReadOnly(operation) ? [] : [withoutAnswer(operation)];
+function discardResponse(operation: Operation): readonly Operation[] {
+  return isReadOnly(operation) ? [] : [withUnknownOutcome(operation)];
 }
 
-function endOf(operation: Operation): number {
+function returnTimeOf(operation: Operation): number {
   return operation.return ?? Infinity;
 }
 
 /** Discards responses for as long as the history stays non-linearizable. */
-class Shrinking {
+class HistoryShrinker {
   readonly #operations: readonly Operation[];
   readonly #last: Operation;
   readonly #limit: number;
@@ -96,7 +96,7 @@ class Shrinking {
 
   /** The history without the responses of the `relaxed` operations. */
   demands(relaxed: ReadonlySet<Operation> = this.#relaxed): readonly Operation[] {
-    return this.#operations.flatMap((operation) => relaxed.has(operation) ? relax(operation) : [operation]);
+    return this.#operations.flatMap((operation) => relaxed.has(operation) ? discardResponse(operation) : [operation]);
   }
 
   #relax(operations: readonly Operation[]): void {
@@ -119,16 +119,16 @@ function valuesBefore(operations: readonly Operation[], last: Operation): readon
 }
 
 /** The writes outside `core` that produced the values which `core` observed. */
-function witnesses(history: readonly Operation[], core: readonly Operation[]): readonly Operation[] {
+function observedWrites(history: readonly Operation[], core: readonly Operation[]): readonly Operation[] {
   const observed = core.flatMap((operation) => observedValue(operation) ?? []);
   const shown = new Set(core);
   return history.filter((operation) =>
     !shown.has(operation) && !isReadOnly(operation) && operation.ok !== false && operation.value !== null &&
-    observed.some((value) => isPartOf(operation, value))
+    observed.some((value) => contributesTo(operation, value))
   );
 }
 
-function isPartOf({ op, value }: Operation, observed: string): boolean {
+function contributesTo({ op, value }: Operation, observed: string): boolean {
   if (op === "put" || op === "cas") return observed === value;
   return op === "append" && value !== null && observed.includes(value);
 }

@@ -26,13 +26,13 @@ const MAX_VALUE_CHARS = 120;
 
 /** The explanation, line by line. */
 export function explainConflict({ key, operations, last, values, others }: Conflict): readonly string[] {
-  const time = timesFrom(operations);
+  const time = relativeTimeFormatter(operations);
   const rows = operations.map((operation) => {
     const end = operation.return === null ? "…" : time(operation.return);
     return [
       `${time(operation.call)} – ${end}`,
       `client ${operation.client}`,
-      `${ask(operation)} → ${answer(operation)}`,
+      `${describeRequest(operation)} → ${describeResponse(operation)}`,
     ];
   });
   const width = (column: number): number => Math.max(...rows.map((row) => row[column].length));
@@ -41,13 +41,13 @@ export function explainConflict({ key, operations, last, values, others }: Confl
   return [
     `Key ${quote(key)} is not linearizable. ${count} be put into any order:`,
     ...rows.map(([times, client, what]) => `  ${times.padStart(widths[0])}  ${client.padEnd(widths[1])}  ${what}`),
-    describe(last, values),
+    describeContradiction(last, values),
     ...(others > 0 ? [`None of the ${others} other operations on the key resolves the conflict.`] : []),
   ];
 }
 
-function describe(last: Operation, values: readonly Value[]): string {
-  const who = `client ${last.client} received ${answer(last)}`;
+function describeContradiction(last: Operation, values: readonly Value[]): string {
+  const who = `client ${last.client} received ${describeResponse(last)}`;
   if (values.length === 0 || values.length > MAX_LISTED_VALUES) return `No order explains that ${who}.`;
   return `When ${who}, the key can only have been ${values.map(describeValue).join(" or ")}.`;
 }
@@ -56,13 +56,13 @@ function describeValue(value: Value): string {
   return value === null ? "nil" : quote(value);
 }
 
-function ask({ op, value, expect }: Operation): string {
+function describeRequest({ op, value, expect }: Operation): string {
   if (op === "cas") return `cas from ${expect === null ? "nothing" : quote(expect)} to ${quote(value ?? "")}`;
   if (op === "incr") return `incr by ${value ?? "1"}`;
   return value === null ? op : `${op} ${quote(value)}`;
 }
 
-function answer(operation: Operation): string {
+function describeResponse(operation: Operation): string {
   const { op, ok, output } = operation;
   if (ok === false) return "certainly failed";
   if (!isDone(operation)) return "no answer";
@@ -90,7 +90,7 @@ function quote(text: string): string {
 }
 
 /** Formats times relative to the earliest one, converting to milliseconds if they look like nanoseconds. */
-function timesFrom(operations: readonly Operation[]): (time: number) => string {
+function relativeTimeFormatter(operations: readonly Operation[]): (time: number) => string {
   const times = operations.flatMap(({ call, return: end }) => end === null ? [call] : [call, end]);
   const first = Math.min(...times);
   const inNanoseconds = Math.max(...times) - first >= 10_000;

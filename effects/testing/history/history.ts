@@ -34,7 +34,8 @@ export class HistoryRecorder {
   /** Records an invocation. The outcome stays unknown until the returned function is called. */
   call(client: number, { op, key, value, expect }: OperationRequest): (outcome: OperationOutcome) => void {
     const call = this.#log.write({ client, manner: "plain", session: null }, { op, key, value, expect });
-    return ({ ok, output }) => ok === true ? call.answered({ node: 0, reply: output, bytes: NONE }) : call.over(ok);
+    return ({ ok, output }) =>
+      ok === true ? call.answered({ node: 0, reply: output, bytes: EMPTY_BYTES }) : call.over(ok);
   }
 
   /** How many requests were made. */
@@ -50,7 +51,7 @@ export class HistoryRecorder {
   }
 }
 
-const NONE = new Uint8Array();
+const EMPTY_BYTES = new Uint8Array();
 
 /** Builds a history entry from its timing, request and output. */
 export function toOperation(
@@ -83,7 +84,7 @@ function toLine({ client, op, key, value, expect, call, return: returned, ok, ou
   return { client, op, key, value, expect, call, return: returned, ok, output };
 }
 
-const Name: t.Type<OperationName> = t.union([
+const OperationNameCodec: t.Type<OperationName> = t.union([
   t.literal("get"),
   t.literal("put"),
   t.literal("append"),
@@ -91,18 +92,18 @@ const Name: t.Type<OperationName> = t.union([
   t.literal("delete"),
   t.literal("incr"),
 ]);
-const Missing = t.union([t.null, t.undefined]);
-const Scalar = t.union([t.string, t.number, t.boolean, Missing]);
-const Line = t.type({
+const NullishCodec = t.union([t.null, t.undefined]);
+const ScalarCodec = t.union([t.string, t.number, t.boolean, NullishCodec]);
+const LineCodec = t.type({
   client: t.number,
-  op: Name,
+  op: OperationNameCodec,
   key: t.string,
-  value: Scalar,
-  expect: t.union([t.string, Missing]),
+  value: ScalarCodec,
+  expect: t.union([t.string, NullishCodec]),
   call: t.number,
-  return: t.union([t.number, Missing]),
-  ok: t.union([t.boolean, Missing]),
-  output: Scalar,
+  return: t.union([t.number, NullishCodec]),
+  ok: t.union([t.boolean, NullishCodec]),
+  output: ScalarCodec,
 });
 
 function decodeLine(line: string): Either<string, Operation> {
@@ -112,7 +113,7 @@ function decodeLine(line: string): Either<string, Operation> {
   } catch {
     return E.left("Cannot read an operation: the line is not valid JSON.");
   }
-  const decoded = Line.decode(json);
+  const decoded = LineCodec.decode(json);
   if (E.isLeft(decoded)) return E.left(`Cannot read an operation: ${PathReporter.report(decoded)[0]}`);
   const { client, op, key, value, expect, call, return: returned, ok, output } = decoded.right;
   const end = returned ?? null;
@@ -139,11 +140,11 @@ function decodeLine(line: string): Either<string, Operation> {
   });
 }
 
-function isInteger(scalar: t.TypeOf<typeof Scalar>): boolean {
+function isInteger(scalar: t.TypeOf<typeof ScalarCodec>): boolean {
   return scalar == null || /^-?\d+$/.test(String(scalar));
 }
 
-function toText(scalar: t.TypeOf<typeof Scalar>): string | null {
+function toText(scalar: t.TypeOf<typeof ScalarCodec>): string | null {
   if (scalar === null || scalar === undefined) return null;
   return typeof scalar === "boolean" ? (scalar ? "1" : "0") : String(scalar);
 }

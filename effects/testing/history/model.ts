@@ -29,7 +29,7 @@ export function after(operation: Operation, value: Value): Value | undefined {
 }
 
 /** The operation with its outcome unknown. If such a `cas` takes effect, it succeeds. */
-export function withoutAnswer(operation: Operation): Operation {
+export function withUnknownOutcome(operation: Operation): Operation {
   return { ...operation, return: null, ok: null, output: null };
 }
 
@@ -39,7 +39,7 @@ export function isReadOnly({ op, output }: Operation): boolean {
 }
 
 /** Whether the operation overwrites the value without observing it. */
-export function isBlind({ op, output }: Operation): boolean {
+export function isBlindWrite({ op, output }: Operation): boolean {
   return op === "put" || (op === "delete" && output === null);
 }
 
@@ -51,7 +51,7 @@ export function observedValue(operation: Operation): Value | undefined {
   if (op === "delete" && output === "0") return null;
   if (op !== "incr" || output === null) return undefined;
   if (!isCounter(output)) return undefined;
-  const before = BigInt(output) - amount(operation);
+  const before = BigInt(output) - incrementAmount(operation);
   return before === 0n ? undefined : String(before); // 0 may also be a key that does not exist
 }
 
@@ -79,10 +79,10 @@ function afterAppend({ value: suffix, output }: Operation, value: Value): Value 
 
 function afterIncrement(operation: Operation, value: Value): Value | undefined {
   if (!isCounter(value)) return undefined;
-  const sum = String(BigInt(value ?? "0") + amount(operation));
+  const sum = String(BigInt(value ?? "0") + incrementAmount(operation));
   return operation.output === null || operation.output === sum ? sum : undefined;
 }
 
-function amount({ value }: Operation): bigint {
+function incrementAmount({ value }: Operation): bigint {
   return BigInt(isCounter(value) ? value ?? "1" : "0");
 }

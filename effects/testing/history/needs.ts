@@ -8,7 +8,7 @@ import { byteLength, isCounter, isReadOnly, observedValue, type Value } from "./
 import type { Operation } from "./operation.ts";
 
 /** Counts, per value, the remaining operations that observe it and those that can write it. */
-export class Needs {
+export class LookAhead {
   readonly #numbers = new Map<Value, number>();
   readonly #values: Value[] = [];
   readonly #needed: number[] = [];

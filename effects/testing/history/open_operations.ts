@@ -3,11 +3,11 @@
  *
  * @module
  */
-import { after, byteLength, isBlind, isCounter, type Value, withoutAnswer } from "./model.ts";
+import { after, byteLength, isBlindWrite, isCounter, type Value, withUnknownOutcome } from "./model.ts";
 import type { Operation } from "./operation.ts";
 
 /** The values that would allow a completed operation to be linearized next. */
-export interface Goals {
+export interface TargetValues {
   /** Any other value. */
   any: boolean;
   /** One of these values. */
@@ -47,7 +47,9 @@ export class OpenOperations {
       if (operation.op === "get") continue; // it has no effect
       const name = JSON.stringify([operation.op, operation.value, operation.expect]);
       let alike = classes.get(name);
-      if (alike === undefined) classes.set(name, alike = { operation: withoutAnswer(operation), calls: [], used: 0 });
+      if (alike === undefined) {
+        classes.set(name, alike = { operation: withUnknownOutcome(operation), calls: [], used: 0 });
+      }
       alike.calls.push(operation.call);
     }
     for (const alike of classes.values()) this.#addClass(alike);
@@ -81,7 +83,7 @@ export class OpenOperations {
    * The open operations invoked by `deadline` that lead toward one of `goals`. Blind writes are skipped directly after
    * another open operation, because they would make it redundant.
    */
-  moves(value: Value, deadline: number, goals: Goals, afterOpen: boolean): readonly OpenMove[] {
+  moves(value: Value, deadline: number, goals: TargetValues, afterOpen: boolean): readonly OpenMove[] {
     if (this.#classes.length === 0) return [];
     const moves: OpenMove[] = [];
     const consider = (which: number): void => {
@@ -101,19 +103,19 @@ export class OpenOperations {
     const which = this.#classes.push(alike) - 1;
     const { operation } = alike;
     alike.calls.sort((a, b) => a - b);
-    (isBlind(operation) ? this.#blind : this.#building).push(which);
+    (isBlindWrite(operation) ? this.#blind : this.#building).push(which);
     if (operation.op === "put") this.#putsOf.set(operation.value, which);
     if (operation.op === "delete") this.#putsOf.set(null, which);
     if (operation.op === "cas") this.#swapped.add(operation.expect);
   }
 
   /** There can be thousands of blind writes, so select by value when the goals allow it. */
-  #blindOnes({ any, values, lengths }: Goals): readonly number[] {
+  #blindOnes({ any, values, lengths }: TargetValues): readonly number[] {
     if (any || lengths.size > 0 || this.#appends || this.#adds) return this.#blind;
     return [...values, ...this.#swapped].flatMap((value) => this.#putsOf.get(value) ?? []);
   }
 
-  #serves(value: Value, { any, values, lengths }: Goals): boolean {
+  #serves(value: Value, { any, values, lengths }: TargetValues): boolean {
     if (any || values.has(value) || this.#swapped.has(value) || (this.#adds && isCounter(value))) return true;
     const length = lengths.size === 0 ? 0 : byteLength(value ?? "");
     if (lengths.has(length)) return true;

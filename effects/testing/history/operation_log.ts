@@ -8,7 +8,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { ClientOperation, ObservedAnswer, Read, ReceivedReply, Write, WriteMode } from "./client_operation.ts";
 
 /** A write in flight. Retries can produce several replies; the first completes the write. */
-export interface WriteCall<Reply> {
+export interface PendingWrite<Reply> {
   readonly number: number;
   /** Records a reply. */
   answered(observed: ReceivedReply<Reply>): void;
@@ -17,7 +17,7 @@ export interface WriteCall<Reply> {
 }
 
 /** A read in flight. */
-export interface ReadCall<Answer> {
+export interface PendingRead<Answer> {
   /** Completes the read, with null if it failed. */
   over(seen: ObservedAnswer<Answer> | null): void;
 }
@@ -26,7 +26,7 @@ export interface ReadCall<Answer> {
 export type WriteOptions = Pick<Write<unknown, unknown>, "client" | "manner" | "session">;
 
 /** Notified of every invocation and every response. */
-export interface Listener<Command, Reply, Query, Answer> {
+export interface OperationListener<Command, Reply, Query, Answer> {
   called(operation: ClientOperation<Command, Reply, Query, Answer>): void;
   /** `first` is false for further replies to a retried write. */
   answered(operation: ClientOperation<Command, Reply, Query, Answer>, first: boolean): void;
@@ -36,10 +36,13 @@ export interface Listener<Command, Reply, Query, Answer> {
 export class OperationLog<Command, Reply, Query, Answer> {
   readonly #now: () => number;
   readonly #operations: ClientOperation<Command, Reply, Query, Answer>[] = [];
-  readonly #listener: Listener<Command, Reply, Query, Answer>;
+  readonly #listener: OperationListener<Command, Reply, Query, Answer>;
 
   /** `now` is the time in nanoseconds. */
-  constructor(now: () => number, listener: Listener<Command, Reply, Query, Answer> = { called() {}, answered() {} }) {
+  constructor(
+    now: () => number,
+    listener: OperationListener<Command, Reply, Query, Answer> = { called() {}, answered() {} },
+  ) {
     this.#now = now;
     this.#listener = listener;
   }
@@ -57,7 +60,7 @@ export class OperationLog<Command, Reply, Query, Answer> {
   }
 
   /** A client proposes `command`. */
-  write({ client, manner, session }: WriteOptions, command: Command): WriteCall<Reply> {
+  write({ client, manner, session }: WriteOptions, command: Command): PendingWrite<Reply> {
     const replies: ReceivedReply<Reply>[] = [];
     const [number, call] = [this.#operations.length + 1, this.#now()];
     const asked = { type: "Write", number, client, manner, session, command, call, replies } as const;
@@ -77,7 +80,7 @@ export class OperationLog<Command, Reply, Query, Answer> {
   }
 
   /** A client reads on `node`. */
-  read(client: number, node: NodeId, query: Query): ReadCall<Answer> {
+  read(client: number, node: NodeId, query: Query): PendingRead<Answer> {
     const [number, call] = [this.#operations.length + 1, this.#now()];
     const asked = { type: "Read", number, client, node, query, call } as const;
     const set = (read: Pick<Read<Query, Answer>, "ok" | "return" | "seen">) =>

@@ -8,11 +8,11 @@
  *
  * @module
  */
-import { after, byteLength, isBlind, isReadOnly, observedValue, type Value } from "./model.ts";
-import { Needs } from "./needs.ts";
-import { type Goals, OpenOperations } from "./open_operations.ts";
+import { after, byteLength, isBlindWrite, isReadOnly, observedValue, type Value } from "./model.ts";
+import { LookAhead } from "./needs.ts";
+import { OpenOperations, type TargetValues } from "./open_operations.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
-import { Visited } from "./visited.ts";
+import { VisitedSet } from "./visited.ts";
 
 /** The result of a search. */
 export type SearchResult =
@@ -63,8 +63,8 @@ class Search {
   readonly #limit: number;
   readonly #lookAhead: boolean;
   readonly #onlyGrows: boolean;
-  readonly #visited = new Visited();
-  readonly #needs: Needs;
+  readonly #visited = new VisitedSet();
+  readonly #needs: LookAhead;
   readonly #needOf: readonly number[];
   readonly #sourceOf: readonly (readonly number[])[];
   readonly #openSourceOf: readonly (readonly number[])[];
@@ -84,7 +84,7 @@ class Search {
     this.#limit = limit;
     this.#lookAhead = lookAhead;
     this.#onlyGrows = operations.every((operation) => operation.op === "append" || isReadOnly(operation));
-    this.#needs = new Needs(this.#known);
+    this.#needs = new LookAhead(this.#known);
     this.#needOf = this.#known.map((operation) => this.#needs.needOf(operation));
     this.#sourceOf = this.#known.map((operation) => this.#needs.sourceOf(operation));
     this.#openSourceOf = this.#open.classes().map(({ operation }) => this.#needs.sourceOf(operation));
@@ -240,9 +240,9 @@ class Search {
     this.#stuckValues.add(value);
   }
 
-  #goals(candidates: readonly number[], value: Value): Goals {
-    const goals: Goals = { any: false, values: new Set(), lengths: new Set() };
-    for (const which of candidates) addGoal(goals, this.#known[which], value);
+  #goals(candidates: readonly number[], value: Value): TargetValues {
+    const goals: TargetValues = { any: false, values: new Set(), lengths: new Set() };
+    for (const which of candidates) addTargetValue(goals, this.#known[which], value);
     return goals;
   }
 
@@ -251,8 +251,8 @@ class Search {
   }
 }
 
-function addGoal(goals: Goals, operation: Operation, value: Value): void {
-  if (isBlind(operation)) return; // a blind write has no precondition
+function addTargetValue(goals: TargetValues, operation: Operation, value: Value): void {
+  if (isBlindWrite(operation)) return; // a blind write has no precondition
   const before = observedValue(operation);
   if (before !== undefined) {
     if (before !== value) goals.values.add(before);

@@ -8,18 +8,18 @@
  * A search state is a key and the sorted list of open operations used to reach it. A state that used a subset of them
  * subsumes it.
  */
-export class Visited {
-  readonly #least = new Map<string, readonly (readonly number[])[]>();
+export class VisitedSet {
+  readonly #minimalSets = new Map<string, readonly (readonly number[])[]>();
 
   /** Adds a state. Returns false if a visited state subsumes it. */
   add(key: string, spent: readonly number[]): boolean {
-    const before = this.#least.get(key);
+    const before = this.#minimalSets.get(key);
     if (before === undefined) {
-      this.#least.set(key, [spent]);
+      this.#minimalSets.set(key, [spent]);
       return true;
     }
     if (before.some((less) => isSubset(less, spent))) return false;
-    this.#least.set(key, [...before.filter((more) => !isSubset(spent, more)), spent]);
+    this.#minimalSets.set(key, [...before.filter((more) => !isSubset(spent, more)), spent]);
     return true;
   }
 }

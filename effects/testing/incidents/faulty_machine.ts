@@ -6,19 +6,19 @@
  */
 import fs from "node:fs";
 import { OpenTcpTransport } from "../../runtime/transport/tcp/open_tcp_transport.ts";
-import { type MachineFaults, NO_FAULTS, pathOfFaults } from "./machine_faults.ts";
+import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";
 
 const POLL_INTERVAL_MS = 20;
 
-const path = pathOfFaults(Deno.args[Deno.args.indexOf("--data") + 1]);
+const path = faultsFilePath(Deno.args[Deno.args.indexOf("--data") + 1]);
 
-function faults(): MachineFaults {
+function readFaults(): MachineFaults {
   return fs.existsSync(path) ? JSON.parse(fs.readFileSync(path, "utf8")) : NO_FAULTS;
 }
 
 /** Waits until the injected delay has passed or the fault is cleared. */
-async function throughDisk(began: number): Promise<void> {
-  while (performance.now() < began + faults().syncMs) {
+async function waitForDiskDelay(began: number): Promise<void> {
+  while (performance.now() < began + readFaults().syncMs) {
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }
@@ -26,24 +26,24 @@ async function throughDisk(began: number): Promise<void> {
 const { fdatasync } = fs;
 fs.fdatasync = Object.assign((file: number, done: fs.NoParamCallback): void => {
   const began = performance.now();
-  fdatasync(file, (error) => void throughDisk(began).then(() => done(error)));
+  fdatasync(file, (error) => void waitForDiskDelay(began).then(() => done(error)));
 }, { __promisify__: fdatasync.__promisify__ });
 
-const { clockMs } = faults();
-const RightDate = Date;
-globalThis.Date = class extends RightDate {
+const { clockMs } = readFaults();
+const RealDate = Date;
+globalThis.Date = class extends RealDate {
   // deno-lint-ignore no-explicit-any -- whatever a date can be made of
   constructor(...given: any[]) {
-    super(...(given.length === 0 ? [RightDate.now() + clockMs] : given) as [number]);
+    super(...(given.length === 0 ? [RealDate.now() + clockMs] : given) as [number]);
   }
 
   static override now(): number {
-    return RightDate.now() + clockMs;
+    return RealDate.now() + clockMs;
   }
 } as DateConstructor;
 
 const { send } = OpenTcpTransport.prototype;
 OpenTcpTransport.prototype.send = function (message): void {
-  const isWrong = message.type === "Heartbeat" && message.to === faults().misleads;
+  const isWrong = message.type === "Heartbeat" && message.to === readFaults().misleads;
   send.call(this, isWrong ? { ...message, commit: message.commit + 1_000_000 } : message);
 };

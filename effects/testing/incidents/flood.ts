@@ -12,7 +12,7 @@ import { parseAddress } from "../../runtime/transport/address.ts";
 /** Enough connections to fill every queue of a node. */
 const CLIENTS = 40;
 /** Requests per socket write. */
-const BATCH = 500;
+const REQUESTS_PER_WRITE = 500;
 
 /** Floods the node whose Redis port is `address` for `ms` milliseconds. */
 export async function flood(address: Address, ms: number): Promise<void> {
@@ -20,7 +20,7 @@ export async function flood(address: Address, ms: number): Promise<void> {
   await Promise.all(Array.from({ length: CLIENTS }, async (_, client) => {
     const connection = await Deno.connect(at);
     setTimeout(() => connection.close(), ms); // which ends what follows
-    await Promise.allSettled([writeForever(connection, requests(client)), drain(connection)]);
+    await Promise.allSettled([writeForever(connection, encodeRequests(client)), drain(connection)]);
   }));
 }
 
@@ -33,8 +33,8 @@ async function drain(connection: Deno.Conn): Promise<void> {
   while (await connection.read(buffer) !== null);
 }
 
-function requests(client: number): Uint8Array {
+function encodeRequests(client: number): Uint8Array {
   const words = ["SET", `flood-${client}`, "x".repeat(32)];
   const request = `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
-  return new TextEncoder().encode(request.repeat(BATCH));
+  return new TextEncoder().encode(request.repeat(REQUESTS_PER_WRITE));
 }

@@ -5,8 +5,8 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { MachineFaults } from "./machine_faults.ts";
-import type { Stage } from "./stage.ts";
-import type { Truth } from "./truth.ts";
+import type { IncidentContext } from "./stage.ts";
+import type { ExpectedFinding } from "./truth.ts";
 
 export interface Incident {
   /** The name for `--only`. */
@@ -19,5 +19,5 @@ export interface Incident {
   /** Faults that are present from startup. */
   readonly machines?: Readonly<Record<NodeId, Partial<MachineFaults>>>;
   /** Injects the fault and returns the expected findings. */
-  readonly inject: (stage: Stage) => Promise<readonly Truth[]>;
+  readonly inject: (stage: IncidentContext) => Promise<readonly ExpectedFinding[]>;
 }

@@ -6,7 +6,7 @@
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { flood } from "./flood.ts";
 import type { Incident } from "./incident.ts";
-import type { Truth } from "./truth.ts";
+import type { ExpectedFinding } from "./truth.ts";
 
 export const INCIDENTS: readonly Incident[] = [
   {
@@ -153,7 +153,7 @@ export const INCIDENTS: readonly Incident[] = [
     async inject(stage) {
       const [leader, to] = [await stage.leader(), await stage.follower()];
       const from = Date.now();
-      const response = await fetch(`http://${stage.cluster.place(leader).http}/transfer`, {
+      const response = await fetch(`http://${stage.cluster.locationOf(leader).http}/transfer`, {
         method: "POST",
         headers: { "content-type": "application/json" },
         body: JSON.stringify({ to }),
@@ -168,7 +168,7 @@ export const INCIDENTS: readonly Incident[] = [
     async inject(stage) {
       const leader = await stage.leader();
       const from = Date.now();
-      await flood(stage.cluster.place(leader).resp, stage.between(4_000, 7_000));
+      await flood(stage.cluster.locationOf(leader).resp, stage.between(4_000, 7_000));
       await stage.write(leader); // completes once the backlog has drained
       return [{ cause: "Overload", nodes: [leader], from, to: Date.now() }];
     },
@@ -189,7 +189,7 @@ export const INCIDENTS: readonly Incident[] = [
     summary: "a node is started with an old copy of its data",
     async inject(stage) {
       const id = await stage.follower();
-      const { data } = stage.cluster.place(id);
+      const { data } = stage.cluster.locationOf(id);
       cpSync(data, `${data}.old`, { recursive: true });
       await stage.sleep(stage.between(2_000, 4_000));
       const stopped = Date.now();
@@ -260,7 +260,7 @@ export const INCIDENTS: readonly Incident[] = [
   },
 ];
 
-async function idle(stage: Parameters<Incident["inject"]>[0]): Promise<readonly Truth[]> {
+async function idle(stage: Parameters<Incident["inject"]>[0]): Promise<readonly ExpectedFinding[]> {
   await stage.sleep(stage.between(5_000, 9_000));
   return [];
 }

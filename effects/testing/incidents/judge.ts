@@ -6,7 +6,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
-import type { Truth } from "./truth.ts";
+import type { ExpectedFinding } from "./truth.ts";
 
 /** The allowed error of a reported time. */
 const TOLERANCE_MS = 500;
@@ -14,7 +14,7 @@ const TOLERANCE_MS = 500;
 const DAY_MS = 86_400_000;
 
 /** The wording that identifies each cause. */
-const WORDS: Readonly<Record<Cause["type"], RegExp>> = {
+const CAUSE_PATTERNS: Readonly<Record<Cause["type"], RegExp>> = {
   StoodStill: /stalled/i,
   SlowDisk: /disk .*(was|been) slow/i,
   Cut: /^connectivity .* (was|been) lost|^no message from .* reached/i,
@@ -55,26 +55,26 @@ export function firstScreen(explained: string): string {
 }
 
 /** Lists the omissions and false claims in `screen`. */
-export function judgeScreen(screen: string, truth: readonly Truth[]): readonly string[] {
-  const claims = sentencesOf(screen).flatMap(claimOf);
+export function checkScreen(screen: string, truth: readonly ExpectedFinding[]): readonly string[] {
+  const claims = sentencesOf(screen).flatMap(parseClaim);
   const claimed = truth.map((happened) => claims.filter((claim) => isAbout(claim, happened)));
   const others = claims.filter((claim) => !claimed.flat().includes(claim));
   const isCalm = /no problem was found/i.test(screen);
   return [
     ...(truth.length === 0 && !isCalm ? ["The report does not say that nothing was wrong."] : []),
     ...(truth.length > 0 && isCalm ? ["The report says that nothing was wrong."] : []),
-    ...truth.flatMap((happened, i) => missingIn(claimed[i], happened)),
+    ...truth.flatMap((happened, i) => findOmissions(claimed[i], happened)),
     ...others.map(({ sentence }) => `The report names another cause: ${sentence}`),
   ];
 }
 
-function isAbout(claim: Claim, { cause, nodes }: Truth): boolean {
+function isAbout(claim: Claim, { cause, nodes }: ExpectedFinding): boolean {
   return claim.cause === cause && claim.nodes.every((id) => nodes.includes(id));
 }
 
-function missingIn(
+function findOmissions(
   claims: readonly Claim[],
-  { cause, from, isMinor, launched = from, nodes, to }: Truth,
+  { cause, from, isMinor, launched = from, nodes, to }: ExpectedFinding,
 ): readonly string[] {
   if (claims.length === 0) {
     return isMinor ? [] : [`The report does not name the cause: ${cause} of ${nodes.join(", ")}.`];
@@ -94,7 +94,7 @@ function missingIn(
             : "The report says that the fault has ended.",
         ];
       }
-      const late = Math.round(apart(said, real));
+      const late = Math.round(msAfter(said, real));
       return late <= TOLERANCE_MS && late >= -TOLERANCE_MS - mayBeEarlier
         ? []
         : [`In the report, the fault ${what} ${Math.abs(late)} ms too ${late > 0 ? "late" : "early"}.`];
@@ -111,7 +111,7 @@ function latest(times: readonly (number | null)[]): number | null {
 }
 
 /** How many milliseconds a time of day is after a date, allowing for midnight. */
-function apart(timeOfDay: number, date: number): number {
+function msAfter(timeOfDay: number, date: number): number {
   const later = (timeOfDay - date % DAY_MS + DAY_MS) % DAY_MS;
   return later > DAY_MS / 2 ? later - DAY_MS : later;
 }
@@ -120,17 +120,17 @@ function sentencesOf(text: string): readonly string[] {
   return text.split(/\n|(?<=\.)\s+(?=\p{Lu})/u).map((sentence) => sentence.trim());
 }
 
-function claimOf(sentence: string): readonly Claim[] {
-  const known = Object.entries(WORDS) as readonly (readonly [Cause["type"], RegExp])[];
+function parseClaim(sentence: string): readonly Claim[] {
+  const known = Object.entries(CAUSE_PATTERNS) as readonly (readonly [Cause["type"], RegExp])[];
   const found = known.find(([, words]) => words.test(sentence));
   if (found === undefined) return [];
-  const times = timesIn(sentence);
+  const times = parseTimes(sentence);
   const [from = null, to = /\bsince\b/.test(sentence) ? null : from] = times;
-  return [{ cause: found[0], nodes: nodesIn(sentence), from, to, sentence }];
+  return [{ cause: found[0], nodes: parseNodeIds(sentence), from, to, sentence }];
 }
 
 /** Extracts times such as `from 00:46:16.1` or `at 12.3 s`, but not durations after "up to". */
-function timesIn(sentence: string): readonly number[] {
+function parseTimes(sentence: string): readonly number[] {
   const times = /\b(?:from|(?<!up )to|at|since) (?:(\d\d):(\d\d):(\d\d(?:\.\d+)?)|(\d+(?:\.\d+)?) s\b)/g;
   return Array.from(
     sentence.matchAll(times),
@@ -140,7 +140,7 @@ function timesIn(sentence: string): readonly number[] {
 }
 
 /** `node 2`, `leader 2`, `nodes 1, 2 and 3`. */
-function nodesIn(sentence: string): readonly NodeId[] {
+function parseNodeIds(sentence: string): readonly NodeId[] {
   const lists = sentence.matchAll(/\b(?:node|leader)s? (\d+(?:(?:, | and )\d+)*)/gi);
   return Array.from(lists, ([, list]) => list.split(/, | and /).map(Number)).flat();
 }

@@ -19,6 +19,6 @@ export interface MachineFaults {
 export const NO_FAULTS: MachineFaults = { syncMs: 0, clockMs: 0, misleads: 0 };
 
 /** The control file of the node with the data directory `data`. */
-export function pathOfFaults(data: string): string {
+export function faultsFilePath(data: string): string {
   return `${data}.machine.json`;
 }

@@ -8,19 +8,19 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { ProcessCluster } from "../processes/cluster.ts";
-import { ownProgram } from "../processes/own_program.ts";
-import { chanceOf } from "../trials/chance.ts";
+import { selfCommand } from "../processes/own_program.ts";
+import { randomStream } from "../trials/chance.ts";
 import { KvClient } from "../trials/kv_client.ts";
 import { RequestGenerator } from "../trials/request_generator.ts";
 import type { Incident } from "./incident.ts";
-import { Stage } from "./stage.ts";
-import type { Truth } from "./truth.ts";
+import { IncidentContext } from "./stage.ts";
+import type { ExpectedFinding } from "./truth.ts";
 
 const ELECTION_MS = 1_000;
 /** The fault-free time before and after the incident. */
-const CALM_MS = 3_000;
+const QUIET_PERIOD_MS = 3_000;
 /** A client's mean pause between requests. */
-const THINK_MS = 50;
+const THINK_TIME_MS = 50;
 const CLIENTS = 4;
 
 export interface RunOptions {
@@ -31,21 +31,24 @@ export interface RunOptions {
 }
 
 /** Starts the cluster, injects the incident, stops the cluster and returns the expected findings. */
-export function runIncident(incident: Incident, { folder, seed }: RunOptions): TaskEither<Problem, readonly Truth[]> {
+export function runIncident(
+  incident: Incident,
+  { folder, seed }: RunOptions,
+): TaskEither<Problem, readonly ExpectedFinding[]> {
   return attempt(async () => {
-    await makeNewFolder(folder);
+    await createEmptyDir(folder);
     const cluster = new ProcessCluster({
       nodes: incident.nodes ?? 3,
       folder,
       electionMs: ELECTION_MS,
       heartbeatMs: ELECTION_MS / 10,
       proxied: true,
-      program: [...ownProgram(), "serve-with-faults"],
+      program: [...selfCommand(), "serve-with-faults"],
       flags: ["--record", `${folder}/recordings/{id}`],
     });
     try {
       const truth = await run(incident, cluster, seed);
-      await Deno.writeTextFile(`${folder}/truth.json`, encodeTruth(incident, truth));
+      await Deno.writeTextFile(`${folder}/truth.json`, encodeExpectedFindings(incident, truth));
       return truth;
     } finally {
       await cluster.close();
@@ -53,12 +56,12 @@ export function runIncident(incident: Incident, { folder, seed }: RunOptions): T
   });
 }
 
-async function makeNewFolder(folder: string): Promise<void> {
+async function createEmptyDir(folder: string): Promise<void> {
   await Deno.mkdir(folder, { recursive: true });
   for await (const _ of Deno.readDir(folder)) throw new BadInput(`Cannot use ${folder}: it is not empty.`);
 }
 
-function encodeTruth({ name, summary }: Incident, truth: readonly Truth[]): string {
+function encodeExpectedFindings({ name, summary }: Incident, truth: readonly ExpectedFinding[]): string {
   const date = (at: number | null) => at === null ? null : new Date(at).toISOString();
   const happened = truth.map(({ cause, from, nodes, to }) => ({ cause, nodes, from: date(from), to: date(to) }));
   return `${JSON.stringify({ name, summary, happened }, null, 2)}\n`;
@@ -68,17 +71,17 @@ async function run(
   { clients = CLIENTS, inject, machines = {}, name }: Incident,
   cluster: ProcessCluster,
   seed: number,
-): Promise<readonly Truth[]> {
-  const stage = new Stage(cluster, chanceOf(seed, name));
+): Promise<readonly ExpectedFinding[]> {
+  const stage = new IncidentContext(cluster, randomStream(seed, name));
   for (const id of cluster.ids) if (Object.hasOwn(machines, id)) stage.injectMachineFault(id, machines[id]);
   await Promise.all(cluster.ids.map((id) => stage.start(id)));
   await stage.leader();
   const stop = new AbortController();
-  const working = work(cluster, { clients, seed, signal: stop.signal });
+  const working = runClients(cluster, { clients, seed, signal: stop.signal });
   try {
-    await stage.sleep(CALM_MS);
+    await stage.sleep(QUIET_PERIOD_MS);
     const truth = await inject(stage);
-    await stage.sleep(CALM_MS);
+    await stage.sleep(QUIET_PERIOD_MS);
     return truth;
   } finally {
     stop.abort();
@@ -88,7 +91,7 @@ async function run(
 }
 
 /** Clients write and read until `signal` aborts. */
-async function work(
+async function runClients(
   cluster: ProcessCluster,
   { clients, seed, signal }: { readonly clients: number; readonly seed: number; readonly signal: AbortSignal },
 ): Promise<void> {
@@ -99,8 +102,8 @@ async function work(
       { length: clients },
       (_, client) =>
         new KvClient({
-          ...{ client, cluster, history, random: chanceOf(seed, `client ${client}`) },
-          ...{ timeoutMs: 3 * ELECTION_MS, thinkMs: THINK_MS },
+          ...{ client, cluster, history, random: randomStream(seed, `client ${client}`) },
+          ...{ timeoutMs: 3 * ELECTION_MS, thinkMs: THINK_TIME_MS },
         }).work((random) => requests.next(client, random), signal),
     ),
   );

@@ -15,18 +15,18 @@ import { HistoryRecorder } from "../history/history.ts";
 import { KvClient } from "../trials/kv_client.ts";
 import type { LinkFault } from "../trials/links.ts";
 import { deadline, poll } from "../trials/poll.ts";
-import { type MachineFaults, NO_FAULTS, pathOfFaults } from "./machine_faults.ts";
-import type { Truth } from "./truth.ts";
+import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";
+import type { ExpectedFinding } from "./truth.ts";
 
 /** The timeout for an election or a write. */
 const TIMEOUT_MS = 60_000;
 
 const POLL_INTERVAL_MS = 50;
 
-export class Stage {
+export class IncidentContext {
   readonly cluster: ProcessCluster;
   readonly #random: Random;
-  readonly #starts = new Map<NodeId, Pick<Truth, "launched" | "from">>();
+  readonly #starts = new Map<NodeId, Pick<ExpectedFinding, "launched" | "from">>();
 
   /** `random` chooses durations and affected nodes. */
   constructor(cluster: ProcessCluster, random: Random) {
@@ -62,10 +62,10 @@ export class Stage {
 
   /** Injects a fault for `ms`. `begin` returns the function that clears it. */
   async injectFor(
-    { cause, nodes }: Pick<Truth, "cause" | "nodes">,
+    { cause, nodes }: Pick<ExpectedFinding, "cause" | "nodes">,
     ms: number,
     begin: () => () => void | Promise<void>,
-  ): Promise<readonly Truth[]> {
+  ): Promise<readonly ExpectedFinding[]> {
     const from = Date.now();
     const end = begin();
     await this.sleep(ms);
@@ -117,20 +117,20 @@ export class Stage {
   }
 
   /** The times of the node's latest start. */
-  startOf(id: NodeId): Pick<Truth, "launched" | "from"> {
+  startOf(id: NodeId): Pick<ExpectedFinding, "launched" | "from"> {
     return this.#starts.get(id) ?? { from: NaN };
   }
 
   /** Whether a node is connected with all others. */
   async #isConnected(id: NodeId): Promise<boolean> {
-    const response = await fetch(`http://${this.cluster.place(id).http}/status`);
+    const response = await fetch(`http://${this.cluster.locationOf(id).http}/status`);
     const { members }: { readonly members: readonly Pick<MemberStatus, "id" | "connected">[] } = await response.json();
     return members.every((member) => member.id === id || member.connected);
   }
 
   /** Replaces the control file atomically, because the node may read it at any time. */
   #write(id: NodeId, faults: MachineFaults): void {
-    const path = pathOfFaults(this.cluster.place(id).data);
+    const path = faultsFilePath(this.cluster.locationOf(id).data);
     Deno.writeTextFileSync(`${path}.new`, JSON.stringify(faults));
     Deno.renameSync(`${path}.new`, path);
   }

@@ -7,7 +7,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
 
 /** One expected finding. */
-export interface Truth {
+export interface ExpectedFinding {
   readonly cause: Cause["type"];
   /** The affected nodes. */
   readonly nodes: readonly NodeId[];
@@ -24,7 +24,7 @@ export interface Truth {
 }
 
 /** `StoodStill, node 3, from 19:29:07.147 to 19:29:10.925` */
-export function describeTruth({ cause, from, nodes, to }: Truth): string {
+export function describeExpectedFinding({ cause, from, nodes, to }: ExpectedFinding): string {
   const time = to === null
     ? `since ${timeOfDay(from)}`
     : to === from

@@ -11,13 +11,13 @@ import { decode, frameAt } from "../../runtime/wire/mod.ts";
 /**
  * Reads the sender's ID from the first bytes of a connection. Returns 0 if they are invalid, undefined if incomplete.
  */
-export type Identify = (bytes: Bytes) => NodeId | undefined;
+export type IdentifySender = (bytes: Bytes) => NodeId | undefined;
 
 /** The maximum size of a handshake in bytes. */
 const MAX_HANDSHAKE_BYTES = 4_096;
 
 /** Reads the first frame of the transport over TCP without TLS. */
-export function identifyCaller(bytes: Bytes): NodeId | undefined {
+export function identifySender(bytes: Bytes): NodeId | undefined {
   const frame = frameAt(bytes, 0, MAX_HANDSHAKE_BYTES);
   if (frame.type === "CutShort") return undefined;
   if (frame.type !== "Frame") return 0; // the receiving node reports the error

@@ -11,9 +11,9 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import type { Identify } from "./caller.ts";
-import { NodeProcess, type Ready } from "./node_process.ts";
-import { ownProgram } from "./own_program.ts";
+import type { IdentifySender } from "./caller.ts";
+import { NodeProcess, type ReadyLine } from "./node_process.ts";
+import { selfCommand } from "./own_program.ts";
 import { freeAddresses } from "./ports.ts";
 import { ProxiedNetwork } from "./proxy.ts";
 import { RespClient } from "./resp_client.ts";
@@ -35,13 +35,13 @@ export interface ProcessClusterOptions {
   /** The server's executable and leading arguments. Default: this CLI's `serve`. */
   readonly program?: readonly string[];
   /** Identifies the sender of a proxied connection, for servers with a different handshake. */
-  readonly identify?: Identify;
+  readonly identify?: IdentifySender;
   /** Default: the system clock. */
   readonly clock?: Clock;
 }
 
 /** Where a node listens, and where its data is. */
-export interface Place {
+export interface NodeLocation {
   /** The peer address that the node listens on, behind any proxy. */
   readonly peer: Address;
   /** The address for Redis clients. */
@@ -62,7 +62,7 @@ export class ProcessCluster implements Cluster {
   /** Faults of links have no effect if there are no proxies. */
   readonly links: Links;
   readonly #options: ProcessClusterOptions;
-  readonly #places: ReadonlyMap<NodeId, Place>;
+  readonly #locations: ReadonlyMap<NodeId, NodeLocation>;
   readonly #processes = new Map<NodeId, NodeProcess>();
   readonly #paused = new Set<NodeId>();
   /** The connections of clients, by client and node. */
@@ -74,19 +74,19 @@ export class ProcessCluster implements Cluster {
     this.clock = options.clock ?? systemClock;
     this.ids = Array.from({ length: options.nodes }, (_, i) => i + 1);
     const addresses = freeAddresses(3 * options.nodes);
-    this.#places = new Map(this.ids.map((id) => {
+    this.#locations = new Map(this.ids.map((id) => {
       const [peer, resp, http] = addresses.slice(3 * (id - 1));
       const data = `${options.folder}/node-${id}`;
       return [id, { peer, resp, http, data, log: `${data}.log` }];
     }));
-    const targets = new Map(this.ids.map((id) => [id, this.place(id).peer]));
+    const targets = new Map(this.ids.map((id) => [id, this.locationOf(id).peer]));
     const { identify } = options;
     this.network = options.proxied ? O.some(new ProxiedNetwork({ targets, clock: this.clock, identify })) : O.none;
     this.links = O.isSome(this.network) ? this.network.value.links : new Links(() => this.ids);
   }
 
-  place(id: NodeId): Place {
-    const place = this.#places.get(id);
+  locationOf(id: NodeId): NodeLocation {
+    const place = this.#locations.get(id);
     if (place === undefined) throw new Error(`Cannot find node ${id}: the cluster has ${this.ids.length} nodes.`);
     return place;
   }
@@ -109,14 +109,14 @@ export class ProcessCluster implements Cluster {
 
   unexpectedExits(): readonly string[] {
     const ended = this.ids.filter((id) => this.#processes.get(id)?.endedUnexpectedly);
-    return ended.map((id) => `Node ${id} exited unexpectedly. Its output is in ${this.place(id).log}.`);
+    return ended.map((id) => `Node ${id} exited unexpectedly. Its output is in ${this.locationOf(id).log}.`);
   }
 
   /** Starts a node, with the data that it had before, and waits until it is ready. */
-  async start(id: NodeId): Promise<Either<string, Ready>> {
+  async start(id: NodeId): Promise<Either<string, ReadyLine>> {
     const running = this.process(id);
     if (O.isSome(running)) return await running.value.ready;
-    const process = new NodeProcess({ command: this.#command(id), log: this.place(id).log });
+    const process = new NodeProcess({ command: this.#command(id), log: this.locationOf(id).log });
     this.#processes.set(id, process);
     this.#paused.delete(id);
     return await process.ready;
@@ -159,7 +159,7 @@ export class ProcessCluster implements Cluster {
     const name = `${client} ${id}`;
     const open = this.#clients.get(name);
     if (open !== undefined && !open.isClosed) return O.some(respConnection(open));
-    const connected = await RespClient.connect(this.place(id).resp, this.clock);
+    const connected = await RespClient.connect(this.locationOf(id).resp, this.clock);
     if (E.isRight(connected)) this.#clients.set(name, connected.right);
     return pipe(connected, O.fromEither, O.map(respConnection));
   }
@@ -193,7 +193,7 @@ export class ProcessCluster implements Cluster {
   /** Returns `id` if that node considers itself the leader. */
   async #leads(id: NodeId): Promise<Option<NodeId>> {
     if (O.isNone(this.process(id)) || this.#paused.has(id)) return O.none;
-    const client = await RespClient.connect(this.place(id).resp, this.clock);
+    const client = await RespClient.connect(this.locationOf(id).resp, this.clock);
     if (E.isLeft(client)) return O.none;
     const outcome = await client.right.ask(["ROLE"], this.#options.electionMs);
     await client.right.close();
@@ -202,8 +202,8 @@ export class ProcessCluster implements Cluster {
   }
 
   #command(id: NodeId): readonly string[] {
-    const { program = [...ownProgram(), "serve"], electionMs, heartbeatMs, flags = [] } = this.#options;
-    const { peer, resp, http, data } = this.place(id);
+    const { program = [...selfCommand(), "serve"], electionMs, heartbeatMs, flags = [] } = this.#options;
+    const { peer, resp, http, data } = this.locationOf(id);
     const { network } = this;
     const listen = O.isSome(network) ? ["--listen", peer, "--advertise", network.value.addressOf(id)] : [];
     return [
@@ -217,8 +217,9 @@ export class ProcessCluster implements Cluster {
   /** The member list, the same for every node. */
   #members(): string {
     const { network } = this;
-    return this.ids.map((id) => `${id}=${O.isSome(network) ? network.value.addressOf(id) : this.place(id).peer}`).join(
-      ",",
-    );
+    return this.ids.map((id) => `${id}=${O.isSome(network) ? network.value.addressOf(id) : this.locationOf(id).peer}`)
+      .join(
+        ",",
+      );
   }
 }

@@ -8,7 +8,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { TextLineStream } from "./lines.ts";
 
 /** The JSON line that a node prints when it is ready for clients. */
-export interface Ready {
+export interface ReadyLine {
   readonly id: number;
   /** The address for peers. */
   readonly peer: string;
@@ -27,7 +27,7 @@ export interface NodeProcessOptions {
 }
 
 /** How a process ended. */
-export interface Exit {
+export interface ExitStatus {
   /** The exit code, or 128 plus the signal number. */
   readonly code: number;
   /** The signal that ended it. */
@@ -35,15 +35,15 @@ export interface Exit {
 }
 
 /** The startup timeout. */
-const READY_MS = 120_000;
+const STARTUP_TIMEOUT_MS = 120_000;
 
 /** A child process that is killed when the parent exits, even if the parent is killed. */
 export class NodeProcess {
   readonly pid: number;
   /** Resolves when the node is ready, or with the reason why it failed to start. */
-  readonly ready: Promise<Either<string, Ready>>;
+  readonly ready: Promise<Either<string, ReadyLine>>;
   /** Resolves when the process has exited and its output is in the log file. */
-  readonly exited: Promise<Exit>;
+  readonly exited: Promise<ExitStatus>;
   readonly #child: Deno.ChildProcess;
   #hasExited = false;
   #exitExpected = false;
@@ -53,16 +53,16 @@ export class NodeProcess {
     this.#child = new Deno.Command(program, { args, stdin: "null", stdout: "piped", stderr: "piped" }).spawn();
     this.pid = this.#child.pid;
     const file = Deno.openSync(log, { create: true, append: true });
-    const ready = Promise.withResolvers<Either<string, Ready>>();
+    const ready = Promise.withResolvers<Either<string, ReadyLine>>();
     const fail = (why: string): void => ready.resolve(E.left(`Cannot start a node: ${why}. Its output is in ${log}.`));
     const output = Promise.all([
       copyToLog(this.#child.stdout, file, (line) => {
-        const said = readReady(line);
+        const said = parseReadyLine(line);
         if (said !== undefined) ready.resolve(E.right(said));
       }),
       copyToLog(this.#child.stderr, file, () => {}),
     ]);
-    const timer = setTimeout(() => fail(`it was not ready after ${READY_MS / 1000} s`), READY_MS);
+    const timer = setTimeout(() => fail(`it was not ready after ${STARTUP_TIMEOUT_MS / 1000} s`), STARTUP_TIMEOUT_MS);
     this.ready = ready.promise.finally(() => clearTimeout(timer));
     this.exited = this.#wait(output, file);
     void this.exited.then(({ code }) => fail(`it ended with code ${code}`));
@@ -78,13 +78,13 @@ export class NodeProcess {
   }
 
   /** Sends SIGKILL and waits for the exit. */
-  async kill(): Promise<Exit> {
+  async kill(): Promise<ExitStatus> {
     this.#end("SIGKILL");
     return await this.exited;
   }
 
   /** Sends SIGTERM and waits for the exit. */
-  async stop(): Promise<Exit> {
+  async stop(): Promise<ExitStatus> {
     this.#end("SIGTERM");
     return await this.exited;
   }
@@ -103,11 +103,11 @@ export class NodeProcess {
   }
 
   #signal(signal: Deno.Signal): void {
-    if (!this.#hasExited) send(signal, this.#child);
+    if (!this.#hasExited) sendSignal(signal, this.#child);
   }
 
-  async #wait(output: Promise<unknown>, file: Deno.FsFile): Promise<Exit> {
-    const guard = killWithThisProgram(this.pid);
+  async #wait(output: Promise<unknown>, file: Deno.FsFile): Promise<ExitStatus> {
+    const guard = killOnParentExit(this.pid);
     const { code, signal } = await this.#child.status;
     this.#hasExited = true;
     await guard.end();
@@ -121,21 +121,21 @@ export class NodeProcess {
  * Kills process `pid` if this program exits before calling `end`. A shell waits for EOF on its stdin, which arrives
  * even if this program is killed.
  */
-function killWithThisProgram(pid: number): { readonly end: () => Promise<void> } {
+function killOnParentExit(pid: number): { readonly end: () => Promise<void> } {
   // The shell ignores Ctrl-C because it must outlive this program.
   const script = 'trap "" HUP INT TERM; while read -r _; do :; done; kill -KILL "$0"';
   const args = ["-c", script, String(pid)];
   const guard = new Deno.Command("sh", { args, stdin: "piped", stdout: "null", stderr: "null" }).spawn();
   return {
     async end() {
-      send("SIGKILL", guard); // before closing stdin, which would trigger the kill
+      sendSignal("SIGKILL", guard); // before closing stdin, which would trigger the kill
       await guard.status;
       await guard.stdin.close();
     },
   };
 }
 
-function send(signal: Deno.Signal, child: Deno.ChildProcess): void {
+function sendSignal(signal: Deno.Signal, child: Deno.ChildProcess): void {
   try {
     child.kill(signal);
   } catch (error) {
@@ -156,7 +156,7 @@ async function copyToLog(
   }
 }
 
-function readReady(line: string): Ready | undefined {
+function parseReadyLine(line: string): ReadyLine | undefined {
   if (!line.startsWith("{")) return undefined;
   try {
     const { ready, id, peer, resp, http } = JSON.parse(line);

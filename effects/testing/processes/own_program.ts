@@ -21,13 +21,13 @@ export interface Launch {
 const COMMANDS_WITH_CHILDREN = ["start", "torture", "failover", "incidents", "bench", "bench-cluster"];
 
 /** The executable and the arguments that precede a CLI command. `flags` go to `deno run`. */
-export function ownProgram(...flags: readonly string[]): readonly string[] {
+export function selfCommand(...flags: readonly string[]): readonly string[] {
   const { args, build: { standalone } } = Deno;
-  return programOf({ execPath: Deno.execPath(), moduleUrl: import.meta.url, standalone, args }, flags);
+  return selfCommandFor({ execPath: Deno.execPath(), moduleUrl: import.meta.url, standalone, args }, flags);
 }
 
-/** {@linkcode ownProgram} for a given launch. */
-export function programOf(
+/** {@linkcode selfCommand} for a given launch. */
+export function selfCommandFor(
   { args, execPath, moduleUrl, standalone }: Launch,
   flags: readonly string[] = [],
 ): readonly string[] {

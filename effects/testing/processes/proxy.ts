@@ -9,7 +9,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import { type Identify, identifyCaller } from "./caller.ts";
+import { type IdentifySender, identifySender } from "./caller.ts";
 import { Links } from "../trials/links.ts";
 import { Tunnel, type TunnelContext } from "./tunnel.ts";
 
@@ -18,7 +18,7 @@ export interface NetworkOptions {
   readonly targets: ReadonlyMap<NodeId, Address>;
   readonly clock: Clock;
   /** Identifies the sender of a connection. Default: parse the TCP transport's handshake. */
-  readonly identify?: Identify;
+  readonly identify?: IdentifySender;
 }
 
 /** The network between the nodes of a cluster on this machine. */
@@ -34,7 +34,7 @@ export class ProxiedNetwork {
   #closed: Promise<void> | undefined;
 
   /** Starts a proxy on a free port for each node. */
-  constructor({ targets, clock, identify = identifyCaller }: NetworkOptions) {
+  constructor({ targets, clock, identify = identifySender }: NetworkOptions) {
     this.#targets = targets;
     this.#links = new Links(() => targets.keys(), (from, to) => this.#linkChanged(from, to));
     const lost = (bytes: number): void => void (this.#lostBytes += bytes);

@@ -19,7 +19,7 @@ export type RespOutcome =
   /** The connection ended before there was a reply. `sent` is false if the request never left. */
   | { readonly type: "Closed"; readonly sent: boolean };
 
-interface Waiting {
+interface PendingRequest {
   readonly answer: (outcome: RespOutcome) => void;
   readonly cancel: Cancel;
 }
@@ -28,7 +28,7 @@ interface Waiting {
 export class RespClient {
   readonly #connection: Socket;
   readonly #clock: Clock;
-  readonly #waiting: Waiting[] = [];
+  readonly #waiting: PendingRequest[] = [];
   readonly #reading: Promise<void>;
   #writing: Promise<void> = Promise.resolve();
   #isClosed = false;

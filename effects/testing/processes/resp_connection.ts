@@ -11,14 +11,14 @@ import type { RespClient, RespOutcome } from "./resp_client.ts";
 import { type Reply, ReplyError } from "./resp_reply.ts";
 
 /** Error codes which guarantee that the request was not and will not be executed. */
-const WITHOUT_EFFECT: ReadonlySet<string> = new Set(["ERR", "NOTLEADER", "REJECTED", "OVERLOADED"]);
+const NOT_EXECUTED_CODES: ReadonlySet<string> = new Set(["ERR", "NOTLEADER", "REJECTED", "OVERLOADED"]);
 
 const FAILED: OperationOutcome = { ok: false, output: null };
 const UNKNOWN: OperationOutcome = { ok: null, output: null };
 
 export function respConnection(client: RespClient): Connection {
   return {
-    invoke: async (request, timeoutMs) => outcomeOf(request, await client.ask(wordsOf(request), timeoutMs)),
+    invoke: async (request, timeoutMs) => outcomeOf(request, await client.ask(toRedisCommand(request), timeoutMs)),
     localValues: (keys, timeoutMs) => localValues(client, keys, timeoutMs),
   };
 }
@@ -38,7 +38,7 @@ async function localValues(
 }
 
 /** Converts a request to a Redis command. */
-export function wordsOf({ op, key, value, expect }: OperationRequest): readonly string[] {
+export function toRedisCommand({ op, key, value, expect }: OperationRequest): readonly string[] {
   const text = value ?? "";
   switch (op) {
     case "get":
@@ -61,7 +61,7 @@ export function outcomeOf(request: OperationRequest, outcome: RespOutcome): Oper
   if (outcome.type === "Closed" && !outcome.sent) return FAILED;
   if (outcome.type !== "Reply") return UNKNOWN;
   const { reply } = outcome;
-  if (reply instanceof ReplyError) return WITHOUT_EFFECT.has(reply.kind) ? FAILED : UNKNOWN;
+  if (reply instanceof ReplyError) return NOT_EXECUTED_CODES.has(reply.kind) ? FAILED : UNKNOWN;
   return { ok: true, output: outputOf(request, reply) };
 }
 

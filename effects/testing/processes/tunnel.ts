@@ -5,19 +5,19 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
-import type { Identify } from "./caller.ts";
+import type { IdentifySender } from "./caller.ts";
 import type { Link, Links } from "../trials/links.ts";
 
 export interface TunnelContext {
   readonly clock: Clock;
   readonly links: Links;
-  readonly identify: Identify;
+  readonly identify: IdentifySender;
   /** Called with the number of bytes dropped. */
   readonly lost: (bytes: number) => void;
 }
 
 /** The chunk size in bytes. Delays apply per chunk, so they also limit throughput. */
-const CHUNK = 16_384;
+const CHUNK_BYTES = 16_384;
 
 /** From the dialing node to the listening node, or back. */
 type Direction = "forth" | "back";
@@ -90,8 +90,8 @@ export class Tunnel {
 
   /** Reads enough bytes to identify the sender. Returns undefined if the connection closes first. */
   async #readHandshake(): Promise<Uint8Array | undefined> {
-    const buffer = new Uint8Array(CHUNK);
-    for (let filled = 0; filled < CHUNK;) {
+    const buffer = new Uint8Array(CHUNK_BYTES);
+    for (let filled = 0; filled < CHUNK_BYTES;) {
       const count = await this.#near.read(buffer.subarray(filled));
       if (count === null) return undefined;
       filled += count;
@@ -105,7 +105,7 @@ export class Tunnel {
 
   async #carry(direction: Direction): Promise<void> {
     const source = direction === "forth" ? this.#near : this.#far;
-    const buffer = new Uint8Array(CHUNK);
+    const buffer = new Uint8Array(CHUNK_BYTES);
     for (let count = await source.read(buffer); count !== null; count = await source.read(buffer)) {
       await this.#pass(buffer.subarray(0, count), direction);
     }

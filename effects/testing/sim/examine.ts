@@ -10,9 +10,9 @@ import type { Plan } from "./plan/plan.ts";
 import { shrinkPlan } from "./plan/shrink.ts";
 
 /** Runs a plan, and records it if a recording is given. */
-export type Run = (plan: Plan, recording?: RunRecording) => Promise<RunOutcome>;
+export type PlanRunner = (plan: Plan, recording?: RunRecording) => Promise<RunOutcome>;
 
-export interface Examination {
+export interface InvestigateOptions {
   /** The command or code that reproduces the run. */
   readonly repeat: string;
   /** The directory in which to create the `seed-N` recordings. Default: do not record. */
@@ -22,10 +22,10 @@ export interface Examination {
 }
 
 /** Checks that a failure is reproducible, records it and shrinks it. */
-export async function examine(
+export async function investigateFailure(
   { failure, hash, plan }: FailedOutcome,
-  run: Run,
-  { recordings, repeat, shrinkRuns }: Examination,
+  run: PlanRunner,
+  { recordings, repeat, shrinkRuns }: InvestigateOptions,
 ): Promise<FailedRun> {
   const recording = recordings === undefined ? undefined : new RunRecording();
   const unrepeatable = (await run(plan, recording)).hash !== hash;

@@ -27,7 +27,7 @@ export interface KvAppOptions {
 }
 
 /** The maximum delay between two steps of a store, which lets a host crash during a sync, snapshot or restore. */
-const TURN_MS = 10;
+const MAX_STORE_DELAY_MS = 10;
 const STEP_LIMIT = 200_000;
 
 /** Creates the RaftKV application, backed by the in-memory store. */
@@ -41,12 +41,12 @@ export function kvApp({ durable = false, stepLimit = STEP_LIMIT }: KvAppOptions 
   };
   return {
     name: durable ? "RaftKV on a durable store" : "RaftKV",
-    machine: (machineContext) => on(memoryStore({ durable, clock: slow(machineContext) })),
+    machine: (machineContext) => on(memoryStore({ durable, clock: slowClock(machineContext) })),
     afterCrash: (machine, machineContext) => {
-      return on(stores.get(machine)?.crash() ?? memoryStore({ durable, clock: slow(machineContext) }));
+      return on(stores.get(machine)?.crash() ?? memoryStore({ durable, clock: slowClock(machineContext) }));
     },
-    command: (random) => inAnyForm(anyWrite(random)),
-    query: (random) => queryOf(anyKey(random)),
+    command: (random) => toRandomCommand(randomWrite(random)),
+    query: (random) => queryOf(randomKey(random)),
     judge: (operations) => linearizabilityFailure(kvHistory(operations), stepLimit),
   };
 }
@@ -67,12 +67,12 @@ export function linearizabilityFailure(history: readonly Operation[], stepLimit 
 /** Few enough keys for contention, but enough to keep each key's history short. The last key is a counter. */
 const KEYS: readonly string[] = ["a", "b", "c", "d", "n"];
 
-function anyKey(random: Random): string {
+function randomKey(random: Random): string {
   return KEYS[Math.floor(random.next() * KEYS.length)];
 }
 
 /** Issues the write plainly, in a transaction or with a TTL, depending on its random value. */
-function inAnyForm(request: OperationRequest): KvCommand {
+function toRandomCommand(request: OperationRequest): KvCommand {
   const command = commandOf(request);
   const form = request.value?.charCodeAt(request.value.length - 1) ?? 0;
   if (command.type === "Set" && form % 4 === 0) {
@@ -82,8 +82,8 @@ function inAnyForm(request: OperationRequest): KvCommand {
 }
 
 /** Most keys get unique values, which identify the write that a read saw. Key "d" repeats values, which exposes ABA bugs. */
-function anyWrite(random: Random): OperationRequest {
-  const [key, what, value] = [anyKey(random), random.next(), Math.floor(random.next() * 36 ** 5).toString(36)];
+function randomWrite(random: Random): OperationRequest {
+  const [key, what, value] = [randomKey(random), random.next(), Math.floor(random.next() * 36 ** 5).toString(36)];
   if (key === "n") return { op: "incr", key, value: String(Math.floor(what * 10)), expect: null };
   if (key === "d" && what < 0.7) {
     const digit = (): string => String(Math.floor(random.next() * 3));
@@ -97,10 +97,10 @@ function anyWrite(random: Random): OperationRequest {
   return { op: "cas", key, value, expect: null };
 }
 
-function slow({ clock, random }: MachineContext): Clock {
+function slowClock({ clock, random }: MachineContext): Clock {
   return {
     now: () => clock.now(),
     after: (ms, callback) => clock.after(ms, callback),
-    soon: (callback) => void clock.after(random.next() * TURN_MS, callback),
+    soon: (callback) => void clock.after(random.next() * MAX_STORE_DELAY_MS, callback),
   };
 }

@@ -70,24 +70,24 @@ async function simulatePlan<Command, Reply, Query, Answer>(
   world.tell("The faults are over.");
   nemesis.heal();
   const slowest = Math.max(1, ...world.hosts.map(({ timeScale }) => timeScale));
-  await until(world, "a leader", slowest * LEADER_TIMEOUTS, () => world.leader !== null);
-  await until(world, "the operator's changes to finish", STEP_TIMEOUTS, () => nemesis.idle);
-  await conclude(world, workload);
+  await waitUntil(world, "a leader", slowest * LEADER_TIMEOUTS, () => world.leader !== null);
+  await waitUntil(world, "the operator's changes to finish", STEP_TIMEOUTS, () => nemesis.idle);
+  await runFinalChecks(world, workload);
 }
 
 /** Waits for the healed cluster to serve clients and converge, then runs the workload's final checks. */
-export async function conclude<Command, Reply, Query, Answer>(
+export async function runFinalChecks<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
   workload: Pick<Workload<Command, Reply, Query, Answer>, "settle" | "checkLiveness" | "conclude">,
 ): Promise<void> {
-  await until(world, "every member to run", STEP_TIMEOUTS, () => everyMember(world).length > 0);
-  await limited(world, "every request to be answered", workload.settle());
+  await waitUntil(world, "every member to run", STEP_TIMEOUTS, () => membersIfAllRunning(world).length > 0);
+  await withTimeLimit(world, "every request to be answered", workload.settle());
   await workload.checkLiveness?.();
-  await until(world, "the replicas to converge", STEP_TIMEOUTS, () => allEqual(world));
+  await waitUntil(world, "the replicas to converge", STEP_TIMEOUTS, () => hasConverged(world));
   await workload.conclude();
 }
 
-async function until<Command, Reply, Query, Answer>(
+async function waitUntil<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
   what: string,
   elections: number,
@@ -101,7 +101,7 @@ async function until<Command, Reply, Query, Answer>(
   }
 }
 
-async function limited<Command, Reply, Query, Answer>(
+async function withTimeLimit<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
   what: string,
   work: Promise<void>,
@@ -120,7 +120,7 @@ function failRecovery<Command, Reply, Query, Answer>(world: World<Command, Reply
 }
 
 /** The members of the leader's configuration, if all of them run. */
-function everyMember<Command, Reply, Query, Answer>(
+function membersIfAllRunning<Command, Reply, Query, Answer>(
   { hosts, leader }: World<Command, Reply, Query, Answer>,
 ): World<Command, Reply, Query, Answer>["hosts"] {
   const members = leader?.node?.configuration.members ?? [];
@@ -128,8 +128,8 @@ function everyMember<Command, Reply, Query, Answer>(
   return present.length === members.length ? present : [];
 }
 
-function allEqual<Command, Reply, Query, Answer>(world: World<Command, Reply, Query, Answer>): boolean {
-  const members = everyMember(world);
+function hasConverged<Command, Reply, Query, Answer>(world: World<Command, Reply, Query, Answer>): boolean {
+  const members = membersIfAllRunning(world);
   const last = world.leader?.log().last.index;
   return members.length > 0 && members.every(({ node }) => node?.applied === last);
 }

@@ -18,12 +18,12 @@
 import type { Check } from "../../replay/check.ts";
 import type { App } from "./app.ts";
 import { clientWorkload } from "./clients/workload.ts";
-import { examine, type Run } from "./examine.ts";
+import { investigateFailure, type PlanRunner } from "./examine.ts";
 import { CALM, type Faults } from "../trials/faults.ts";
 import { makePlan, type PlanOptions } from "./plan/make_plan.ts";
 import type { FailedOutcome, RunOutcome, Tally } from "./observe/outcome.ts";
 import type { Plan } from "./plan/plan.ts";
-import { checkInteger, refuse } from "./plan/plan_options.ts";
+import { checkInteger, throwInvalidOption } from "./plan/plan_options.ts";
 import { PROFILE_NAMES, type ProfileName, PROFILES } from "./plan/profiles.ts";
 import { runPlan } from "./run_plan.ts";
 import { seedRanges, type Seeds, seedsIn } from "./plan/seeds.ts";
@@ -75,17 +75,17 @@ export async function simulate<Command, Reply, Query = unknown, Answer = unknown
   app: App<Command, Reply, Query, Answer>,
   options: SimulateOptions,
 ): Promise<Tally> {
-  const run: Run = (plan, recording) => {
+  const run: PlanRunner = (plan, recording) => {
     const hooks = recording?.hooks<Command, Reply, Query, Answer>(clientWorkload) ?? { workload: clientWorkload };
     return runPlan(app, plan, { ...hooks, checks: options.checks?.() ?? [] });
   };
   const faults = faultsOf(options.faults);
-  if (options.shrinkRuns !== undefined) checkInteger("shrinkRuns", options.shrinkRuns, { least: 0, most: 1_000_000 });
+  if (options.shrinkRuns !== undefined) checkInteger("shrinkRuns", options.shrinkRuns, { min: 0, max: 1_000_000 });
   let tally = emptyTally();
   for (const seed of seedsIn(seedRanges(options.seeds))) {
     const outcome = await run(makePlan(seed, { ...options, faults }));
     const { failure } = outcome;
-    if (failure !== null) throw await explained({ ...outcome, failure }, options, run);
+    if (failure !== null) throw await toSimulationFailure({ ...outcome, failure }, options, run);
     tally = addTallies(tally, outcome.tally);
   }
   return tally;
@@ -94,22 +94,28 @@ export async function simulate<Command, Reply, Query = unknown, Answer = unknown
 function faultsOf(faults: SimulateOptions["faults"] = "chaos"): Faults {
   if (typeof faults === "object" && faults !== null) return { ...CALM, ...faults };
   if (Object.hasOwn(PROFILES, faults)) return PROFILES[faults];
-  return refuse("faults", faults, `an object or one of ${PROFILE_NAMES.join(", ")}`);
+  return throwInvalidOption("faults", faults, `an object or one of ${PROFILE_NAMES.join(", ")}`);
 }
 
-async function explained(outcome: FailedOutcome, options: SimulateOptions, run: Run): Promise<SimulationFailure> {
+async function toSimulationFailure(
+  outcome: FailedOutcome,
+  options: SimulateOptions,
+  run: PlanRunner,
+): Promise<SimulationFailure> {
   const { plan } = outcome;
-  const repeat = `simulate(app, ${literal({ ...options, seeds: [plan.seed] })})`;
+  const repeat = `simulate(app, ${toSourceCode({ ...options, seeds: [plan.seed] })})`;
   const { recordings, shrinkRuns = 200 } = options;
-  const examined = await examine(outcome, run, { repeat, recordings, shrinkRuns });
+  const examined = await investigateFailure(outcome, run, { repeat, recordings, shrinkRuns });
   return new SimulationFailure(tellFailure(examined).join("\n"), outcome, examined.smallest?.plan ?? plan);
 }
 
 /** Formats a value as source code. Function fields become shorthand properties. */
-function literal(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(literal).join(", ")}]`;
+function toSourceCode(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(toSourceCode).join(", ")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   const members = Object.entries(value).filter(([, member]) => member !== undefined);
-  const written = members.map(([name, member]) => typeof member === "function" ? name : `${name}: ${literal(member)}`);
+  const written = members.map(([name, member]) =>
+    typeof member === "function" ? name : `${name}: ${toSourceCode(member)}`
+  );
   return `{ ${written.join(", ")} }`;
 }

@@ -13,10 +13,10 @@ import { Violation } from "../../replay/check.ts";
 import type { RaftNode } from "../../runtime/node/raft_node.ts";
 import type { Random } from "../../runtime/random/random.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";
-import { sentenceOf } from "../trials/describe_event.ts";
+import { describeEventAsSentence } from "../trials/describe_event.ts";
 import type { PlannedEvent } from "../trials/events.ts";
 import type { App } from "./app.ts";
-import { chanceOf } from "../trials/chance.ts";
+import { randomStream } from "../trials/chance.ts";
 import { Trace } from "./observe/trace.ts";
 import { type Link, Links } from "../trials/links.ts";
 import type { FaultName } from "../trials/faults.ts";
@@ -100,7 +100,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   chance(name: string): Random {
-    return chanceOf(this.plan.seed, name);
+    return randomStream(this.plan.seed, name);
   }
 
   sleep(ms: number): Promise<void> {
@@ -136,7 +136,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   note(event: PlannedEvent): void {
-    this.fault(event.type, sentenceOf(event, this.hosts.length));
+    this.fault(event.type, describeEventAsSentence(event, this.hosts.length));
   }
 
   countRetry(): void {

@@ -30,7 +30,7 @@ export interface ClientOptions<Command, Query> {
 }
 
 /** The fraction of requests that are reads. */
-const READS = 0.4;
+const READ_FRACTION = 0.4;
 
 export class Client<Command, Query> {
   readonly #options: ClientOptions<Command, Query>;
@@ -46,7 +46,7 @@ export class Client<Command, Query> {
       await pause();
       const node = await anyNode();
       if (O.isNone(node) || over()) continue;
-      if (source.query !== undefined && random.next() < READS) await this.read(node.value);
+      if (source.query !== undefined && random.next() < READ_FRACTION) await this.read(node.value);
       else await this.write(node.value);
     }
   }

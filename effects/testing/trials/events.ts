@@ -4,7 +4,7 @@
  * @module
  */
 import type { Random } from "../../runtime/random/random.ts";
-import { chanceOf } from "./chance.ts";
+import { randomStream } from "./chance.ts";
 import { FAULT_NAMES, type FaultName } from "./faults.ts";
 
 /** A node ID, or the node that is the leader when the event fires. */
@@ -71,7 +71,7 @@ const ACTIVE_FRACTION = 0.9;
 const CLOCK_ERRORS_MS = [300_000, 86_400_000, 31_536_000_000];
 
 /** Faults that are continuous or a side effect of another fault. */
-const CONTINUOUS: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
+const UNSCHEDULED_FAULTS: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>>([
   "loss",
   "duplication",
   "reordering",
@@ -84,17 +84,17 @@ const CONTINUOUS: ReadonlySet<FaultName> = new Set<Exclude<FaultName, EventName>
 export const EVENTS: readonly EventName[] = FAULT_NAMES.filter(isEvent);
 
 /** The events that `seed` determines, in order. */
-export function drawEvents(seed: number, frame: ScheduleOptions): readonly PlannedEvent[] {
+export function generateEvents(seed: number, frame: ScheduleOptions): readonly PlannedEvent[] {
   // Each kind has its own random stream, so changing one rate does not move the other events.
   const all = EVENTS.flatMap((name) => {
-    const random = chanceOf(seed, name);
-    return instants(random, frame.rates[name] ?? 0, frame.ms).map((at) => eventOf(name, at, random, frame));
+    const random = randomStream(seed, name);
+    return poissonTimes(random, frame.rates[name] ?? 0, frame.ms).map((at) => randomEvent(name, at, random, frame));
   });
   return all.sort((a, b) => a.at - b.at);
 }
 
 /** The arrival times of a Poisson process with `rate` events per minute. */
-function instants(random: Random, rate: number, ms: number): readonly number[] {
+function poissonTimes(random: Random, rate: number, ms: number): readonly number[] {
   const found: number[] = [];
   if (rate <= 0) return found;
   for (let at = 0;;) {
@@ -104,7 +104,12 @@ function instants(random: Random, rate: number, ms: number): readonly number[] {
   }
 }
 
-function eventOf(type: EventName, at: number, random: Random, { electionMs, nodes }: ScheduleOptions): PlannedEvent {
+function randomEvent(
+  type: EventName,
+  at: number,
+  random: Random,
+  { electionMs, nodes }: ScheduleOptions,
+): PlannedEvent {
   const any = (): number => 1 + Math.floor(random.next() * nodes);
   const target = (leaders: number): Target => random.next() < leaders ? "leader" : any();
   const ms = (min: number, max: number): number => Math.round(electionMs * (min + random.next() * (max - min)));
@@ -113,7 +118,7 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
     case "slowLinks":
       return { type, at, node: target(0.5), delayMs: ms(0.05, 1.5), forMs: ms(2, 10) };
     case "partitions":
-      return { type, at, mask: maskOf(random, nodes), forMs: ms(1, 10) };
+      return { type, at, mask: randomPartitionMask(random, nodes), forMs: ms(1, 10) };
     case "oneWayCuts": {
       const from = any();
       const other = 1 + from % nodes;
@@ -122,9 +127,9 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
         : { type, at, from, to: random.next() < 0.5 ? "leader" : other, forMs: ms(1, 10) };
     }
     case "partialCuts":
-      return { type, at, pairs: pairsOf(random, nodes), forMs: ms(1, 10) };
+      return { type, at, pairs: randomPairs(random, nodes), forMs: ms(1, 10) };
     case "bridges":
-      return { type, at, bridge: target(0.3), mask: maskOf(random, nodes), forMs: ms(1, 10) };
+      return { type, at, bridge: target(0.3), mask: randomPartitionMask(random, nodes), forMs: ms(1, 10) };
     case "freezes":
       return { type, at, node: target(0.7), forMs: ms(0.3, 5) };
     case "slowNodes":
@@ -142,7 +147,7 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
     case "wipedDisks":
       return { type, at, node: target(0.2), forMs: ms(0.1, 4) };
     case "memberChanges":
-      return { type, at, node: target(0.3), change: changeOf(random) };
+      return { type, at, node: target(0.3), change: randomChange(random) };
     case "transfers":
       return { type, at, to: any() };
     case "corruptStates":
@@ -168,12 +173,12 @@ function eventOf(type: EventName, at: number, random: Random, { electionMs, node
 }
 
 /** A random partition with two non-empty groups, given at least two nodes. */
-function maskOf(random: Random, nodes: number): number {
+function randomPartitionMask(random: Random, nodes: number): number {
   if (nodes < 2) return 0;
   return 1 + Math.floor(random.next() * (2 ** Math.min(nodes, 30) - 2));
 }
 
-function pairsOf(random: Random, nodes: number): readonly (readonly [number, number])[] {
+function randomPairs(random: Random, nodes: number): readonly (readonly [number, number])[] {
   const pairs: (readonly [number, number])[] = [];
   for (let a = 1; a <= nodes; a++) {
     for (let b = a + 1; b <= nodes; b++) if (random.next() < 0.3) pairs.push([a, b]);
@@ -181,11 +186,11 @@ function pairsOf(random: Random, nodes: number): readonly (readonly [number, num
   return pairs.length > 0 || nodes < 2 ? pairs : [[1, 2]];
 }
 
-function changeOf(random: Random): "remove" | "demote" | "add" | "swap" {
+function randomChange(random: Random): "remove" | "demote" | "add" | "swap" {
   const which = random.next();
   return which < 0.2 ? "remove" : which < 0.4 ? "demote" : which < 0.8 ? "add" : "swap";
 }
 
 function isEvent(name: FaultName): name is EventName {
-  return !CONTINUOUS.has(name);
+  return !UNSCHEDULED_FAULTS.has(name);
 }

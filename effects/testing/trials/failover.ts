@@ -24,7 +24,7 @@ export interface FailoverOptions {
   readonly watch?: (done: number) => Promise<void>;
 }
 
-export interface Failover {
+export interface FailoverResult {
   /** The duration of each failover in milliseconds. */
   readonly waits: readonly number[];
   readonly medianMs: number;
@@ -33,7 +33,7 @@ export interface Failover {
 }
 
 /** Repeatedly kills the leader and measures the time until a write succeeds, or returns an error message. */
-export async function measureFailover(options: FailoverOptions): Promise<Either<string, Failover>> {
+export async function measureFailover(options: FailoverOptions): Promise<Either<string, FailoverResult>> {
   const { electionMs, times } = options;
   const waits: number[] = [];
   for (let i = 0; i < times; i++) {
@@ -58,23 +58,23 @@ async function failOver(options: FailoverOptions, key: string): Promise<Either<s
   const leader = await cluster.leader({ timeoutMs: boundMs });
   if (O.isNone(leader)) return E.left(`There was no leader within ${boundMs} ms.`);
   // A first write shows that the leader works, and every follower has heard of it.
-  if (await firstWrite(options, cluster.ids, `${key}-before`) === undefined) {
+  if (await timeOfFirstWrite(options, cluster.ids, `${key}-before`) === undefined) {
     return E.left("No write succeeded before the failover.");
   }
   const killed = clock.now();
   await cluster.kill(leader.value);
   const others = cluster.ids.filter((id) => id !== leader.value);
-  const acknowledged = await firstWrite(options, others, key);
+  const acknowledged = await timeOfFirstWrite(options, others, key);
   if (acknowledged === undefined) return E.left(`No write succeeded within ${boundMs} ms after the leader was killed.`);
   const again = await cluster.start(leader.value);
   if (E.isLeft(again)) return again;
-  const hasCaughtUp = await firstWrite(options, [leader.value], `${key}-after`);
+  const hasCaughtUp = await timeOfFirstWrite(options, [leader.value], `${key}-after`);
   if (hasCaughtUp === undefined) return E.left(`Node ${leader.value} did not rejoin within ${boundMs} ms.`);
   return E.right(acknowledged - killed);
 }
 
 /** Retries a write on all nodes in `ids`. Returns the time of the first acknowledgement, or undefined on timeout. */
-async function firstWrite(
+async function timeOfFirstWrite(
   { boundMs, cluster, electionMs }: FailoverOptions,
   ids: readonly NodeId[],
   key: string,

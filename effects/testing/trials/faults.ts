@@ -34,7 +34,7 @@ export interface Faults extends ClusterFaults {
   /** The probability that later messages overtake a message. */
   readonly reordering: number;
   /** The range of network latency in milliseconds. */
-  readonly delayMs: readonly [least: number, most: number];
+  readonly delayMs: readonly [min: number, max: number];
   /** A node is temporarily slow. Events per minute. */
   readonly slowNodes: number;
   /**
@@ -43,7 +43,7 @@ export interface Faults extends ClusterFaults {
    */
   readonly clockDrift: number;
   /** The range of fsync latency in milliseconds. */
-  readonly syncMs: readonly [least: number, most: number];
+  readonly syncMs: readonly [min: number, max: number];
   /** An fsync fails. Events per minute. */
   readonly failedSyncs: number;
   /** A disk fills up. Events per minute. */
@@ -140,12 +140,12 @@ export const CLUSTER_FAULTS: readonly ClusterFault[] = [
 const { delayMs: _delay, syncMs: _sync, ...NONE } = CALM;
 
 /** A zeroed counter for each fault. */
-export function noFaults(): Record<FaultName, number> {
+export function emptyFaultCounts(): Record<FaultName, number> {
   return { ...NONE, lostWrites: 0 };
 }
 
 /** The names of all fault counters. */
-export const FAULT_NAMES: readonly FaultName[] = Object.keys(noFaults()).filter(isFault);
+export const FAULT_NAMES: readonly FaultName[] = Object.keys(emptyFaultCounts()).filter(isFault);
 
 function isFault(name: string): name is FaultName {
   return name === "lostWrites" || Object.hasOwn(NONE, name);

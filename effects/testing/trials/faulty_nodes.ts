@@ -7,9 +7,9 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Random } from "../../runtime/random/random.ts";
-import { chanceOf } from "./chance.ts";
+import { randomStream } from "./chance.ts";
 import type { Cluster } from "./cluster.ts";
-import { type FaultName, noFaults } from "./faults.ts";
+import { emptyFaultCounts, type FaultName } from "./faults.ts";
 import type { Links } from "./links.ts";
 import type { FaultyCluster, FaultyHost } from "./nemesis.ts";
 import { wait } from "../../runtime/clock/wait.ts";
@@ -19,7 +19,7 @@ export class FaultyNodes implements FaultyCluster {
   readonly hosts: readonly FaultyNode[];
   readonly links: Links;
   /** How often each fault happened. */
-  readonly counts: Record<FaultName, number> = noFaults();
+  readonly counts: Record<FaultName, number> = emptyFaultCounts();
   readonly #cluster: Cluster;
   readonly #seed: number;
   readonly #signal: AbortSignal;
@@ -50,7 +50,7 @@ export class FaultyNodes implements FaultyCluster {
   }
 
   chance(name: string): Random {
-    return chanceOf(this.#seed, name);
+    return randomStream(this.#seed, name);
   }
 
   sleep(ms: number): Promise<void> {

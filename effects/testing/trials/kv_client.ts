@@ -52,7 +52,7 @@ export class KvClient {
   async askUntilDone(request: OperationRequest, signal: AbortSignal): Promise<Option<OperationOutcome>> {
     while (!signal.aborted) {
       const connection = await this.#connect();
-      const outcome = O.isSome(connection) ? await this.#ask(connection.value, request) : NOTHING_DONE;
+      const outcome = O.isSome(connection) ? await this.#ask(connection.value, request) : NOT_EXECUTED;
       if (outcome.ok === true) return O.some(outcome);
       await this.#pause(signal);
     }
@@ -91,4 +91,4 @@ export class KvClient {
   }
 }
 
-const NOTHING_DONE: OperationOutcome = { ok: false, output: null };
+const NOT_EXECUTED: OperationOutcome = { ok: false, output: null };

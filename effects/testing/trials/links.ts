@@ -14,7 +14,7 @@ export interface Link {
 }
 
 /** A link without faults. */
-export const GOOD_LINK: Link = { isCut: false, delayMs: 0 };
+export const HEALTHY_LINK: Link = { isCut: false, delayMs: 0 };
 
 /** Returns a fault's effect on one link, or an empty object if the link is unaffected. */
 export type LinkFault = (from: NodeId, to: NodeId) => Partial<Link>;
@@ -33,7 +33,7 @@ export class Links {
   }
 
   get(from: NodeId, to: NodeId): Link {
-    return this.#links.get(`${from} ${to}`) ?? GOOD_LINK;
+    return this.#links.get(`${from} ${to}`) ?? HEALTHY_LINK;
   }
 
   /** Overrides the given fields of one link. */
@@ -62,7 +62,7 @@ export class Links {
 
   #refresh(from: NodeId, to: NodeId): void {
     const before = this.get(from, to);
-    const link = [...this.#faults].reduce((sum, fault): Link => ({ ...sum, ...fault(from, to) }), GOOD_LINK);
+    const link = [...this.#faults].reduce((sum, fault): Link => ({ ...sum, ...fault(from, to) }), HEALTHY_LINK);
     this.#links.set(`${from} ${to}`, link);
     if (link.isCut !== before.isCut || link.delayMs !== before.delayMs) this.#changed(from, to, before);
   }

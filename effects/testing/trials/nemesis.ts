@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Random } from "../../runtime/random/random.ts";
-import { groupOf, sentenceOf } from "./describe_event.ts";
+import { describeEventAsSentence, groupOf } from "./describe_event.ts";
 import type { PlannedEvent, Target } from "./events.ts";
 import { CLUSTER_FAULTS, type ClusterFault, type FaultName } from "./faults.ts";
 import type { LinkFault, Links } from "./links.ts";
@@ -97,7 +97,7 @@ export class Nemesis<Host extends FaultyHost = FaultyHost> {
 
   /** Counts an event and adds it to the trace. */
   note(event: PlannedEvent): void {
-    this.#cluster.fault(event.type, sentenceOf(event, this.#cluster.hosts.length));
+    this.#cluster.fault(event.type, describeEventAsSentence(event, this.#cluster.hosts.length));
   }
 
   /** Crashes a node and restarts it after the event's duration. */

@@ -22,7 +22,7 @@ export interface RecoveryOptions {
   readonly keys: readonly string[];
 }
 
-export interface Recovery {
+export interface RecoveryResult {
   /** Milliseconds until there was a leader. */
   readonly leaderAfterMs: number;
   /** The final value of each key. */
@@ -34,10 +34,10 @@ export interface Recovery {
 /** Milliseconds between two comparisons of the nodes. */
 const COMPARE_EVERY_MS = 50;
 /** The client ID used for the comparison. */
-const LOCAL_READER = -1;
+const LOCAL_READER_ID = -1;
 
 /** Waits for a leader, reads every key, and waits until every node has applied the same. */
-export async function recover(options: RecoveryOptions): Promise<Recovery> {
+export async function checkRecovery(options: RecoveryOptions): Promise<RecoveryResult> {
   const { cluster, boundMs, keys } = options;
   const started = cluster.clock.now();
   const leader = await cluster.leader({ timeoutMs: boundMs });
@@ -48,7 +48,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
   const values = await readAll(options);
   const failures = values.size < keys.length
     ? [`Only ${values.size} of ${keys.length} keys could be read within ${boundMs} ms of the election.`]
-    : await differences(options);
+    : await checkConvergence(options);
   return { leaderAfterMs, values, failures };
 }
 
@@ -67,7 +67,7 @@ async function readAll(
 }
 
 /** Polls the nodes' local values until they are equal, giving lagging nodes time to catch up. */
-async function differences(options: RecoveryOptions): Promise<readonly string[]> {
+async function checkConvergence(options: RecoveryOptions): Promise<readonly string[]> {
   const { cluster: { clock, ids }, boundMs } = options;
   const { signal, clear } = deadline(clock, boundMs);
   for (;;) {
@@ -88,6 +88,6 @@ async function localValues(
   { cluster, keys, boundMs }: RecoveryOptions,
   id: NodeId,
 ): Promise<Option<readonly (string | null)[]>> {
-  const connection = await cluster.connect(id, LOCAL_READER);
+  const connection = await cluster.connect(id, LOCAL_READER_ID);
   return O.isSome(connection) ? await connection.value.localValues(keys, boundMs) : O.none;
 }

@@ -39,11 +39,11 @@ export interface TrialReport {
   readonly history: readonly Operation[];
 }
 
-export function isGood({ failures, verdict }: TrialReport): boolean {
+export function hasPassed({ failures, verdict }: TrialReport): boolean {
   return failures.length === 0 && verdict === "Linearizable";
 }
 
-export function noOperations(): Record<OperationName, OutcomeCounts> {
+export function emptyOutcomeCounts(): Record<OperationName, OutcomeCounts> {
   const none = (): OutcomeCounts => ({ ok: 0, failed: 0, unknown: 0 });
   return { get: none(), put: none(), append: none(), cas: none(), delete: none(), incr: none() };
 }

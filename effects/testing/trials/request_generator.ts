@@ -8,11 +8,11 @@ import type { OperationName, OperationOutcome, OperationRequest } from "../histo
 import type { Random } from "../../runtime/random/random.ts";
 
 /** The number of string keys and of counter keys. */
-const TEXTS = 8;
-const NUMBERS = 3;
+const STRING_KEYS = 8;
+const COUNTER_KEYS = 3;
 
 /** Operations are repeated to weight the random choice. */
-const ON_TEXTS: readonly OperationName[] = [
+const STRING_OPERATIONS: readonly OperationName[] = [
   "get",
   "get",
   "get",
@@ -25,7 +25,7 @@ const ON_TEXTS: readonly OperationName[] = [
   "cas",
   "delete",
 ];
-const ON_NUMBERS: readonly OperationName[] = ["get", "get", "incr", "incr", "incr", "incr", "incr", "delete"];
+const COUNTER_OPERATIONS: readonly OperationName[] = ["get", "get", "incr", "incr", "incr", "incr", "incr", "delete"];
 
 /** Draws requests, for all clients of one round. */
 export class RequestGenerator {
@@ -43,8 +43,14 @@ export class RequestGenerator {
   next(client: number, random: Random): OperationRequest {
     const kind = random.next();
     if (kind < 0.1) return this.#request("append", `own-${client}`, client);
-    if (kind < 0.3) return this.#request(one(ON_NUMBERS, random), `number-${below(NUMBERS, random)}`, client);
-    return this.#request(one(ON_TEXTS, random), `text-${below(TEXTS, random)}`, client);
+    if (kind < 0.3) {
+      return this.#request(
+        pickRandom(COUNTER_OPERATIONS, random),
+        `number-${randomBelow(COUNTER_KEYS, random)}`,
+        client,
+      );
+    }
+    return this.#request(pickRandom(STRING_OPERATIONS, random), `text-${randomBelow(STRING_KEYS, random)}`, client);
   }
 
   /** Remembers the value that a response reveals. */
@@ -69,14 +75,14 @@ export class RequestGenerator {
 }
 
 /** Whether the key is a client's private append-only key. */
-export function isOwnKey(key: string): boolean {
+export function isPrivateKey(key: string): boolean {
   return key.includes("own-");
 }
 
-function one<A>(list: readonly A[], random: Random): A {
-  return list[below(list.length, random)];
+function pickRandom<A>(list: readonly A[], random: Random): A {
+  return list[randomBelow(list.length, random)];
 }
 
-function below(limit: number, random: Random): number {
+function randomBelow(limit: number, random: Random): number {
   return Math.floor(random.next() * limit);
 }

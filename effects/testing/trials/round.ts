@@ -7,18 +7,18 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { checkLinearizable, type Verdict } from "../history/linearizable.ts";
 import type { Operation } from "../history/operation.ts";
-import { chanceOf } from "./chance.ts";
+import { randomStream } from "./chance.ts";
 import type { Cluster } from "./cluster.ts";
 import { missingWrites } from "./durability.ts";
-import { drawEvents } from "./events.ts";
+import { generateEvents } from "./events.ts";
 import type { ClusterFault, FaultName } from "./faults.ts";
 import { FaultyNodes } from "./faulty_nodes.ts";
 import { KvClient, type KvClientOptions } from "./kv_client.ts";
 import { isClusterEvent, Nemesis } from "./nemesis.ts";
 import { wait } from "../../runtime/clock/wait.ts";
 import { deadline } from "./poll.ts";
-import { recover, type Recovery } from "./recovery.ts";
-import { isOwnKey, RequestGenerator } from "./request_generator.ts";
+import { checkRecovery, type RecoveryResult } from "./recovery.ts";
+import { isPrivateKey, RequestGenerator } from "./request_generator.ts";
 
 export interface RoundOptions {
   readonly cluster: Cluster;
@@ -36,7 +36,7 @@ export interface RoundOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface RoundNumber {
+export interface RoundParameters {
   /** The round's number, starting at 0. */
   readonly number: number;
   /** The duration of the fault phase in milliseconds. */
@@ -45,11 +45,11 @@ export interface RoundNumber {
   readonly watch: (doneMs: number, requests: number) => Promise<void>;
 }
 
-export interface Round {
+export interface RoundResult {
   readonly history: readonly Operation[];
   /** How often each fault happened. */
   readonly faults: Readonly<Record<FaultName, number>>;
-  readonly recovery: Recovery;
+  readonly recovery: RecoveryResult;
   /** Whether the history is linearizable. */
   readonly verdict: Verdict;
   /** Failure messages. */
@@ -57,38 +57,38 @@ export interface Round {
 }
 
 /** Milliseconds between two reports of progress. */
-const PROGRESS_MS = 500;
+const PROGRESS_INTERVAL_MS = 500;
 /** The minimum number of successful operations per second. A cluster that did nothing would pass every other check. */
 const MIN_OPS_PER_SECOND = 1;
 /** The mean interval between faults, in election timeouts. */
-const FAULT_EVERY = 3;
+const FAULT_INTERVAL_TIMEOUTS = 3;
 
-export async function runRound(options: RoundOptions, round: RoundNumber): Promise<Round> {
+export async function runRound(options: RoundOptions, round: RoundParameters): Promise<RoundResult> {
   const { cluster, recoveryMs } = options;
   const history = new HistoryRecorder(cluster.clock);
   const { signal: over, clear } = deadline(cluster.clock, round.lastsMs);
   const signal = options.signal === undefined ? over : AbortSignal.any([over, options.signal]);
   const nodes = new FaultyNodes(cluster, { seed: options.seed + round.number, signal });
-  await Promise.all([injectFaults(options, round, { nodes, signal }), work(options, round, { history, signal })]);
+  await Promise.all([injectFaults(options, round, { nodes, signal }), runClients(options, round, { history, signal })]);
   clear();
-  if (options.signal?.aborted) return stopped(history, nodes);
+  if (options.signal?.aborted) return interruptedRound(history, nodes);
   await nodes.heal();
   const keys = [...new Set(history.operations().map(({ key }) => key))];
   const reader = newClient(options, { client: options.clients, history, number: round.number });
-  const recovery = await recover({ cluster, boundMs: recoveryMs, reader, keys });
+  const recovery = await checkRecovery({ cluster, boundMs: recoveryMs, reader, keys });
   const operations = history.operations();
   const verdict = checkLinearizable(operations);
   const failures = [
     ...nodes.failures,
     ...recovery.failures,
     ...describeVerdict(verdict),
-    ...missingIn(operations, recovery.values),
-    ...tooFew(operations, round.lastsMs),
+    ...findMissingWrites(operations, recovery.values),
+    ...checkMinThroughput(operations, round.lastsMs),
   ];
   return { history: operations, faults: nodes.counts, recovery, verdict, failures };
 }
 
-function stopped(history: HistoryRecorder, { counts: faults }: FaultyNodes): Round {
+function interruptedRound(history: HistoryRecorder, { counts: faults }: FaultyNodes): RoundResult {
   return {
     history: history.operations(),
     faults,
@@ -100,12 +100,12 @@ function stopped(history: HistoryRecorder, { counts: faults }: FaultyNodes): Rou
 
 async function injectFaults(
   { cluster, faults, electionMs, seed }: RoundOptions,
-  { number, lastsMs }: RoundNumber,
+  { number, lastsMs }: RoundParameters,
   { nodes, signal }: { readonly nodes: FaultyNodes; readonly signal: AbortSignal },
 ): Promise<void> {
-  const rate = 60_000 / (FAULT_EVERY * electionMs * faults.length);
+  const rate = 60_000 / (FAULT_INTERVAL_TIMEOUTS * electionMs * faults.length);
   const rates = Object.fromEntries(faults.map((name) => [name, rate]));
-  const events = drawEvents(seed + number, { ms: lastsMs, rates, nodes: cluster.ids.length, electionMs });
+  const events = generateEvents(seed + number, { ms: lastsMs, rates, nodes: cluster.ids.length, electionMs });
   const nemesis = new Nemesis(nodes);
   await Promise.all(
     events.filter(isClusterEvent).map(async (event) => {
@@ -115,9 +115,9 @@ async function injectFaults(
   );
 }
 
-async function work(
+async function runClients(
   options: RoundOptions,
-  { number, lastsMs, watch }: RoundNumber,
+  { number, lastsMs, watch }: RoundParameters,
   { history, signal }: { readonly history: HistoryRecorder; readonly signal: AbortSignal },
 ): Promise<void> {
   const { clock } = options.cluster;
@@ -131,7 +131,7 @@ async function work(
   );
   const started = clock.now();
   while (!signal.aborted) {
-    await wait(PROGRESS_MS, clock, signal);
+    await wait(PROGRESS_INTERVAL_MS, clock, signal);
     await watch(Math.min(lastsMs, clock.now() - started), history.size);
   }
   await Promise.all(working);
@@ -141,7 +141,7 @@ function newClient(
   { cluster, electionMs, seed, thinkMs }: RoundOptions,
   { number, ...client }: Pick<KvClientOptions, "client" | "history" | "learn"> & { readonly number: number },
 ): KvClient {
-  const random = chanceOf(seed + number, `client ${client.client}`);
+  const random = randomStream(seed + number, `client ${client.client}`);
   return new KvClient({ ...client, cluster, timeoutMs: 3 * electionMs, thinkMs, random });
 }
 
@@ -158,12 +158,15 @@ function describeVerdict(verdict: Verdict): readonly string[] {
   }
 }
 
-function missingIn(history: readonly Operation[], values: ReadonlyMap<string, string | null>): readonly string[] {
-  const appends = groupBy(history.filter(({ key, op }) => op === "append" && isOwnKey(key)), ({ key }) => key);
+function findMissingWrites(
+  history: readonly Operation[],
+  values: ReadonlyMap<string, string | null>,
+): readonly string[] {
+  const appends = groupBy(history.filter(({ key, op }) => op === "append" && isPrivateKey(key)), ({ key }) => key);
   return [...appends].flatMap(([key, own]) => values.has(key) ? missingWrites(own, values.get(key) ?? null) : []);
 }
 
-function tooFew(history: readonly Operation[], lastsMs: number): readonly string[] {
+function checkMinThroughput(history: readonly Operation[], lastsMs: number): readonly string[] {
   const done = history.filter(({ ok }) => ok === true).length;
   return done >= MIN_OPS_PER_SECOND * lastsMs / 1000 ? [] : [`Only ${done} operations succeeded in ${lastsMs} ms.`];
 }

@@ -14,11 +14,11 @@ import type { Operation } from "../history/operation.ts";
 import { KvClient } from "./kv_client.ts";
 import { startAll } from "./cluster.ts";
 import { missingWrites } from "./durability.ts";
-import { FAULT_NAMES, noFaults } from "./faults.ts";
+import { emptyFaultCounts, FAULT_NAMES } from "./faults.ts";
 import { deadline } from "./poll.ts";
-import { countOperations, noOperations, type TrialReport } from "./report.ts";
-import { type Round, type RoundOptions, runRound } from "./round.ts";
-import { isOwnKey } from "./request_generator.ts";
+import { countOperations, emptyOutcomeCounts, type TrialReport } from "./report.ts";
+import { type RoundOptions, type RoundResult, runRound } from "./round.ts";
+import { isPrivateKey } from "./request_generator.ts";
 
 export interface TrialOptions extends RoundOptions {
   /** The total duration of all fault phases in milliseconds. */
@@ -28,12 +28,12 @@ export interface TrialOptions extends RoundOptions {
 }
 
 /** A progress callback for the elapsed fault time and the number of requests. */
-export type Watch = (doneMs: number, requests: number) => Promise<void>;
+export type ProgressCallback = (doneMs: number, requests: number) => Promise<void>;
 
 /** Starts the nodes, runs the trial and returns its report. Leaves the cluster running. */
 export async function runTrial(
   options: TrialOptions,
-  watch: Watch = () => Promise.resolve(),
+  watch: ProgressCallback = () => Promise.resolve(),
 ): Promise<TrialReport> {
   const trial = new Trial(options, watch);
   const started = await startAll(options.cluster);
@@ -42,10 +42,10 @@ export async function runTrial(
 
 class Trial {
   readonly #options: TrialOptions;
-  readonly #watch: Watch;
+  readonly #watch: ProgressCallback;
   readonly #started: number;
-  readonly #faults = noFaults();
-  readonly #operations = noOperations();
+  readonly #faults = emptyFaultCounts();
+  readonly #operations = emptyOutcomeCounts();
   // Appends to private keys from all rounds, which must survive the later rounds too.
   readonly #own: Operation[] = [];
   #rounds = 0;
@@ -54,7 +54,7 @@ class Trial {
   #leaderAfterMs = 0;
   #verdict: Verdict["type"] = "Linearizable";
 
-  constructor(options: TrialOptions, watch: Watch) {
+  constructor(options: TrialOptions, watch: ProgressCallback) {
     this.#options = options;
     this.#watch = watch;
     this.#started = options.cluster.clock.now();
@@ -64,7 +64,7 @@ class Trial {
     const { totalMs, roundMs } = this.#options;
     for (let doneMs = 0; doneMs < totalMs; doneMs += roundMs) {
       const lastsMs = Math.min(roundMs, totalMs - doneMs);
-      const watch: Watch = (done, requests) => this.#watch(doneMs + done, this.#requests + requests);
+      const watch: ProgressCallback = (done, requests) => this.#watch(doneMs + done, this.#requests + requests);
       const round = await runRound(this.#options, { number: this.#rounds, lastsMs, watch });
       this.#add(round);
       if (round.failures.length > 0) return this.report(round.failures, round.history);
@@ -91,7 +91,7 @@ class Trial {
     };
   }
 
-  #add({ history, faults, recovery, verdict }: Round): void {
+  #add({ history, faults, recovery, verdict }: RoundResult): void {
     this.#rounds++;
     this.#requests += history.length;
     this.#keys += recovery.values.size;
@@ -100,7 +100,7 @@ class Trial {
     for (const name of FAULT_NAMES) this.#faults[name] += faults[name];
     countOperations(this.#operations, history);
     for (const operation of history) {
-      if (operation.op === "append" && isOwnKey(operation.key)) this.#own.push(operation);
+      if (operation.op === "append" && isPrivateKey(operation.key)) this.#own.push(operation);
     }
   }
 }

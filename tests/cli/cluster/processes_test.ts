@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { main } from "../../../effects/cli.ts";
 import { systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { NodeProcess, type Ready } from "../../../effects/testing/processes/node_process.ts";
+import { NodeProcess, type ReadyLine } from "../../../effects/testing/processes/node_process.ts";
 import { freeAddresses } from "../../../effects/testing/processes/ports.ts";
 import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
@@ -85,7 +85,7 @@ test(
   async (folder, made) => {
     const cluster = `1=${freeAddresses(1)[0]}`;
     const first = made(serve(folder, cluster));
-    const ready: Ready = right(await first.ready);
+    const ready: ReadyLine = right(await first.ready);
     assertEquals([ready.id, `1=${ready.peer}`], [1, cluster]);
     assertEquals(await ask(ready.resp, "SET", "key", "value"), "OK");
     const health = await fetch(`http://${ready.http}/health`);

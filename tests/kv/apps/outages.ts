@@ -68,11 +68,11 @@ export function withRaftKv(work: (store: Store) => Promise<void>, { spared = 0 }
       const leader = async () => some(await cluster.leader({ timeoutMs: LONG_MS }));
       await leader();
       await work({
-        ports: cluster.ids.map((id) => Number(portOf(cluster.place(id).resp))),
+        ports: cluster.ids.map((id) => Number(portOf(cluster.locationOf(id).resp))),
         async fail() {
           let id = await leader();
           for (; id === spared; id = await leader()) {
-            await run("redis-cli", ["-p", portOf(cluster.place(id).resp), "RAFT", "TRANSFER"]);
+            await run("redis-cli", ["-p", portOf(cluster.locationOf(id).resp), "RAFT", "TRANSFER"]);
           }
           await cluster.kill(id);
           await leader();

@@ -5,13 +5,13 @@
  */
 import { type PeerMessage, proposal } from "../../../core/mod.ts";
 import { type Bounds, type Limits, limitsOf } from "../../../effects/testing/explore/bounds.ts";
-import { EMPTY_HISTORY, type Ghost, ghostKey, remember } from "../../../effects/testing/explore/ghost.ts";
+import { EMPTY_HISTORY, type Ghost, ghostKey, updateHistory } from "../../../effects/testing/explore/ghost.ts";
 import type { Host } from "../../../effects/runtime/host/host.ts";
 import type { Input } from "../../../effects/testing/explore/input.ts";
-import { renamedGhost, renamedHost, renamedMessage } from "../../../effects/testing/explore/permute.ts";
-import { type HostOutcome, type HostRules, PRODUCTION } from "../../../effects/testing/explore/host_outcome.ts";
+import { permuteGhost, permuteHost, permuteMessage } from "../../../effects/testing/explore/permute.ts";
+import { type HostOutcome, type HostRules, PRODUCTION_REDUCER } from "../../../effects/testing/explore/host_outcome.ts";
 import { runInput } from "../../../effects/testing/explore/run_input.ts";
-import { firstHost } from "../../../effects/testing/explore/start_host.ts";
+import { initialHost } from "../../../effects/testing/explore/start_host.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { right } from "../../either.ts";
 
@@ -45,12 +45,12 @@ export function orbits(
 ): number {
   const least = new Set<string>();
   const texts = renamings.map((names) => {
-    const host = once((host: Host) => textOnce(renamedHost(names, host)));
-    const renamed = once((message: PeerMessage) => renamedMessage(names, message));
+    const host = once((host: Host) => textOnce(permuteHost(names, host)));
+    const renamed = once((message: PeerMessage) => permuteMessage(names, message));
     return ({ hosts, ghost, messages, left }: NaiveState): string => {
       const machines = new Array<string>(hosts.length);
       hosts.forEach((before, i) => machines[names[i] - 1] = host(before));
-      return stateText(machines, ghostKey(renamedGhost(names, ghost)), inOrder(messages.map(renamed), ordered), left);
+      return stateText(machines, ghostKey(permuteGhost(names, ghost)), inOrder(messages.map(renamed), ordered), left);
     };
   });
   for (const state of states) least.add(texts.map((text) => text(state)).sort()[0]);
@@ -64,12 +64,12 @@ class Naive {
 
   constructor(readonly limits: Limits, readonly idleToo: boolean) {
     const { nodes, settings, delayedWrites, delayedApplies } = limits;
-    this.#rules = { ...PRODUCTION, nodes, settings, delayedWrites, delayedApplies };
+    this.#rules = { ...PRODUCTION_REDUCER, nodes, settings, delayedWrites, delayedApplies };
   }
 
   run(): void {
     const { nodes, proposals, duplicates, crashes } = this.limits;
-    const hosts = Array.from({ length: nodes }, (_, i) => firstHost(i + 1, this.#rules));
+    const hosts = Array.from({ length: nodes }, (_, i) => initialHost(i + 1, this.#rules));
     this.#visit({ hosts, ghost: EMPTY_HISTORY, messages: [], left: { proposals, duplicates, crashes } });
     while (this.#queue.length > 0) {
       const some = this.#queue;
@@ -157,7 +157,7 @@ class Naive {
     const after = hosts.map((host, i) => i === node ? outcome.host : host);
     this.#visit({
       hosts: after,
-      ghost: remember(ghost, outcome, after),
+      ghost: updateHistory(ghost, outcome, after),
       messages: this.#sent(messages, outcome.sent),
       left,
     });

@@ -4,15 +4,15 @@
  * @module
  */
 import { assertEquals } from "@std/assert";
-import { Visited } from "../../../effects/testing/history/visited.ts";
+import { VisitedSet } from "../../../effects/testing/history/visited.ts";
 
 Deno.test("a state is added only once", () => {
-  const visited = new Visited();
+  const visited = new VisitedSet();
   assertEquals([visited.add("a", []), visited.add("a", []), visited.add("b", [])], [true, false, true]);
 });
 
 Deno.test("a state subsumes those that used more open operations", () => {
-  const visited = new Visited();
+  const visited = new VisitedSet();
   assertEquals(visited.add("a", [1, 2, 5]), true);
   assertEquals(visited.add("a", [1, 2, 3, 5]), false);
   assertEquals(visited.add("a", [2, 5]), true);
@@ -24,7 +24,7 @@ Deno.test("a state subsumes those that used more open operations", () => {
 });
 
 Deno.test("open operations are counted with multiplicity", () => {
-  const visited = new Visited();
+  const visited = new VisitedSet();
   assertEquals(visited.add("a", [1, 1]), true);
   assertEquals(visited.add("a", [1, 2]), true);
   assertEquals(visited.add("a", [1, 1, 2]), false);

@@ -11,8 +11,8 @@ import { incidents, type Witness } from "../../../effects/cli/testing/incidents.
 import { incidentsCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { Cause, Finding } from "../../../effects/runtime/findings/finding.ts";
-import { judgeScreen } from "../../../effects/testing/incidents/judge.ts";
-import type { Truth } from "../../../effects/testing/incidents/truth.ts";
+import { checkScreen } from "../../../effects/testing/incidents/judge.ts";
+import type { ExpectedFinding } from "../../../effects/testing/incidents/truth.ts";
 import { right } from "../../either.ts";
 import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";
@@ -60,45 +60,56 @@ for (const [cause, nodes] of Object.values(CAUSES)) {
     for (const [from, to] of TIMES) {
       const effects: Finding["effects"] = [{ type: "Elected", node: 1, term: 2, at: from + 2_000 }];
       const sentence = describeFinding({ cause, from, to, effects });
-      const truth: Truth = { cause: cause.type, nodes, from, to };
-      assertEquals(judgeScreen(sentence, [truth]), [], sentence);
+      const truth: ExpectedFinding = { cause: cause.type, nodes, from, to };
+      assertEquals(checkScreen(sentence, [truth]), [], sentence);
       const others = Object.values(CAUSES).filter(([other]) => other !== cause);
       for (const [other, nodes] of others) {
-        assertEquals(judgeScreen(sentence, [{ ...truth, cause: other.type, nodes }]).length, 2, other.type);
+        assertEquals(checkScreen(sentence, [{ ...truth, cause: other.type, nodes }]).length, 2, other.type);
       }
     }
   });
 }
 
-const PAUSE: Truth = { cause: "StoodStill", nodes: [2], from: FROM, to: TO };
-const WRONG: readonly (readonly [what: string, screen: string, truth: readonly Truth[], problem: RegExp])[] = [
-  ["another node", said({ cause: { type: "StoodStill", node: 1, leader: true } }), [PAUSE], /does not name the cause/],
-  ["a beginning 0.6 s too late", said({ from: FROM + 600 }), [PAUSE], /begins [56]\d\d ms too late/],
-  ["an end 0.7 s too early", said({ to: TO - 700 }), [PAUSE], /ends [67]\d\d ms too early/],
-  ["no end", said({ to: null }), [PAUSE], /does not say when it ends/],
-  ["a second cause", `${said({})}\n${said({ cause: CAUSES.SlowDisk[0] })}`, [PAUSE], /names another cause: The disk/],
-  ["a cause where nothing was wrong", said({}), [], /names another cause: Leader 2/],
-  ["nothing", "Node 1 was elected.", [], /does not say that nothing was wrong/],
-  ["that nothing was wrong", "No problem was found.", [PAUSE], /says that nothing was wrong/],
-  ["half of the nodes", said({ cause: CAUSES.Crashed[0] }), [{ ...PAUSE, cause: "Crashed", nodes: [1, 3] }], /node 1/],
-];
+const PAUSE: ExpectedFinding = { cause: "StoodStill", nodes: [2], from: FROM, to: TO };
+const WRONG: readonly (readonly [what: string, screen: string, truth: readonly ExpectedFinding[], problem: RegExp])[] =
+  [
+    [
+      "another node",
+      said({ cause: { type: "StoodStill", node: 1, leader: true } }),
+      [PAUSE],
+      /does not name the cause/,
+    ],
+    ["a beginning 0.6 s too late", said({ from: FROM + 600 }), [PAUSE], /begins [56]\d\d ms too late/],
+    ["an end 0.7 s too early", said({ to: TO - 700 }), [PAUSE], /ends [67]\d\d ms too early/],
+    ["no end", said({ to: null }), [PAUSE], /does not say when it ends/],
+    ["a second cause", `${said({})}\n${said({ cause: CAUSES.SlowDisk[0] })}`, [PAUSE], /names another cause: The disk/],
+    ["a cause where nothing was wrong", said({}), [], /names another cause: Leader 2/],
+    ["nothing", "Node 1 was elected.", [], /does not say that nothing was wrong/],
+    ["that nothing was wrong", "No problem was found.", [PAUSE], /says that nothing was wrong/],
+    [
+      "half of the nodes",
+      said({ cause: CAUSES.Crashed[0] }),
+      [{ ...PAUSE, cause: "Crashed", nodes: [1, 3] }],
+      /node 1/,
+    ],
+  ];
 for (const [what, screen, truth, problem] of WRONG) {
   Deno.test(`the checker rejects a report that states ${what}`, () =>
-    assertMatch(judgeScreen(screen, truth).join("\n"), problem, screen));
+    assertMatch(checkScreen(screen, truth).join("\n"), problem, screen));
 }
 
 Deno.test("a side effect may be omitted but not misreported", () => {
-  const minor: Truth = { ...PAUSE, cause: "Crashed", nodes: [3], isMinor: true };
+  const minor: ExpectedFinding = { ...PAUSE, cause: "Crashed", nodes: [3], isMinor: true };
   const crash = { cause: CAUSES.Crashed[0] };
-  assertEquals(judgeScreen(said({}), [PAUSE, minor]), []);
-  assertEquals(judgeScreen(`${said({})}\n${said(crash)}`, [PAUSE, minor]), []);
-  assertEquals(judgeScreen(`${said({})}\n${said({ ...crash, from: FROM - 900 })}`, [PAUSE, minor]).length, 1);
+  assertEquals(checkScreen(said({}), [PAUSE, minor]), []);
+  assertEquals(checkScreen(`${said({})}\n${said(crash)}`, [PAUSE, minor]), []);
+  assertEquals(checkScreen(`${said({})}\n${said({ ...crash, from: FROM - 900 })}`, [PAUSE, minor]).length, 1);
 });
 
 Deno.test("a fault during startup may begin at any time after the launch", () => {
-  const truth: Truth = { ...PAUSE, launched: FROM - 2_000 };
-  assertEquals(judgeScreen(said({ from: FROM - 1_900 }), [truth]), []);
-  assertEquals(judgeScreen(said({ from: FROM - 2_700 }), [truth]).length, 1);
+  const truth: ExpectedFinding = { ...PAUSE, launched: FROM - 2_000 };
+  assertEquals(checkScreen(said({ from: FROM - 1_900 }), [truth]), []);
+  assertEquals(checkScreen(said({ from: FROM - 2_700 }), [truth]).length, 1);
 });
 
 /** Describes the pause with some fields overridden. */

@@ -10,5 +10,5 @@ const folder = await Deno.makeTempDir({ prefix: "raftfold-test-" });
 const cluster = new ProcessCluster(fakeCluster(folder, 1));
 await cluster.startAll();
 await Deno.remove(folder, { recursive: true });
-console.log(cluster.place(1).resp);
+console.log(cluster.locationOf(1).resp);
 setInterval(() => {}, 60_000);

@@ -29,7 +29,7 @@ test("a cluster starts, reports its leader and closes", () =>
     const others = cluster.ids.filter((id) => id !== leader);
     assertEquals(await cluster.leader({ timeoutMs: 0, among: others }), O.none);
     const [ready, again] = [await cluster.start(1), await cluster.start(1)];
-    assertEquals(E.isRight(ready) && ready.right.resp, cluster.place(1).resp);
+    assertEquals(E.isRight(ready) && ready.right.resp, cluster.locationOf(1).resp);
     assertEquals(again, ready, "a node that runs is not started twice");
   }));
 
@@ -88,8 +88,8 @@ test("signals to a process that has ended do nothing", () =>
 test("a startup failure names the log file", () =>
   withCluster({ nodes: 1, flags: ["--fails", "always"] }, async (cluster) => {
     const started = left(await cluster.startAll());
-    assertEquals(started, `Cannot start a node: it ended with code 3. Its output is in ${cluster.place(1).log}.`);
-    assertStringIncludes(await Deno.readTextFile(cluster.place(1).log), "injected failure");
+    assertEquals(started, `Cannot start a node: it ended with code 3. Its output is in ${cluster.locationOf(1).log}.`);
+    assertStringIncludes(await Deno.readTextFile(cluster.locationOf(1).log), "injected failure");
   }));
 
 test("output that only resembles the ready line is ignored", () =>
@@ -124,7 +124,7 @@ test("an unknown node ID is an error", () =>
   withCluster({ nodes: 2 }, (cluster) => {
     let message = "";
     try {
-      cluster.place(3);
+      cluster.locationOf(3);
     } catch (error) {
       message = error instanceof Error ? error.message : "";
     }
@@ -136,9 +136,9 @@ test("nodes of a proxied cluster advertise their proxy addresses", () =>
   withCluster({ nodes: 3, proxied: true }, async (cluster, folder) => {
     await cluster.startAll();
     const network = some(cluster.network);
-    assertEquals(new Set(cluster.ids.flatMap((id) => [network.addressOf(id), cluster.place(id).peer])).size, 6);
+    assertEquals(new Set(cluster.ids.flatMap((id) => [network.addressOf(id), cluster.locationOf(id).peer])).size, 6);
     const args = await Deno.readTextFile(`${folder}/node-2.log`);
-    assertStringIncludes(args, `"peer":"${cluster.place(2).peer}"`);
+    assertStringIncludes(args, `"peer":"${cluster.locationOf(2).peer}"`);
   }));
 
 test("free addresses are distinct and outside the ephemeral port range", () => {
@@ -163,7 +163,7 @@ async function withCluster(
 }
 
 async function ask(cluster: ProcessCluster, id: number, ...words: readonly string[]): Promise<unknown> {
-  const client = right(await RespClient.connect(cluster.place(id).resp, systemClock));
+  const client = right(await RespClient.connect(cluster.locationOf(id).resp, systemClock));
   const outcome = await client.ask(words, LONG);
   await client.close();
   return outcome.type === "Reply" ? outcome.reply : outcome;

@@ -6,7 +6,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { bundle } from "../../../effects/replay/viewer/bundle.ts";
-import { programOf } from "../../../effects/testing/processes/own_program.ts";
+import { selfCommandFor } from "../../../effects/testing/processes/own_program.ts";
 import { longTest } from "../../long.ts";
 
 describe("programOf", () => {
@@ -14,18 +14,18 @@ describe("programOf", () => {
   const moduleUrl = `${root}/testing/processes/own_program.ts`;
   const launch = { execPath: "/bin/app", moduleUrl, standalone: false, args: ["start"] };
 
-  it("runs the CLI of the same JSR version", () => assertEquals(programOf(launch).at(-1), `${root}/cli.ts`));
+  it("runs the CLI of the same JSR version", () => assertEquals(selfCommandFor(launch).at(-1), `${root}/cli.ts`));
 
   it("runs a bundle under any name", () => {
-    assertEquals(programOf({ ...launch, moduleUrl: "file:///opt/raft.js" }).at(-1), "file:///opt/raft.js");
+    assertEquals(selfCommandFor({ ...launch, moduleUrl: "file:///opt/raft.js" }).at(-1), "file:///opt/raft.js");
   });
 
   it("passes no Deno arguments to a compiled executable", () => {
-    assertEquals(programOf({ ...launch, standalone: true }), ["/bin/app"]);
+    assertEquals(selfCommandFor({ ...launch, standalone: true }), ["/bin/app"]);
   });
 
   it("refuses to respawn a wrapper that ignores its arguments", () => {
-    assertThrows(() => programOf({ ...launch, standalone: true, args: [] }), Error, "must pass Deno.args");
+    assertThrows(() => selfCommandFor({ ...launch, standalone: true, args: [] }), Error, "must pass Deno.args");
   });
 });
 

@@ -5,7 +5,7 @@
  */
 import { assertEquals, assertExists, assertThrows } from "@std/assert";
 import { type Cancel, type Clock, systemClock } from "../../../effects/runtime/clock/clock.ts";
-import { identifyCaller } from "../../../effects/testing/processes/caller.ts";
+import { identifySender } from "../../../effects/testing/processes/caller.ts";
 import { ProxiedNetwork } from "../../../effects/testing/processes/proxy.ts";
 import { beginFrame, endFrame, Writer } from "../../../effects/runtime/wire/mod.ts";
 import { writePacket } from "../../../effects/runtime/transport/tcp/packet_codec.ts";
@@ -171,16 +171,16 @@ Deno.test("the first frame identifies the sender", () => {
     writePacket(writer, { type: "Hello", introduction });
   });
   for (let length = 0; length < hello.length; length++) {
-    assertEquals(identifyCaller(hello.subarray(0, length)), undefined);
+    assertEquals(identifySender(hello.subarray(0, length)), undefined);
   }
-  assertEquals(identifyCaller(hello), 3);
-  assertEquals(identifyCaller(Uint8Array.of(...hello, 1, 2, 3)), 3);
+  assertEquals(identifySender(hello), 3);
+  assertEquals(identifySender(Uint8Array.of(...hello, 1, 2, 3)), 3);
 });
 
 Deno.test("an invalid handshake yields sender 0", () => {
-  assertEquals(identifyCaller(frame((writer) => writePacket(writer, { type: "End" }))), 0);
-  assertEquals(identifyCaller(frame((writer) => writer.u8(255))), 0);
-  assertEquals(identifyCaller(new TextEncoder().encode("GET / HTTP/1.1\r\n")), 0);
+  assertEquals(identifySender(frame((writer) => writePacket(writer, { type: "End" }))), 0);
+  assertEquals(identifySender(frame((writer) => writer.u8(255))), 0);
+  assertEquals(identifySender(new TextEncoder().encode("GET / HTTP/1.1\r\n")), 0);
 });
 
 function frame(write: (writer: Writer) => void): Uint8Array {

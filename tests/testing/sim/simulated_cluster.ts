@@ -17,14 +17,14 @@ import type { OperationOutcome, OperationRequest } from "../../../effects/testin
 import { type Cluster, type Connection, startAll } from "../../../effects/testing/trials/cluster.ts";
 import type { Links } from "../../../effects/testing/trials/links.ts";
 import { poll } from "../../../effects/testing/trials/poll.ts";
-import { commandOf, outputOf, queryOf, valueIn } from "../../../effects/testing/sim/clients/kv_history.ts";
+import { commandOf, outputOf, queryOf, valueFromAnswer } from "../../../effects/testing/sim/clients/kv_history.ts";
 import type { Requests } from "../../../effects/testing/sim/clients/requests.ts";
 import { Checker } from "../../../effects/testing/sim/checks/checker.ts";
 import { kvApp, type KvAppOptions } from "../../../effects/testing/sim/kv_app.ts";
 import { HEALED_NETWORK } from "../../../effects/testing/sim/nemesis/conditions.ts";
 import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";
 import type { Plan } from "../../../effects/testing/sim/plan/plan.ts";
-import { conclude, runWorld } from "../../../effects/testing/sim/run_plan.ts";
+import { runFinalChecks, runWorld } from "../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../effects/testing/sim/world.ts";
 
 /** A node of RaftKV. */
@@ -63,7 +63,7 @@ export function runScript(
     world.network.set(HEALED_NETWORK);
     cluster.resume(...cluster.ids);
     await startAll(cluster);
-    await conclude(world, { settle: () => checker.checkRecovery(context), conclude: () => checker.conclude() });
+    await runFinalChecks(world, { settle: () => checker.checkRecovery(context), conclude: () => checker.conclude() });
   }, LIMIT_MS);
 }
 
@@ -151,7 +151,7 @@ export class SimulatedCluster implements Cluster {
       invoke: (request, timeoutMs) => this.#invoke(client, node, request, timeoutMs),
       localValues: async (keys) => {
         const answers = await Promise.all(keys.map((key) => node.read(queryOf(key), { consistency: "stale" })));
-        const values = answers.flatMap((answer) => E.isRight(answer) ? [valueIn(answer.right)] : []);
+        const values = answers.flatMap((answer) => E.isRight(answer) ? [valueFromAnswer(answer.right)] : []);
         return values.length === keys.length ? O.some(values) : O.none;
       },
     };
@@ -159,7 +159,7 @@ export class SimulatedCluster implements Cluster {
 
   async #invoke(client: number, node: KvNode, request: OperationRequest, timeoutMs: number): Promise<OperationOutcome> {
     const result = request.op === "get"
-      ? pipe(await this.requests.read(client, node, queryOf(request.key), timeoutMs), E.map(valueIn))
+      ? pipe(await this.requests.read(client, node, queryOf(request.key), timeoutMs), E.map(valueFromAnswer))
       : pipe(
         await this.requests.write(client, node, commandOf(request), timeoutMs),
         E.map((reply) => outputOf(request, reply)),

@@ -12,7 +12,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { ColumnFamily, KvAnswer, KvCommand, KvQuery, KvReply, Pair } from "../../../effects/kv/mod.ts";
 import type { Status } from "../../../effects/runtime/node/raft_node.ts";
 import { type Random, seededRandom } from "../../../effects/runtime/random/random.ts";
-import type { NoAnswer } from "../../../effects/testing/sim/clients/requests.ts";
+import type { FailedOutcome } from "../../../effects/testing/sim/clients/requests.ts";
 import type { KvNode, SimulatedCluster } from "../sim/simulated_cluster.ts";
 import type { StoreClient } from "./scripts.ts";
 import { HEARTBEAT_MS } from "./setup.ts";
@@ -106,7 +106,7 @@ export class Client implements StoreClient {
     );
   }
 
-  async #insist<A>(what: () => string, attempt: (node: KvNode) => Promise<Either<NoAnswer, A>>): Promise<A> {
+  async #insist<A>(what: () => string, attempt: (node: KvNode) => Promise<Either<FailedOutcome, A>>): Promise<A> {
     const { clock } = this.#cluster;
     const began = clock.now();
     let node = this.#leaderOrAny();

@@ -68,7 +68,7 @@ export class ProcessClient implements StoreClient {
 
   async #fetch(id: NodeId, path: string, init?: RequestInit): Promise<Answer | undefined> {
     try {
-      const response = await fetch(`http://${this.#cluster.place(id).http}${path}`, init);
+      const response = await fetch(`http://${this.#cluster.locationOf(id).http}${path}`, init);
       return { status: response.status, body: await response.text() };
     } catch {
       return undefined; // the node is down or stopping

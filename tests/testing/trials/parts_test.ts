@@ -14,10 +14,10 @@ import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
 import { clusterOptions, repeatLine, trialSettings } from "../../../effects/cli/testing/torture.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { describeReport } from "../../../effects/cli/testing/torture_report.ts";
-import { CLUSTER_FAULTS, noFaults } from "../../../effects/testing/trials/faults.ts";
+import { CLUSTER_FAULTS, emptyFaultCounts } from "../../../effects/testing/trials/faults.ts";
 import { missingWrites } from "../../../effects/testing/trials/durability.ts";
-import { isGood, noOperations, type TrialReport } from "../../../effects/testing/trials/report.ts";
-import { outcomeOf, wordsOf } from "../../../effects/testing/processes/resp_connection.ts";
+import { emptyOutcomeCounts, hasPassed, type TrialReport } from "../../../effects/testing/trials/report.ts";
+import { outcomeOf, toRedisCommand } from "../../../effects/testing/processes/resp_connection.ts";
 import { RequestGenerator } from "../../../effects/testing/trials/request_generator.ts";
 
 Deno.test("clients have shared keys, one private key each, and unique values", () => {
@@ -58,7 +58,7 @@ Deno.test("a cas expects the last value seen", () => {
 
 Deno.test("requests convert to Redis commands", () => {
   const request = (op: OperationName, value: string | null = null, expect: string | null = null): readonly string[] =>
-    wordsOf({ op, key: "k", value, expect });
+    toRedisCommand({ op, key: "k", value, expect });
   assertEquals(request("get"), ["GET", "k"]);
   assertEquals(request("put", "v"), ["SET", "k", "v"]);
   assertEquals(request("append", "v"), ["APPEND", "k", "v"]);
@@ -196,15 +196,15 @@ for (
 }
 
 Deno.test("a report is good only if the histories are linearizable and nothing else failed", () => {
-  assertEquals(isGood(REPORT), true);
+  assertEquals(hasPassed(REPORT), true);
   for (const bad of [{ failures: ["something"] }, { verdict: "GaveUp" }, { verdict: "NotLinearizable" }] as const) {
-    assertEquals(isGood({ ...REPORT, ...bad }), false, JSON.stringify(bad));
+    assertEquals(hasPassed({ ...REPORT, ...bad }), false, JSON.stringify(bad));
   }
 });
 
 Deno.test("the report table fits a terminal", () => {
-  const operations = { ...noOperations(), put: { ok: 12_345, failed: 6, unknown: 7 } };
-  const faults = { ...noFaults(), crashes: 3, oneWayCuts: 1 };
+  const operations = { ...emptyOutcomeCounts(), put: { ok: 12_345, failed: 6, unknown: 7 } };
+  const faults = { ...emptyFaultCounts(), crashes: 3, oneWayCuts: 1 };
   const lines = describeReport({ ...REPORT, operations, faults });
   assertEquals(lines.filter((line) => line.length > 100), []);
   assertEquals(lines.slice(0, 3), [
@@ -229,8 +229,8 @@ const REPORT: TrialReport = {
   clients: 4,
   rounds: 2,
   elapsedMs: 60_000,
-  faults: noFaults(),
-  operations: noOperations(),
+  faults: emptyFaultCounts(),
+  operations: emptyOutcomeCounts(),
   leaderAfterMs: 12,
   verdict: "Linearizable",
   keys: 10,

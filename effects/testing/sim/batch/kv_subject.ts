@@ -8,7 +8,7 @@ import { kvHistory } from "../clients/kv_history.ts";
 import { toPorcupine } from "../clients/porcupine.ts";
 import { type KvApp, kvApp } from "../kv_app.ts";
 import type { Plan } from "../plan/plan.ts";
-import { STRINGS } from "../redis/history.ts";
+import { STRING_KEYS } from "../redis/history.ts";
 import { type KvWorld, RedisWorkload } from "../redis/workload.ts";
 import { runPlan } from "../run_plan.ts";
 import { type Subject, subjectOf } from "./subject.ts";
@@ -24,7 +24,7 @@ export const redisSubject: Subject = {
     let clients: RedisWorkload | undefined;
     const workload = (world: KvWorld): RedisWorkload => clients = new RedisWorkload(world);
     const outcome = await runPlan(appOf(plan), plan, recording?.hooks(workload) ?? { workload });
-    const history = () => toPorcupine(clients?.history.operations.filter(({ key }) => STRINGS.includes(key)) ?? []);
+    const history = () => toPorcupine(clients?.history.operations.filter(({ key }) => STRING_KEYS.includes(key)) ?? []);
     return { outcome, history };
   },
 };

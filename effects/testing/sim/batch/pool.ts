@@ -7,10 +7,10 @@ import { existsSync } from "node:fs";
 import type { Job, SeedResult, WorkerReply } from "./job.ts";
 import { runSeed } from "./run_seed.ts";
 
-const WORKER = new URL("./seed_worker.ts", import.meta.url);
+const WORKER_URL = new URL("./seed_worker.ts", import.meta.url);
 
 /** A batch of seeds and the consumer of their results. */
-export interface Work {
+export interface SeedBatch {
   readonly workers: number;
   readonly job: Job;
   /** Each seed runs once; seeds start in this order. */
@@ -22,9 +22,9 @@ export interface Work {
 }
 
 /** Runs the seeds, and resolves when every started seed has been passed to `take`. */
-export async function runSeeds({ workers, job, seeds, take, shouldContinue }: Work): Promise<void> {
+export async function runSeeds({ workers, job, seeds, take, shouldContinue }: SeedBatch): Promise<void> {
   // Bundles and compiled executables may lack the worker's file. Seeds then run on this thread, one at a time.
-  const hasWorker = WORKER.protocol !== "file:" || existsSync(WORKER);
+  const hasWorker = WORKER_URL.protocol !== "file:" || existsSync(WORKER_URL);
   const done = new Map<number, SeedResult>();
   let [begun, taken] = [0, 0];
   let taking = Promise.resolve();
@@ -60,7 +60,7 @@ class SeedWorker {
   readonly #worker: Worker;
 
   constructor(job: Job) {
-    this.#worker = new Worker(WORKER, { type: "module" });
+    this.#worker = new Worker(WORKER_URL, { type: "module" });
     this.#worker.postMessage(job);
   }
 

@@ -15,7 +15,7 @@ import { fileRecorder } from "../../../replay/recording/file_recorder.ts";
 import type { RunHooks, WorkloadMaker } from "../workload.ts";
 
 /** The maximum number of steps buffered between writes. */
-const WRITE_EVERY = 1_000;
+const MAX_BUFFERED_STEPS = 1_000;
 
 /** The recordings of all nodes of one run. */
 export class RunRecording {
@@ -44,7 +44,10 @@ export class RunRecording {
   /** Creates a recorder for one start of node `id`, continuing that node's recording. */
   recorder(id: NodeId): Recorder {
     this.#recorders.get(id)?.write();
-    const recorder = new SimulationRecorder({ disk: unlocked(this.#disk), folder: folderOf(id) }, () => this.#now());
+    const recorder = new SimulationRecorder(
+      { disk: withoutLocking(this.#disk), folder: nodeDirName(id) },
+      () => this.#now(),
+    );
     this.#recorders.set(id, recorder);
     return recorder;
   }
@@ -53,11 +56,15 @@ export class RunRecording {
    * Flushes the recordings and copies them to one subdirectory of `folder` per node, replacing those of an earlier run.
    */
   async copyTo(folder: string): Promise<void> {
-    for (let id = 1; await isRemoved(`${folder}/${folderOf(id)}`) || id < Math.max(...this.#recorders.keys()); id++);
+    for (
+      let id = 1;
+      await removeIfExists(`${folder}/${nodeDirName(id)}`) || id < Math.max(...this.#recorders.keys());
+      id++
+    );
     for (const [id, recorder] of this.#recorders) {
       recorder.write();
-      await mkdir(`${folder}/${folderOf(id)}`, { recursive: true });
-      for (const { name, chunks } of diskFiles(this.#disk, folderOf(id))) {
+      await mkdir(`${folder}/${nodeDirName(id)}`, { recursive: true });
+      for (const { name, chunks } of diskFiles(this.#disk, nodeDirName(id))) {
         await writeFile(`${folder}/${name}`, chunks());
       }
     }
@@ -65,7 +72,7 @@ export class RunRecording {
 }
 
 /** Removes a directory and returns whether it existed. */
-async function isRemoved(folder: string): Promise<boolean> {
+async function removeIfExists(folder: string): Promise<boolean> {
   try {
     await rm(folder, { recursive: true });
     return true;
@@ -75,12 +82,12 @@ async function isRemoved(folder: string): Promise<boolean> {
   }
 }
 
-function folderOf(id: NodeId): string {
+function nodeDirName(id: NodeId): string {
   return `node-${id}`;
 }
 
 /** Disables locking, because a crashed node cannot release its directory lock. */
-function unlocked(disk: Disk): Disk {
+function withoutLocking(disk: Disk): Disk {
   return {
     makeFolder: (folder) => disk.makeFolder(folder),
     list: (folder) => disk.list(folder),
@@ -114,7 +121,7 @@ class SimulationRecorder implements Recorder {
   folded(...step: Parameters<Recorder["folded"]>): void {
     // A batch is stamped with the time of its first step, so flush when the time changes.
     const at = Math.floor(this.#clock.now());
-    if (at !== this.#at || ++this.#steps % WRITE_EVERY === 0) this.write();
+    if (at !== this.#at || ++this.#steps % MAX_BUFFERED_STEPS === 0) this.write();
     this.#at = at;
     this.#inner.folded(...step);
   }

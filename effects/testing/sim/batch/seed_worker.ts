@@ -16,18 +16,18 @@ function isWorkerPort(scope: object): scope is WorkerPort {
   return "postMessage" in scope && "onmessage" in scope;
 }
 
-serveAt(globalThis);
+handleMessages(globalThis);
 
-function serveAt(port: object): void {
+function handleMessages(port: object): void {
   if (!isWorkerPort(port)) return;
   let job: Job | null = null;
   port.onmessage = async ({ data }) => {
     if (typeof data !== "number") job = data;
-    else if (job !== null) port.postMessage(await attempt(job, data));
+    else if (job !== null) port.postMessage(await tryRunSeed(job, data));
   };
 }
 
-async function attempt(job: Job, seed: number): Promise<WorkerReply> {
+async function tryRunSeed(job: Job, seed: number): Promise<WorkerReply> {
   try {
     return { type: "Ran", result: await runSeed(job, seed) };
   } catch (error) {

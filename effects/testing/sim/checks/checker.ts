@@ -10,7 +10,7 @@ import { OperationLog, strictlyIncreasingTime } from "../../history/operation_lo
 import { Requests } from "../clients/requests.ts";
 import type { SimWorld } from "../workload.ts";
 import type { ReportViolation } from "./guarantees.ts";
-import { Order } from "./order.ts";
+import { RealTimeOrderCheck } from "./order.ts";
 import { checkRecovery } from "./recovery.ts";
 import { Replicas } from "./replicas.ts";
 import { checkAllReplies, checkReplies } from "./replies.ts";
@@ -24,14 +24,14 @@ export class Checker<Command, Reply, Query, Answer> {
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
   readonly #report: ReportViolation;
   readonly #replicas: Replicas<Command, Reply, Query, Answer>;
-  readonly #order: Order<Command, Reply, Query, Answer>;
+  readonly #order: RealTimeOrderCheck<Command, Reply, Query, Answer>;
 
   constructor(world: SimWorld<Command, Reply, Query, Answer>) {
     this.#world = world;
     this.#report = (check, sentence) => world.fail(check, sentence);
     this.#replicas = new Replicas(this.#report);
     const { sequence } = this.#replicas;
-    this.#order = new Order(sequence, this.#report);
+    this.#order = new RealTimeOrderCheck(sequence, this.#report);
     this.log = new OperationLog(strictlyIncreasingTime(world.clock), {
       called: (operation) => this.#order.called(operation),
       answered: (operation, first) => {

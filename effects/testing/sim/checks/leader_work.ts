@@ -5,7 +5,7 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import type { RaftNode } from "../../../runtime/node/raft_node.ts";
-import { LEASE_DRIFT } from "../plan/make_plan.ts";
+import { MAX_LEASE_DRIFT } from "../plan/make_plan.ts";
 import type { SimHost, SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";
 
@@ -54,7 +54,7 @@ export class LeaderWork<C, R, Q, A> {
       this.#fail(`node ${id} starts work before applying an entry of its term ${node.term}`);
     }
     // Leases assume a bounded clock drift.
-    if (this.#world.plan.faults.clockDrift > LEASE_DRIFT) return;
+    if (this.#world.plan.faults.clockDrift > MAX_LEASE_DRIFT) return;
     if (fence < this.#fence) this.#fail(`node ${id} gets fence ${fence} after fence ${this.#fence} was issued`);
     this.#fence = fence;
     // A paused or slow process cannot abort on time; only the fence protects against it.

@@ -7,7 +7,7 @@ import { trueDate } from "../host/host_clock.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";
 import type { ReportViolation } from "./guarantees.ts";
-import type { Pending } from "./replicas.ts";
+import type { PendingRead } from "./replicas.ts";
 
 /** The allowed error of log time: well above the usual offsets of wall clocks, and well below that of a wrong clock. */
 const TOLERANCE_MS = 10_000;
@@ -36,7 +36,7 @@ export async function checkExpiry<C, R, Q, A>(world: SimWorld<C, R, Q, A>): Prom
 
 /** A linearizable read must not see a state whose deadline had passed when the read was called. */
 export function checkNotExpired<Q, A>(
-  { due, node, seen }: Pending<Q, A>,
+  { due, node, seen }: PendingRead<Q, A>,
   calledAt: number,
   report: ReportViolation,
 ): void {

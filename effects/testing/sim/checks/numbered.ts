@@ -5,16 +5,16 @@
  * @module
  */
 
-class Numbered<Command> {
+class TaggedCommand<Command> {
   constructor(readonly command: Command, readonly operation: number) {}
 }
 
 /** Wraps a command. The cast is safe because nodes never look inside a command. */
-export function numbered<Command>(command: Command, operation: number): Command {
-  return new Numbered(command, operation) as Command;
+export function tagCommand<Command>(command: Command, operation: number): Command {
+  return new TaggedCommand(command, operation) as Command;
 }
 
-/** Undoes {@linkcode numbered}. A plain command has operation number 0. */
-export function numberedOf<Command>(command: Command): { readonly command: Command; readonly operation: number } {
-  return command instanceof Numbered ? command : { command, operation: 0 };
+/** Undoes {@linkcode tagCommand}. A plain command has operation number 0. */
+export function untagCommand<Command>(command: Command): { readonly command: Command; readonly operation: number } {
+  return command instanceof TaggedCommand ? command : { command, operation: 0 };
 }

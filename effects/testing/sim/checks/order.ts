@@ -9,16 +9,16 @@ import type { Sequence } from "./sequence.ts";
 import { show } from "./values.ts";
 
 /** A lower bound on the number of applied commands, and the response that proves it. */
-interface Floor {
+interface LowerBound {
   readonly count: number;
   readonly because: string;
 }
 
-export class Order<C, R, Q, A> {
+export class RealTimeOrderCheck<C, R, Q, A> {
   readonly #sequence: Sequence<C>;
   readonly #report: ReportViolation;
-  readonly #floors = new Map<number, Floor>();
-  #floor: Floor = { count: 0, because: "" };
+  readonly #floors = new Map<number, LowerBound>();
+  #floor: LowerBound = { count: 0, because: "" };
 
   constructor(sequence: Sequence<C>, report: ReportViolation) {
     this.#sequence = sequence;
@@ -33,7 +33,7 @@ export class Order<C, R, Q, A> {
   /** Checks a completed operation and raises the lower bound. */
   answered(operation: ClientOperation<C, R, Q, A>): void {
     this.#check(operation);
-    this.#floor = higher(this.#floor, operation, this.#sequence);
+    this.#floor = raiseBound(this.#floor, operation, this.#sequence);
   }
 
   /** Checks operations with an unknown outcome and the order within sessions. Call at the end of a run. */
@@ -50,11 +50,11 @@ export class Order<C, R, Q, A> {
 
 function checkOrder<C, R, Q, A>(
   operation: ClientOperation<C, R, Q, A>,
-  { count, because }: Floor,
+  { count, because }: LowerBound,
   sequence: Sequence<C>,
   report: ReportViolation,
 ): void {
-  const name = nameOf(operation);
+  const name = describeOperation(operation);
   if (operation.type === "Read") {
     if (operation.seen === null || operation.seen.to >= count) return;
     const sentence = `${name} saw only ${operation.seen.to} commands, although ${because} before it was called`;
@@ -65,8 +65,12 @@ function checkOrder<C, R, Q, A>(
   report("Real-Time Order", `${name} is command ${position}, although ${because} before it was called`);
 }
 
-function higher<C, R, Q, A>(floor: Floor, operation: ClientOperation<C, R, Q, A>, sequence: Sequence<C>): Floor {
-  const name = nameOf(operation);
+function raiseBound<C, R, Q, A>(
+  floor: LowerBound,
+  operation: ClientOperation<C, R, Q, A>,
+  sequence: Sequence<C>,
+): LowerBound {
+  const name = describeOperation(operation);
   if (operation.type === "Write") {
     const count = sequence.positionOf(operation.number);
     return count > floor.count ? { count, because: `${name} was answered as command ${count}` } : floor;
@@ -85,7 +89,7 @@ function checkSessionOrder<C, R, Q, A>(
     if (operation.type === "Read" || operation.session === null) continue;
     const position = sequence.positionOf(operation.number);
     if (position === 0) continue;
-    const [before, name] = [last.get(operation.session.name), nameOf(operation)];
+    const [before, name] = [last.get(operation.session.name), describeOperation(operation)];
     if (before !== undefined && before.position > position) {
       report(
         "Session Order",
@@ -97,7 +101,7 @@ function checkSessionOrder<C, R, Q, A>(
 }
 
 /** Describes an operation in failure messages. */
-export function nameOf<C, R, Q, A>(operation: ClientOperation<C, R, Q, A>): string {
+export function describeOperation<C, R, Q, A>(operation: ClientOperation<C, R, Q, A>): string {
   const { client, number } = operation;
   return operation.type === "Write"
     ? `operation ${number} (client ${client}: ${show(operation.command)})`

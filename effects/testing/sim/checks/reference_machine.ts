@@ -6,11 +6,11 @@
 import { groupBy } from "../../../runtime/group_by.ts";
 import type { StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
-import { nameOf } from "./order.ts";
+import { describeOperation } from "./order.ts";
 import type { ClientOperation, ObservedAnswer, Read } from "../../history/client_operation.ts";
-import { isSame, show } from "./values.ts";
+import { deepEqual, show } from "./values.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
-import type { Applied, TimePassed } from "./sequence.ts";
+import type { AppliedCommand, TimeAdvance } from "./sequence.ts";
 
 /**
  * Replays `commands` and the time advances in `passed` on an empty reference machine, comparing its replies and answers
@@ -18,22 +18,22 @@ import type { Applied, TimePassed } from "./sequence.ts";
  */
 export async function checkAgainstReference<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
-  commands: readonly Applied<C>[],
+  commands: readonly AppliedCommand<C>[],
   operations: readonly ClientOperation<C, R, Q, A>[],
   report: ReportViolation,
-  passed: readonly TimePassed[] = [],
+  passed: readonly TimeAdvance[] = [],
 ): Promise<void> {
-  const reads = groupBy(answered(operations), ({ seen }) => seen.from);
+  const reads = groupBy(completedReads(operations), ({ seen }) => seen.from);
   const times = groupBy(passed, ({ count }) => count);
-  let waiting: readonly Answered<Q, A>[] = [];
+  let waiting: readonly CompletedRead<Q, A>[] = [];
   for (let count = 0; count <= commands.length; count++) {
-    if (count > 0) await applyOne(machine, commands[count - 1], count, report);
+    if (count > 0) await applyAndCompare(machine, commands[count - 1], count, report);
     waiting = [...waiting, ...reads.get(count) ?? []];
     for (const { time } of times.get(count) ?? []) {
       waiting = await mismatchedReads(machine, waiting);
       await machine.apply({ commands: [], index: count, time, records: () => [] });
     }
-    waiting = await compare(machine, waiting, count, report);
+    waiting = await compareReads(machine, waiting, count, report);
   }
 }
 
@@ -47,17 +47,19 @@ export async function applySingle<C, R, Q, A>(
   return machine.codec.reply.encode(reply);
 }
 
-type Answered<Q, A> = Read<Q, A> & { readonly seen: ObservedAnswer<A> };
+type CompletedRead<Q, A> = Read<Q, A> & { readonly seen: ObservedAnswer<A> };
 
-function answered<C, R, Q, A>(operations: readonly ClientOperation<C, R, Q, A>[]): readonly Answered<Q, A>[] {
+function completedReads<C, R, Q, A>(
+  operations: readonly ClientOperation<C, R, Q, A>[],
+): readonly CompletedRead<Q, A>[] {
   return operations.flatMap((operation) =>
     operation.type === "Read" && operation.seen !== null ? [{ ...operation, seen: operation.seen }] : []
   );
 }
 
-async function applyOne<C, R, Q, A>(
+async function applyAndCompare<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
-  { command, reply, by, time }: Applied<C>,
+  { command, reply, by, time }: AppliedCommand<C>,
   count: number,
   report: ReportViolation,
 ): Promise<void> {
@@ -70,18 +72,18 @@ async function applyOne<C, R, Q, A>(
 }
 
 /** Compares reads with the present state; returns those that may have seen a later one. */
-async function compare<C, R, Q, A>(
+async function compareReads<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
-  reads: readonly Answered<Q, A>[],
+  reads: readonly CompletedRead<Q, A>[],
   count: number,
   report: ReportViolation,
-): Promise<readonly Answered<Q, A>[]> {
+): Promise<readonly CompletedRead<Q, A>[]> {
   const others = await mismatchedReads(machine, reads);
   for (const read of others.filter(({ seen }) => seen.to <= count)) {
-    const sentence = `${nameOf(read)} returned ${show(read.seen.answer)} after ${count} commands`;
+    const sentence = `${describeOperation(read)} returned ${show(read.seen.answer)} after ${count} commands`;
     report(
       "Same as One Machine",
-      `${sentence}, but the reference machine answers ${show(await askAgain(machine, read))}`,
+      `${sentence}, but the reference machine answers ${show(await repeatQuery(machine, read))}`,
     );
   }
   return others.filter(({ seen }) => seen.to > count);
@@ -90,16 +92,16 @@ async function compare<C, R, Q, A>(
 /** The reads that `machine` answers differently. */
 async function mismatchedReads<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
-  reads: readonly Answered<Q, A>[],
-): Promise<readonly Answered<Q, A>[]> {
-  const others: Answered<Q, A>[] = [];
-  for (const read of reads) if (!isSame(await askAgain(machine, read), read.seen.answer)) others.push(read);
+  reads: readonly CompletedRead<Q, A>[],
+): Promise<readonly CompletedRead<Q, A>[]> {
+  const others: CompletedRead<Q, A>[] = [];
+  for (const read of reads) if (!deepEqual(await repeatQuery(machine, read), read.seen.answer)) others.push(read);
   return others;
 }
 
-function askAgain<C, R, Q, A>(
+function repeatQuery<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
-  { query, seen }: Answered<Q, A>,
+  { query, seen }: CompletedRead<Q, A>,
 ): A | Promise<A> {
   return machine.query(query, seen.at);
 }

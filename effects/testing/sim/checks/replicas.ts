@@ -11,12 +11,12 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
-import { numbered, numberedOf } from "./numbered.ts";
-import { copyOf } from "./values.ts";
+import { tagCommand, untagCommand } from "./numbered.ts";
+import { tryClone } from "./values.ts";
 import { Sequence } from "./sequence.ts";
 
 /** A read in flight, with the state machine's answer once there is one. */
-export interface Pending<Query, Answer> {
+export interface PendingRead<Query, Answer> {
   /** The node that was asked. */
   readonly node: NodeId;
   /** Identifies the read, so a node must not have two reads in flight with the same query. */
@@ -27,14 +27,14 @@ export interface Pending<Query, Answer> {
 }
 
 /** A proposed command that the node has not encoded yet. */
-interface Proposed<Command> {
+interface PendingProposal<Command> {
   readonly node: NodeId;
   readonly command: Command;
   readonly operation: number;
 }
 
 /** An instrumented state machine. */
-export interface Watched<Command, Reply, Query, Answer> {
+export interface InstrumentedMachine<Command, Reply, Query, Answer> {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;
   /** The number of commands fully applied. */
   done: number;
@@ -48,9 +48,9 @@ export interface Watched<Command, Reply, Query, Answer> {
 export class Replicas<Command, Reply, Query, Answer> {
   readonly sequence: Sequence<Command>;
   readonly #report: ReportViolation;
-  readonly #newest = new Map<NodeId, Watched<Command, Reply, Query, Answer>>();
-  readonly #pending = new Set<Pending<Query, Answer>>();
-  readonly #proposed = new Set<Proposed<Command>>();
+  readonly #newest = new Map<NodeId, InstrumentedMachine<Command, Reply, Query, Answer>>();
+  readonly #pending = new Set<PendingRead<Query, Answer>>();
+  readonly #proposed = new Set<PendingProposal<Command>>();
   #paused: Promise<void> | null = null;
 
   constructor(report: ReportViolation) {
@@ -66,7 +66,7 @@ export class Replicas<Command, Reply, Query, Answer> {
   }
 
   /** The most recent state machine of node `id`. */
-  newest(id: NodeId): Watched<Command, Reply, Query, Answer> | undefined {
+  newest(id: NodeId): InstrumentedMachine<Command, Reply, Query, Answer> | undefined {
     return this.#newest.get(id);
   }
 
@@ -102,13 +102,13 @@ export class Replicas<Command, Reply, Query, Answer> {
   }
 
   /** Registers a read until `finish` is called. */
-  expect(node: NodeId, query: Query): Pending<Query, Answer> {
+  expect(node: NodeId, query: Query): PendingRead<Query, Answer> {
     const pending = { node, query, seen: null };
     this.#pending.add(pending);
     return pending;
   }
 
-  finish(pending: Pending<Query, Answer>): void {
+  finish(pending: PendingRead<Query, Answer>): void {
     this.#pending.delete(pending);
   }
 
@@ -119,13 +119,13 @@ export class Replicas<Command, Reply, Query, Answer> {
   ): StateMachine<Command, Reply, Query, Answer> {
     const index = machine.durability?.index ?? 0;
     const count = this.sequence.countAt(index);
-    const watched: Watched<Command, Reply, Query, Answer> = { machine, done: count, begun: count, index };
+    const watched: InstrumentedMachine<Command, Reply, Query, Answer> = { machine, done: count, begun: count, index };
     this.#newest.set(id, watched);
     return {
       codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
       apply: (batch) => this.#paused?.then(() => this.#apply(id, watched, batch)) ?? this.#apply(id, watched, batch),
       query: (query, at) => this.#query(id, watched, { query, at }),
-      snapshot: () => withCount(watched.done, machine.snapshot()),
+      snapshot: () => prefixCommandCount(watched.done, machine.snapshot()),
       restore: (chunks, at) => this.#restore(id, watched, chunks, at),
       get durability() {
         return machine.durability;
@@ -137,11 +137,11 @@ export class Replicas<Command, Reply, Query, Answer> {
 
   #numbered(id: NodeId, codec: Codec<Command>): Codec<Command> {
     return {
-      encode: (command) => withNumber(this.#operationOf(id, command), codec.encode(command)),
+      encode: (command) => prefixNumber(this.#operationOf(id, command), codec.encode(command)),
       decode: (bytes) => {
         if (bytes.length < NUMBER_BYTES) return E.left("The command lacks its operation number.");
         const decoded = codec.decode(bytes.subarray(NUMBER_BYTES));
-        return E.isLeft(decoded) ? decoded : E.right(numbered(decoded.right, numberIn(bytes)));
+        return E.isLeft(decoded) ? decoded : E.right(tagCommand(decoded.right, readNumberPrefix(bytes)));
       },
       readsWhatItWrites: true,
     };
@@ -158,12 +158,12 @@ export class Replicas<Command, Reply, Query, Answer> {
 
   #apply(
     id: NodeId,
-    watched: Watched<Command, Reply, Query, Answer>,
+    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
     given: Batch<Command, Reply>,
   ): readonly Reply[] | Promise<readonly Reply[]> {
     const { machine } = watched;
-    const operations = given.commands.map((command) => numberedOf(command).operation);
-    const commands = given.commands.map((command) => numberedOf(command).command);
+    const operations = given.commands.map((command) => untagCommand(command).operation);
+    const commands = given.commands.map((command) => untagCommand(command).command);
     const batch: Batch<Command, Reply> = {
       commands,
       index: given.index,
@@ -189,14 +189,16 @@ export class Replicas<Command, Reply, Query, Answer> {
 
   #query(
     id: NodeId,
-    watched: Watched<Command, Reply, Query, Answer>,
+    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
     { query, at }: { readonly query: Query; readonly at?: QueriedAt },
   ): Answer | Promise<Answer> {
     const pending = [...this.#pending].find((one) => one.node === id && Object.is(one.query, query));
     const from = watched.done;
     if (pending !== undefined) pending.due = watched.machine.due?.();
     const answered = (answer: Answer): Answer => {
-      if (pending !== undefined) pending.seen = { answer: copyOf(answer), from, to: watched.begun, ...(at && { at }) };
+      if (pending !== undefined) {
+        pending.seen = { answer: tryClone(answer), from, to: watched.begun, ...(at && { at }) };
+      }
       return answer;
     };
     const answer = watched.machine.query(query, at);
@@ -205,13 +207,13 @@ export class Replicas<Command, Reply, Query, Answer> {
 
   async #restore(
     id: NodeId,
-    watched: Watched<Command, Reply, Query, Answer>,
+    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
     chunks: AsyncIterable<Bytes>,
     at: Parameters<StateMachine<Command, Reply, Query, Answer>["restore"]>[1],
   ): Promise<void> {
     const iterator = chunks[Symbol.asyncIterator]();
     const first = await iterator.next();
-    const count = first.done === true ? -1 : numberIn(first.value);
+    const count = first.done === true ? -1 : readNumberPrefix(first.value);
     const known = this.sequence.countAt(at.index);
     if (count !== known) {
       const sentence = `node ${id} restores a snapshot at index ${at.index} that contains ${count} commands`;
@@ -228,14 +230,14 @@ export class Replicas<Command, Reply, Query, Answer> {
 
 const NUMBER_BYTES = 4;
 
-function withNumber(number: number, bytes: Bytes): Bytes {
+function prefixNumber(number: number, bytes: Bytes): Bytes {
   const prefixed = new Uint8Array(NUMBER_BYTES + bytes.length);
   new DataView(prefixed.buffer).setUint32(0, number);
   prefixed.set(bytes, NUMBER_BYTES);
   return prefixed;
 }
 
-function numberIn(bytes: Bytes): number {
+function readNumberPrefix(bytes: Bytes): number {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
 }
 
@@ -243,11 +245,11 @@ function numberIn(bytes: Bytes): number {
  * Prefixes a snapshot with its command count. Requests the first chunk at once, which makes the machine capture its
  * state.
  */
-async function* withCount(count: number, chunks: AsyncIterable<Bytes>): AsyncGenerator<Bytes, void> {
+async function* prefixCommandCount(count: number, chunks: AsyncIterable<Bytes>): AsyncGenerator<Bytes, void> {
   const iterator = chunks[Symbol.asyncIterator]();
   const first = iterator.next();
   try {
-    yield withNumber(count, new Uint8Array());
+    yield prefixNumber(count, new Uint8Array());
     for (let result = await first; result.done !== true; result = await iterator.next()) yield result.value;
   } finally {
     await iterator.return?.();

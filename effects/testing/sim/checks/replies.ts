@@ -4,7 +4,7 @@
  * @module
  */
 import type { ReportViolation } from "./guarantees.ts";
-import { nameOf } from "./order.ts";
+import { describeOperation } from "./order.ts";
 import type { ClientOperation, Write } from "../../history/client_operation.ts";
 import type { Sequence } from "./sequence.ts";
 import { show } from "./values.ts";
@@ -23,14 +23,17 @@ export function checkAllReplies<C, R, Q, A>(
 export function checkReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>, report: ReportViolation): void {
   const position = sequence.positionOf(operation.number);
   if (operation.ok === false && position > 0) {
-    report("Rejected Is Not Applied", `${nameOf(operation)} was rejected but applied as command ${position}`);
+    report(
+      "Rejected Is Not Applied",
+      `${describeOperation(operation)} was rejected but applied as command ${position}`,
+    );
   }
   for (const { node, reply, bytes } of operation.replies) {
     if (position === 0) {
-      report("Lasting Writes", `node ${node} acknowledged ${nameOf(operation)}, but no node has applied it`);
+      report("Lasting Writes", `node ${node} acknowledged ${describeOperation(operation)}, but no node has applied it`);
     } else if (!equalBytes(bytes, sequence.commands[position - 1].reply)) {
       const sentence = `node ${node} replied ${show(reply)} to ${
-        nameOf(operation)
+        describeOperation(operation)
       }, but the state machine gave a different reply`;
       report("Right Replies", sentence);
     }

@@ -9,7 +9,7 @@ import { show } from "./values.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** A command that was applied. */
-export interface Applied<Command> {
+export interface AppliedCommand<Command> {
   /** The operation number, or 0 if no tracked client proposed the command. */
   readonly operation: number;
   readonly command: Command;
@@ -22,7 +22,7 @@ export interface Applied<Command> {
 }
 
 /** An advance of log time without a command, which may expire keys. */
-export interface TimePassed {
+export interface TimeAdvance {
   /** The number of commands applied before the advance. */
   readonly count: number;
   readonly time: number;
@@ -31,8 +31,8 @@ export interface TimePassed {
 /** The sequence, which grows when one of the replicas is the first to apply a command. */
 export class Sequence<Command> {
   readonly #report: ReportViolation;
-  readonly #applied: Applied<Command>[] = [];
-  readonly #passed: TimePassed[] = [];
+  readonly #applied: AppliedCommand<Command>[] = [];
+  readonly #passed: TimeAdvance[] = [];
   readonly #positions = new Map<number, number>();
   /** Parallel arrays that map sorted log indexes to the number of commands up to each index. */
   readonly #indexes: number[] = [0];
@@ -43,12 +43,12 @@ export class Sequence<Command> {
   }
 
   /** The commands, in order. */
-  get commands(): readonly Applied<Command>[] {
+  get commands(): readonly AppliedCommand<Command>[] {
     return this.#applied;
   }
 
   /** The advances of log time without a command, in order. */
-  get passed(): readonly TimePassed[] {
+  get passed(): readonly TimeAdvance[] {
     return this.#passed;
   }
 
@@ -58,7 +58,7 @@ export class Sequence<Command> {
   }
 
   /** Records that a replica applied a command after `count` others. */
-  apply(count: number, applied: Applied<Command>): void {
+  apply(count: number, applied: AppliedCommand<Command>): void {
     if (count < this.#applied.length) return this.#compare(count, applied);
     if (count > this.#applied.length) {
       const sentence = `node ${applied.by} applies command ${count + 1}, but no node has applied the previous command`;
@@ -106,20 +106,22 @@ export class Sequence<Command> {
     return this.#counts[this.#search(index)];
   }
 
-  #compare(count: number, applied: Applied<Command>): void {
+  #compare(count: number, applied: AppliedCommand<Command>): void {
     const { operation, reply, by, time } = applied;
     const first = this.#applied[count];
     const which = `command ${count + 1}`;
     if (first.operation !== operation || (operation === 0 && show(first.command) !== show(applied.command))) {
       const before = this.positionOf(operation);
       if (before > 0 && before <= count) return this.#twice(applied, before, count);
-      const sentence = `${which} is ${nameOf(applied)} on node ${by}, but ${nameOf(first)} on node ${first.by}`;
+      const sentence = `${which} is ${describeCommand(applied)} on node ${by}, but ${
+        describeCommand(first)
+      } on node ${first.by}`;
       this.#report("Equal Replicas", sentence);
     } else if (!equalBytes(first.reply, reply)) {
       const [ours, theirs] = [reply, first.reply].map((bytes) => show(bytes));
       this.#report(
         "Equal Replicas",
-        `node ${by} replies ${ours} to ${which}, ${nameOf(applied)}, but node ${first.by} replied ${theirs}`,
+        `node ${by} replies ${ours} to ${which}, ${describeCommand(applied)}, but node ${first.by} replied ${theirs}`,
       );
     } else if (time !== first.time) {
       const sentence = `${which} has log time ${time} on node ${by}, but ${first.time} on node ${first.by}`;
@@ -127,8 +129,10 @@ export class Sequence<Command> {
     }
   }
 
-  #twice(applied: Applied<Command>, before: number, count: number): void {
-    const sentence = `node ${applied.by} applies ${nameOf(applied)} twice, as commands ${before} and ${count + 1}`;
+  #twice(applied: AppliedCommand<Command>, before: number, count: number): void {
+    const sentence = `node ${applied.by} applies ${describeCommand(applied)} twice, as commands ${before} and ${
+      count + 1
+    }`;
     this.#report("Exactly Once", sentence);
   }
 
@@ -144,6 +148,6 @@ export class Sequence<Command> {
   }
 }
 
-function nameOf<Command>({ command, operation }: Applied<Command>): string {
+function describeCommand<Command>({ command, operation }: AppliedCommand<Command>): string {
   return operation === 0 ? show(command) : `${show(command)} (operation ${operation})`;
 }

@@ -9,11 +9,11 @@ import type { SimWorld } from "../workload.ts";
 import { applySingle } from "./reference_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { Replicas } from "./replicas.ts";
-import { isSame, show } from "./values.ts";
+import { deepEqual, show } from "./values.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** The number of random commands and queries used to compare two states. */
-const PROBES = 5;
+const PROBE_COUNT = 5;
 
 /** Compares each replica with the reference machine, which has applied all commands. Mutates the reference machine. */
 export async function checkFinalStates<C, R, Q, A>(
@@ -27,7 +27,7 @@ export async function checkFinalStates<C, R, Q, A>(
   const { commands, passed } = replicas.sequence;
   const count = commands.length;
   const time = Math.max(commands.at(-1)?.time ?? 0, passed.at(-1)?.time ?? 0);
-  const copies: Copy<C, R, Q, A>[] = [];
+  const copies: NamedMachine<C, R, Q, A>[] = [];
   for (const { id, raft, gone } of world.hosts) {
     const watched = replicas.newest(id);
     if (raft === null || gone || watched === undefined) continue;
@@ -42,9 +42,9 @@ export async function checkFinalStates<C, R, Q, A>(
       machine: restored,
     });
   }
-  for (let probe = 0; probe < PROBES; probe++) await compareAnswers(app.query?.bind(app), reference, copies);
+  for (let probe = 0; probe < PROBE_COUNT; probe++) await compareAnswers(app.query?.bind(app), reference, copies);
   const restored = copies.filter((_, i) => i % 2 === 1); // the live state machines must not be mutated
-  for (let probe = 1; probe <= PROBES; probe++) {
+  for (let probe = 1; probe <= PROBE_COUNT; probe++) {
     await compareReplies(app.command(random), 2 * count + probe);
     await compareAnswers(app.query?.bind(app), reference, restored);
   }
@@ -52,14 +52,14 @@ export async function checkFinalStates<C, R, Q, A>(
   async function compareAnswers(
     ask: ((from: typeof random) => Q) | undefined,
     machine: typeof reference,
-    others: readonly Copy<C, R, Q, A>[],
+    others: readonly NamedMachine<C, R, Q, A>[],
   ): Promise<void> {
     if (ask === undefined) return;
     const query = ask(random);
     const answer = await machine.query(query, { time });
     for (const other of others) {
       const theirs = await other.machine.query(query, { time });
-      if (isSame(answer, theirs)) continue;
+      if (deepEqual(answer, theirs)) continue;
       report(
         "Equal Replicas",
         `at the end of the run, ${other.name} answers ${show(theirs)} to ${show(query)}, expected ${show(answer)}`,
@@ -80,7 +80,7 @@ export async function checkFinalStates<C, R, Q, A>(
   }
 }
 
-interface Copy<C, R, Q, A> {
+interface NamedMachine<C, R, Q, A> {
   readonly name: string;
   readonly machine: StateMachine<C, R, Q, A>;
 }

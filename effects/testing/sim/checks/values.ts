@@ -6,20 +6,20 @@
 import { equalBytes } from "../../../runtime/bytes.ts";
 
 /** Deep equality for primitives, bytes, arrays, maps, sets, dates and objects. */
-export function isSame(a: unknown, b: unknown): boolean {
+export function deepEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (kindOf(a) !== kindOf(b)) return false;
+  if (typeTag(a) !== typeTag(b)) return false;
   if (ArrayBuffer.isView(a) && ArrayBuffer.isView(b)) return equalBytes(bytesOf(a), bytesOf(b));
   if (a instanceof ArrayBuffer && b instanceof ArrayBuffer) return equalBytes(new Uint8Array(a), new Uint8Array(b));
-  if (a instanceof Map && b instanceof Map) return isSame([...a], [...b]);
-  if (a instanceof Set && b instanceof Set) return isSame([...a], [...b]);
+  if (a instanceof Map && b instanceof Map) return deepEqual([...a], [...b]);
+  if (a instanceof Set && b instanceof Set) return deepEqual([...a], [...b]);
   if (a instanceof Date && b instanceof Date) return a.getTime() === b.getTime();
   return hasSameFields(a, b);
 }
 
 /** Clones `value` if possible, because a state machine may later mutate an answer. */
-export function copyOf<A>(value: A): A {
+export function tryClone<A>(value: A): A {
   if (typeof value !== "object" || value === null) return value;
   try {
     return structuredClone(value);
@@ -30,14 +30,14 @@ export function copyOf<A>(value: A): A {
 
 /** Formats a value for a message, truncating long values and showing bytes as text. */
 export function show(value: unknown): string {
-  const text = JSON.stringify(value, readable) ?? String(value);
+  const text = JSON.stringify(value, jsonReplacer) ?? String(value);
   return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
 }
 
 const MAX_SHOWN_CHARS = 120;
 const decoder = new TextDecoder();
 
-function readable(_key: string, value: unknown): unknown {
+function jsonReplacer(_key: string, value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
   if (value instanceof Uint8Array) return decoder.decode(value);
   if (value instanceof Map || value instanceof Set) return [...value];
@@ -46,11 +46,12 @@ function readable(_key: string, value: unknown): unknown {
 
 function hasSameFields(a: object, b: object): boolean {
   const [ours, theirs] = [Object.entries(a), new Map<string, unknown>(Object.entries(b))];
-  return ours.length === theirs.size && ours.every(([key, value]) => theirs.has(key) && isSame(value, theirs.get(key)));
+  return ours.length === theirs.size &&
+    ours.every(([key, value]) => theirs.has(key) && deepEqual(value, theirs.get(key)));
 }
 
 /** "[object Map]" and the like. */
-function kindOf(value: object): string {
+function typeTag(value: object): string {
   return Object.prototype.toString.call(value);
 }
 

@@ -6,11 +6,11 @@
 import type { WatchEvent } from "../../../runtime/node/watch/watch_event.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";
-import { numberedOf } from "./numbered.ts";
+import { untagCommand } from "./numbered.ts";
 import type { Sequence } from "./sequence.ts";
 
 /** The longest stay on one node during the fault phase, in election timeouts. */
-const MAX_STAY = 20;
+const MAX_STAY_TIMEOUTS = 20;
 
 export class Watcher<C, R, Q, A> {
   readonly #world: SimWorld<C, R, Q, A>;
@@ -38,7 +38,7 @@ export class Watcher<C, R, Q, A> {
       if (node === null) continue;
       const leave = new AbortController();
       // After healing the watcher stays, because moving would hide a watch that has gone silent.
-      clock.after(random.next() * MAX_STAY * plan.electionMs, () => clock.now() < plan.ms && leave.abort());
+      clock.after(random.next() * MAX_STAY_TIMEOUTS * plan.electionMs, () => clock.now() < plan.ms && leave.abort());
       this.#node = node.id;
       for await (const event of node.watch({ after: this.#index, snapshot: false, signal: leave.signal })) {
         this.#check(event);
@@ -59,7 +59,7 @@ export class Watcher<C, R, Q, A> {
     if (event.type === "Missed") this.#count = this.#sequence.countAt(event.index);
     if (event.type !== "Applied") return;
     const expected = this.#sequence.commands.at(this.#count++);
-    const { operation } = numberedOf(event.command);
+    const { operation } = untagCommand(event.command);
     if (operation === expected?.operation && event.time === expected.time) return;
     this.#fail(
       `delivers operation ${operation} at time ${event.time}, expected ${expected?.operation} at ${expected?.time}`,

@@ -23,7 +23,7 @@ const CHECK_INTERVAL_MS = 500;
 /** A request fails after this many consecutive checks find it overdue on a node that is not paused. */
 const MAX_OVERDUE_CHECKS = 3;
 
-interface Waiting<Node> {
+interface PendingRequest<Node> {
   readonly node: Node;
   readonly what: () => string;
   readonly called: number;
@@ -35,12 +35,12 @@ interface Waiting<Node> {
   overdueChecks: number;
 }
 
-export class Deadlines<Command, Reply, Query, Answer> {
+export class DeadlineCheck<Command, Reply, Query, Answer> {
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
   readonly #report: ReportViolation;
   /** How much later than its deadline an answer may come. */
   readonly #slackMs: number;
-  readonly #waiting = new Set<Waiting<RaftNode<Command, Reply, Query, Answer>>>();
+  readonly #waiting = new Set<PendingRequest<RaftNode<Command, Reply, Query, Answer>>>();
   #closed = false;
 
   /** Starts the periodic check. */
@@ -88,7 +88,7 @@ export class Deadlines<Command, Reply, Query, Answer> {
     if (!this.#closed && !this.#world.failed) this.#world.clock.after(CHECK_INTERVAL_MS, () => this.#checkAll());
   }
 
-  #check(request: Waiting<RaftNode<Command, Reply, Query, Answer>>): void {
+  #check(request: PendingRequest<RaftNode<Command, Reply, Query, Answer>>): void {
     const host = this.#hostOf(request.node);
     if (host === undefined) return request.giveUp();
     const now = this.#world.clock.now();

@@ -57,19 +57,19 @@ export function kvHistory(
     const asked = operation.type === "Write" ? requestOf(operation.command) : readOf(operation.query);
     if (asked === null) return [];
     const output = operation.type === "Read"
-      ? operation.seen === null ? null : valueIn(operation.seen.answer)
+      ? operation.seen === null ? null : valueFromAnswer(operation.seen.answer)
       : operation.ok === true
       ? outputOf(asked, operation.replies[0].reply)
       : null;
     const done = toOperation(operation, asked, output);
     return operation.type === "Write" && operation.command.type === "SetLiving" && operation.ok !== false
-      ? [done, endOf(done)]
+      ? [done, expiryAsDelete(done)]
       : [done];
   });
 }
 
 /** Models expiry as a delete with an unknown outcome, which may take effect at any later time. */
-function endOf({ key, call, client }: Operation): Operation {
+function expiryAsDelete({ key, call, client }: Operation): Operation {
   return { op: "delete", key, value: null, expect: null, output: null, ok: null, call, return: null, client };
 }
 
@@ -113,12 +113,12 @@ function requestOf(command: KvCommand): OperationRequest | null {
     case "Run":
       return null;
     case "Transaction":
-      return requestIn(command);
+      return requestFromTransaction(command);
   }
 }
 
 /** The inverse of `asTransaction`. */
-function requestIn({ expected, steps }: Transaction): OperationRequest | null {
+function requestFromTransaction({ expected, steps }: Transaction): OperationRequest | null {
   const [step] = steps;
   const isOne = steps.length === 1 && step.type !== "Get" && step.type !== "GetLengths" && step.type !== "GetDeadlines";
   if (!isOne || expected.length > 1) return null;
@@ -134,7 +134,7 @@ function readOf(query: KvQuery): OperationRequest | null {
 }
 
 /** The value that an answer to `queryOf` holds; null if there is none. */
-export function valueIn(answer: KvAnswer): string | null {
+export function valueFromAnswer(answer: KvAnswer): string | null {
   if (answer.type !== "Values") return null;
   const [value] = answer.values;
   return O.isSome(value) ? text(value.value) : null;

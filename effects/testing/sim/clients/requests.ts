@@ -11,14 +11,14 @@ import type { ProposeError, RaftNode } from "../../../runtime/node/raft_node.ts"
 import type { ReportViolation } from "../checks/guarantees.ts";
 import { checkNotExpired } from "../checks/log_time.ts";
 import type { Replicas } from "../checks/replicas.ts";
-import { isSame, show } from "../checks/values.ts";
+import { deepEqual, show } from "../checks/values.ts";
 import { trueDate } from "../host/host_clock.ts";
 import type { SimWorld } from "../workload.ts";
-import { Deadlines } from "./deadlines.ts";
-import type { OperationLog, WriteCall } from "../../history/operation_log.ts";
+import { DeadlineCheck } from "./deadlines.ts";
+import type { OperationLog, PendingWrite } from "../../history/operation_log.ts";
 
 /** The outcome of a failed request: false if it certainly had no effect, null if unknown. */
-export type NoAnswer = false | null;
+export type FailedOutcome = false | null;
 
 /** A command that is proposed to a node. */
 export interface Proposal<Command, Reply, Query, Answer> {
@@ -26,7 +26,7 @@ export interface Proposal<Command, Reply, Query, Answer> {
   readonly node: RaftNode<Command, Reply, Query, Answer>;
   readonly command: Command;
   /** The history entry. `propose` records replies in it; the caller records failures. */
-  readonly call: WriteCall<Reply>;
+  readonly call: PendingWrite<Reply>;
   readonly timeoutMs: number;
   readonly ask: () => Promise<Either<ProposeError, Reply>>;
 }
@@ -41,11 +41,11 @@ export interface RequestParts<Command, Reply, Query, Answer> {
 /** Makes requests, for all clients of a run. */
 export class Requests<Command, Reply, Query, Answer> {
   readonly #parts: RequestParts<Command, Reply, Query, Answer>;
-  readonly #deadlines: Deadlines<Command, Reply, Query, Answer>;
+  readonly #deadlines: DeadlineCheck<Command, Reply, Query, Answer>;
 
   constructor(parts: RequestParts<Command, Reply, Query, Answer>) {
     this.#parts = parts;
-    this.#deadlines = new Deadlines(parts.world, parts.report);
+    this.#deadlines = new DeadlineCheck(parts.world, parts.report);
   }
 
   /** Whether an identical query is in flight on the node. The checker could not tell the two answers apart. */
@@ -59,7 +59,7 @@ export class Requests<Command, Reply, Query, Answer> {
     node: RaftNode<Command, Reply, Query, Answer>,
     query: Query,
     timeoutMs: number,
-  ): Promise<Either<NoAnswer, Answer>> {
+  ): Promise<Either<FailedOutcome, Answer>> {
     const { log, replicas, report, world } = this.#parts;
     const pending = replicas.expect(node.id, query);
     const calledAt = trueDate(world.clock);
@@ -72,7 +72,7 @@ export class Requests<Command, Reply, Query, Answer> {
       return E.left(false);
     }
     const { right } = answer.value;
-    if (pending.seen === null || !isSame(pending.seen.answer, right)) {
+    if (pending.seen === null || !deepEqual(pending.seen.answer, right)) {
       const sentence = `node ${node.id} returned ${
         show(right)
       } for ${what()}, but its state machine did not give that answer`;
@@ -90,7 +90,7 @@ export class Requests<Command, Reply, Query, Answer> {
     node: RaftNode<Command, Reply, Query, Answer>,
     command: Command,
     timeoutMs: number,
-  ): Promise<Either<NoAnswer, Reply>> {
+  ): Promise<Either<FailedOutcome, Reply>> {
     const call = this.#parts.log.write({ client, manner: "plain", session: null }, command);
     const ask = () => node.propose(command, { timeoutMs });
     const result = await this.propose({ client, node, command, call, timeoutMs, ask });
@@ -101,7 +101,7 @@ export class Requests<Command, Reply, Query, Answer> {
   /** Makes one attempt at a write that is already in the history. */
   async propose(
     { client, node, command, call, timeoutMs, ask }: Proposal<Command, Reply, Query, Answer>,
-  ): Promise<Either<NoAnswer, Reply>> {
+  ): Promise<Either<FailedOutcome, Reply>> {
     const { replicas, world } = this.#parts;
     if (!replicas.propose(node.id, command, call.number)) return E.left(false);
     const result = await this.#deadlines.request({ node, timeoutMs, what: () => show(command), ask });

@@ -13,8 +13,8 @@ import type { Random } from "../../../runtime/random/random.ts";
 import { Client, type Endpoint } from "../../trials/client.ts";
 import type { SimWorld } from "../workload.ts";
 import type { WriteMode } from "../../history/client_operation.ts";
-import type { OperationLog, WriteCall } from "../../history/operation_log.ts";
-import type { NoAnswer, Requests } from "./requests.ts";
+import type { OperationLog, PendingWrite } from "../../history/operation_log.ts";
+import type { FailedOutcome, Requests } from "./requests.ts";
 
 /** The state shared by all clients of a run. */
 export interface ClientContext<Command, Reply, Query, Answer> {
@@ -28,15 +28,15 @@ const BURST_PROBABILITY = 0.85;
 const SHORT_PAUSE_MS = 40;
 const LONG_PAUSE_MS = 8_000;
 /** The maximum number of attempts with one idempotency key. */
-const TRIES = 4;
+const MAX_ATTEMPTS = 4;
 /** The probability that an acknowledged write is resent much later with the same key. */
-const REPEATS = 0.2;
+const RESEND_PROBABILITY = 0.2;
 /** The probability that a session pipelines two commands. */
-const OVERLAPS = 0.2;
+const PIPELINE_PROBABILITY = 0.2;
 /** The probability that a client keeps its session after a failed request. */
-const KEEPS_SESSION = 0.5;
+const KEEP_SESSION_PROBABILITY = 0.5;
 /** The probability that a client abandons its session for a new one. */
-const CHANGES_SESSION = 0.1;
+const NEW_SESSION_PROBABILITY = 0.1;
 
 export interface SimulatedClient<Command, Reply, Query, Answer> {
   readonly client: Client<Command, Query>;
@@ -106,13 +106,13 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     const keyed = { command, call, key: `${this.#id}.${call.number}`, timeoutMs: this.#timeoutMs() };
     let mayBeApplied = false;
     let node = O.some(first);
-    for (let tries = 0; tries < TRIES; tries++) {
+    for (let tries = 0; tries < MAX_ATTEMPTS; tries++) {
       const asked = [node];
       if (this.#isRepeated()) asked.push(this.#anyNode());
       if (asked.length > 1 && asked.every(O.isSome)) world.countRetry();
       const results = await Promise.all(asked.filter(O.isSome).map(({ value }) => this.#proposeKeyed(value, keyed)));
       if (results.some(E.isRight)) {
-        if (this.#isRepeated(REPEATS)) this.#answered = O.some(keyed);
+        if (this.#isRepeated(RESEND_PROBABILITY)) this.#answered = O.some(keyed);
         return true;
       }
       mayBeApplied ||= results.some((result) => E.isLeft(result) && result.left === null);
@@ -135,7 +135,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   #proposeKeyed(
     node: Node<Command, Reply, Query, Answer>,
     { command, call, key: idempotencyKey, timeoutMs }: KeyedWrite<Command, Reply>,
-  ): Promise<Either<NoAnswer, Reply>> {
+  ): Promise<Either<FailedOutcome, Reply>> {
     const ask = () => node.propose(command, { idempotencyKey, timeoutMs });
     return this.#context.requests.propose({ client: this.#id, node, command, call, timeoutMs, ask });
   }
@@ -149,7 +149,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     const session = await this.#openSession(node);
     if (O.isNone(session)) return false;
     const first = this.#proposeIn(session.value, command);
-    if (this.#random.next() >= OVERLAPS) return await first;
+    if (this.#random.next() >= PIPELINE_PROBABILITY) return await first;
     const second = this.#proposeIn(session.value, this.#context.world.app.command(this.#random));
     return (await first) && (await second);
   }
@@ -164,7 +164,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     const result = await requests.propose({ client: this.#id, node, command, call, timeoutMs, ask });
     if (E.isRight(result)) return true;
     call.over(result.left);
-    if (this.#random.next() >= KEEPS_SESSION) this.#session = O.none;
+    if (this.#random.next() >= KEEP_SESSION_PROBABILITY) this.#session = O.none;
     return false;
   }
 
@@ -172,7 +172,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   async #openSession(
     node: Node<Command, Reply, Query, Answer>,
   ): Promise<Option<OpenSession<Command, Reply, Query, Answer>>> {
-    const leaves = this.#random.next() < CHANGES_SESSION;
+    const leaves = this.#random.next() < NEW_SESSION_PROBABILITY;
     if (O.isSome(this.#session) && !leaves && this.#isUp(this.#session.value.node)) return this.#session;
     this.#session = pipe(
       await this.#context.requests.openSession(node, this.#timeoutMs()),
@@ -203,7 +203,7 @@ type Node<Command, Reply, Query, Answer> = RaftNode<Command, Reply, Query, Answe
 
 interface KeyedWrite<Command, Reply> {
   readonly command: Command;
-  readonly call: WriteCall<Reply>;
+  readonly call: PendingWrite<Reply>;
   readonly key: string;
   readonly timeoutMs: number;
 }

@@ -9,10 +9,10 @@ import type { Disk } from "../../../runtime/disk/disk.ts";
 import type { MemoryDisk } from "../../../runtime/disk/memory_disk.ts";
 import { firstReplaced } from "../../../replay/invariants/logs.ts";
 import { equalBytes } from "../../../runtime/bytes.ts";
-import { FOLDER } from "./inspect.ts";
+import { DATA_DIR } from "./inspect.ts";
 
 /** A byte on a disk. */
-export interface Place {
+export interface ByteLocation {
   readonly path: string;
   readonly offset: number;
 }
@@ -21,7 +21,7 @@ export interface Place {
 const TAIL_BYTES = 40;
 
 /** Maps `where`, from 0 to 1, to a written byte of the files that match `pattern`. Returns null if there is none. */
-export function placeOf(disk: MemoryDisk, where: number, pattern = /./): Place | null {
+export function pickByte(disk: MemoryDisk, where: number, pattern = /./): ByteLocation | null {
   const files = writtenFiles(disk, pattern);
   let offset = Math.floor(where * files.reduce((sum, { size }) => sum + size, 0));
   for (const { path, size } of files) {
@@ -31,20 +31,20 @@ export function placeOf(disk: MemoryDisk, where: number, pattern = /./): Place |
   return null;
 }
 
-export function snapshotPlaceOf(disk: MemoryDisk, where: number): Place | null {
-  return placeOf(disk, where, /\.snap$/);
+export function pickSnapshotByte(disk: MemoryDisk, where: number): ByteLocation | null {
+  return pickByte(disk, where, /\.snap$/);
 }
 
 /** A byte near the end of the log, where corruption most resembles a torn write. */
-export function logTailOf(disk: MemoryDisk, where: number): Place | null {
+export function pickLogTailByte(disk: MemoryDisk, where: number): ByteLocation | null {
   const last = writtenFiles(disk, /\.seg$/).findLast(({ size }) => size > TAIL_BYTES);
   return last === undefined ? null : { path: last.path, offset: last.size - 1 - Math.floor(where * TAIL_BYTES) };
 }
 
 /** Sizes exclude the zeros that log segments are preallocated with. */
 function writtenFiles(disk: MemoryDisk, pattern: RegExp): readonly { readonly path: string; readonly size: number }[] {
-  return disk.list(FOLDER).filter((name) => pattern.test(name)).map((name) => {
-    const path = `${FOLDER}/${name}`;
+  return disk.list(DATA_DIR).filter((name) => pattern.test(name)).map((name) => {
+    const path = `${DATA_DIR}/${name}`;
     return { path, size: contentOf(disk.open(path)).findLastIndex((byte) => byte !== 0) + 1 };
   });
 }
@@ -57,9 +57,9 @@ export function firstAlteredIndex(before: Log, after: Log): number | null {
 
 /** Whether both disks have identical data directories. */
 export function haveSameFiles(a: Disk, b: Disk): boolean {
-  const names = a.list(FOLDER);
-  if (names.join() !== b.list(FOLDER).join()) return false;
+  const names = a.list(DATA_DIR);
+  if (names.join() !== b.list(DATA_DIR).join()) return false;
   return names.every((name) =>
-    equalBytes(contentOf(a.open(`${FOLDER}/${name}`)), contentOf(b.open(`${FOLDER}/${name}`)))
+    equalBytes(contentOf(a.open(`${DATA_DIR}/${name}`)), contentOf(b.open(`${DATA_DIR}/${name}`)))
   );
 }

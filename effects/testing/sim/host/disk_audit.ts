@@ -10,7 +10,7 @@ import { loadMetadata } from "../../../runtime/node/cluster/metadata.ts";
 import type { Found } from "../../../runtime/storage/storage.ts";
 import type { HostView } from "../../invariants/mod.ts";
 import type { HostEnvironment } from "./environment.ts";
-import { commitOf, inspect } from "./inspect.ts";
+import { commitOf, inspectDisk } from "./inspect.ts";
 import { KnownMembers } from "./known_members.ts";
 
 interface AuditedHost extends HostView {
@@ -41,7 +41,7 @@ export class DiskAudit {
   /** Runs the durability checks on a stopped host's disk. */
   async run(): Promise<void> {
     const [host, { clock, fail, observer }] = [this.#host, this.#environment];
-    const found = await inspect(host.disk, clock);
+    const found = await inspectDisk(host.disk, clock);
     if (E.isRight(found)) {
       this.log = found.right.log;
       if (host.gone) return;
@@ -57,7 +57,7 @@ export class DiskAudit {
 
   /** Whether the node has durably recorded the peer's data directory ID and a commit index of at least `commit`. */
   async remembers(peer: NodeId, commit: number): Promise<boolean> {
-    const found = await inspect(this.#host.disk, this.#environment.clock);
+    const found = await inspectDisk(this.#host.disk, this.#environment.clock);
     if (E.isLeft(found)) return false;
     if (this.#host.node !== null) this.#knownMembers.processEnded(this.#host.node);
     this.#checkKnownMembers(found.right);

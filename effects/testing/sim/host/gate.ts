@@ -7,7 +7,7 @@
 import type { Clock } from "../../../runtime/clock/clock.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 
-interface Waiting {
+interface QueuedTask {
   readonly at: number;
   readonly work: () => void;
 }
@@ -15,7 +15,7 @@ interface Waiting {
 export class Gate {
   readonly #clock: Clock;
   readonly #random: Random;
-  #waiting: Waiting[] = [];
+  #waiting: QueuedTask[] = [];
   #last = 0;
   #slowMs = 0;
   #frozen = false;

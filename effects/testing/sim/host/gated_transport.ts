@@ -11,7 +11,7 @@ import type { OpenTransport, Transport, TransportHandler } from "../../../runtim
 import type { Gate } from "./gate.ts";
 
 /** Callbacks from the transport to its host. */
-export interface Wire {
+export interface TransportHooks {
   /** Whether the host has crashed. */
   readonly dead: () => boolean;
   readonly released: (message: PeerMessage) => void;
@@ -23,17 +23,17 @@ export interface Wire {
   readonly opened: (transport: OpenTransport) => void;
 }
 
-export function gatedTransport(inner: Transport, gate: Gate, wire: Wire): Transport {
+export function gatedTransport(inner: Transport, gate: Gate, wire: TransportHooks): Transport {
   return {
     open: async (local, handler) => {
       const opened = await inner.open(local, gatedHandler(handler, gate, wire));
       if (E.isRight(opened)) wire.opened(opened.right);
-      return E.map((transport: OpenTransport) => watchedTransport(transport, wire))(opened);
+      return E.map((transport: OpenTransport) => withHooks(transport, wire))(opened);
     },
   };
 }
 
-function gatedHandler(handler: TransportHandler, gate: Gate, wire: Wire): TransportHandler {
+function gatedHandler(handler: TransportHandler, gate: Gate, wire: TransportHooks): TransportHandler {
   const alive = (work: () => void): void => gate.pass(() => wire.dead() || work());
   return {
     admit: (peer) => {
@@ -63,7 +63,7 @@ function gatedHandler(handler: TransportHandler, gate: Gate, wire: Wire): Transp
   };
 }
 
-function watchedTransport(transport: OpenTransport, wire: Wire): OpenTransport {
+function withHooks(transport: OpenTransport, wire: TransportHooks): OpenTransport {
   const released = (message: PeerMessage): void => {
     if (!wire.dead()) wire.released(message);
   };

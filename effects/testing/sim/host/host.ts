@@ -15,7 +15,7 @@ import { wait } from "../../../runtime/clock/wait.ts";
 import { DiskAudit } from "./disk_audit.ts";
 import { Gate } from "./gate.ts";
 import { ComponentFaults, faultyMachine } from "./component_faults.ts";
-import { haveSameFiles, type Place } from "./damage.ts";
+import { type ByteLocation, haveSameFiles } from "./damage.ts";
 import { HostClock } from "./host_clock.ts";
 import { Process } from "./process.ts";
 import type { HostEnvironment } from "./environment.ts";
@@ -229,7 +229,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#disk.resize(Infinity);
   }
 
-  async flip({ offset, path }: Place): Promise<void> {
+  async flip({ offset, path }: ByteLocation): Promise<void> {
     this.#disk.flip(path, offset, offset & 7);
     this.diskFaults.add("flippedBits");
     if (!this.up) await this.audit.run();

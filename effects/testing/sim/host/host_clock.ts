@@ -10,7 +10,7 @@ import type { Gate } from "./gate.ts";
 const START_DATE = 1_700_000_000_000;
 
 /** The wall clock jumps to a new offset at this interval, as after an NTP step. */
-const CORRECTED_EVERY_MS = 4_000;
+const CLOCK_STEP_INTERVAL_MS = 4_000;
 const MAX_OFFSET_MS = 3_000;
 
 /** The correct Unix time in milliseconds. */
@@ -52,7 +52,7 @@ export class HostClock implements Clock {
 
   /** Wall time, with a per-host error that jumps forward and backward. */
   date(): number {
-    const corrections = Math.floor(this.#world.now() / CORRECTED_EVERY_MS);
+    const corrections = Math.floor(this.#world.now() / CLOCK_STEP_INTERVAL_MS);
     return trueDate(this.#world) + this.#errorMs() + MAX_OFFSET_MS * Math.sin(this.#machine * 7 + corrections * 5);
   }
 

@@ -14,17 +14,20 @@ import { isCorruption } from "../../../runtime/storage/health.ts";
 import type { Found, OpenStorage, StorageError } from "../../../runtime/storage/storage.ts";
 
 /** The data directory of every simulated node. */
-export const FOLDER = "data";
+export const DATA_DIR = "data";
 
 /** Log segments are small, so that runs create and delete many of them. */
 export const SEGMENT_BYTES = 16_384;
 
 export function openStorage(disk: MemoryDisk, clock: Clock): Promise<Either<StorageError, OpenStorage>> {
-  return fileStorage(FOLDER, { disk, clock, segmentBytes: SEGMENT_BYTES }).open();
+  return fileStorage(DATA_DIR, { disk, clock, segmentBytes: SEGMENT_BYTES }).open();
 }
 
 /** Opens a copy of `disk` and returns the recovered state, or an error if its log or snapshot is corrupt. */
-export async function inspect(disk: MemoryDisk, clock: Clock): Promise<Either<{ readonly message: string }, Found>> {
+export async function inspectDisk(
+  disk: MemoryDisk,
+  clock: Clock,
+): Promise<Either<{ readonly message: string }, Found>> {
   const copy = disk.crash(seededRandom(1)); // an exact copy unless there are unsynced writes
   const opened = await openStorage(copy, clock);
   if (E.isLeft(opened)) return opened;

@@ -18,7 +18,7 @@ import type { MachineContext } from "../app.ts";
 import type { Gate } from "./gate.ts";
 import { gatedNode } from "./gated_node.ts";
 import { gatedTransport } from "./gated_transport.ts";
-import { FOLDER, SEGMENT_BYTES } from "./inspect.ts";
+import { DATA_DIR, SEGMENT_BYTES } from "./inspect.ts";
 import { addressOf, type HostEnvironment } from "./environment.ts";
 
 export interface ProcessParts<Command, Reply, Query, Answer> {
@@ -57,7 +57,7 @@ export class Process<Command, Reply, Query, Answer> {
       id,
       cluster: members,
       join: !members.has(id),
-      storage: fileStorage(FOLDER, { disk, clock: machineContext.clock, segmentBytes: SEGMENT_BYTES }),
+      storage: fileStorage(DATA_DIR, { disk, clock: machineContext.clock, segmentBytes: SEGMENT_BYTES }),
       transport: this.#network(),
       stateMachine: machine,
       recorder: this.#stepRecorder(),

@@ -6,36 +6,40 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
-import { firstAlteredIndex, logTailOf, placeOf, snapshotPlaceOf } from "../host/damage.ts";
-import { inspect } from "../host/inspect.ts";
+import { firstAlteredIndex, pickByte, pickLogTailByte, pickSnapshotByte } from "../host/damage.ts";
+import { inspectDisk } from "../host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
-import type { Membership } from "./membership_faults.ts";
+import type { MembershipFaults } from "./membership_faults.ts";
 
 /** The fraction of flips aimed at the last log record, and the fraction aimed at a running node's snapshot. */
-const AIMED = 0.3;
+const TARGETED_FLIP_FRACTION = 0.3;
 
 /** Flips one bit. The host counts as lost until it is repaired, and is replaced if it refuses to run. */
 export async function flipBit(
   world: FaultyWorld,
-  membership: Membership,
+  membership: MembershipFaults,
   host: SimulatedHost,
   event: EventOf<"flippedBits">,
 ): Promise<void> {
   if (!await membership.canLose(host)) return;
   const { clock, plan } = world;
   membership.risk(host);
-  const inSnapshot = event.where > 1 - AIMED ? snapshotPlaceOf(host.disk, (1 - event.where) / AIMED) : null;
+  const inSnapshot = event.where > 1 - TARGETED_FLIP_FRACTION
+    ? pickSnapshotByte(host.disk, (1 - event.where) / TARGETED_FLIP_FRACTION)
+    : null;
   const restart = inSnapshot === null ? host.holdDown() : null;
-  const before = restart === null ? E.left(null) : await inspect(host.disk, clock);
+  const before = restart === null ? E.left(null) : await inspectDisk(host.disk, clock);
   const place = inSnapshot ??
-    (event.where < AIMED ? logTailOf(host.disk, event.where / AIMED) : placeOf(host.disk, (10 * event.where) % 1));
+    (event.where < TARGETED_FLIP_FRACTION
+      ? pickLogTailByte(host.disk, event.where / TARGETED_FLIP_FRACTION)
+      : pickByte(host.disk, (10 * event.where) % 1));
   if (place !== null) {
     world.note({ ...event, node: host.id });
     world.tell(`The bit is in byte ${place.offset} of ${place.path}.`);
     await host.flip(place);
   }
   if (restart !== null) {
-    const after = await inspect(host.disk, clock);
+    const after = await inspectDisk(host.disk, clock);
     const index = E.isRight(before) && E.isRight(after) ? firstAlteredIndex(before.right.log, after.right.log) : null;
     if (index !== null) world.fail("Damage is noticed", `node ${host.id} recovers a corrupt entry ${index}`);
     await world.sleep(event.forMs);
@@ -48,7 +52,7 @@ export async function flipBit(
 }
 
 async function isRepaired({ clock }: FaultyWorld, host: SimulatedHost): Promise<boolean> {
-  const found = await inspect(host.disk, clock);
+  const found = await inspectDisk(host.disk, clock);
   return E.isRight(found) && found.right.lost === undefined;
 }
 

@@ -12,7 +12,7 @@ import type { EventOf } from "../../trials/events.ts";
 import { trueDate } from "../host/host_clock.ts";
 import { openStorage } from "../host/inspect.ts";
 import type { FaultyWorld } from "./faulty_world.ts";
-import type { Membership } from "./membership_faults.ts";
+import type { MembershipFaults } from "./membership_faults.ts";
 
 /**
  * Crashes all members and recovers the one with the most up-to-date log, so that no acknowledged write may be lost. The others
@@ -20,7 +20,7 @@ import type { Membership } from "./membership_faults.ts";
  */
 export async function recoverOneNode(
   world: FaultyWorld,
-  membership: Membership,
+  membership: MembershipFaults,
   event: EventOf<"recoveries">,
 ): Promise<void> {
   const { clock, configuration } = world;

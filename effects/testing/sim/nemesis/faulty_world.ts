@@ -13,7 +13,7 @@ import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_net
 import type { PlannedEvent } from "../../trials/events.ts";
 import type { FaultyCluster, FaultyHost } from "../../trials/nemesis.ts";
 import type { ComponentFaults } from "../host/component_faults.ts";
-import type { Place } from "../host/damage.ts";
+import type { ByteLocation } from "../host/damage.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { DiskFault } from "../host/host.ts";
 
@@ -54,7 +54,7 @@ export interface SimulatedHost extends FaultyHost, HostView {
   /** Undoes `fill`. */
   makeRoom(): void;
   /** Flips one bit of a byte on the disk. */
-  flip(place: Place): Promise<void>;
+  flip(place: ByteLocation): Promise<void>;
 }
 
 export interface FaultyWorld extends FaultyCluster<SimulatedHost> {

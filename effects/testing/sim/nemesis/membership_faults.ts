@@ -12,7 +12,7 @@ import { Operator } from "./operator.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { addressOf } from "../host/environment.ts";
 
-export class Membership {
+export class MembershipFaults {
   readonly #cluster: FaultyWorld;
   readonly #operator: Operator;
   /** Hosts that have or may have lost data and are not replaced yet. */

@@ -9,14 +9,14 @@ import { corruptState, flipBit } from "./bit_rot.ts";
 import { continuousFaults, HEALED_NETWORK } from "./conditions.ts";
 import { recoverOneNode } from "./disaster_recovery.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
-import { Membership } from "./membership_faults.ts";
+import { MembershipFaults } from "./membership_faults.ts";
 import { failTransfer, hang, setWrongClock } from "./node_faults.ts";
 import { removeLiveVoters, scaleInAndReturnEmpty, startFromOldCopy } from "./operator_mistakes.ts";
 
 type TimedEvent = PlannedEvent & { readonly forMs: number };
 
 /** A slowdown, which ends early if the process exits. */
-interface Slowness {
+interface Slowdown {
   readonly host: SimulatedHost;
   readonly incarnation: number;
   readonly delayMs: number;
@@ -24,15 +24,15 @@ interface Slowness {
 
 export class SimulatedNemesis {
   readonly #cluster: FaultyWorld;
-  readonly #membership: Membership;
+  readonly #membership: MembershipFaults;
   readonly #nemesis: Nemesis<SimulatedHost>;
   /** The active slowdowns, newest last. */
-  readonly #slownesses = new Set<Slowness>();
+  readonly #slowdowns = new Set<Slowdown>();
   #over = false;
 
   constructor(cluster: FaultyWorld) {
     this.#cluster = cluster;
-    this.#membership = new Membership(cluster);
+    this.#membership = new MembershipFaults(cluster);
     this.#nemesis = new Nemesis(cluster);
   }
 
@@ -125,12 +125,12 @@ export class SimulatedNemesis {
     this.#nemesis.note({ ...event, node: host.id });
     const { incarnation } = host;
     const slowness = { host, incarnation, delayMs };
-    this.#slownesses.add(slowness);
+    this.#slowdowns.add(slowness);
     host.slow(delayMs);
     await this.#cluster.sleep(forMs);
-    this.#slownesses.delete(slowness);
+    this.#slowdowns.delete(slowness);
     if (this.#over || host.incarnation !== incarnation) return; // the slowdown ended with its process
-    const left = [...this.#slownesses].findLast((other) => other.host === host && other.incarnation === incarnation);
+    const left = [...this.#slowdowns].findLast((other) => other.host === host && other.incarnation === incarnation);
     host.slow(left?.delayMs ?? 0);
   }
 

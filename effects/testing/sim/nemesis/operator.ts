@@ -9,7 +9,7 @@ import type { Random } from "../../../runtime/random/random.ts";
 import type { FaultyWorld } from "./faulty_world.ts";
 
 /** A change of the membership. */
-export interface Job {
+export interface MembershipJob {
   /** A description for the trace. */
   readonly name: string;
   /** The changes still needed in this configuration, or null if the job is done. */
@@ -21,7 +21,7 @@ export class Operator {
   readonly #cluster: FaultyWorld;
   readonly #random: Random;
   readonly #electionMs: number;
-  readonly #jobs: Job[] = [];
+  readonly #jobs: MembershipJob[] = [];
   #working = false;
   /**
    * The leader's applied index when the last change finished. A node whose durable commit index is lower would restart
@@ -40,7 +40,7 @@ export class Operator {
   }
 
   /** Enqueues a job. */
-  take(job: Job): void {
+  take(job: MembershipJob): void {
     this.#jobs.push(job);
     if (!this.#working) this.#cluster.watch(this.#work());
   }
@@ -55,7 +55,7 @@ export class Operator {
     this.#working = false;
   }
 
-  async #complete(job: Job): Promise<void> {
+  async #complete(job: MembershipJob): Promise<void> {
     while (!this.#cluster.failed) {
       const { leader } = this.#cluster;
       const configuration = leader?.node?.configuration;

@@ -7,9 +7,9 @@ import * as E from "fp-ts/lib/Either.js";
 import { loadMetadata } from "../../../runtime/node/cluster/metadata.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
-import { commitOf, inspect } from "../host/inspect.ts";
+import { commitOf, inspectDisk } from "../host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
-import type { Membership } from "./membership_faults.ts";
+import type { MembershipFaults } from "./membership_faults.ts";
 
 /** The time that a leader gets to notice that a voter is down, in election timeouts. */
 const DETECTION_TIMEOUTS = 6;
@@ -40,19 +40,19 @@ export async function removeLiveVoters(
 /** Copies a stopped node's disk, lets the node run again, and then starts it from the copy. */
 export async function startFromOldCopy(
   world: FaultyWorld,
-  membership: Membership,
+  membership: MembershipFaults,
   host: SimulatedHost,
   event: EventOf<"staleDisks">,
 ): Promise<void> {
   const restart = host.holdDown();
   const copy = host.disk.crash(world.chance("copy"));
-  const found = await inspect(copy, world.clock);
+  const found = await inspectDisk(copy, world.clock);
   await restart();
   await world.sleep(DETECTION_TIMEOUTS * world.plan.electionMs);
   if (E.isLeft(found)) return;
   // Only a peer that has recorded a later start can detect the rollback.
   for (const { disk } of world.hosts.filter((peer) => peer !== host && !peer.gone)) {
-    const peer = await inspect(disk, world.clock);
+    const peer = await inspectDisk(disk, world.clock);
     const starts = E.isRight(peer) ? loadMetadata(peer.right).peers.get(host.id)?.starts ?? 0 : 0;
     if (starts <= loadMetadata(found.right).starts) return;
   }
@@ -67,7 +67,7 @@ export async function startFromOldCopy(
  */
 export async function scaleInAndReturnEmpty(
   world: FaultyWorld,
-  membership: Membership,
+  membership: MembershipFaults,
   survivor: SimulatedHost,
   event: EventOf<"scaleIns">,
 ): Promise<void> {
@@ -83,7 +83,7 @@ export async function scaleInAndReturnEmpty(
 }
 
 async function storesCommit({ clock }: FaultyWorld, host: SimulatedHost, index: number): Promise<boolean> {
-  const found = await inspect(host.disk, clock);
+  const found = await inspectDisk(host.disk, clock);
   if (E.isRight(found) && commitOf(found.right) >= index) return true;
   // The commit index is not synced by itself, but a new session's entry forces an fsync.
   await host.raft?.openSession();

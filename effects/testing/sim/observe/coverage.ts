@@ -12,52 +12,52 @@ import type { Pair, Tally } from "./outcome.ts";
 export const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
 
 /** Why a pair is exempt from required coverage. */
-interface Unusual {
+interface Exemption {
   /** True if the pair is unreachable, false if it is only rare. */
   readonly never: boolean;
   readonly reason: string;
 }
 
 /** The roles in which a message is unusual. */
-type Roles = Readonly<Partial<Record<RoleName, Unusual>>>;
+type ExemptRoles = Readonly<Partial<Record<RoleName, Exemption>>>;
 
 /** Marks a message as unreachable in every role. */
-function never(reason: string): Roles {
+function unreachable(reason: string): ExemptRoles {
   const unusual = { never: true, reason };
   return { follower: unusual, preCandidate: unusual, candidate: unusual, leader: unusual };
 }
 
 /** Marks a message as rare in these roles. */
-function rare(reason: string, ...roles: readonly RoleName[]): Roles {
+function rare(reason: string, ...roles: readonly RoleName[]): ExemptRoles {
   return Object.fromEntries(roles.map((role) => [role, { never: false, reason }]));
 }
 
 const NO_FORWARDING = "the runtime forwards client requests itself, outside the reducer";
-const BY_TICKS = "only tests send this message; running nodes use ticks";
-const LATE_ANSWER = "a response arrives after the leader has stepped down and its election timeout has passed";
+const REPLACED_BY_TICKS = "only tests send this message; running nodes use ticks";
+const LATE_RESPONSE = "a response arrives after the leader has stepped down and its election timeout has passed";
 const LATE_SNAPSHOT = "a snapshot arrives when its receiver no longer follows the sender";
 const LATE_WORK = "the node's election timeout fires before the host completes its work";
 
 /** The exempt pairs. Peer messages can be delayed, so they can reach every role. */
-const UNUSUAL: Readonly<Partial<Record<MessageType, Roles>>> = {
-  AppendResponse: rare(LATE_ANSWER, "preCandidate", "candidate"),
+const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
+  AppendResponse: rare(LATE_RESPONSE, "preCandidate", "candidate"),
   RequestVoteResponse: rare(
     "a vote arrives after the candidate has timed out and started a new pre-vote",
     "preCandidate",
   ),
-  HeartbeatResponse: rare(LATE_ANSWER, "candidate"),
+  HeartbeatResponse: rare(LATE_RESPONSE, "candidate"),
   InstallSnapshot: rare(LATE_SNAPSHOT, "preCandidate", "candidate", "leader"),
   TimeoutNow: rare("the transfer target is already campaigning", "preCandidate", "candidate", "leader"),
-  ForwardedPropose: never(NO_FORWARDING),
-  ForwardedReadIndex: never(NO_FORWARDING),
-  ReadIndexResponse: never(NO_FORWARDING),
-  ForwardedTransferLeader: never(NO_FORWARDING),
+  ForwardedPropose: unreachable(NO_FORWARDING),
+  ForwardedReadIndex: unreachable(NO_FORWARDING),
+  ReadIndexResponse: unreachable(NO_FORWARDING),
+  ForwardedTransferLeader: unreachable(NO_FORWARDING),
   Campaign: {
-    ...never(BY_TICKS),
+    ...unreachable(REPLACED_BY_TICKS),
     ...rare("a candidate campaigns again after a split vote", "follower", "preCandidate", "candidate"),
   },
-  Beat: never(BY_TICKS),
-  CheckQuorum: never(BY_TICKS),
+  Beat: unreachable(REPLACED_BY_TICKS),
+  CheckQuorum: unreachable(REPLACED_BY_TICKS),
   Propose: {
     candidate: { never: true, reason: "proposals go only to a leader, and a candidate's term has none" },
   },
@@ -74,7 +74,7 @@ const UNUSUAL: Readonly<Partial<Record<MessageType, Roles>>> = {
     "preCandidate",
     "candidate",
   ),
-  ForgetLeader: never("only tests send this message"),
+  ForgetLeader: unreachable("only tests send this message"),
   SnapshotStatus: rare(LATE_WORK, "follower", "preCandidate", "candidate"),
   ApplyConfChange: rare(LATE_WORK, "preCandidate", "candidate"),
   Persisted: rare(LATE_WORK, "preCandidate", "candidate"),
@@ -89,13 +89,13 @@ export const MESSAGE_TYPES: readonly MessageType[] = TAGS.names;
 
 /** Why a node in `role` never handles a message of `type`, or null if it can. */
 export function whyUnreachable(type: MessageType, role: RoleName): string | null {
-  const unusual = UNUSUAL[type]?.[role];
+  const unusual = EXEMPT_PAIRS[type]?.[role];
   return unusual?.never ? unusual.reason : null;
 }
 
 /** Why a node in `role` rarely handles a message of `type`, or null if the pair is common or unreachable. */
 export function whyRare(type: MessageType, role: RoleName): string | null {
-  const unusual = UNUSUAL[type]?.[role];
+  const unusual = EXEMPT_PAIRS[type]?.[role];
   return unusual === undefined || unusual.never ? null : unusual.reason;
 }
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { describeEvent, inSeconds } from "../../trials/describe_event.ts";
+import { describeEvent, formatSeconds } from "../../trials/describe_event.ts";
 import type { Failure } from "./outcome.ts";
 import type { Plan } from "../plan/plan.ts";
 
@@ -36,9 +36,9 @@ export interface FailedRun {
 }
 
 /** The number of trace lines shown. */
-const LAST_LINES = 25;
+const TRACE_LINES_SHOWN = 25;
 
-const UNREPEATABLE =
+const NOT_REPRODUCIBLE =
   "The run is not reproducible: the same plan gave a different trace. The application (its state machine, `command`, " +
   "`query` or `judge`) uses a clock or random source other than the injected ones, or keeps state between runs.";
 
@@ -51,7 +51,7 @@ export function tellFailure(
   const last = smallest?.failure ?? failure;
   return [
     `Seed ${seed}: ${describeFailure(failure)}`,
-    unrepeatable ? UNREPEATABLE : `To repeat it: ${repeat}`,
+    unrepeatable ? NOT_REPRODUCIBLE : `To repeat it: ${repeat}`,
     ...(typeof recording === "string" ? [`The recording: deno task replay ${recording} --unfinished`] : []),
     ...(typeof unrecorded === "string" ? [`There is no recording: ${unrecorded}`] : []),
     ...(smallest === null ? [] : [
@@ -60,12 +60,12 @@ export function tellFailure(
       ...(last.sentence === failure.sentence ? [] : [`How it fails: ${describeFailure(last)}`]),
     ]),
     ...(last.story.length === 0 ? [] : [smallest === null ? "The last events:" : "The last events of that schedule:"]),
-    ...last.story.slice(-LAST_LINES).map((line) => `  ${line}`),
+    ...last.story.slice(-TRACE_LINES_SHOWN).map((line) => `  ${line}`),
   ];
 }
 
 function describeFailure({ check, sentence, at }: Failure): string {
-  return `At ${inSeconds(at)} "${check}" was violated: ${/[.!?]$/.test(sentence) ? sentence : `${sentence}.`}`;
+  return `At ${formatSeconds(at)} "${check}" was violated: ${/[.!?]$/.test(sentence) ? sentence : `${sentence}.`}`;
 }
 
 /** Formats a plan: its size, its continuous faults and one line per event. */
@@ -73,14 +73,14 @@ export function describePlan(plan: Plan): readonly string[] {
   const { nodes, clients, ms, leaseReads } = plan;
   const reads = leaseReads ? ", lease reads" : "";
   return [
-    `${many(nodes, "node")}, ${many(clients, "client")}, ${inSeconds(ms)}${reads}`,
-    ...describeConstant(plan),
-    ...plan.events.map((event) => `at ${inSeconds(event.at)} ${describeEvent(event, nodes)}`),
+    `${pluralize(nodes, "node")}, ${pluralize(clients, "client")}, ${formatSeconds(ms)}${reads}`,
+    ...describeContinuousFaults(plan),
+    ...plan.events.map((event) => `at ${formatSeconds(event.at)} ${describeEvent(event, nodes)}`),
   ];
 }
 
 /** Formats the continuous faults. */
-function describeConstant({ faults, seed }: Plan): readonly string[] {
+function describeContinuousFaults({ faults, seed }: Plan): readonly string[] {
   const { loss, duplication, reordering, clientRetries, clockDrift, delayMs, syncMs } = faults;
   const shares: readonly (readonly [number, string])[] = [
     [loss, "of all messages are lost"],
@@ -91,14 +91,14 @@ function describeConstant({ faults, seed }: Plan): readonly string[] {
   ];
   return [
     ...shares.filter(([share]) => share > 0).map(([share, what]) => `${Number((100 * share).toFixed(2))} % ${what}`),
-    `network latency ${span(delayMs)}, fsync latency ${span(syncMs)}, seed ${seed}`,
+    `network latency ${formatRange(delayMs)}, fsync latency ${formatRange(syncMs)}, seed ${seed}`,
   ];
 }
 
-function span([min, max]: readonly [number, number]): string {
+function formatRange([min, max]: readonly [number, number]): string {
   return min === max ? `${min} ms` : `${min} to ${max} ms`;
 }
 
-function many(count: number, one: string): string {
+function pluralize(count: number, one: string): string {
   return `${count} ${one}${count === 1 ? "" : "s"}`;
 }

@@ -9,7 +9,7 @@ import type { Outbox, RoleChanged, RoleName } from "../../../../core/outbox.ts";
 import * as O from "fp-ts/lib/Option.js";
 import { type Check, type ClusterView, type HostView, type Recovered, Violation } from "../../../replay/check.ts";
 import type { Trace } from "./trace.ts";
-import { type FaultName, noFaults } from "../../trials/faults.ts";
+import { emptyFaultCounts, type FaultName } from "../../trials/faults.ts";
 import type { Pair } from "./outcome.ts";
 
 export interface ObserverParts {
@@ -20,7 +20,7 @@ export interface ObserverParts {
 }
 
 export class Observer {
-  readonly counted = { steps: 0, elections: 0, commits: 0, snapshotsRestored: 0, faults: noFaults() };
+  readonly counted = { steps: 0, elections: 0, commits: 0, snapshotsRestored: 0, faults: emptyFaultCounts() };
   readonly #parts: ObserverParts;
   readonly #pairs = new Map<Message["type"], Map<RoleName, number>>();
   // Checks are pre-filtered by hook, because this is the simulation's hot path.

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { FAULT_NAMES, noFaults } from "../../trials/faults.ts";
+import { emptyFaultCounts, FAULT_NAMES } from "../../trials/faults.ts";
 import type { Pair, Tally } from "./outcome.ts";
 
 /** A tally with all counters at zero. */
@@ -16,14 +16,14 @@ export function emptyTally(): Tally {
     commits: 0,
     snapshotsRestored: 0,
     requests: { answered: 0, rejected: 0, unknown: 0 },
-    faults: noFaults(),
+    faults: emptyFaultCounts(),
     coverage: {},
   };
 }
 
 /** The sum of two tallies. */
 export function addTallies(a: Tally, b: Tally): Tally {
-  const faults = noFaults();
+  const faults = emptyFaultCounts();
   for (const name of FAULT_NAMES) faults[name] = a.faults[name] + b.faults[name];
   const coverage: Partial<Record<Pair, number>> = { ...a.coverage };
   for (const pair of pairsOf(b)) coverage[pair] = (coverage[pair] ?? 0) + (b.coverage[pair] ?? 0);

@@ -14,7 +14,7 @@ import { writeMessage } from "../../../runtime/wire/message.ts";
 import { Writer } from "../../../runtime/wire/writer.ts";
 
 /** How many lines are kept. */
-const LINES = 200;
+const MAX_LINES = 200;
 
 /** Records a run. */
 export class Trace {
@@ -32,7 +32,7 @@ export class Trace {
   }
 
   get lines(): readonly string[] {
-    return this.#lines.slice(-LINES);
+    return this.#lines.slice(-MAX_LINES);
   }
 
   /** The hash of everything so far: 16 hexadecimal digits. */
@@ -44,7 +44,7 @@ export class Trace {
     const line = `${(this.#clock.now() / 1_000).toFixed(3)} s  ${sentence}`;
     this.#hasher.bytes(this.#encoder.encode(line));
     this.#lines.push(line);
-    if (this.#lines.length > 2 * LINES) this.#lines.splice(0, LINES);
+    if (this.#lines.length > 2 * MAX_LINES) this.#lines.splice(0, MAX_LINES);
   }
 
   /** Adds a reducer step to the hash. */

@@ -3,27 +3,29 @@
  *
  * @module
  */
-import { chanceOf } from "../../trials/chance.ts";
-import { drawEvents } from "../../trials/events.ts";
+import { randomStream } from "../../trials/chance.ts";
+import { generateEvents } from "../../trials/events.ts";
 import type { Plan } from "./plan.ts";
 import { checkPlanOptions, type PlanOptions } from "./plan_options.ts";
 
 export type { PlanOptions } from "./plan_options.ts";
 
 /** The maximum clock drift with lease reads, which assume that two clocks' rates differ by at most a tenth. */
-export const LEASE_DRIFT = 0.05;
+export const MAX_LEASE_DRIFT = 0.05;
 
 /** The plan of the run with this seed. Throws a `RangeError` if an option is out of range. */
 export function makePlan(seed: number, options: PlanOptions): Plan {
   checkPlanOptions(seed, options);
-  const random = chanceOf(seed, "plan");
+  const random = randomStream(seed, "plan");
   const pick = <A>(...values: readonly A[]): A => values[Math.floor(random.next() * values.length)];
   const [nodes, clients, electionMs] = [pick(3, 4, 5, 5, 5), pick(2, 3, 4, 5, 8), pick(500, 500, 1_000)];
   const leaseReads = pick(true, false);
   const [entries, keep] = pick([20, 5], [50, 20], [200, 50], [1_000, 100], [100_000, 1_000]);
-  const sizes = { nodes, clients, electionMs, leaseReads, ...given(options) };
+  const sizes = { nodes, clients, electionMs, leaseReads, ...explicitOptions(options) };
   const { faults } = options;
-  const clockDrift = sizes.leaseReads ? Math.min(faults.clockDrift, LEASE_DRIFT) : faults.clockDrift * pick(1, 1, 4);
+  const clockDrift = sizes.leaseReads
+    ? Math.min(faults.clockDrift, MAX_LEASE_DRIFT)
+    : faults.clockDrift * pick(1, 1, 4);
   const ms = (options.seconds ?? 60) * 1_000;
   return {
     seed,
@@ -32,11 +34,11 @@ export function makePlan(seed: number, options: PlanOptions): Plan {
     heartbeatMs: sizes.electionMs / pick(5, 10),
     compaction: { entries, keep },
     faults: { ...faults, clockDrift },
-    events: drawEvents(seed, { ms, rates: faults, nodes: sizes.nodes, electionMs: sizes.electionMs }),
+    events: generateEvents(seed, { ms, rates: faults, nodes: sizes.nodes, electionMs: sizes.electionMs }),
   };
 }
 
-function given({ nodes, clients, electionMs, leaseReads }: PlanOptions): Partial<Plan> {
+function explicitOptions({ nodes, clients, electionMs, leaseReads }: PlanOptions): Partial<Plan> {
   return {
     ...nodes === undefined ? {} : { nodes },
     ...clients === undefined ? {} : { clients },

@@ -4,7 +4,7 @@
  * @module
  */
 import { CALM, type Faults } from "../../trials/faults.ts";
-import { MOST_SEED } from "./seeds.ts";
+import { MAX_SEED } from "./seeds.ts";
 
 /** Options for {@linkcode makePlan}. The seed chooses any that are omitted. */
 export interface PlanOptions {
@@ -24,51 +24,53 @@ export interface PlanOptions {
 
 /** An inclusive range. */
 interface Limits {
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
 }
 
 /** How large a run may be. */
 export const PLAN_LIMITS = {
-  nodes: { least: 1, most: 9 },
-  clients: { least: 1, most: 100 },
-  seconds: { least: 0.1, most: 86_400 },
-  electionMs: { least: 10, most: 600_000 },
+  nodes: { min: 1, max: 9 },
+  clients: { min: 1, max: 100 },
+  seconds: { min: 0.1, max: 86_400 },
+  electionMs: { min: 10, max: 600_000 },
 } as const;
 
-const PROBABILITY: Limits = { least: 0, most: 1 };
+const PROBABILITY_LIMITS: Limits = { min: 0, max: 1 };
 /** Events per minute. */
-const RATE: Limits = { least: 0, most: 1_000 };
+const RATE_LIMITS: Limits = { min: 0, max: 1_000 };
 /** Plans may quadruple the drift, and every clock's rate must stay positive. */
-const DRIFT: Limits = { least: 0, most: 0.2 };
+const DRIFT_LIMITS: Limits = { min: 0, max: 0.2 };
 const MAX_DELAY_MS = 600_000;
 
 /** Throws a `RangeError` for the first invalid option. */
 export function checkPlanOptions(seed: number, options: PlanOptions): void {
   const { clients, electionMs, faults, leaseReads, nodes, seconds } = options;
-  checkInteger("seed", seed, { least: 0, most: MOST_SEED });
+  checkInteger("seed", seed, { min: 0, max: MAX_SEED });
   if (nodes !== undefined) checkInteger("nodes", nodes, PLAN_LIMITS.nodes);
   if (clients !== undefined) checkInteger("clients", clients, PLAN_LIMITS.clients);
   if (seconds !== undefined) checkNumber("seconds", seconds, PLAN_LIMITS.seconds);
   if (electionMs !== undefined) checkNumber("electionMs", electionMs, PLAN_LIMITS.electionMs);
-  if (leaseReads !== undefined && typeof leaseReads !== "boolean") refuse("leaseReads", leaseReads, "true or false");
+  if (leaseReads !== undefined && typeof leaseReads !== "boolean") {
+    throwInvalidOption("leaseReads", leaseReads, "true or false");
+  }
   checkFaults(faults);
 }
 
 /** Throws a `RangeError` unless `value` is an integer within `limits`. */
 export function checkInteger(option: string, value: unknown, limits: Limits): void {
   if (isWithin(value, limits) && Number.isInteger(value)) return;
-  refuse(option, value, `an integer from ${limits.least} to ${limits.most}`);
+  throwInvalidOption(option, value, `an integer from ${limits.min} to ${limits.max}`);
 }
 
 /** Throws a `RangeError` that states the requirement and the given value. */
-export function refuse(option: string, value: unknown, allowed: string): never {
+export function throwInvalidOption(option: string, value: unknown, allowed: string): never {
   const shown = typeof value === "object" || typeof value === "string" ? JSON.stringify(value) : String(value);
   throw new RangeError(`${option} must be ${allowed}, got ${shown}.`);
 }
 
 function checkFaults(faults: Faults): void {
-  if (typeof faults !== "object" || faults === null) refuse("faults", faults, "an object");
+  if (typeof faults !== "object" || faults === null) throwInvalidOption("faults", faults, "an object");
   for (const [name, value] of Object.entries(faults)) {
     const option = `faults.${name}`;
     switch (name) {
@@ -76,32 +78,32 @@ function checkFaults(faults: Faults): void {
       case "duplication":
       case "reordering":
       case "clientRetries":
-        checkNumber(option, value, PROBABILITY);
+        checkNumber(option, value, PROBABILITY_LIMITS);
         break;
       case "clockDrift":
-        checkNumber(option, value, DRIFT);
+        checkNumber(option, value, DRIFT_LIMITS);
         break;
       case "delayMs":
       case "syncMs":
-        checkSpan(option, value);
+        checkDelayRange(option, value);
         break;
       default:
-        if (!Object.hasOwn(CALM, name)) refuse("faults", name, `one of ${Object.keys(CALM).join(", ")}`);
-        checkNumber(option, value === undefined ? 0 : value, RATE);
+        if (!Object.hasOwn(CALM, name)) throwInvalidOption("faults", name, `one of ${Object.keys(CALM).join(", ")}`);
+        checkNumber(option, value === undefined ? 0 : value, RATE_LIMITS);
     }
   }
 }
 
 function checkNumber(option: string, value: unknown, limits: Limits): void {
-  if (!isWithin(value, limits)) refuse(option, value, `a number from ${limits.least} to ${limits.most}`);
+  if (!isWithin(value, limits)) throwInvalidOption(option, value, `a number from ${limits.min} to ${limits.max}`);
 }
 
-function checkSpan(option: string, value: unknown): void {
-  const [least, most] = Array.isArray(value) && value.length === 2 ? value : [];
-  if (isWithin(least, { least: 0, most: MAX_DELAY_MS }) && isWithin(most, { least, most: MAX_DELAY_MS })) return;
-  refuse(option, value, `two numbers from 0 to ${MAX_DELAY_MS}, the smaller one first`);
+function checkDelayRange(option: string, value: unknown): void {
+  const [min, max] = Array.isArray(value) && value.length === 2 ? value : [];
+  if (isWithin(min, { min: 0, max: MAX_DELAY_MS }) && isWithin(max, { min, max: MAX_DELAY_MS })) return;
+  throwInvalidOption(option, value, `two numbers from 0 to ${MAX_DELAY_MS}, the smaller one first`);
 }
 
-function isWithin(value: unknown, { least, most }: Limits): value is number {
-  return typeof value === "number" && value >= least && value <= most; // false for NaN
+function isWithin(value: unknown, { min, max }: Limits): value is number {
+  return typeof value === "number" && value >= min && value <= max; // false for NaN
 }

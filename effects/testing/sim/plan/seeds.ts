@@ -16,7 +16,7 @@ export interface SeedRange {
 export type Seeds = number | readonly number[] | SeedRange;
 
 /** The greatest seed. */
-export const MOST_SEED = 0xffff_ffff;
+export const MAX_SEED = 0xffff_ffff;
 
 /** Converts seeds to ranges. Throws a `RangeError` if there are none or one is invalid. */
 export function seedRanges(seeds: Seeds): readonly SeedRange[] {
@@ -24,7 +24,7 @@ export function seedRanges(seeds: Seeds): readonly SeedRange[] {
   const wrong = ranges.find(({ from, to }) => !isSeed(from) || !isSeed(to) || from > to);
   if (ranges.length > 0 && wrong === undefined) return ranges;
   throw new RangeError(
-    `seeds must be a count, a list or a range of integers from 0 to ${MOST_SEED}, got ${JSON.stringify(seeds)}.`,
+    `seeds must be a count, a list or a range of integers from 0 to ${MAX_SEED}, got ${JSON.stringify(seeds)}.`,
   );
 }
 
@@ -48,5 +48,5 @@ export function describeSeeds(ranges: readonly SeedRange[]): string {
 }
 
 function isSeed(seed: number): boolean {
-  return Number.isInteger(seed) && seed >= 0 && seed <= MOST_SEED;
+  return Number.isInteger(seed) && seed >= 0 && seed <= MAX_SEED;
 }

@@ -41,9 +41,9 @@ const EXTRA_SEEDS = 3;
 
 /** Shrinks a failing plan to the smallest one found for which `fails` is still true. */
 export async function shrinkPlan(plan: Plan, fails: Fails, budget: ShrinkBudget): Promise<Shrunk> {
-  const search = new Search(plan, fails, budget.runs);
+  const search = new PlanShrinker(plan, fails, budget.runs);
   if (budget.failedAt !== undefined && budget.failedAt < plan.ms) {
-    await search.take(endedAt(plan, Math.ceil((budget.failedAt + 1) / GRANULARITY_MS) * GRANULARITY_MS));
+    await search.take(truncatePlan(plan, Math.ceil((budget.failedAt + 1) / GRANULARITY_MS) * GRANULARITY_MS));
   }
   for (let before: Plan | null = null; before !== search.plan && !search.spent;) {
     const isFirst = before === null;
@@ -51,16 +51,16 @@ export async function shrinkPlan(plan: Plan, fails: Fails, budget: ShrinkBudget)
     await search.repeat(withoutContinuousFaults, EXTRA_SEEDS); // try this first, while the remaining events make a failure likely
     await dropEvents(search, isFirst ? 0 : EXTRA_SEEDS);
     await shorten(search);
-    for (const simpler of SIMPLER) await search.repeat(simpler, EXTRA_SEEDS);
+    for (const simpler of SIMPLIFICATIONS) await search.repeat(simpler, EXTRA_SEEDS);
     for (let i = 0; i < search.plan.events.length; i++) {
       await search.repeat((plan) => clampDuration(plan, i));
-      await search.repeat((plan) => halved(plan, i));
+      await search.repeat((plan) => halveDuration(plan, i));
     }
   }
   return { plan: search.plan, runs: search.runs, minimal: !search.spent };
 }
 
-class Search {
+class PlanShrinker {
   plan: Plan;
   runs = 0;
   /** Whether something was not tried because the budget was used up. */
@@ -68,7 +68,7 @@ class Search {
   readonly #fails: Fails;
   readonly #maxRuns: number;
   /** Serialized plans that passed, which later rounds need not rerun. */
-  readonly #good = new Set<string>();
+  readonly #passed = new Set<string>();
 
   constructor(plan: Plan, fails: Fails, max: number) {
     this.plan = plan;
@@ -85,25 +85,25 @@ class Search {
   }
 
   /** Applies one simplification for as long as the plan still fails. */
-  async repeat(simpler: Simpler, extraSeeds = 0): Promise<void> {
+  async repeat(simpler: Simplification, extraSeeds = 0): Promise<void> {
     for (let next = simpler(this.plan); next !== null && await this.take(next, extraSeeds);) next = simpler(this.plan);
   }
 
   async #take(candidate: Plan): Promise<boolean> {
     const text = JSON.stringify(candidate);
-    if (this.#good.has(text)) return false;
+    if (this.#passed.has(text)) return false;
     this.spent ||= this.runs >= this.#maxRuns;
     if (this.spent) return false;
     this.runs++;
     const failed = await this.#fails(candidate);
     if (failed) this.plan = candidate;
-    else this.#good.add(text);
+    else this.#passed.add(text);
     return failed;
   }
 }
 
 /** Removes events until every remaining one is needed. */
-async function dropEvents(search: Search, extraSeeds: number): Promise<void> {
+async function dropEvents(search: PlanShrinker, extraSeeds: number): Promise<void> {
   const parts = partsOf(search.plan.events);
   for (let next = parts.next(); !next.done;) {
     const events = next.value;
@@ -112,30 +112,30 @@ async function dropEvents(search: Search, extraSeeds: number): Promise<void> {
 }
 
 /** Shortens the run in halving steps. */
-async function shorten(search: Search): Promise<void> {
+async function shorten(search: PlanShrinker): Promise<void> {
   for (let ms = search.plan.ms / 2; ms >= GRANULARITY_MS; ms /= 2) {
     const end = Math.floor((search.plan.ms - ms) / GRANULARITY_MS) * GRANULARITY_MS;
-    if (end > 0) await search.take(endedAt(search.plan, end));
+    if (end > 0) await search.take(truncatePlan(search.plan, end));
   }
 }
 
 /** Returns a simpler plan, or null if the simplification does not apply. */
-type Simpler = (plan: Plan) => Plan | null;
+type Simplification = (plan: Plan) => Plan | null;
 
 /** The continuous faults. */
 const CONTINUOUS_FAULTS = ["loss", "duplication", "reordering", "clientRetries", "clockDrift"] as const;
 const NO_CONTINUOUS_FAULTS = { loss: 0, duplication: 0, reordering: 0, clientRetries: 0, clockDrift: 0 };
 
 /** Further simplifications, the greatest gain first. */
-const SIMPLER: readonly Simpler[] = [
+const SIMPLIFICATIONS: readonly Simplification[] = [
   (plan) => plan.clients > 1 ? { ...plan, clients: 1 } : null,
   (plan) => plan.clients > 1 ? { ...plan, clients: Math.ceil(plan.clients / 2) } : null,
   (plan) => plan.nodes > 3 ? withNodes(plan, Math.ceil(plan.nodes / 2)) : null,
   (plan) => plan.nodes > 1 ? withNodes(plan, plan.nodes - 1) : null,
   (plan) => plan.leaseReads ? { ...plan, leaseReads: false } : null,
-  ...CONTINUOUS_FAULTS.map(without),
-  constant("delayMs"),
-  constant("syncMs"),
+  ...CONTINUOUS_FAULTS.map(disableFault),
+  useConstantLatency("delayMs"),
+  useConstantLatency("syncMs"),
 ];
 
 /** Disables all continuous faults. */
@@ -143,11 +143,11 @@ function withoutContinuousFaults(plan: Plan): Plan | null {
   return CONTINUOUS_FAULTS.some((name) => plan.faults[name] > 0) ? withFaults(plan, NO_CONTINUOUS_FAULTS) : null;
 }
 
-function without(name: (typeof CONTINUOUS_FAULTS)[number]): Simpler {
+function disableFault(name: (typeof CONTINUOUS_FAULTS)[number]): Simplification {
   return (plan) => plan.faults[name] > 0 ? withFaults(plan, { [name]: 0 }) : null;
 }
 
-function constant(name: "delayMs" | "syncMs"): Simpler {
+function useConstantLatency(name: "delayMs" | "syncMs"): Simplification {
   return (plan) => {
     const [min, max] = plan.faults[name];
     return min < max ? withFaults(plan, { [name]: [min, min] }) : null;
@@ -158,7 +158,7 @@ function withFaults(plan: Plan, faults: Partial<Faults>): Plan {
   return { ...plan, faults: { ...plan.faults, ...faults } };
 }
 
-function endedAt(plan: Plan, ms: number): Plan {
+function truncatePlan(plan: Plan, ms: number): Plan {
   return { ...plan, ms, events: plan.events.filter(({ at }) => at < ms) };
 }
 
@@ -174,23 +174,23 @@ function withNodes(plan: Plan, nodes: number): Plan {
 function referencedNodes(event: PlannedEvent): readonly number[] {
   switch (event.type) {
     case "oneWayCuts":
-      return numbers(event.from, event.to);
+      return numericTargets(event.from, event.to);
     case "partialCuts":
       return event.pairs.flat();
     case "bridges":
-      return numbers(event.bridge);
+      return numericTargets(event.bridge);
     case "transfers":
-      return numbers(event.to);
+      return numericTargets(event.to);
     case "partitions":
     case "blackouts":
     case "recoveries":
       return [];
     default:
-      return numbers(event.node);
+      return numericTargets(event.node);
   }
 }
 
-function numbers(...targets: readonly (number | "leader")[]): readonly number[] {
+function numericTargets(...targets: readonly (number | "leader")[]): readonly number[] {
   return targets.filter((target) => target !== "leader");
 }
 
@@ -201,7 +201,7 @@ function clampDuration(plan: Plan, index: number): Plan | null {
   return "forMs" in event && event.forMs > left ? withEvent(plan, index, { ...event, forMs: left }) : null;
 }
 
-function halved(plan: Plan, index: number): Plan | null {
+function halveDuration(plan: Plan, index: number): Plan | null {
   const event = plan.events[index];
   if (!("forMs" in event) || event.forMs < 2 * GRANULARITY_MS) return null;
   return withEvent(plan, index, { ...event, forMs: Math.floor(event.forMs / 2) });

@@ -10,9 +10,9 @@ import type { OperationName, OperationOutcome, OperationRequest } from "../../hi
 import type { RespClient } from "../../processes/resp_client.ts";
 import { outcomeOf } from "../../processes/resp_connection.ts";
 import { type Reply, ReplyError } from "../../processes/resp_reply.ts";
-import { COUNTER, LIST, QUEUE, type RedisHistory, STRINGS } from "./history.ts";
+import { COUNTER_KEY, LIST_KEY, QUEUE_KEY, type RedisHistory, STRING_KEYS } from "./history.ts";
 
-type Words = readonly string[];
+type RedisCommand = readonly string[];
 
 /** Read-modify-write scripts. ARGV holds the key, the value and the expected value. */
 const SCRIPTS = {
@@ -31,18 +31,18 @@ export class RedisClient {
 
   /** Performs one random action. */
   act(pause: () => Promise<void>): Promise<unknown> {
-    const [key, value, expect] = [this.#pick(STRINGS), this.#digit(), this.#digit()];
+    const [key, value, expect] = [this.#pick(STRING_KEYS), this.#digit(), this.#digit()];
     return this.#pick<() => Promise<unknown>>([
-      () => this.read(this.#pick([key, key, LIST, COUNTER])),
-      () => this.read(this.#pick([key, LIST])),
+      () => this.read(this.#pick([key, key, LIST_KEY, COUNTER_KEY])),
+      () => this.read(this.#pick([key, LIST_KEY])),
       () => this.#send(request("put", key, value), this.#anyForm(["SET", key, value])),
       () => this.#send(request("put", key, value), [this.#eval(SCRIPTS.put, key, [key, value])]),
       () => this.#send(request("cas", key, value, expect), [this.#eval(SCRIPTS.cas, key, [key, value, expect])]),
-      () => this.#send(request("incr", COUNTER), [this.#eval(SCRIPTS.incr, COUNTER, [COUNTER])]),
-      () => this.#send(request("append", LIST, value), this.#anyForm(["RPUSH", LIST, value])),
-      () => this.#delete(this.#pick([key, LIST])),
+      () => this.#send(request("incr", COUNTER_KEY), [this.#eval(SCRIPTS.incr, COUNTER_KEY, [COUNTER_KEY])]),
+      () => this.#send(request("append", LIST_KEY, value), this.#anyForm(["RPUSH", LIST_KEY, value])),
+      () => this.#delete(this.#pick([key, LIST_KEY])),
       () => this.#watched(key, pause, () => [value, ["SET", key, value]]),
-      () => this.#watched(LIST, pause, (list) => [list?.slice(1) || null, ["LPOP", LIST]]),
+      () => this.#watched(LIST_KEY, pause, (list) => [list?.slice(1) || null, ["LPOP", LIST_KEY]]),
       () => this.#push(`job${this.shared.history.size}`),
       () => this.pop(this.#pick([true, false])),
     ])();
@@ -54,12 +54,12 @@ export class RedisClient {
 
   /** Takes a job from the queue. The history records pops as `get` and pushes as `append`. */
   pop(blocks: boolean): Promise<OperationOutcome> {
-    const commands = blocks ? [["BLPOP", QUEUE, "0.5"]] : this.#anyForm(["LPOP", QUEUE]);
-    return this.#send(request("get", QUEUE), commands, (reply) => Array.isArray(reply) ? reply[1] : reply);
+    const commands = blocks ? [["BLPOP", QUEUE_KEY, "0.5"]] : this.#anyForm(["LPOP", QUEUE_KEY]);
+    return this.#send(request("get", QUEUE_KEY), commands, (reply) => Array.isArray(reply) ? reply[1] : reply);
   }
 
   #push(job: string): Promise<OperationOutcome> {
-    return this.#send(request("append", QUEUE, job), this.#anyForm(["RPUSH", QUEUE, job]));
+    return this.#send(request("append", QUEUE_KEY, job), this.#anyForm(["RPUSH", QUEUE_KEY, job]));
   }
 
   #delete(key: string): Promise<OperationOutcome> {
@@ -70,7 +70,7 @@ export class RedisClient {
   async #watched(
     key: string,
     pause: () => Promise<void>,
-    update: (old: string | null) => readonly [value: string | null, command: Words],
+    update: (old: string | null) => readonly [value: string | null, command: RedisCommand],
   ): Promise<void> {
     const { history, timeoutMs } = this.shared;
     const watch = await this.connection.ask(["WATCH", key], timeoutMs);
@@ -88,7 +88,7 @@ export class RedisClient {
   /** Pipelines `commands` and records the last reply as the outcome of `operation`. */
   async #send(
     operation: OperationRequest,
-    commands: readonly Words[],
+    commands: readonly RedisCommand[],
     convert: (reply: Reply) => Reply = (reply) => reply,
   ): Promise<OperationOutcome> {
     const finish = this.shared.history.call(this.id, operation);
@@ -104,12 +104,12 @@ export class RedisClient {
     return outcome;
   }
 
-  #anyForm(command: Words): readonly Words[] {
+  #anyForm(command: RedisCommand): readonly RedisCommand[] {
     return this.#pick([[command], [["MULTI"], command, ["EXEC"]], [this.#eval(SCRIPTS.call, command[1], command)]]);
   }
 
   /** Half of all scripts do not declare their key. */
-  #eval(script: string, key: string, args: Words): Words {
+  #eval(script: string, key: string, args: RedisCommand): RedisCommand {
     return ["EVAL", script, ...this.#pick([["0"], ["1", key]]), ...args];
   }
 
@@ -131,8 +131,8 @@ function request(
   return { op, key, value, expect };
 }
 
-function readCommand(key: string): Words {
-  return key === LIST ? ["LRANGE", key, "0", "-1"] : ["GET", key];
+function readCommand(key: string): RedisCommand {
+  return key === LIST_KEY ? ["LRANGE", key, "0", "-1"] : ["GET", key];
 }
 
 function flatten(reply: Reply): Reply {

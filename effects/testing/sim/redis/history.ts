@@ -15,11 +15,11 @@ import {
 import { strictlyIncreasingTime } from "../../history/operation_log.ts";
 import { linearizabilityFailure } from "../kv_app.ts";
 
-export const STRINGS: readonly string[] = ["a", "b"];
-export const COUNTER = "n";
-export const LIST = "list";
+export const STRING_KEYS: readonly string[] = ["a", "b"];
+export const COUNTER_KEY = "n";
+export const LIST_KEY = "list";
 /** A list of unique jobs, which clients only push and pop. */
-export const QUEUE = "queue";
+export const QUEUE_KEY = "queue";
 
 export class RedisHistory {
   readonly operations: Operation[] = [];
@@ -46,8 +46,8 @@ export class RedisHistory {
 
   /** Describes the first violation, or returns null. */
   failure(): string | null {
-    return linearizabilityFailure(this.operations.filter(({ key }) => key !== QUEUE)) ?? this.#missedWrite() ??
-      queueFailure(this.operations.filter(({ key }) => key === QUEUE));
+    return linearizabilityFailure(this.operations.filter(({ key }) => key !== QUEUE_KEY)) ?? this.#missedWrite() ??
+      queueFailure(this.operations.filter(({ key }) => key === QUEUE_KEY));
   }
 
   // Linearizability alone cannot see a write that restores the watched value.
@@ -56,7 +56,7 @@ export class RedisHistory {
       isDone(one) && !isReadOnly(one) && (one.op !== "cas" || one.value !== null || one.expect !== null)
     );
     for (const { from, key, to } of this.committedWatches) {
-      const write = writes.find((one) => one.key === key && one.call > from && endOf(one) < to);
+      const write = writes.find((one) => one.key === key && one.call > from && returnTimeOf(one) < to);
       if (write !== undefined) {
         return `a transaction committed although client ${write.client} wrote its watched key ${key}`;
       }
@@ -71,12 +71,12 @@ function queueFailure(operations: readonly Operation[]): string | null {
   const pops = operations.filter(({ op }) => op === "get");
   for (const pop of pops.filter(isDone)) {
     const job = pop.output;
-    const source = pushes.find(({ call, value }) => value === job && call < endOf(pop));
+    const source = pushes.find(({ call, value }) => value === job && call < returnTimeOf(pop));
     if (job !== null && source === undefined) return `${job} was popped but not pushed`;
     if (job !== null && pops.some((other) => other !== pop && other.output === job)) return `${job} was popped twice`;
-    const earlierPops = pops.filter(({ call }) => call < endOf(pop));
+    const earlierPops = pops.filter(({ call }) => call < returnTimeOf(pop));
     const popped = new Set(earlierPops.map(({ output }) => output));
-    const skipped = pushes.filter((push) => endOf(push) < (source ?? pop).call && !popped.has(push.value));
+    const skipped = pushes.filter((push) => returnTimeOf(push) < (source ?? pop).call && !popped.has(push.value));
     const poppedLater = skipped.some(({ value }) => pops.some(({ output }) => output === value));
     if (poppedLater || skipped.length > earlierPops.filter(isOpen).length) {
       return `a pop returned ${job} although ${skipped.map(({ value }) => value).join(", ")} came first`;
@@ -85,6 +85,6 @@ function queueFailure(operations: readonly Operation[]): string | null {
   return null;
 }
 
-function endOf(operation: Operation): number {
+function returnTimeOf(operation: Operation): number {
   return operation.return ?? Infinity;
 }

@@ -9,7 +9,7 @@ import { eventually } from "../checks/eventually.ts";
 import type { Tally } from "../observe/outcome.ts";
 import type { SimWorld, Workload } from "../workload.ts";
 import { RedisClient } from "./client.ts";
-import { COUNTER, LIST, RedisHistory, STRINGS } from "./history.ts";
+import { COUNTER_KEY, LIST_KEY, RedisHistory, STRING_KEYS } from "./history.ts";
 import { MemoryServer } from "./memory_server.ts";
 
 export type KvWorld = SimWorld<KvCommand, KvReply, KvQuery, KvAnswer>;
@@ -52,7 +52,7 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
       const isServed = await eventually(world, async () => {
         if (host.raft === null) return host.gone;
         const client = this.#connect(0, host.raft, random);
-        for (const key of [...STRINGS, COUNTER, LIST]) if (!(await client.read(key)).ok) return false;
+        for (const key of [...STRING_KEYS, COUNTER_KEY, LIST_KEY]) if (!(await client.read(key)).ok) return false;
         let popped = await client.pop(false);
         while (popped.output !== null) popped = await client.pop(false);
         return popped.ok === true;

@@ -5,7 +5,7 @@
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { checkAgainstReference } from "../../../../effects/testing/sim/checks/reference_machine.ts";
-import { Order } from "../../../../effects/testing/sim/checks/order.ts";
+import { RealTimeOrderCheck } from "../../../../effects/testing/sim/checks/order.ts";
 import type { Judgement } from "../../../../effects/testing/sim/checks/guarantees.ts";
 import { checkAllReplies } from "../../../../effects/testing/sim/checks/replies.ts";
 import type { ClientOperation, Read, Write } from "../../../../effects/testing/history/client_operation.ts";
@@ -64,7 +64,7 @@ function applied(...numbers: readonly number[]): Judged {
 
 function order(operations: readonly Operation[], ...numbers: readonly number[]): readonly [Judgement, string][] {
   const { sequence, violations, report } = applied(...numbers);
-  const order = new Order<number, number, null, number>(sequence, report);
+  const order = new RealTimeOrderCheck<number, number, null, number>(sequence, report);
   const instants = operations.flatMap((operation) => [
     { at: operation.call, happens: () => order.called(operation) },
     { at: operation.return ?? Infinity, happens: () => operation.ok === true && order.answered(operation) },

@@ -19,7 +19,7 @@ import type {
 } from "../../../../effects/runtime/node/raft_node.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/state_machine.ts";
 import type { Random } from "../../../../effects/runtime/random/random.ts";
-import { chanceOf } from "../../../../effects/testing/trials/chance.ts";
+import { randomStream } from "../../../../effects/testing/trials/chance.ts";
 import { Clients, type ClientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";
 import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
@@ -83,7 +83,7 @@ export class FakeCluster implements SimWorld<number, number, null, number> {
   /** Whether all requests have completed. */
   ended = false;
   readonly #bug: PlantedBug | null;
-  readonly #random: Random = chanceOf(1, "misdeeds");
+  readonly #random: Random = randomStream(1, "misdeeds");
 
   constructor(bug: PlantedBug | null) {
     this.#bug = bug;
@@ -112,7 +112,7 @@ export class FakeCluster implements SimWorld<number, number, null, number> {
   }
 
   chance(name: string): Random {
-    return chanceOf(1, name);
+    return randomStream(1, name);
   }
 
   sleep(ms: number): Promise<void> {

@@ -5,7 +5,7 @@
  */
 import { assert, assertEquals, assertNotStrictEquals, assertStrictEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { copyOf, isSame, show } from "../../../../effects/testing/sim/checks/values.ts";
+import { deepEqual, show, tryClone } from "../../../../effects/testing/sim/checks/values.ts";
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 
@@ -48,20 +48,20 @@ const UNLIKE: readonly (readonly [unknown, unknown])[] = [
 ];
 
 Deno.test("values with the same structure are the same", () => {
-  for (const [a, b] of ALIKE) assert(isSame(a, b) && isSame(b, a), `${show(a)} is not the same as ${show(b)}`);
+  for (const [a, b] of ALIKE) assert(deepEqual(a, b) && deepEqual(b, a), `${show(a)} is not the same as ${show(b)}`);
 });
 
 Deno.test("values with different structures are not equal", () => {
-  for (const [a, b] of UNLIKE) assert(!isSame(a, b) && !isSame(b, a), `${show(a)} is the same as ${show(b)}`);
+  for (const [a, b] of UNLIKE) assert(!deepEqual(a, b) && !deepEqual(b, a), `${show(a)} is the same as ${show(b)}`);
 });
 
 Deno.test("a copy is independent, and an uncloneable value is returned as is", () => {
   const answer = { values: new Map([["k", bytes(1)]]) };
-  const copy = copyOf(answer);
+  const copy = tryClone(answer);
   assertEquals(copy, answer);
   assertNotStrictEquals(copy, answer);
   const live = { now: () => 1 };
-  assertStrictEquals(copyOf(live), live);
+  assertStrictEquals(tryClone(live), live);
 });
 
 Deno.test("long values are truncated for display", () => {

@@ -7,9 +7,9 @@ import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_cloc
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { KnownMembers } from "../../../../effects/testing/sim/host/known_members.ts";
-import { chanceOf } from "../../../../effects/testing/trials/chance.ts";
+import { randomStream } from "../../../../effects/testing/trials/chance.ts";
 import { Trace } from "../../../../effects/testing/sim/observe/trace.ts";
-import { firstAlteredIndex, placeOf } from "../../../../effects/testing/sim/host/damage.ts";
+import { firstAlteredIndex, pickByte } from "../../../../effects/testing/sim/host/damage.ts";
 import { Gate } from "../../../../effects/testing/sim/host/gate.ts";
 import { HostClock } from "../../../../effects/testing/sim/host/host_clock.ts";
 import type { Found } from "../../../../effects/runtime/storage/storage.ts";
@@ -111,7 +111,7 @@ Deno.test("a timer cancelled during a pause does not fire", async () => {
 
 Deno.test("different names give independent random streams", () => {
   const numbers = (name: string, seed = 1): number[] => {
-    const random = chanceOf(seed, name);
+    const random = randomStream(seed, name);
     return [random.next(), random.next()];
   };
   assertEquals(numbers("a"), numbers("a"));
@@ -133,11 +133,11 @@ Deno.test("a trace keeps the last lines, and the hash of all", async () => {
 
 Deno.test("a fraction selects a byte on a disk, and none on an empty disk", () => {
   const disk = memoryDisk();
-  assertEquals(placeOf(disk, 0.5), null);
+  assertEquals(pickByte(disk, 0.5), null);
   for (const [name, size] of [["a", 10], ["b", 30]] as const) {
     disk.open(`data/${name}`, { create: true }).write(new Uint8Array(size).fill(1), 0);
   }
-  assertEquals([0, 0.2, 0.25, 0.999].map((where) => placeOf(disk, where)), [
+  assertEquals([0, 0.2, 0.25, 0.999].map((where) => pickByte(disk, where)), [
     { path: "data/a", offset: 0 },
     { path: "data/a", offset: 8 },
     { path: "data/b", offset: 0 },

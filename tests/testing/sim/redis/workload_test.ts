@@ -8,7 +8,7 @@ import { describe, it } from "@std/testing/bdd";
 import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_clock.ts";
 import { redisSubject } from "../../../../effects/testing/sim/batch/kv_subject.ts";
 import { PROFILES } from "../../../../effects/testing/sim/plan/profiles.ts";
-import { QUEUE, RedisHistory } from "../../../../effects/testing/sim/redis/history.ts";
+import { QUEUE_KEY, RedisHistory } from "../../../../effects/testing/sim/redis/history.ts";
 import { times } from "../../../long.ts";
 import { shortPlan } from "../setup.ts";
 
@@ -37,7 +37,7 @@ describe("the Redis history check", () => {
       const isPush = kind === "+";
       const finish = history.call(1, {
         op: isPush ? "append" : "get",
-        key: QUEUE,
+        key: QUEUE_KEY,
         value: isPush ? job : null,
         expect: null,
       });
