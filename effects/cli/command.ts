@@ -7,7 +7,7 @@
  *   summary: "count the lines of a file",
  *   description: "Counts the lines of a file that is compressed or not.",
  *   examples: ["deno run -A effects/cli.ts count run.jsonl --max 10"],
- *   takes: {
+ *   parameters: {
  *     file: argument("<file>", "the file", text),
  *     max: withDefault("<n>", "stop here", positive, "1000"), // --max <n>
  *     json,
@@ -30,7 +30,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../runtime/input/bad_input.ts";
 import type { Problem } from "../runtime/problem.ts";
 import { type ExitCode, exitCode } from "./exit_code.ts";
-import { dashed, type GivenFor, type Parameters, parseAll, type ValuesOf, withEnvironment } from "./parameter.ts";
+import { kebabCase, type Parameters, parseAll, type RawValuesOf, type ValuesOf, withEnvironment } from "./parameter.ts";
 import type { Output } from "./terminal/output.ts";
 
 /** Executes a command with its parsed parameters. */
@@ -45,12 +45,12 @@ export interface CommandSettings<P extends Parameters> {
   /** Example command lines for `--help`. */
   readonly examples: readonly string[];
   /** The options and arguments. */
-  readonly takes: P;
+  readonly parameters: P;
   /**
    * Whether the first line on stdout signals readiness. Errors then go to stderr only, even with `--json`, so that a
    * waiting program cannot mistake one for that signal.
    */
-  readonly saysReady?: boolean;
+  readonly printsReadyLine?: boolean;
   /** Reads an environment variable. If set, omitted options fall back to `RAFTFOLD_*` variables. */
   readonly environment?: (variable: string) => string | undefined;
   /** Imports the handler lazily, which keeps the other commands' startup fast. */
@@ -67,22 +67,22 @@ export interface AnyCommand {
 /** A command that tests can also parse and run directly. */
 export interface CliCommand<P extends Parameters> extends AnyCommand {
   /** Parses raw command-line values. */
-  readonly parse: (given: GivenFor<P>) => Either<Problem, ValuesOf<P>>;
+  readonly parse: (given: RawValuesOf<P>) => Either<Problem, ValuesOf<P>>;
   /** Runs the command with raw command-line values. */
-  readonly run: (given: GivenFor<P>, output: Output) => Promise<ExitCode>;
+  readonly run: (given: RawValuesOf<P>, output: Output) => Promise<ExitCode>;
 }
 
 /** Creates a command from its definition. */
 export function command<P extends Parameters>(settings: CommandSettings<P>): CliCommand<P> {
-  const { environment, load, saysReady = false, takes } = settings;
-  const parse = (given: GivenFor<P>): Either<Problem, ValuesOf<P>> =>
+  const { environment, load, printsReadyLine = false, parameters } = settings;
+  const parse = (given: RawValuesOf<P>): Either<Problem, ValuesOf<P>> =>
     pipe(
-      environment ? withEnvironment(takes, given, environment) : E.right(given),
-      E.flatMap((given) => parseAll(takes, given)),
+      environment ? withEnvironment(parameters, given, environment) : E.right(given),
+      E.flatMap((given) => parseAll(parameters, given)),
       E.mapLeft((why) => new BadInput(why)),
     );
-  const run = (given: GivenFor<P>, output: Output): Promise<ExitCode> =>
-    exitCode(output, { json: given.json === true && !saysReady })(async () => {
+  const run = (given: RawValuesOf<P>, output: Output): Promise<ExitCode> =>
+    exitCode(output, { json: given.json === true && !printsReadyLine })(async () => {
       const values = parse(given);
       return E.isLeft(values) ? values : await (await load())(values.right, output)();
     });
@@ -95,31 +95,31 @@ export function command<P extends Parameters>(settings: CommandSettings<P>): Cli
 }
 
 function add<P extends Parameters>(
-  { name, summary, description, environment, examples, takes }: CommandSettings<P>,
+  { name, summary, description, environment, examples, parameters }: CommandSettings<P>,
   program: Program,
-  run: (given: GivenFor<P>) => Promise<void>,
+  run: (given: RawValuesOf<P>) => Promise<void>,
 ): void {
   const added = program.command(name).summary(summary).description(description);
-  const names = Object.keys(takes);
+  const names = Object.keys(parameters);
   for (const key of names) {
-    const { default: text, help, type, usage } = takes[key];
+    const { default: text, help, type, usage } = parameters[key];
     switch (type) {
       case "argument":
         added.argument(usage(key), help);
         break;
       case "requiredOption":
-        added[environment ? "option" : "requiredOption"](usage(dashed(key)), help);
+        added[environment ? "option" : "requiredOption"](usage(kebabCase(key)), help);
         break;
       case "repeatedOption":
-        added.option(usage(dashed(key)), help, (one: string, others: readonly string[] = []) => [...others, one]);
+        added.option(usage(kebabCase(key)), help, (one: string, others: readonly string[] = []) => [...others, one]);
         break;
       case "option":
-        added.option(usage(dashed(key)), help, text);
+        added.option(usage(kebabCase(key)), help, text);
     }
   }
   const title = examples.length === 1 ? "Example" : "Examples";
   added.addHelpText("after", `\n${title}:\n${examples.map((line) => `  ${line}`).join("\n")}`);
-  const places = names.filter((key) => takes[key].type === "argument");
+  const places = names.filter((key) => parameters[key].type === "argument");
   added.action(async () => {
     const given = Object.fromEntries(places.map((key, i) => [key, added.processedArgs[i]]));
     // Commander's defaults are dropped because they would mask environment variables. The parsers apply the same ones.

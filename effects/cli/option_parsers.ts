@@ -15,14 +15,14 @@ export type Parser<A> = (text: string) => Either<string, A>;
 /** Inclusive bounds of a number. */
 export interface Range {
   /** The minimum. Default: 0. */
-  readonly least?: number;
+  readonly min?: number;
   /** The maximum. Default: none. */
-  readonly most?: number;
+  readonly max?: number;
 }
 
 export const text: Parser<string> = E.right;
 
-export function wholeNumber(range: Range = {}): Parser<number> {
+export function integer(range: Range = {}): Parser<number> {
   return inRange(/^\d{1,15}$/, "an integer", range);
 }
 
@@ -30,7 +30,7 @@ export function decimalNumber(range: Range = {}): Parser<number> {
   return inRange(/^\d+(\.\d+)?$/, "a number", range);
 }
 
-export const positive: Parser<number> = wholeNumber({ least: 1 });
+export const positive: Parser<number> = integer({ min: 1 });
 
 /** A positive duration of at most a day, which keeps timers from overflowing. */
 export const milliseconds: Parser<number> = (text) =>
@@ -57,16 +57,16 @@ export function listOf<A>(parse: Parser<A>): Parser<readonly A[]> {
     pipe(text.split(",").map((part) => part.trim()).filter((part) => part !== ""), E.traverseArray(parse));
 }
 
-function inRange(pattern: RegExp, kind: string, { least = 0, most = Infinity }: Range): Parser<number> {
+function inRange(pattern: RegExp, kind: string, { min = 0, max = Infinity }: Range): Parser<number> {
   return (text) => {
     const number = pattern.test(text) ? Number(text) : NaN;
-    if (number >= least && number <= most) return E.right(number);
-    const limits = most < Infinity
-      ? ` from ${least} to ${most}`
-      : least === 1
+    if (number >= min && number <= max) return E.right(number);
+    const limits = max < Infinity
+      ? ` from ${min} to ${max}`
+      : min === 1
       ? " above 0"
-      : least > 0
-      ? ` of at least ${least}`
+      : min > 0
+      ? ` of at least ${min}`
       : "";
     return E.left(`"${text}" is not ${kind}${limits}`);
   };

@@ -9,7 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { Parser } from "./option_parsers.ts";
 
 /** A raw command-line value: a string, a list, a flag, or undefined if omitted. */
-export type Given = string | readonly string[] | boolean | undefined;
+export type RawValue = string | readonly string[] | boolean | undefined;
 
 /** An option or an argument. */
 export interface Parameter<A> {
@@ -22,7 +22,7 @@ export interface Parameter<A> {
   /** The raw value to parse when the parameter is omitted. */
   readonly default?: string;
   /** Returns the parsed value or an error message. */
-  readonly parse: (given: Given) => Either<string, A>;
+  readonly parse: (given: RawValue) => Either<string, A>;
 }
 
 /** A required `--name <value>`. */
@@ -82,30 +82,30 @@ export type ValuesOf<P extends Parameters> = {
 };
 
 /** The raw values of the parameters `P`. */
-export type GivenFor<P extends Parameters> = { readonly [K in keyof P]?: Given };
+export type RawValuesOf<P extends Parameters> = { readonly [K in keyof P]?: RawValue };
 
 /** Converts camel case to kebab case. */
-export function dashed(name: string): string {
+export function kebabCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
 /** The environment variable of an option: `electionMs` is `RAFTFOLD_ELECTION_MS`. */
-export function variableOf(name: string): string {
-  return `RAFTFOLD_${dashed(name).replaceAll("-", "_").toUpperCase()}`;
+export function envVariableOf(name: string): string {
+  return `RAFTFOLD_${kebabCase(name).replaceAll("-", "_").toUpperCase()}`;
 }
 
 /** Fills in omitted options from their environment variables. An empty variable counts as unset. */
 export function withEnvironment<P extends Parameters>(
   parameters: P,
-  given: GivenFor<P>,
+  given: RawValuesOf<P>,
   environment: (variable: string) => string | undefined,
-): Either<string, GivenFor<P>> {
-  const values: Record<string, Given> = {};
+): Either<string, RawValuesOf<P>> {
+  const values: Record<string, RawValue> = {};
   for (const [name, { isFlag, parse, type }] of Object.entries(parameters)) {
     if (given[name] !== undefined) continue;
-    const variable = variableOf(name);
+    const variable = envVariableOf(name);
     const text = environment(variable)?.trim() ?? "";
-    if (text === "" && type === "requiredOption") return E.left(`--${dashed(name)} or ${variable} is required.`);
+    if (text === "" && type === "requiredOption") return E.left(`--${kebabCase(name)} or ${variable} is required.`);
     if (text === "") continue;
     if (isFlag && !/^(true|false|1|0)$/i.test(text)) {
       return E.left(`${variable} must be true, false, 1 or 0, got "${text}".`);
@@ -118,12 +118,12 @@ export function withEnvironment<P extends Parameters>(
 }
 
 /** Parses all parameters of a command, or returns the first error. */
-export function parseAll<P extends Parameters>(parameters: P, given: GivenFor<P>): Either<string, ValuesOf<P>> {
+export function parseAll<P extends Parameters>(parameters: P, given: RawValuesOf<P>): Either<string, ValuesOf<P>> {
   const values: Record<string, unknown> = {};
   for (const [name, parameter] of Object.entries(parameters)) {
     const value = pipe(
       parameter.parse(given[name]),
-      E.mapLeft((why) => `Cannot use ${parameter.usage(dashed(name)).split(" ")[0]}: ${why}.`),
+      E.mapLeft((why) => `Cannot use ${parameter.usage(kebabCase(name)).split(" ")[0]}: ${why}.`),
     );
     if (E.isLeft(value)) return value;
     values[name] = value.right;
@@ -135,11 +135,11 @@ function option(value: string, help: string): Pick<Parameter<unknown>, "usage" |
   return { usage: (name) => `--${name} ${value}`.trimEnd(), help, type: "option", isFlag: value === "" };
 }
 
-function textOf(given: Given): string {
+function textOf(given: RawValue): string {
   return typeof given === "string" ? given : "";
 }
 
-function textsOf(given: Given): readonly string[] {
+function textsOf(given: RawValue): readonly string[] {
   if (typeof given === "string") return [given];
   return typeof given === "object" ? given : [];
 }

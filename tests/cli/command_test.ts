@@ -24,7 +24,7 @@ const echo = command({
   summary: "say it again",
   description: "Says what it was given.",
   examples: ["raftfold echo a --id 1"],
-  takes: {
+  parameters: {
     first: argument("<first>", "the first word", text),
     others: argumentList("[others...]", "more words"),
     id: required("<n>", "who says it", positive),

@@ -11,7 +11,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { type BackupPlace, cannotWrite, hasFile, receiveBackup } from "../../kv/operations/receive_backup.ts";
+import { type BackupDestination, cannotWrite, hasFile, receiveBackup } from "../../kv/operations/receive_backup.ts";
 import { type Clock, systemClock } from "../../runtime/clock/clock.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import type { Disk } from "../../runtime/disk/disk.ts";
@@ -22,7 +22,7 @@ import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { BackupOptions } from "./backup_options.ts";
-import { clientToken, headersWith, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
+import { authorizationHeaders, clientToken, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
 
 /** Dependencies that tests can replace. */
 export interface BackupParts {
@@ -46,7 +46,7 @@ export function backup(
     TE.Do,
     TE.bindW("place", () => TE.fromEither(resolveDestination(file, parts))),
     TE.bindW("token", () => TE.fromEither(clientToken(options.tokenFile, parts))),
-    TE.bindW("sent", ({ token }) => ask(http, token, parts)),
+    TE.bindW("sent", ({ token }) => requestBackup(http, token, parts)),
     TE.bindW("snapshot", ({ place, sent }) => receive(sent, place, output)),
     TE.map(({ sent: { size }, snapshot }): ExitCode => {
       const ms = clock.now() - began;
@@ -66,7 +66,7 @@ function defaultParts({ file }: BackupOptions): BackupParts {
 }
 
 /** Resolves the destination, which must not exist yet. */
-function resolveDestination(path: string, { clock, disk }: BackupParts): Either<Problem, BackupPlace> {
+function resolveDestination(path: string, { clock, disk }: BackupParts): Either<Problem, BackupDestination> {
   const cut = path.lastIndexOf("/");
   const folder = cut === 0 ? "/" : path.slice(0, Math.max(cut, 0));
   const place = { disk, clock, folder, name: path.slice(cut + 1) };
@@ -84,20 +84,25 @@ interface Download {
   readonly size: number;
 }
 
-function ask(address: Address, token: Option<string>, { ask }: BackupParts): TaskEither<Problem, Download> {
+function requestBackup(address: Address, token: Option<string>, { ask }: BackupParts): TaskEither<Problem, Download> {
   const url = `http://${address}/backup`;
   return pipe(
-    TE.tryCatch(() => ask(url, headersWith(token)), (error) => new Failure(`Cannot reach ${url}: ${reasonOf(error)}`)),
+    TE.tryCatch(
+      () => ask(url, authorizationHeaders(token)),
+      (error) => new Failure(`Cannot reach ${url}: ${reasonOf(error)}`),
+    ),
     TE.flatMap((response) => {
       const { body, status } = response;
       const size = Number(response.headers.get("content-length"));
-      return status === 200 && body !== null && size > 0 ? TE.right({ body, size }) : refusal(address, response);
+      return status === 200 && body !== null && size > 0
+        ? TE.right({ body, size })
+        : errorFromResponse(address, response);
     }),
   );
 }
 
 /** Converts an error response. A missing or invalid token counts as invalid usage. */
-function refusal(address: Address, response: Response): TaskEither<Problem, never> {
+function errorFromResponse(address: Address, response: Response): TaskEither<Problem, never> {
   return async () => {
     const { status } = response;
     const text = await response.text().catch(() => "");
@@ -107,12 +112,12 @@ function refusal(address: Address, response: Response): TaskEither<Problem, neve
     }
     const what = status === 200
       ? "the response is not from a RaftKV node."
-      : `it answered ${status}. ${messageIn(text)}`;
+      : `it answered ${status}. ${errorMessageOf(text)}`;
     return E.left(new Failure(`Cannot take a backup from ${address}: ${what.trim()}`));
   };
 }
 
-function messageIn(body: string): string {
+function errorMessageOf(body: string): string {
   try {
     const { error } = JSON.parse(body);
     return typeof error.message === "string" ? error.message : "";
@@ -121,7 +126,7 @@ function messageIn(body: string): string {
   }
 }
 
-function receive({ body, size }: Download, place: BackupPlace, output: Output): TaskEither<Problem, Snapshot> {
+function receive({ body, size }: Download, place: BackupDestination, output: Output): TaskEither<Problem, Snapshot> {
   return pipe(
     withProgress(
       output,

@@ -6,9 +6,9 @@
 import { stripVTControlCharacters } from "node:util";
 import { TextLineStream } from "../../testing/processes/lines.ts";
 import { selfCommand } from "../../testing/processes/own_program.ts";
-import { STARTER_VARIABLE } from "../terminal/starter.ts";
-import { PORTS, type StartOptions } from "./start_options.ts";
-import { variableOf } from "../parameter.ts";
+import { SUPERVISOR_PID_VARIABLE } from "../terminal/starter.ts";
+import { PORT_OFFSETS, type StartOptions } from "./start_options.ts";
+import { envVariableOf } from "../parameter.ts";
 import { serveOptions } from "./serve_options.ts";
 
 /** The listen addresses of one node. */
@@ -44,7 +44,7 @@ const RECORD_MIB = 64;
 
 /** Assigns consecutive ports to the nodes, starting at `port`. */
 export function addressesOf({ nodes, port }: Pick<StartOptions, "nodes" | "port">): readonly NodeAddresses[] {
-  const at = (kind: keyof typeof PORTS, i: number): string => `127.0.0.1:${port + PORTS[kind] + i}`;
+  const at = (kind: keyof typeof PORT_OFFSETS, i: number): string => `127.0.0.1:${port + PORT_OFFSETS[kind] + i}`;
   return Array.from({ length: nodes }, (_, i) => ({
     id: i + 1,
     resp: at("resp", i),
@@ -54,7 +54,7 @@ export function addressesOf({ nodes, port }: Pick<StartOptions, "nodes" | "port"
 }
 
 /** The directory of a node's recording. */
-export function recordingOf(data: string, id: number): string {
+export function recordingDirOf(data: string, id: number): string {
   return `${data}/${id}/recording`;
 }
 
@@ -67,15 +67,15 @@ export function startChild(
   const cluster = all.map(({ id, peer }) => `${id}=${peer}`).join(",");
   const folder = `${data}/${id}`;
   const args = ["serve", "--id", `${id}`, "--cluster", cluster, "--data", folder, "--resp", resp, "--http", http];
-  const recorded = view ? ["--record", recordingOf(data, id), "--record-mib", `${RECORD_MIB}`] : [];
+  const recorded = view ? ["--record", recordingDirOf(data, id), "--record-mib", `${RECORD_MIB}`] : [];
   const open = cors === undefined ? [] : ["--cors", cors.join()];
   const hosts = allowHost === undefined ? [] : ["--allow-host", allowHost.join()];
   // Variables meant for a standalone `serve` must not reconfigure these nodes.
-  const unset = Object.fromEntries([...Object.keys(serveOptions), "token"].map((name) => [variableOf(name), ""]));
+  const unset = Object.fromEntries([...Object.keys(serveOptions), "token"].map((name) => [envVariableOf(name), ""]));
   const [program, ...before] = selfCommand();
   const child = new Deno.Command(program, {
     args: [...before, ...args, ...recorded, ...open, ...hosts, "--store", store, "--json"],
-    env: { ...unset, [STARTER_VARIABLE]: `${Deno.pid}` },
+    env: { ...unset, [SUPERVISOR_PID_VARIABLE]: `${Deno.pid}` },
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
@@ -84,7 +84,7 @@ export function startChild(
   const ended = Promise.all([child.status, writeLog(child.stderr, log)]).then(
     ([{ code, signal }, error]) => ({ id, log, error, code, signal }),
   );
-  return { ready: readyLine(child.stdout), ended, stop: (signal) => stop(child, signal) };
+  return { ready: waitForReadyLine(child.stdout), ended, stop: (signal) => stop(child, signal) };
 }
 
 /** Describes a node's exit, including its error if it failed. */
@@ -105,13 +105,13 @@ async function writeLog(stderr: ReadableStream<Uint8Array<ArrayBuffer>>, path: s
       // If the disk is full, the node reports that itself.
     }
   }
-  return errorIn(tail);
+  return extractError(tail);
 }
 
 const MAX_TAIL_LINES = 200;
 
 /** Extracts the final error from a process's stderr, without stack frames. Falls back to the last other line. */
-export function errorIn(stderr: readonly string[]): string {
+export function extractError(stderr: readonly string[]): string {
   const lines = stderr.map((line) => stripVTControlCharacters(line)).filter((line) =>
     !/^(\s+at |\s+\d+: |Stack backtrace|[\s^]*$)/.test(line)
   );
@@ -120,7 +120,7 @@ export function errorIn(stderr: readonly string[]): string {
   return error.slice(0, 5).join("\n  ");
 }
 
-async function readyLine(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
+async function waitForReadyLine(stream: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
   let text = "";
   for await (const chunk of stream.pipeThrough(new TextDecoderStream())) {
     text += chunk;

@@ -30,6 +30,6 @@ export function clientToken(
 }
 
 /** The authorization header for `token`, if any. */
-export function headersWith(token: Option<string>): Readonly<Record<string, string>> {
+export function authorizationHeaders(token: Option<string>): Readonly<Record<string, string>> {
   return O.isSome(token) ? { authorization: bearer(token.value) } : {};
 }

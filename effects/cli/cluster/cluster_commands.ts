@@ -22,8 +22,8 @@ export const startCommand: CliCommand<typeof startOptions> = command({
     "gracefully, and the next start resumes with the same data. Each node records up to 64 MiB of reducer inputs in " +
     "its data directory, and a local web page shows the cluster live.",
   examples: ["deno task start", "deno task start --nodes 5 --data /tmp/five --port 7000"],
-  takes: startOptions,
-  saysReady: true,
+  parameters: startOptions,
+  printsReadyLine: true,
   load: async () => (await import("./start.ts")).startCluster,
 });
 
@@ -38,9 +38,9 @@ export const serveCommand: CliCommand<typeof serveOptions> = command({
     "deno run -A effects/cli.ts serve --id 4 --cluster 1=a:7001,2=b:7001,3=c:7001 --join --listen d:7001 …",
     "deno run -A effects/cli.ts serve --discover a:7001,b:7001,c:7001 --listen 0.0.0.0:7001 --data /data …",
   ],
-  takes: serveOptions,
+  parameters: serveOptions,
   environment: readVariable,
-  saysReady: true,
+  printsReadyLine: true,
   load: async () => (await import("./serve.ts")).serve,
 });
 
@@ -54,7 +54,7 @@ export const backupCommand: CliCommand<typeof backupOptions> = command({
     "deno run -A effects/cli.ts backup monday.backup --http 127.0.0.1:6480",
     "deno run -A effects/cli.ts backup monday.backup --http db1:8080 --token-file token --json",
   ],
-  takes: backupOptions,
+  parameters: backupOptions,
   load: async () => (await import("./backup.ts")).backup,
 });
 
@@ -68,7 +68,7 @@ export const restoreCommand: CliCommand<typeof restoreOptions> = command({
     "deno run -A effects/cli.ts restore monday.backup --new-cluster --id 1 \\\n" +
     "    --cluster 1=a:7001,2=b:7001,3=c:7001 --data ./data/1",
   ],
-  takes: restoreOptions,
+  parameters: restoreOptions,
   load: async () => (await import("./restore.ts")).restore,
 });
 
@@ -84,7 +84,7 @@ export const recoverCommand: CliCommand<typeof recoverOptions> = command({
     "deno run -A effects/cli.ts recover --force-new-cluster --id 2 --data ./data/2",
     "deno run -A effects/cli.ts recover --skip-entry 17 --id 2 --data ./data/2",
   ],
-  takes: recoverOptions,
+  parameters: recoverOptions,
   load: async () => (await import("./recover.ts")).recover,
 });
 
@@ -98,7 +98,7 @@ export const doctorCommand: CliCommand<typeof doctorOptions> = command({
     "deno run -A effects/cli.ts doctor 127.0.0.1:6480",
     "deno run -A effects/cli.ts doctor db1:8080 db2:8080 --token-file token --json",
   ],
-  takes: doctorOptions,
+  parameters: doctorOptions,
   load: async () => (await import("./doctor.ts")).doctor,
 });
 

@@ -19,17 +19,17 @@ import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import {
-  type Answers,
-  type AskingParts,
-  askReports,
-  diagnoseAnswers,
-  type Unanswered,
+  type CollectedReports,
+  diagnoseCollected,
+  fetchReports,
+  type MissingReport,
+  type ReportTransport,
 } from "../../runtime/diagnosis/ask_reports.ts";
-import { clientToken, headersWith, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
+import { authorizationHeaders, clientToken, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
 import type { DoctorOptions } from "./doctor_options.ts";
 
 /** The command's I/O, replaceable in tests. */
-export interface DoctorParts extends Omit<AskingParts, "ask"> {
+export interface DoctorParts extends Omit<ReportTransport, "ask"> {
   readonly clock: Clock;
   readonly ask: (
     url: string,
@@ -53,13 +53,13 @@ export function doctor(
     TE.fromEither(pipe(nodes, E.traverseArray(checkAddress))),
     TE.flatMapEither(() => clientToken(options.tokenFile, parts)),
     TE.flatMap((token) => {
-      const headers = headersWith(token);
+      const headers = authorizationHeaders(token);
       const asking = { ...parts, ask: (url: string, signal: AbortSignal) => parts.ask(url, { headers, signal }) };
-      return TE.fromTask(() => askReports(nodes, asking));
+      return TE.fromTask(() => fetchReports(nodes, asking));
     }),
-    TE.flatMapEither(checkAnswers),
+    TE.flatMapEither(checkReports),
     TE.map((answers): ExitCode => {
-      const findings = diagnoseAnswers(answers);
+      const findings = diagnoseCollected(answers);
       output.out(json ? asJson(findings, answers) : asText(findings, answers));
       return findings.length === 0 ? 0 : 1;
     }),
@@ -87,7 +87,7 @@ function checkAddress(text: string): Either<Problem, void> {
 }
 
 /** Requires at least one report, and all reports from the same cluster. */
-function checkAnswers(answers: Answers): Either<Problem, Answers> {
+function checkReports(answers: CollectedReports): Either<Problem, CollectedReports> {
   const { reports, unanswered } = answers;
   const tried = unanswered.map(({ address, why }) => `${address} (${why})`).join(", ");
   if (reports.length === 0) {
@@ -102,7 +102,7 @@ function checkAnswers(answers: Answers): Either<Problem, Answers> {
   );
 }
 
-function asJson(findings: readonly Finding[], { reports, unanswered }: Answers): string {
+function asJson(findings: readonly Finding[], { reports, unanswered }: CollectedReports): string {
   return JSON.stringify({
     findings: findings.map((finding) => ({ text: describeFinding(finding), ...finding })),
     nodes: reports.map(({ id, lead, since }) => ({ id, lead, since })),
@@ -110,8 +110,8 @@ function asJson(findings: readonly Finding[], { reports, unanswered }: Answers):
   });
 }
 
-function asText(findings: readonly Finding[], { reports, unanswered }: Answers): string {
-  const shown = mostImportant(findings);
+function asText(findings: readonly Finding[], { reports, unanswered }: CollectedReports): string {
+  const shown = sortByImportance(findings);
   const more = findings.length - shown.length;
   const lines = [
     ...shown.length === 0 ? ["No problem was found."] : shown.map(describeFinding),
@@ -124,7 +124,7 @@ function asText(findings: readonly Finding[], { reports, unanswered }: Answers):
 }
 
 /** Ongoing findings first, then those with consequences, then the most recent. */
-function mostImportant(findings: readonly Finding[]): readonly Finding[] {
+function sortByImportance(findings: readonly Finding[]): readonly Finding[] {
   const weight = ({ effects, to }: Finding): number => (to === null ? 2 : 0) + (effects.length > 0 ? 1 : 0);
   return findings.toSorted((a, b) => weight(b) - weight(a) || b.from - a.from).slice(0, MAX_FINDINGS);
 }
@@ -138,7 +138,7 @@ function describeScope(reports: readonly NodeReport[]): string {
     `restarts, clocks and failed requests. Now ${leader}.`;
 }
 
-function describeMissing(reports: readonly NodeReport[], unanswered: readonly Unanswered[]): readonly string[] {
+function describeMissing(reports: readonly NodeReport[], unanswered: readonly MissingReport[]): readonly string[] {
   const silent = unanswered.map(({ address, id, why }) =>
     `No report from ${id === null ? "the node" : `node ${id}`} at ${address}: ${why}.`
   );

@@ -13,7 +13,7 @@ import { address, type Parser, positive } from "../option_parsers.ts";
 export const members: Parser<ReadonlyMap<NodeId, Address>> = (text) =>
   pipe(
     text.split(",").map((part) => part.trim()).filter((part) => part !== ""),
-    E.traverseArrayWithIndex(member),
+    E.traverseArrayWithIndex(parseMember),
     E.flatMap((all) => {
       const ids = all.map(([id]) => id);
       const twice = ids.find((id, i) => ids.indexOf(id) < i);
@@ -22,13 +22,13 @@ export const members: Parser<ReadonlyMap<NodeId, Address>> = (text) =>
     }),
   );
 
-function member(position: number, text: string): E.Either<string, readonly [NodeId, Address]> {
+function parseMember(position: number, text: string): E.Either<string, readonly [NodeId, Address]> {
   const cut = text.indexOf("=");
   const [number, at] = cut < 0 ? [`${position + 1}`, text] : [text.slice(0, cut), text.slice(cut + 1)];
   return pipe(positive(number), E.flatMap((id) => pipe(address(at), E.map(() => [id, at] as const))));
 }
 
 /** Formats members for `--cluster`. */
-export function membersAsText(members: ReadonlyMap<NodeId, Address>): string {
+export function formatMembers(members: ReadonlyMap<NodeId, Address>): string {
   return [...members].map(([id, address]) => `${id}=${address}`).join(",");
 }

@@ -10,7 +10,7 @@ import { fileRecorder } from "../../replay/recording/file_recorder.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { makeDataFolder } from "../../runtime/input/data_folder.ts";
+import { createDataDir } from "../../runtime/input/data_folder.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Recorder } from "../../runtime/node/recorder.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
@@ -38,7 +38,7 @@ export function openRecorder(
         : { mostBytes, segmentBytes: mostBytes / SEGMENTS, mostLogBytes: mostBytes / 4 }),
     });
   return pipe(
-    TE.fromEither(makeDataFolder(record, "--record")),
+    TE.fromEither(createDataDir(record, "--record")),
     TE.flatMap(() => attempt(open)),
     TE.mapLeft((problem) =>
       problem instanceof BadInput ? problem : new BadInput(`Cannot use --record: ${record}: ${problem.message}.`)

@@ -22,7 +22,7 @@ import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import type { Identity, OpenStorage, Storage, StorageError } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { membersAsText } from "./members.ts";
+import { formatMembers } from "./members.ts";
 import type { RecoverOptions } from "./recover_options.ts";
 import { nodesInWords } from "../../runtime/words.ts";
 
@@ -44,7 +44,8 @@ export function recover(
     TE.flatMap(() =>
       TE.bracket(
         pipe(() => storage(`${options.data}/raft`).open(), TE.mapLeft(cannotOpen)),
-        (opened) => (options.skipEntry === undefined ? recoverIn : skipIn)(opened, options, { output, ask }),
+        (opened) =>
+          (options.skipEntry === undefined ? forceNewClusterIn : skipEntryIn)(opened, options, { output, ask }),
         (opened) => TE.fromTask(() => opened.close()),
       )
     ),
@@ -53,7 +54,7 @@ export function recover(
 }
 
 function defaultParts(): RecoverParts {
-  return { ask: Deno.stdin.isTerminal() ? O.some(askAtTerminal) : O.none, storage: (folder) => fileStorage(folder) };
+  return { ask: Deno.stdin.isTerminal() ? O.some(promptOnTerminal) : O.none, storage: (folder) => fileStorage(folder) };
 }
 
 function checkOptions({ data, forceNewCluster, skipEntry }: RecoverOptions): Either<Problem, void> {
@@ -70,7 +71,7 @@ function checkOptions({ data, forceNewCluster, skipEntry }: RecoverOptions): Eit
       ),
     );
   }
-  if (isFolder(`${data}/raft`)) return E.right(undefined);
+  if (isDirectory(`${data}/raft`)) return E.right(undefined);
   return E.left(
     new BadInput(
       `Cannot recover: ${data}/raft does not exist. Pass the --data directory that the node was started with.`,
@@ -82,7 +83,7 @@ function cannotOpen({ message, type }: StorageError): Problem {
   return new BadInput(type === "Locked" ? `${message} Stop the node first.` : message);
 }
 
-function recoverIn(
+function forceNewClusterIn(
   storage: OpenStorage,
   options: RecoverOptions,
   { ask, output }: { readonly output: Output; readonly ask: RecoverParts["ask"] },
@@ -91,7 +92,7 @@ function recoverIn(
   return pipe(
     readDurableState(options),
     TE.flatMapEither((durable) => planRecovery(storage, knownConfiguration(found, durable))),
-    TE.tap((plan) => TE.fromEither(confirm(plan.id, describe(plan), options, { ask, output }))),
+    TE.tap((plan) => TE.fromEither(confirm(plan.id, describePlan(plan), options, { ask, output }))),
     TE.tap((plan) =>
       pipe(attempt(() => runRecovery(storage, plan)), TE.mapLeft(({ message }) => new Failure(message)))
     ),
@@ -103,7 +104,7 @@ function recoverIn(
 }
 
 /** Implements `--skip-entry`. */
-function skipIn(
+function skipEntryIn(
   storage: OpenStorage,
   options: RecoverOptions,
   { ask, output }: { readonly output: Output; readonly ask: RecoverParts["ask"] },
@@ -147,7 +148,7 @@ function readDurableState(
   { data, store }: RecoverOptions,
 ): TaskEither<Problem, Option<Pick<Durability, "index" | "records">>> {
   const folder = `${data}/kv`;
-  if (store === "memory" || !isFolder(folder)) return TE.right(O.none);
+  if (store === "memory" || !isDirectory(folder)) return TE.right(O.none);
   return pipe(
     () => sqliteStore({ folder }),
     TE.flatMapTask((opened) => async () => {
@@ -158,7 +159,7 @@ function readDurableState(
   );
 }
 
-function describe({ id, commit, last, lastTerm, removed }: RecoveryPlan): readonly string[] {
+function describePlan({ id, commit, last, lastTerm, removed }: RecoveryPlan): readonly string[] {
   const uncommitted = last - commit;
   return [
     `Node ${id} becomes the only member of its cluster.`,
@@ -175,7 +176,7 @@ function describe({ id, commit, last, lastTerm, removed }: RecoveryPlan): readon
 }
 
 function nextSteps({ id, data, store }: RecoverOptions, identity: Option<Identity>): readonly string[] {
-  const first = O.isSome(identity) ? membersAsText(identity.value.members) : "";
+  const first = O.isSome(identity) ? formatMembers(identity.value.members) : "";
   const serve = `deno run -A effects/cli.ts serve --cluster ${first}`;
   return [
     `Start node ${id} with the same initial members as before:`,
@@ -190,7 +191,7 @@ function asJson({ id, commit, last, lastTerm, removed, entries }: RecoveryPlan):
   return JSON.stringify({ id, commit, last, lastTerm, removed, appended: entries.length + 1 });
 }
 
-function isFolder(path: string): boolean {
+function isDirectory(path: string): boolean {
   try {
     return Deno.statSync(path).isDirectory;
   } catch {
@@ -199,7 +200,7 @@ function isFolder(path: string): boolean {
 }
 
 /** Prompts on stderr, so that stdout holds only the result. */
-function askAtTerminal(question: string): string {
+function promptOnTerminal(question: string): string {
   Deno.stderr.writeSync(new TextEncoder().encode(question));
   const line = new Uint8Array(256);
   return new TextDecoder().decode(line.subarray(0, Deno.stdin.readSync(line) ?? 0));

@@ -21,7 +21,7 @@ import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, withProgress } from "../terminal/progress.ts";
-import { membersAsText } from "./members.ts";
+import { formatMembers } from "./members.ts";
 import type { RestoreOptions } from "./restore_options.ts";
 
 /** Runs `restore`. Exits with 0 on success, 1 on a disk failure, and 2 on invalid usage or an invalid backup. */
@@ -96,7 +96,7 @@ function asJson({ cluster, data, file, id }: RestoreOptions, { index, term }: Sn
 }
 
 function asText({ cluster, data, file, id }: RestoreOptions, { index, term }: Snapshot): string {
-  const list = membersAsText(cluster);
+  const list = formatMembers(cluster);
   const others = [...cluster.keys()].filter((other) => other !== id);
   return [
     `Node ${id} has the state of ${file}: everything up to index ${index}, term ${term}.`,

@@ -12,6 +12,7 @@ import { parseReachable } from "../../runtime/transport/address.ts";
 import { flag, optional, required, type ValuesOf, withDefault } from "../parameter.ts";
 import {
   address,
+  integer,
   listOf,
   milliseconds,
   oneOf,
@@ -19,12 +20,11 @@ import {
   type Parser,
   positive,
   text,
-  wholeNumber,
 } from "../option_parsers.ts";
 import { members } from "./members.ts";
 
 /** An address that others can dial. */
-const reachable: Parser<Address> = (text) => pipe(parseReachable(text), E.map(() => text));
+const dialableAddress: Parser<Address> = (text) => pipe(parseReachable(text), E.map(() => text));
 
 export const serveOptions = {
   id: optional("<n>", "this node's unique id", positive),
@@ -33,17 +33,25 @@ export const serveOptions = {
   discover: optional(
     "<list>",
     "peer addresses to find the cluster by, instead of --id and --cluster",
-    listOf(reachable),
+    listOf(dialableAddress),
   ),
   expect: optional("<n>", "the first n addresses of --discover bootstrap the cluster; default: all", positive),
   data: required("<folder>", "the data directory (required)", text),
   listen: optional("<host:port>", "the listen address for peers; default: this node's address in --cluster", address),
-  advertise: optional("<host:port>", "the address that peers dial, if it differs from --listen", reachable),
+  advertise: optional("<host:port>", "the address that peers dial, if it differs from --listen", dialableAddress),
   peers: optional("<list>", "the other members' new addresses, if all have moved: 2=host:port,3=host:port", members),
   resp: optional("<host:port>", "the listen address for Redis clients", address),
   http: optional("<host:port>", "the listen address for HTTP clients", address),
-  advertiseResp: optional("<host:port>", "the address that Redis clients dial, if it differs from --resp", reachable),
-  advertiseHttp: optional("<host:port>", "the address that HTTP clients dial, if it differs from --http", reachable),
+  advertiseResp: optional(
+    "<host:port>",
+    "the address that Redis clients dial, if it differs from --resp",
+    dialableAddress,
+  ),
+  advertiseHttp: optional(
+    "<host:port>",
+    "the address that HTTP clients dial, if it differs from --http",
+    dialableAddress,
+  ),
   tlsCa: optional("<file>", "the CA certificate for mutual TLS between peers", text),
   tlsCert: optional("<file>", "this node's peer certificate", text),
   tlsKey: optional("<file>", "the private key of --tls-cert", text),
@@ -55,7 +63,7 @@ export const serveOptions = {
   leaderPriority: optional(
     "<n>",
     "leadership moves to the caught-up voter with the highest priority; default: 0",
-    wholeNumber({ least: 0 }),
+    integer({ min: 0 }),
   ),
   timeoutMs: withDefault("<ms>", "the timeout for client requests", milliseconds, "5000"),
   store: withDefault("<kind>", "the key-value store: sqlite or memory", oneOf(STORES), "sqlite"),

@@ -15,23 +15,23 @@ import { systemClock } from "../../runtime/clock/clock.ts";
 import { wait } from "../../runtime/clock/wait.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { makeDataFolder } from "../../runtime/input/data_folder.ts";
+import { createDataDir } from "../../runtime/input/data_folder.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { addressesOf, describeExit, type NodeAddresses, recordingOf, startChild } from "./child_node.ts";
-import { PORTS, type StartOptions } from "./start_options.ts";
+import { addressesOf, describeExit, type NodeAddresses, recordingDirOf, startChild } from "./child_node.ts";
+import { PORT_OFFSETS, type StartOptions } from "./start_options.ts";
 import { Supervisor } from "./supervisor.ts";
 
 /** Starts the nodes, prints their addresses, and stops them on a signal. */
 export function startCluster(options: StartOptions, output: Output): TaskEither<Problem, ExitCode> {
   const all = addressesOf(options);
   return TE.bracket(
-    TE.fromEither(lockFolder(options)),
+    TE.fromEither(lockDataDir(options)),
     () =>
       pipe(
-        TE.fromEither(makeFolders(options, all)),
+        TE.fromEither(createDataDirs(options, all)),
         TE.flatMap(() => () => run(all, options, output)),
       ),
     (unlock) => TE.fromIO(unlock),
@@ -39,12 +39,12 @@ export function startCluster(options: StartOptions, output: Output): TaskEither<
 }
 
 /** Locks the data directory against another `start`, and returns the unlock function. */
-function lockFolder({ data, port }: StartOptions): Either<Problem, () => void> {
+function lockDataDir({ data, port }: StartOptions): Either<Problem, () => void> {
   return pipe(
-    makeDataFolder(data, "--data"),
+    createDataDir(data, "--data"),
     E.flatMap(() =>
       E.tryCatch(
-        () => systemDisk(data).lock(LOCK),
+        () => systemDisk(data).lock(LOCK_FILE),
         (error) => new BadInput(`Cannot use --data ${data}: ${reasonOf(error)}.`),
       )
     ),
@@ -57,13 +57,13 @@ function lockFolder({ data, port }: StartOptions): Either<Problem, () => void> {
   );
 }
 
-const LOCK = "start.lock";
+const LOCK_FILE = "start.lock";
 
 /** The port offset suggested for a second cluster. */
 const SECOND_CLUSTER_OFFSET = 10;
 
-function makeFolders({ data }: StartOptions, all: readonly NodeAddresses[]): Either<Problem, unknown> {
-  return pipe(all, E.traverseArray(({ id }) => makeDataFolder(`${data}/${id}`, "--data")));
+function createDataDirs({ data }: StartOptions, all: readonly NodeAddresses[]): Either<Problem, unknown> {
+  return pipe(all, E.traverseArray(({ id }) => createDataDir(`${data}/${id}`, "--data")));
 }
 
 async function run(
@@ -91,21 +91,23 @@ async function run(
   }
   const unexpected = [first.value, ...failed.filter((end) => end !== first.value)];
   const lines = [...unexpected.map(describeExit), "The other nodes were stopped too."];
-  return E.left(new Failure([...lines, ...adviceOn(lines, options)].join("\n")));
+  return E.left(new Failure([...lines, ...adviceFor(lines, options)].join("\n")));
 }
 
 /** A node's errors refer to `serve` options, so this adds advice in terms of the options of `start`. */
-function adviceOn(lines: readonly string[], { nodes, port }: StartOptions): readonly string[] {
+function adviceFor(lines: readonly string[], { nodes, port }: StartOptions): readonly string[] {
   const text = lines.join("\n");
   const began = /the cluster that began with (1=127\.0\.0\.1:(\d+)\S*)\. /.exec(text);
   if (began !== null) {
-    const [count, first] = [began[1].split(",").length, Number(began[2]) - PORTS.peer];
+    const [count, first] = [began[1].split(",").length, Number(began[2]) - PORT_OFFSETS.peer];
     return [
       `Use its original options, --nodes ${count} --port ${first}, or start a new cluster with a different --data.`,
     ];
   }
   if (!text.includes("Cannot listen on")) return [];
-  const [resp, http, peer] = [PORTS.resp, PORTS.http, PORTS.peer].map((above) => `${port + above}`);
+  const [resp, http, peer] = [PORT_OFFSETS.resp, PORT_OFFSETS.http, PORT_OFFSETS.peer].map((above) =>
+    `${port + above}`
+  );
   return [
     `The ports of ${nodes} nodes begin at ${resp}, ${http} and ${peer}. Free them, or choose others: ` +
     `--port ${port + SECOND_CLUSTER_OFFSET}`,
@@ -122,30 +124,33 @@ async function showCluster(
   void isOver.then(() => over.abort());
   const leader = options.json ? O.none : await findLeader(all, over.signal);
   if (over.signal.aborted) return;
-  const viewer = options.view ? await showLive(all, options) : O.none;
+  const viewer = options.view ? await serveLiveViewer(all, options) : O.none;
   const url = O.isSome(viewer) ? viewer.value.url : null;
   if (options.json) output.out(JSON.stringify({ ready: true, nodes: all, viewer: url }));
-  else output.out(welcome(all, options.data, leader, url));
+  else output.out(startupBanner(all, options.data, leader, url));
   await isOver;
   if (O.isSome(viewer)) void viewer.value.close(); // does not wait for open browser connections
 }
 
 /** Serves the live viewer on its default port, or on any free port if that is taken. */
-async function showLive(all: readonly NodeAddresses[], { data, port }: StartOptions): Promise<Option<ViewerServer>> {
+async function serveLiveViewer(
+  all: readonly NodeAddresses[],
+  { data, port }: StartOptions,
+): Promise<Option<ViewerServer>> {
   const { serveViewer } = await import("../../replay/viewer/server.ts");
   const { newestSegments } = await import("../../replay/viewer/recordings.ts");
-  const folders = all.map(({ id }) => recordingOf(data, id));
+  const folders = all.map(({ id }) => recordingDirOf(data, id));
   const serve = (port: number): ViewerServer =>
     serveViewer({ live: true, port, sources: () => newestSegments(folders) });
   try {
-    return O.some(serve(port + PORTS.page));
+    return O.some(serve(port + PORT_OFFSETS.page));
   } catch (error) {
     if (!(error instanceof Deno.errors.AddrInUse)) throw error;
     return O.some(serve(0));
   }
 }
 
-function welcome(
+function startupBanner(
   all: readonly NodeAddresses[],
   data: string,
   leader: Option<number>,

@@ -5,18 +5,18 @@
  */
 import { STORES } from "../../kv/serve/settings.ts";
 import { flag, negatedFlag, optional, type ValuesOf, withDefault } from "../parameter.ts";
-import { listOf, oneOf, origin, text, wholeNumber } from "../option_parsers.ts";
+import { integer, listOf, oneOf, origin, text } from "../option_parsers.ts";
 
 /** Offsets from `--port` for each kind of listener. */
-export const PORTS = { resp: 0, http: 100, peer: 200, page: 300 } as const;
+export const PORT_OFFSETS = { resp: 0, http: 100, peer: 200, page: 300 } as const;
 
 export const startOptions = {
   data: withDefault("<folder>", "the directory for the nodes' data and logs", text, "./data"),
-  nodes: withDefault("<n>", "the number of nodes, 1 to 9", wholeNumber({ least: 1, most: 9 }), "3"),
+  nodes: withDefault("<n>", "the number of nodes, 1 to 9", integer({ min: 1, max: 9 }), "3"),
   port: withDefault(
     "<n>",
     "the first Redis port; HTTP starts at +100, peers at +200, and the viewer uses +300",
-    wholeNumber({ least: 1, most: 65_535 - PORTS.page }),
+    integer({ min: 1, max: 65_535 - PORT_OFFSETS.page }),
     "6380",
   ),
   store: withDefault("<kind>", "the key-value store: sqlite or memory", oneOf(STORES), "sqlite"),

@@ -16,7 +16,7 @@ import { statusText } from "../../runtime/status/format.ts";
 import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
-import { clientToken, headersWith, TOKEN_VARIABLE } from "./client_token.ts";
+import { authorizationHeaders, clientToken, TOKEN_VARIABLE } from "./client_token.ts";
 
 export interface StatusOptions {
   readonly nodes: readonly string[];
@@ -31,7 +31,7 @@ const LOCAL_NODES = ["127.0.0.1:6480", "127.0.0.1:6481", "127.0.0.1:6482"];
 const TIMEOUT_MS = 8_000;
 const MAX_RESPONSE_BYTES = 1 << 20;
 
-const EXPLANATIONS: Readonly<Record<number, string>> = {
+const HTTP_STATUS_HINTS: Readonly<Record<number, string>> = {
   401: `missing or wrong token; use --token-file or ${TOKEN_VARIABLE}`,
   403: "this host name is not allowed; see serve --allow-host",
   404: "no /cluster route; for an older release, use doctor",
@@ -46,7 +46,7 @@ export function status({ json, nodes, tokenFile }: StatusOptions, output: Output
     const failures: string[] = [];
     let overview: ClusterStatus | undefined;
     for (const url of urls.right) {
-      const answer = await fetchStatus(url, headersWith(token.right));
+      const answer = await fetchStatus(url, authorizationHeaders(token.right));
       if (E.isLeft(answer)) failures.push(`${url} (${answer.left})`);
       else overview = answer.right;
       // An unavailable node may be on the minority side of a partition, so the next one is asked too.
@@ -74,7 +74,7 @@ async function fetchStatus(url: string, headers: HeadersInit): Promise<Either<st
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_RESPONSE_BYTES);
-    if (!response.ok) return E.left(EXPLANATIONS[response.status] ?? `HTTP status ${response.status}`);
+    if (!response.ok) return E.left(HTTP_STATUS_HINTS[response.status] ?? `HTTP status ${response.status}`);
     const value: unknown = JSON.parse(new TextDecoder().decode(O.toUndefined(body)));
     return ClusterStatus.is(value) ? E.right(value) : notStatus;
   } catch (error) {

@@ -27,6 +27,6 @@ export const statusCommand: CliCommand<typeof statusOptions> = command({
     "deno run -A effects/cli.ts status",
     "deno run -A effects/cli.ts status db1:8080 db2:8080 --token-file token --json",
   ],
-  takes: statusOptions,
+  parameters: statusOptions,
   load: async () => (await import("./status.ts")).status,
 });

@@ -22,7 +22,7 @@ const INITIAL_RESTART_MS = 3_000;
 const MAX_RESTART_MS = 60_000;
 
 /** Ctrl-C can stop a node before this process sees the signal. Waiting this long avoids announcing a restart. */
-const SIGNAL_MS = 250;
+const SIGNAL_GRACE_MS = 250;
 
 /** Keeps child nodes running until `stop` is called. */
 export class Supervisor {
@@ -55,7 +55,7 @@ export class Supervisor {
     const first = await this.#nodes[i].ended;
     if (O.isSome(await this.started)) return O.some(first); // startup failed, so nothing is restarted
     for (let end = first, pause = INITIAL_RESTART_MS;;) {
-      await this.#wait(SIGNAL_MS);
+      await this.#wait(SIGNAL_GRACE_MS);
       if (this.#stopping.signal.aborted) return O.some(end);
       print(`${describe(end)}\nThe other nodes keep running. Restarting node ${end.id} in ${pause / 1_000} s.`);
       await this.#wait(pause);

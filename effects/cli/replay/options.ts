@@ -17,13 +17,13 @@ import {
   type ValuesOf,
   withDefault,
 } from "../parameter.ts";
-import { listOf, oneOf, type Parser, positive, text, wholeNumber } from "../option_parsers.ts";
+import { integer, listOf, oneOf, type Parser, positive, text } from "../option_parsers.ts";
 
-const number = wholeNumber();
+const number = integer();
 const index: Parser<number> = (text) => pipe(number(text), E.filterOrElse((i) => i > 0, () => "the first index is 1"));
 const port: Parser<number> = (text) =>
   pipe(
-    wholeNumber({ most: 65_535 })(text),
+    integer({ max: 65_535 })(text),
     E.mapLeft(() => `"${text}" is not a port. Use 1 to 65535, or 0 for any free port`),
   );
 const recordingsHelp = "recordings of a node or cluster, or a message log";

@@ -27,7 +27,7 @@ export const conformCommand = command({
     "deno task conform tests/recordings/examples.jsonl.gz",
     "deno task conform --json run.jsonl",
   ],
-  takes: conformOptions,
+  parameters: conformOptions,
   load: async () => (await import("./conform.ts")).conform,
 });
 
@@ -46,7 +46,7 @@ export const replayCommand = command({
     "deno task replay --json run.jsonl.gz",
     "deno run -A effects/cli.ts replay run.jsonl --with ../before/core/mod.ts",
   ],
-  takes: replayOptions,
+  parameters: replayOptions,
   load: async () => (await import("./replay.ts")).replay,
 });
 
@@ -67,7 +67,7 @@ export const explainCommand = command({
     "deno task explain one.jsonl two.jsonl three.jsonl --index 57",
     "deno task explain data/recordings --step 3:1204",
   ],
-  takes: explainOptions,
+  parameters: explainOptions,
   load: async () => (await import("./explain.ts")).explain,
 });
 
@@ -82,7 +82,7 @@ export const diffCommand = command({
     "deno task diff data/recordings data/forked",
     "deno task diff run.jsonl --with ../before/core/mod.ts",
   ],
-  takes: diffOptions,
+  parameters: diffOptions,
   load: async () => (await import("./diff.ts")).diff,
 });
 
@@ -98,7 +98,7 @@ export const forkCommand = command({
     `deno task fork run.jsonl --at 120 --insert '{"type":"Campaign"}' --out other.jsonl`,
     "deno task fork one.jsonl two.jsonl three.jsonl --at 300 --drop 301 --out other",
   ],
-  takes: forkOptions,
+  parameters: forkOptions,
   load: async () => (await import("./fork.ts")).fork,
 });
 
@@ -113,7 +113,7 @@ export const shrinkCommand = command({
     "deno task shrink run.jsonl --check never_behind.ts --out found/behind",
     "deno task shrink run.jsonl --with ../after/core/mod.ts",
   ],
-  takes: shrinkOptions,
+  parameters: shrinkOptions,
   load: async () => (await import("./shrink.ts")).shrinkRecordings,
 });
 
@@ -127,7 +127,7 @@ export const exportCommand = command({
     "deno task export data/recordings --to log --out log.jsonl",
     "deno task export one.jsonl two.jsonl --to mermaid --from 40 --to-step 60 --out story.mmd",
   ],
-  takes: exportOptions,
+  parameters: exportOptions,
   load: async () => (await import("./export.ts")).exportRecordings,
 });
 
@@ -142,8 +142,8 @@ export const viewCommand = command({
     "deno task view one.jsonl two.jsonl three.jsonl.gz --open",
     "deno task view tests/recordings/examples.jsonl.gz --run example/failover --port 8080",
   ],
-  takes: viewOptions,
-  saysReady: true,
+  parameters: viewOptions,
+  printsReadyLine: true,
   load: async () => (await import("./view.ts")).view,
 });
 
@@ -154,7 +154,7 @@ export const demoCommand = command({
     "Simulates three nodes that elect a leader, replicate, lose the leader and recover. Prints the events and opens the " +
     "interactive playground, with this run in its Replay tab. With --text or without a display, only prints the events.",
   examples: ["deno task demo", "deno task demo --text", "deno task demo --no-open --port 8080"],
-  takes: demoOptions,
+  parameters: demoOptions,
   load: async () => (await import("./demo.ts")).demo,
 });
 

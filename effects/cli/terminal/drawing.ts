@@ -34,7 +34,7 @@ export interface Drawing {
 }
 
 /** Renders to this process's stderr. */
-export const onTerminal: Drawing = {
+export const terminalRenderer: Drawing = {
   clock: systemClock,
   async load() {
     const { default: cliProgress } = await import("cli-progress"); // most commands never need it

@@ -4,7 +4,7 @@
  * @module
  */
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { type Bar, type BarValues, type Drawing, onTerminal } from "./drawing.ts";
+import { type Bar, type BarValues, type Drawing, terminalRenderer } from "./drawing.ts";
 import type { Output } from "./output.ts";
 
 /** The bar appears only after this delay, so that quick commands do not flicker. */
@@ -38,7 +38,7 @@ export class Progress {
   #over = false;
 
   /** `total` is the amount of work, in any unit. */
-  constructor({ drawing = onTerminal, terminal }: Output, total: number) {
+  constructor({ drawing = terminalRenderer, terminal }: Output, total: number) {
     this.#drawing = drawing;
     this.#started = drawing.clock.now();
     this.#watched = terminal;

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { watchStarter } from "./starter.ts";
+import { watchSupervisor } from "./starter.ts";
 
 export interface Signals {
   /** Resolves with the first signal. */
@@ -30,7 +30,7 @@ export function listenForSignals(again: () => void = () => {}): Signals {
     Deno.addSignalListener(signal, listener);
     return () => Deno.removeSignalListener(signal, listener);
   });
-  const unwatch = watchStarter(() => first.resolve("SIGTERM"));
+  const unwatch = watchSupervisor(() => first.resolve("SIGTERM"));
   return {
     first: first.promise,
     close() {

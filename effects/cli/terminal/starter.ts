@@ -11,25 +11,25 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 
 /** The environment variable with the supervising process's id. */
-export const STARTER_VARIABLE = "RAFTFOLD_STARTER";
+export const SUPERVISOR_PID_VARIABLE = "RAFTFOLD_STARTER";
 
 const POLL_INTERVAL_MS = 500;
 
 /** Calls `gone` when the supervising process has exited. Returns a function that stops watching. */
-export function watchStarter(gone: () => void): () => void {
-  const starter = findStarter();
+export function watchSupervisor(gone: () => void): () => void {
+  const starter = findSupervisor();
   if (O.isNone(starter)) return () => {};
   const timer = setInterval(() => {
-    if (exists(starter.value)) return;
+    if (processExists(starter.value)) return;
     clearInterval(timer);
     gone();
   }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);
 }
 
-function findStarter(): Option<number> {
+function findSupervisor(): Option<number> {
   if (!["env", "read", "run"].every((name) => isGranted(name as "env" | "read" | "run"))) return O.none;
-  const named = Number(Deno.env.get(STARTER_VARIABLE));
+  const named = Number(Deno.env.get(SUPERVISOR_PID_VARIABLE));
   if (named > 0) return O.some(named);
   return Deno.env.has("npm_command") ? findNpmAncestor() : O.none;
 }
@@ -42,7 +42,7 @@ function isGranted(name: "env" | "read" | "run"): boolean {
 function findNpmAncestor(): Option<number> {
   let own: string | null = null;
   for (let at = Deno.pid; at > 1;) {
-    const found = lookUp(at);
+    const found = processInfo(at);
     if (found === undefined) return O.none;
     own ??= found.group;
     if (found.group !== own) return O.none;
@@ -53,7 +53,7 @@ function findNpmAncestor(): Option<number> {
 }
 
 /** Returns a process's parent, group and name, or undefined if it has exited or the platform cannot list processes. */
-function lookUp(pid: number): Record<string, string> | undefined {
+function processInfo(pid: number): Record<string, string> | undefined {
   const [pattern, read] = Deno.build.os === "linux"
     ? [
       /^\d+ \((?<name>.*)\) \S+ (?<parent>\d+) (?<group>\d+)/s,
@@ -72,7 +72,7 @@ function runPs(pid: number): string {
   return new TextDecoder().decode(stdout);
 }
 
-function exists(pid: number): boolean {
+function processExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {

@@ -28,7 +28,7 @@ interface Row extends Load {
 
 type System = "raftkv" | "etcd" | "library";
 
-const FIGURES = "     rate/s   p50 ms   p99 ms   CPU ms/1,000   failures   peak MiB";
+const RESULT_COLUMNS = "     rate/s   p50 ms   p99 ms   CPU ms/1,000   failures   peak MiB";
 
 /** Runs the named loads if asked to, and otherwise every operation at every number of clients. */
 export function benchCluster(options: BenchClusterOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -46,7 +46,7 @@ async function measure(cluster: ProcessCluster, options: BenchClusterOptions, ou
   }
   const { json, operations, seconds, store } = options;
   const rows: Row[] = [];
-  if (!json) output.out(`operation  clients ${FIGURES}`);
+  if (!json) output.out(`operation  clients ${RESULT_COLUMNS}`);
   for (const operation of ["put", "get"] as const) {
     if (!operations.includes(operation)) continue;
     for (const clients of options.clients) {
@@ -56,7 +56,7 @@ async function measure(cluster: ProcessCluster, options: BenchClusterOptions, ou
         seconds,
       });
       rows.push({ operation, clients, ...measured });
-      if (!json) output.out(line(operation, clients, measured));
+      if (!json) output.out(formatRow(operation, clients, measured));
     }
   }
   if (json) output.out(JSON.stringify({ nodes: cluster.ids.length, store, rows }));
@@ -77,7 +77,7 @@ async function compare(options: BenchClusterOptions, output: Output): Promise<Ex
   }
   if (library) systems.push("library");
   const rows: (Load & { readonly load: string; readonly system: System })[] = [];
-  if (!json) output.out(`load        system ${FIGURES}`);
+  if (!json) output.out(`load        system ${RESULT_COLUMNS}`);
   for (const name of loads) {
     const results = systems.map((): Load[] => []);
     for (let round = 1; round <= rounds; round++) {
@@ -88,7 +88,7 @@ async function compare(options: BenchClusterOptions, output: Output): Promise<Ex
     }
     for (const [i, measured] of results.map(combineRounds).entries()) {
       rows.push({ load: name, system: systems[i], ...measured });
-      if (!json) output.out(line(name, systems[i], measured));
+      if (!json) output.out(formatRow(name, systems[i], measured));
     }
   }
   if (json) output.out(JSON.stringify({ nodes, store, rounds, rows }));
@@ -200,7 +200,11 @@ async function snapshotsSent(log: string): Promise<readonly { readonly bytes: nu
   return lines.map((line) => JSON.parse(line)).filter(({ arrived }) => arrived);
 }
 
-function line(operation: string, variant: number | string, { rate, p50, p99, cpu, failures, memoryMiB }: Load): string {
+function formatRow(
+  operation: string,
+  variant: number | string,
+  { rate, p50, p99, cpu, failures, memoryMiB }: Load,
+): string {
   const columns = [
     operation.padEnd(9),
     `${variant}`.padStart(8),

@@ -6,18 +6,18 @@
 import { STORES } from "../../kv/serve/settings.ts";
 import { LOAD_NAMES } from "../../testing/bench/loads.ts";
 import { flag, json, optional, type ValuesOf, withDefault } from "../parameter.ts";
-import { decimalNumber, listOf, oneOf, positive, text, wholeNumber } from "../option_parsers.ts";
+import { decimalNumber, integer, listOf, oneOf, positive, text } from "../option_parsers.ts";
 import { nodes } from "./cluster_options.ts";
 
 export const benchClusterOptions = {
   clients: withDefault(
     "<list>",
     "numbers of concurrent clients to measure",
-    listOf(wholeNumber({ least: 1, most: 4_096 })),
+    listOf(integer({ min: 1, max: 4_096 })),
     "1,64,256",
   ),
   operations: withDefault("<list>", "put, get", listOf(oneOf(["put", "get"])), "put,get"),
-  seconds: withDefault("<n>", "duration of each measurement", decimalNumber({ least: 0.001, most: 600 }), "5"),
+  seconds: withDefault("<n>", "duration of each measurement", decimalNumber({ min: 0.001, max: 600 }), "5"),
   nodes: nodes(1),
   store: withDefault("<kind>", `storage engine: ${STORES.join(", ")}`, oneOf(STORES), "sqlite"),
   loads: optional("<list>", `instead, run these named loads: ${LOAD_NAMES.join(", ")}`, listOf(oneOf(LOAD_NAMES))),
@@ -26,7 +26,7 @@ export const benchClusterOptions = {
   rounds: withDefault(
     "<n>",
     "rounds per named load; the median is reported",
-    wholeNumber({ least: 1, most: 100 }),
+    integer({ min: 1, max: 100 }),
     "3",
   ),
   catchUp: optional(
@@ -37,7 +37,7 @@ export const benchClusterOptions = {
   snapshot: optional(
     "<MB>",
     "instead, measure how fast a follower installs a snapshot of this size",
-    decimalNumber({ least: 0.001 }),
+    decimalNumber({ min: 0.001 }),
   ),
   tls: optional(
     "<folder>",

@@ -5,9 +5,9 @@
  */
 import { PRESETS } from "../../testing/explore/presets.ts";
 import { flag, json, negatedFlag, optional, type ValuesOf } from "../parameter.ts";
-import { oneOf, positive, text, wholeNumber } from "../option_parsers.ts";
+import { integer, oneOf, positive, text } from "../option_parsers.ts";
 
-const count = wholeNumber();
+const count = integer();
 
 export const exploreOptions = {
   preset: optional(

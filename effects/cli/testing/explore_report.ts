@@ -16,7 +16,7 @@ export function reportLines(
   const { states, transitions, depth, exhausted, computed, hosts, inputs, symmetries, ms } = exploration;
   const rows: readonly (readonly [string, string])[] = [
     ["states", `${formatCount(states)} (${exhausted ? "complete" : "incomplete"})`],
-    ...(preset === null ? [] : [["recorded", recorded(preset)] as const]),
+    ...(preset === null ? [] : [["recorded", describeExpectedStates(preset)] as const]),
     ["transitions", `${formatCount(transitions)}, of which ${formatCount(computed)} had to be computed`],
     ["machines", `${formatCount(hosts)} distinct, and ${formatCount(inputs)} inputs`],
     ["symmetries", symmetries > 1 ? `${symmetries} permutations of node IDs count as one state` : "none"],
@@ -32,7 +32,7 @@ export function reportLines(
     ["collision", `a state was missed with a probability of ${exploration.collisionProbability.toExponential(1)}`],
     [
       "invariants",
-      `${exploration.invariants.length} ${why === null ? `hold${whereOf(exploration)}` : "checked"}`,
+      `${exploration.invariants.length} ${why === null ? `hold${scopeSuffix(exploration)}` : "checked"}`,
     ],
     ...(isPartial(exploration)
       ? [["proven", "nothing: the search stopped early, and the remaining states are unchecked"] as const]
@@ -64,7 +64,7 @@ export function reportJson(exploration: Exploration, preset: TaskPreset | null, 
   };
 }
 
-function recorded({ name, states, changedBy }: TaskPreset): string {
+function describeExpectedStates({ name, states, changedBy }: TaskPreset): string {
   return changedBy.length === 0
     ? `${formatCount(states)} states for the preset ${name}`
     : `not compared: ${changedBy.join(", ")} changes the preset ${name}`;
@@ -75,6 +75,6 @@ function isPartial({ exhausted, counterexample }: Exploration): boolean {
   return !exhausted && counterexample === null;
 }
 
-function whereOf(exploration: Exploration): string {
+function scopeSuffix(exploration: Exploration): string {
   return isPartial(exploration) ? " in the visited states" : "";
 }

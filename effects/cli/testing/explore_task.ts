@@ -5,7 +5,7 @@
  */
 import { type Bounds, BUDGETS } from "../../testing/explore/bounds.ts";
 import { PRESETS } from "../../testing/explore/presets.ts";
-import { dashed } from "../parameter.ts";
+import { kebabCase } from "../parameter.ts";
 import type { ExploreOptions } from "./explore_options.ts";
 
 export interface TaskPreset {
@@ -23,7 +23,7 @@ export interface Task {
 }
 
 /** Options that do not affect the state space. */
-const WITHOUT_EFFECT: readonly string[] = ["preset", "recovery", "record", "json"];
+const NON_BOUND_OPTIONS: readonly string[] = ["preset", "recovery", "record", "json"];
 
 export function taskOf(options: ExploreOptions): Task {
   const { ordered, forwarding, delayedWrites, delayedApplies, preVote, checkQuorum } = options;
@@ -50,6 +50,8 @@ export function taskOf(options: ExploreOptions): Task {
 // A flag at its default value does not count as an override.
 function overridesIn(options: ExploreOptions): readonly string[] {
   return Object.entries(options)
-    .filter(([name, value]) => !WITHOUT_EFFECT.includes(name) && value !== undefined && value !== (name === "symmetry"))
-    .map(([name]) => name === "symmetry" ? "--no-symmetry" : `--${dashed(name)}`);
+    .filter(([name, value]) =>
+      !NON_BOUND_OPTIONS.includes(name) && value !== undefined && value !== (name === "symmetry")
+    )
+    .map(([name]) => name === "symmetry" ? "--no-symmetry" : `--${kebabCase(name)}`);
 }

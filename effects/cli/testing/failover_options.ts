@@ -4,11 +4,11 @@
  * @module
  */
 import { json, type ValuesOf, withDefault } from "../parameter.ts";
-import { wholeNumber } from "../option_parsers.ts";
+import { integer } from "../option_parsers.ts";
 import { electionMs, nodes } from "./cluster_options.ts";
 
 export const failoverOptions = {
-  times: withDefault("<n>", "number of times to kill the leader", wholeNumber({ least: 1, most: 1_000 }), "10"),
+  times: withDefault("<n>", "number of times to kill the leader", integer({ min: 1, max: 1_000 }), "10"),
   nodes: nodes(3),
   electionMs,
   json,

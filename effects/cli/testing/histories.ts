@@ -12,34 +12,38 @@ import { countSeeds } from "../../testing/sim/plan/seeds.ts";
 import type { Output } from "../terminal/output.ts";
 import type { SimulateCommandOptions } from "./simulate_options.ts";
 
-export type Histories =
+export type HistoryDestination =
   | { readonly type: "Nowhere" }
   | { readonly type: "Lines" }
   | { readonly type: "File"; readonly path: string }
   | { readonly type: "Folder"; readonly path: string };
 
 /** Determines the destination from `--export` and `--history`. */
-export function historiesOf(
+export function historyDestinationOf(
   { seeds, minutes, export: form, history, json }: SimulateCommandOptions,
-): Either<Problem, Histories> {
+): Either<Problem, HistoryDestination> {
   const isOne = countSeeds(seeds) === 1 && minutes === undefined;
   if (form === undefined) {
     if (history === undefined) return E.right({ type: "Nowhere" });
-    return refuse("--history requires a format: add --export porcupine.");
+    return usageError("--history requires a format: add --export porcupine.");
   }
   if (history !== undefined) return E.right({ type: isOne ? "File" : "Folder", path: history });
   if (!isOne) {
-    return refuse("Exporting several runs requires a directory: pass one with --history.");
+    return usageError("Exporting several runs requires a directory: pass one with --history.");
   }
-  if (json) return refuse("Cannot write a history and --json to the same output: specify a file with --history.");
+  if (json) return usageError("Cannot write a history and --json to the same output: specify a file with --history.");
   return E.right({ type: "Lines" });
 }
 
-function refuse(why: string): Either<Problem, never> {
+function usageError(why: string): Either<Problem, never> {
   return E.left(new BadInput(why));
 }
 
-export async function writeHistory(histories: Histories, { seed, history }: SeedResult, output: Output): Promise<void> {
+export async function writeHistory(
+  histories: HistoryDestination,
+  { seed, history }: SeedResult,
+  output: Output,
+): Promise<void> {
   switch (histories.type) {
     case "Nowhere":
       return;

@@ -25,13 +25,13 @@ import { commandLine } from "./repeat.ts";
 import { table } from "./table.ts";
 
 /** The injected faults and the output of `explain`. */
-export interface Explained {
+export interface ExplainedIncident {
   readonly truth: readonly ExpectedFinding[];
   readonly explanation: string;
 }
 
 /** Runs an incident and `explain`. Tests substitute a version that needs no processes. */
-export type Witness = (incident: Incident, options: RunOptions) => TaskEither<Problem, Explained>;
+export type IncidentRunner = (incident: Incident, options: RunOptions) => TaskEither<Problem, ExplainedIncident>;
 
 /** An incident, the first screen of its explanation, and the errors in that screen. */
 interface CheckedIncident {
@@ -45,7 +45,7 @@ interface CheckedIncident {
 export function incidents(
   { json, only, out, seed = Math.floor(systemRandom.next() * MAX_SEED) }: IncidentsOptions,
   output: Output,
-  witness: Witness = witnessProcesses,
+  witness: IncidentRunner = runOnProcesses,
 ): TaskEither<Problem, ExitCode> {
   const chosen = INCIDENTS.filter(({ name }) => only === undefined || only.includes(name));
   const folder = out ?? Deno.makeTempDirSync({ prefix: "raftfold-incidents-" });
@@ -79,7 +79,7 @@ export function incidents(
 }
 
 /** Runs the incident on real processes, then runs `explain` on their recordings. */
-const witnessProcesses: Witness = (incident, options) =>
+const runOnProcesses: IncidentRunner = (incident, options) =>
   pipe(
     runIncident(incident, options),
     TE.bindTo("truth"),
@@ -96,7 +96,7 @@ function explain(recordings: string): TaskEither<Problem, string> {
   };
 }
 
-function checkIncident({ name }: Incident, { explanation, truth }: Explained): CheckedIncident {
+function checkIncident({ name }: Incident, { explanation, truth }: ExplainedIncident): CheckedIncident {
   const screen = firstScreen(explanation);
   return { name, truth, screen, problems: checkScreen(screen, truth) };
 }

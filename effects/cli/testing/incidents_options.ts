@@ -5,7 +5,7 @@
  */
 import { INCIDENTS } from "../../testing/incidents/incidents.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
-import { listOf, oneOf, text, wholeNumber } from "../option_parsers.ts";
+import { integer, listOf, oneOf, text } from "../option_parsers.ts";
 import { json, optional, type ValuesOf } from "../parameter.ts";
 
 const names = INCIDENTS.map(({ name }) => name);
@@ -15,7 +15,7 @@ export const incidentsOptions = {
   seed: optional(
     "<n>",
     "seed for fault durations and target nodes (default: random)",
-    wholeNumber({ least: 0, most: MAX_SEED }),
+    integer({ min: 0, max: MAX_SEED }),
   ),
   out: optional("<folder>", "keep each incident's recordings, logs and injected faults in this directory", text),
   json,

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { dashed } from "../parameter.ts";
+import { kebabCase } from "../parameter.ts";
 
 /** Formats a `deno task` command from camelCase options, omitting those that are undefined or false. */
 export function commandLine(
@@ -12,7 +12,7 @@ export function commandLine(
 ): string {
   const words = Object.entries(given).flatMap(([name, value]) => {
     if (value === undefined || value === false) return [];
-    return value === true ? [`--${dashed(name)}`] : [`--${dashed(name)}`, String(value)];
+    return value === true ? [`--${kebabCase(name)}`] : [`--${kebabCase(name)}`, String(value)];
   });
   return ["deno task", task, ...words].join(" ");
 }

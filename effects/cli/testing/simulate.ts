@@ -19,14 +19,14 @@ import { countSeeds, describeSeeds, MAX_SEED, type SeedRange, seedsIn } from "..
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress.ts";
-import { type Histories, historiesOf, writeHistory } from "./histories.ts";
-import { examineAll } from "./simulate_failures.ts";
+import { type HistoryDestination, historyDestinationOf, writeHistory } from "./histories.ts";
+import { investigateFailures } from "./simulate_failures.ts";
 import type { SimulateCommandOptions } from "./simulate_options.ts";
 import {
   describeFailed,
   describeReport,
   describeUnexpected,
-  isGood,
+  hasPassed,
   reportToJson,
   type SimulationReport,
 } from "./simulate_report.ts";
@@ -40,7 +40,7 @@ export interface Overrides {
 
 interface Batch extends SimulateCommandOptions {
   readonly plan: PlanOptions;
-  readonly histories: Histories;
+  readonly histories: HistoryDestination;
   readonly workers: number;
   /** No seed starts after this many milliseconds. Undefined to run exactly the listed seeds. */
   readonly forMs: number | undefined;
@@ -56,7 +56,7 @@ export function simulate(
   overrides: Overrides = {},
 ): TaskEither<Problem, ExitCode> {
   return pipe(
-    TE.fromEither(historiesOf(options)),
+    TE.fromEither(historyDestinationOf(options)),
     TE.flatMap((histories) => TE.tryCatch(() => run(batchOf(options, histories), output, overrides), cannotWrite)),
   );
 }
@@ -66,7 +66,7 @@ function cannotWrite(error: unknown): Problem {
   return new BadInput(`Cannot write: ${error.message}. Choose another path.`);
 }
 
-function batchOf(options: SimulateCommandOptions, histories: Histories): Batch {
+function batchOf(options: SimulateCommandOptions, histories: HistoryDestination): Batch {
   const { profile, nodes, clients, seconds, leaseReads, workers, minutes } = options;
   return {
     ...options,
@@ -82,7 +82,7 @@ async function run(batch: Batch, output: Output, overrides: Overrides): Promise<
   const began = clock.now();
   const sums = await runAll(batch, output, overrides);
   const elapsedMs = clock.now() - began;
-  const failures = sums.failed.length === 0 ? [] : await examineAll(sums.failed, {
+  const failures = sums.failed.length === 0 ? [] : await investigateFailures(sums.failed, {
     subject: await loadSubject(overrides.subject ?? null),
     options: batch,
     folder: batch.record ?? await Deno.makeTempDir({ prefix: "raftfold-simulate-" }),
@@ -104,7 +104,7 @@ async function run(batch: Batch, output: Output, overrides: Overrides): Promise<
   else if (histories.type === "Lines") {
     [...describeUnexpected(report), ...failures.flatMap(describeFailed)].forEach(output.err);
   } else describeReport(report).forEach(output.out);
-  return isGood(report) ? 0 : 1;
+  return hasPassed(report) ? 0 : 1;
 }
 
 /** Whether the runs have the default size. */

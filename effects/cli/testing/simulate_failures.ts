@@ -18,7 +18,7 @@ const MAX_DETAILED_FAILURES = 3;
 const SHRINK_RUNS = 400;
 
 /** Examines the failed runs and writes the recordings of the first few to `folder`. */
-export async function examineAll(
+export async function investigateFailures(
   failed: readonly FailedOutcome[],
   { subject, options, folder, output }: {
     readonly subject: Subject;
@@ -30,7 +30,7 @@ export async function examineAll(
   const runs: FailedRun[] = [];
   for (const outcome of failed) {
     const { failure, plan: { seed } } = outcome;
-    const repeat = repeatLine(options, seed);
+    const repeat = reproCommand(options, seed);
     if (runs.length >= MAX_DETAILED_FAILURES) {
       runs.push({ seed, failure: { ...failure, story: [] }, repeat, smallest: null });
       continue;
@@ -50,7 +50,7 @@ export async function examineAll(
 }
 
 /** The command line that runs `seed` again. */
-function repeatLine(
+function reproCommand(
   { profile, nodes, clients, seconds, leaseReads }: SimulateCommandOptions,
   seeds: number,
 ): string {

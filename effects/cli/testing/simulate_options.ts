@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { PLAN_LIMITS } from "../../testing/sim/plan/plan_options.ts";
 import { PROFILE_NAMES } from "../../testing/sim/plan/profiles.ts";
 import { flag, json, optional, type ValuesOf, withDefault } from "../parameter.ts";
-import { decimalNumber, oneOf, type Parser, text, wholeNumber } from "../option_parsers.ts";
+import { decimalNumber, integer, oneOf, type Parser, text } from "../option_parsers.ts";
 import { seedList } from "./seed_list.ts";
 
 const porcupine: Parser<"porcupine"> = (form) =>
@@ -18,11 +18,11 @@ export const simulateOptions = {
   minutes: optional(
     "<n>",
     "run for this long, continuing past the listed seeds",
-    decimalNumber({ least: 0.001, most: 100_000 }),
+    decimalNumber({ min: 0.001, max: 100_000 }),
   ),
   profile: withDefault("<name>", `fault profile: ${PROFILE_NAMES.join(", ")}`, oneOf(PROFILE_NAMES), "chaos"),
-  nodes: optional("<n>", "number of nodes (default: chosen by the seed)", wholeNumber(PLAN_LIMITS.nodes)),
-  clients: optional("<n>", "number of clients (default: chosen by the seed)", wholeNumber(PLAN_LIMITS.clients)),
+  nodes: optional("<n>", "number of nodes (default: chosen by the seed)", integer(PLAN_LIMITS.nodes)),
+  clients: optional("<n>", "number of clients (default: chosen by the seed)", integer(PLAN_LIMITS.clients)),
   seconds: optional(
     "<n>",
     "simulated seconds per run (default: 60)",
@@ -32,7 +32,7 @@ export const simulateOptions = {
   workers: optional(
     "<n>",
     "number of parallel runs (default: one per core)",
-    wholeNumber({ least: 1, most: 256 }),
+    integer({ min: 1, max: 256 }),
   ),
   shrink: flag("minimize the fault schedule of a failed run"),
   record: optional(

@@ -30,7 +30,7 @@ export interface SimulationReport {
 }
 
 /** Whether all runs passed and the coverage requirements were met. */
-export function isGood({ failures, missing, unexpected, complete }: SimulationReport): boolean {
+export function hasPassed({ failures, missing, unexpected, complete }: SimulationReport): boolean {
   return failures.length === 0 && unexpected.length === 0 && (missing.length === 0 || !complete);
 }
 
@@ -39,7 +39,7 @@ export function describeReport(report: SimulationReport): readonly string[] {
   return [
     ...summary(report),
     "",
-    ...matrix(report.tally),
+    ...coverageMatrix(report.tally),
     "",
     ...describeMissing(report),
     ...describeUnexpected(report),
@@ -49,7 +49,7 @@ export function describeReport(report: SimulationReport): readonly string[] {
 
 /** The report for `--json`. */
 export function reportToJson(report: SimulationReport): unknown {
-  return { good: isGood(report), ...report, hoursAnHour: hoursAnHour(report) };
+  return { good: hasPassed(report), ...report, hoursAnHour: realTimeFactor(report) };
 }
 
 /** Formats a failed run. */
@@ -66,7 +66,7 @@ function summary(report: SimulationReport): readonly string[] {
     [
       "simulated",
       `${(tally.simulatedMs / 3_600_000).toFixed(2)} hours in ${(elapsedMs / 1000).toFixed(1)} s: ` +
-      `${formatCount(hoursAnHour(report))} times real time`,
+      `${formatCount(realTimeFactor(report))} times real time`,
     ],
     ["steps", `${formatCount(tally.steps)} of the reducer`],
     ...faultRows(tally.faults),
@@ -83,7 +83,7 @@ function summary(report: SimulationReport): readonly string[] {
 }
 
 /** The number of messages handled, by type and role. "-" marks unreachable pairs. */
-function matrix({ coverage }: Tally): readonly string[] {
+function coverageMatrix({ coverage }: Tally): readonly string[] {
   const rows = MESSAGE_TYPES.map((type) =>
     ROLES.map((role) => {
       const count = coverage[`${type} ${role}`] ?? 0;
@@ -123,6 +123,6 @@ function describePairs(pairs: readonly Pair[]): string {
   return [...byMessage].map(([type, roles]) => `${type} at a ${roles.map(([, role]) => role).join(", ")}`).join("; ");
 }
 
-function hoursAnHour({ tally, elapsedMs }: SimulationReport): number {
+function realTimeFactor({ tally, elapsedMs }: SimulationReport): number {
   return Math.round(tally.simulatedMs / Math.max(elapsedMs, 1));
 }

@@ -19,7 +19,7 @@ export const tortureCommand = command({
   description: "Runs node processes under client load while killing, pausing and partitioning them at random, then " +
     "checks that the history is linearizable and that no acknowledged write is missing.",
   examples: ["deno task torture", "deno task torture --minutes 10 --seed 7 --nodes 5"],
-  takes: tortureOptions,
+  parameters: tortureOptions,
   load: async () => (await import("./torture.ts")).torture,
 });
 
@@ -29,7 +29,7 @@ export const failoverCommand = command({
   description: "Repeatedly kills the leader of a local cluster and measures the time to the first write that " +
     "succeeds. Exit code 1 if the median is above two election timeouts.",
   examples: ["deno task failover", "deno task failover --times 30 --election-ms 500"],
-  takes: failoverOptions,
+  parameters: failoverOptions,
   load: async () => (await import("./failover.ts")).failover,
 });
 
@@ -44,7 +44,7 @@ export const incidentsCommand = command({
     "deno task incidents --only pause-leader,calm",
     "deno task incidents --only cut-off --seed 7 --out data/incidents",
   ],
-  takes: incidentsOptions,
+  parameters: incidentsOptions,
   load: async () => (await import("./incidents.ts")).incidents,
 });
 
@@ -61,7 +61,7 @@ export const benchClusterCommand = command({
     "deno task bench:cluster --catch-up 100000",
     "deno task bench:cluster --snapshot 200",
   ],
-  takes: benchClusterOptions,
+  parameters: benchClusterOptions,
   load: async () => (await import("./bench_cluster.ts")).benchCluster,
 });
 
@@ -72,7 +72,7 @@ export const benchCommand = command({
     "Runs a workload with N operations on a cluster in memory, after an untimed warm-up, and writes one JSON object: " +
     "operations, CPU seconds, steps and a checksum of what was replicated.",
   examples: ["deno task bench W1 200000", "deno task bench W8 1000000"],
-  takes: benchOptions,
+  parameters: benchOptions,
   load: async () => (await import("./bench.ts")).bench,
 });
 
@@ -90,7 +90,7 @@ export const simulateCommand = command({
     "deno task simulate --seeds 17 --shrink --record data/failures",
     "deno task simulate --seeds 17 --export porcupine --history history.jsonl",
   ],
-  takes: simulateOptions,
+  parameters: simulateOptions,
   load: async () => (await import("./simulate.ts")).simulate,
 });
 
@@ -108,7 +108,7 @@ export const exploreCommand = command({
     "deno task explore --preset ci",
     "deno task explore --proposals 2 --in-flight 1 --delayed-writes --max-states 1000000",
   ],
-  takes: exploreOptions,
+  parameters: exploreOptions,
   load: async () => (await import("./explore.ts")).explore,
 });
 

@@ -21,7 +21,7 @@ import { withProgress } from "../terminal/progress.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { commandLine, unlessDefault } from "./repeat.ts";
 import { describeReport } from "./torture_report.ts";
-import { OLD_NAMES, type TortureOptions } from "./torture_options.ts";
+import { LEGACY_FAULT_NAMES, type TortureOptions } from "./torture_options.ts";
 
 /** A cluster that is closed when the trial is over. */
 export interface OwnedCluster extends Cluster {
@@ -56,8 +56,8 @@ export function torture(
       const passed = hasPassed(report);
       const file = passed && history === undefined ? undefined : history ?? `${folder}/history.jsonl`;
       if (file !== undefined) Deno.writeTextFileSync(file, encodeHistory(report.history));
-      const repeat = repeatLine(flags, settings.seed);
-      if (json) output.out(JSON.stringify({ good: passed, ...withOldNames(report), history: file ?? null, repeat }));
+      const repeat = reproCommand(flags, settings.seed);
+      if (json) output.out(JSON.stringify({ good: passed, ...withLegacyNames(report), history: file ?? null, repeat }));
       else describe(report, { folder, file, repeat }).forEach(output.out);
       if (data === undefined && passed) Deno.removeSync(folder, { recursive: true });
       return passed ? 0 : 1;
@@ -114,7 +114,7 @@ export function clusterOptions(
 }
 
 /** The command line that repeats this trial with the same seed. */
-export function repeatLine(
+export function reproCommand(
   { minutes, nodes, clients, faults, electionMs, recoveryMs, store, leaseReads }: TrialFlags,
   seed: number,
 ): string {
@@ -132,8 +132,8 @@ export function repeatLine(
 }
 
 /** Also reports fault counts under their legacy names, which scripts may read. */
-function withOldNames(report: TrialReport): TrialReport {
-  const old = Object.entries(OLD_NAMES).map(([old, name]) => [old, report.faults[name]]);
+function withLegacyNames(report: TrialReport): TrialReport {
+  const old = Object.entries(LEGACY_FAULT_NAMES).map(([old, name]) => [old, report.faults[name]]);
   return { ...report, faults: { ...report.faults, ...Object.fromEntries(old) } };
 }
 

@@ -8,7 +8,7 @@ import { STORES } from "../../kv/serve/settings.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { CLUSTER_FAULTS, type ClusterFault } from "../../testing/trials/faults.ts";
 import { flag, json, optional, type ValuesOf, withDefault } from "../parameter.ts";
-import { decimalNumber, oneOf, type Parser, text, wholeNumber } from "../option_parsers.ts";
+import { decimalNumber, integer, oneOf, type Parser, text } from "../option_parsers.ts";
 import { electionMs, nodes } from "./cluster_options.ts";
 
 export const tortureOptions = {
@@ -16,21 +16,21 @@ export const tortureOptions = {
   minutes: withDefault(
     "<n>",
     "duration of the fault injection, in minutes",
-    decimalNumber({ least: 0.01, most: 100_000 }),
+    decimalNumber({ min: 0.01, max: 100_000 }),
     "1",
   ),
   seed: optional(
     "<n>",
     "seed for faults and requests (default: random)",
-    wholeNumber({ least: 0, most: MAX_SEED }),
+    integer({ min: 0, max: MAX_SEED }),
   ),
-  clients: withDefault("<n>", "number of clients", wholeNumber({ least: 1, most: 1_000 }), "8"),
+  clients: withDefault("<n>", "number of clients", integer({ min: 1, max: 1_000 }), "8"),
   faults: optional("<list>", `faults to inject: ${CLUSTER_FAULTS.join(", ")}, all, none`, faultList),
   electionMs,
   recoveryMs: optional(
     "<ms>",
     "timeout of each recovery step after the faults end",
-    wholeNumber({ least: 100, most: 600_000 }),
+    integer({ min: 100, max: 600_000 }),
   ),
   leaseReads: flag("enable lease reads"),
   store: optional("<kind>", `storage engine: ${STORES.join(", ")}`, oneOf(STORES)),
@@ -42,7 +42,7 @@ export const tortureOptions = {
 export type TortureOptions = ValuesOf<typeof tortureOptions>;
 
 /** Legacy fault names, which `--faults` still accepts. */
-export const OLD_NAMES: Readonly<Record<string, ClusterFault>> = {
+export const LEGACY_FAULT_NAMES: Readonly<Record<string, ClusterFault>> = {
   kill: "crashes",
   "kill-all": "blackouts",
   pause: "freezes",
@@ -55,7 +55,9 @@ function faultList(given: string): ReturnType<Parser<readonly ClusterFault[]>> {
   if (given === "all") return E.right(CLUSTER_FAULTS);
   if (given === "none") return E.right([]);
   return E.traverseArray((name: string) => {
-    const known = Object.hasOwn(OLD_NAMES, name) ? OLD_NAMES[name] : CLUSTER_FAULTS.find((fault) => fault === name);
+    const known = Object.hasOwn(LEGACY_FAULT_NAMES, name)
+      ? LEGACY_FAULT_NAMES[name]
+      : CLUSTER_FAULTS.find((fault) => fault === name);
     return known === undefined
       ? E.left(`expected one of ${CLUSTER_FAULTS.join(", ")}, all, none; got "${name}"`)
       : E.right(known);

@@ -18,14 +18,14 @@ export function describeReport(report: TrialReport): readonly string[] {
     ...OPERATION_NAMES.map((name) => [name, describeOutcomes(report.operations[name])] as const),
     ["rate", `${formatCount(total / Math.max(seconds, 0.001))} successful operations/s`],
     ["leader", `elected within ${formatCount(report.leaderAfterMs)} ms of healing`],
-    ["linearizable", `${ANSWERS[verdict]}: ${formatCount(report.keys)} single-key histories`],
+    ["linearizable", `${VERDICT_LABELS[verdict]}: ${formatCount(report.keys)} single-key histories`],
     ["acknowledged", `${formatCount(report.acknowledged)} writes checked for durability`],
     ["result", failures.length === 0 && verdict === "Linearizable" ? "passed" : "failed"],
   ];
   return table(rows, 14);
 }
 
-const ANSWERS: Readonly<Record<Verdict["type"], string>> = {
+const VERDICT_LABELS: Readonly<Record<Verdict["type"], string>> = {
   Linearizable: "yes",
   NotLinearizable: "no",
   GaveUp: "unknown",

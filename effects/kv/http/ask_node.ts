@@ -22,7 +22,7 @@ export function propose<A>(
   options: RequestOptions,
   use: (reply: KvReply) => Awaitable<Either<HttpProblem, A>>,
 ): TaskEither<HttpProblem, A> {
-  return askNode(
+  return callNode(
     call,
     "write",
     (node) => node.propose(command, options),
@@ -37,10 +37,10 @@ export function proposeIfSupported<A>(
   ...[call, ...request]: Parameters<typeof propose<A>>
 ): TaskEither<HttpProblem, A> {
   return async () =>
-    await areUnderstood(call.service.node) ? await propose(call, ...request)() : E.left(NOT_UNDERSTOOD);
+    await areUnderstood(call.service.node) ? await propose(call, ...request)() : E.left(UNSUPPORTED_BY_MEMBER);
 }
 
-const NOT_UNDERSTOOD = problem(
+const UNSUPPORTED_BY_MEMBER = problem(
   501,
   "NotUnderstood",
   "A member may run a release that does not support this request. Upgrade all nodes first.",
@@ -62,14 +62,14 @@ export function read<A>(
   options: ReadOptions,
   use: (answer: KvAnswer) => Awaitable<Either<HttpProblem, A>>,
 ): TaskEither<HttpProblem, A> {
-  return askNode(call, "read", (node) => node.read(query, options), use);
+  return callNode(call, "read", (node) => node.read(query, options), use);
 }
 
 /**
  * Calls the node under admission control and passes the result to `use`. These are one step because each `TE.map` or
  * `TE.flatMap` adds 10 % to a small request.
  */
-export function askNode<A, B>(
+export function callNode<A, B>(
   call: Call,
   kind: RequestKind,
   ask: (node: KvNode) => Promise<Either<ProposeError, A>>,
@@ -82,6 +82,6 @@ export function askNode<A, B>(
 }
 
 /** Throws for a reply that does not match its command. That is a bug, and results in a 500. */
-export function unexpected(reply: KvReply | KvAnswer): never {
+export function throwUnexpectedReply(reply: KvReply | KvAnswer): never {
   throw new Error(`Unexpected reply type ${reply.type} from the state machine.`);
 }

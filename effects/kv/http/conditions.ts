@@ -17,13 +17,13 @@ export type Condition = SetCommand["condition"] | "never";
 
 export function conditionOf({ headers }: Request): Condition {
   const match = headers.get("if-match");
-  const isNew = STAR.test(headers.get("if-none-match") ?? "");
+  const isNew = WILDCARD.test(headers.get("if-none-match") ?? "");
   if (match === null) return isNew ? "ifAbsent" : "always";
   return isNew || match.trim() !== "*" ? "never" : "ifPresent";
 }
 
 /** Matches `*` alone or in a list, since repeated headers are joined with commas. */
-const STAR = /(^|,)\s*\*\s*(,|$)/;
+const WILDCARD = /(^|,)\s*\*\s*(,|$)/;
 
 export const CONDITION_FAILED = problem(
   412,

@@ -24,8 +24,8 @@ const PERCENT = 0x25;
 
 /** Decodes a path segment or query value. */
 export function bytesOf(part: string, encoding: Encoding): Either<HttpProblem, Bytes> {
-  const bytes = percentDecoded(part);
-  return encoding === "utf8" ? bytes : pipe(bytes, E.flatMap(base64Decoded));
+  const bytes = decodePercent(part);
+  return encoding === "utf8" ? bytes : pipe(bytes, E.flatMap(decodeBase64));
 }
 
 /** Encodes bytes for a JSON string. Fails if `encoding` is `utf8` and the bytes are not valid UTF-8. */
@@ -39,7 +39,7 @@ export function stringOf(bytes: Bytes, encoding: Encoding): Either<HttpProblem, 
 }
 
 /** Unlike `decodeURIComponent`, accepts bytes that are not valid UTF-8. */
-function percentDecoded(part: string): Either<HttpProblem, Bytes> {
+function decodePercent(part: string): Either<HttpProblem, Bytes> {
   if (part === "") return E.right(NO_BYTES);
   const bytes = ENCODER.encode(part);
   if (!part.includes("%")) return E.right(bytes);
@@ -67,7 +67,7 @@ function hexDigit(code: number | undefined): number {
   return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
-function base64Decoded(bytes: Bytes): Either<HttpProblem, Bytes> {
+function decodeBase64(bytes: Bytes): Either<HttpProblem, Bytes> {
   // Query parsing has turned any unescaped `+` into a space.
   const text = LATIN1.decode(bytes).replaceAll("-", "+").replaceAll("_", "/").replaceAll(" ", "+");
   try {

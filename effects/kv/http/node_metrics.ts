@@ -23,11 +23,11 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
         value: name === role ? 1 : 0,
       })),
     ),
-    ...positions(status),
+    ...positionGauges(status),
     gauge(
       "raftfold_members",
       "Members of the applied configuration.",
-      PARTS.map((part) => ({
+      MEMBER_KINDS.map((part) => ({
         labels: { part },
         value: members.filter((member) => member.part === part).length,
       })),
@@ -43,7 +43,7 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
     gauge(
       "raftfold_member_match_index",
       "The highest index replicated to the member (leader only).",
-      members.flatMap(matchOf),
+      members.flatMap(matchIndexSamples),
     ),
     gauge(
       "raftfold_member_clock_ahead_seconds",
@@ -58,9 +58,9 @@ export function nodeMetrics(status: Status, running: boolean): readonly Metric[]
 }
 
 const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
-const PARTS: readonly MemberStatus["part"][] = ["voter", "learner", "outgoing"];
+const MEMBER_KINDS: readonly MemberStatus["part"][] = ["voter", "learner", "outgoing"];
 
-function positions(status: Status): readonly Metric[] {
+function positionGauges(status: Status): readonly Metric[] {
   const one = (name: string, help: string, value: number): Metric => gauge(name, help, [{ value }]);
   return [
     one(
@@ -78,7 +78,7 @@ function positions(status: Status): readonly Metric[] {
   ];
 }
 
-function matchOf({ id, match }: MemberStatus): readonly Sample[] {
+function matchIndexSamples({ id, match }: MemberStatus): readonly Sample[] {
   return O.isNone(match) ? [] : [{ labels: { member: String(id) }, value: match.value }];
 }
 
@@ -87,7 +87,7 @@ function gauge(name: string, help: string, samples: readonly Sample[]): Metric {
 }
 
 /** Help texts for `Status.counters`. Counters that are not listed get a generic one. */
-const COUNTERS: Readonly<Record<string, string>> = {
+const COUNTER_HELP: Readonly<Record<string, string>> = {
   turns: "Event loop turns that processed messages.",
   messages: "Messages processed by the reducer, including local ones.",
   refused: "Messages that the reducer refused as invalid.",
@@ -108,7 +108,7 @@ const COUNTERS: Readonly<Record<string, string>> = {
 };
 
 function counter(name: string, value: number): Metric {
-  const help = Object.hasOwn(COUNTERS, name) ? COUNTERS[name] : `The node's ${name} counter.`;
+  const help = Object.hasOwn(COUNTER_HELP, name) ? COUNTER_HELP[name] : `The node's ${name} counter.`;
   return { name: `raftfold_${snakeCase(name)}_total`, type: "counter", help, samples: [{ value }] };
 }
 

@@ -30,7 +30,7 @@ export interface ListenOptions extends HostAndPort {
 }
 
 /** Matches Deno's limit. It includes the request line, which may hold a long key. */
-const HEADER_BYTES = 400_000;
+const MAX_HEADER_BYTES = 400_000;
 
 export function serveInNode(
   { hostname, port, cert, key, onError }: ListenOptions,
@@ -38,9 +38,9 @@ export function serveInNode(
 ): HttpListener & Required<Pick<HttpListener, "listening">> {
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
     // Writing fails if the client has disconnected.
-    answer(request, response, (request) => handler(request).catch(onError)).catch(() => response.destroy());
+    handleRequest(request, response, (request) => handler(request).catch(onError)).catch(() => response.destroy());
   };
-  const options = { cert, key, maxHeaderSize: HEADER_BYTES };
+  const options = { cert, key, maxHeaderSize: MAX_HEADER_BYTES };
   const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);
   const listening = once(server, "listening").then(() => {});
   listening.catch(() => {}); // `finished` rejects with the same error
@@ -65,7 +65,7 @@ export function serveInNode(
   };
 }
 
-async function answer(
+async function handleRequest(
   incoming: IncomingMessage,
   outgoing: ServerResponse,
   handler: (request: Request) => Promise<Response>,

@@ -12,9 +12,9 @@ import type { Bytes } from "../../../core/entry.ts";
 import { badRequest, type HttpProblem } from "../../runtime/http/http_problem.ts";
 import { exactly, integerBetween } from "../../runtime/input/json.ts";
 import type { Executed, Expectation, TransactionStep } from "../machine/command.ts";
-import { unexpected } from "./ask_node.ts";
+import { throwUnexpectedReply } from "./ask_node.ts";
 import { JsonBytes, jsonOf } from "./json_bytes.ts";
-import { lifetimeOf, MAX_EXPIRY_TIME, MAX_TTL_SECONDS } from "./expiry.ts";
+import { expiryOf, MAX_EXPIRY_TIME, MAX_TTL_SECONDS } from "./expiry.ts";
 
 /** A precondition: the key has this value, exists, or does not exist. */
 export interface Condition {
@@ -88,7 +88,7 @@ export function compileOperation(index: number, operation: Operation): Either<Ht
   if (put !== undefined) {
     const { key, value } = put;
     return pipe(
-      lifetimeOf(put),
+      expiryOf(put),
       E.map((lifetime): CompiledOperation => ({
         steps: [{ type: "SetLiving", cf, key, value, lifetime, condition: "always", returnOld: false }],
         result: () => ({}),
@@ -97,24 +97,24 @@ export function compileOperation(index: number, operation: Operation): Either<Ht
   }
   if (expire !== undefined) {
     return pipe(
-      lifetimeOf(expire),
+      expiryOf(expire),
       E.map((lifetime): CompiledOperation => ({
         steps: [{ type: "Expire", cf, key: expire.key, lifetime, condition: "always" }],
-        result: ([reply]) => reply.type === "Count" ? { exists: reply.count > 0 } : unexpected(reply),
+        result: ([reply]) => reply.type === "Count" ? { exists: reply.count > 0 } : throwUnexpectedReply(reply),
       })),
     );
   }
   if (removed !== undefined) {
     return E.right({
       steps: [{ type: "Delete", cf, keys: [removed.key] }],
-      result: ([reply]) => reply.type === "Count" ? { deleted: reply.count > 0 } : unexpected(reply),
+      result: ([reply]) => reply.type === "Count" ? { deleted: reply.count > 0 } : throwUnexpectedReply(reply),
     });
   }
   if (increment !== undefined) {
     const { key, by = 1 } = increment;
     return E.right({
       steps: [{ type: "Increment", cf, key, by: BigInt(by) }],
-      result: ([reply]) => reply.type === "Integer" ? { value: `${reply.value}` } : unexpected(reply),
+      result: ([reply]) => reply.type === "Integer" ? { value: `${reply.value}` } : throwUnexpectedReply(reply),
     });
   }
   return E.left(invalidOperation(index));
@@ -125,7 +125,7 @@ function invalidOperation(index: number): HttpProblem {
 }
 
 function valueIn([found, due]: readonly StepReply[]): unknown {
-  if (found.type !== "Values" || due.type !== "Deadlines") return unexpected(found);
+  if (found.type !== "Values" || due.type !== "Deadlines") return throwUnexpectedReply(found);
   const [value] = found.values;
   if (O.isNone(value)) return { value: null, ...found.wrongType && { wrongType: true } };
   const expires = O.toUndefined(due.deadlines[0]);

@@ -22,8 +22,8 @@ import { getWatch } from "./endpoints/watch.ts";
 
 /** Finds the endpoint for `path`. Paths are never normalized, because keys may contain slashes and dots. */
 export function findEndpoint(path: string): RouteMatch<Service> | undefined {
-  const exact = EXACT.get(path);
-  if (exact !== undefined) return { endpoint: exact, parts: NO_PARTS };
+  const exact = STATIC_ENDPOINTS.get(path);
+  if (exact !== undefined) return { endpoint: exact, parts: NO_PATH_PARAMETERS };
   if (path.startsWith("/raw/")) return findRaw(path.slice(5));
   if (path.startsWith("/kv/")) return { endpoint: KV, parts: [path.slice(4)] };
   if (path.startsWith("/members/")) return { endpoint: MEMBER, parts: [path.slice(9)] };
@@ -36,7 +36,7 @@ function findRaw(path: string): RouteMatch<Service> {
   return { endpoint: RAW, parts: [path.slice(0, slash), path.slice(slash + 1)] };
 }
 
-const NO_PARTS: readonly string[] = [];
+const NO_PATH_PARAMETERS: readonly string[] = [];
 
 const RAW = endpoint("/raw/{cf}/{key}", { GET: getRaw, PUT: putRaw, DELETE: deleteRaw });
 const SCAN = endpoint("/raw/{cf}", { GET: withPreconditions(getScan), POST: postRaw });
@@ -65,7 +65,7 @@ export const ENDPOINTS: readonly Endpoint<Service>[] = [
 ];
 
 /** Endpoints without path parameters, by path. */
-const EXACT: ReadonlyMap<string, Endpoint<Service>> = new Map(
+const STATIC_ENDPOINTS: ReadonlyMap<string, Endpoint<Service>> = new Map(
   ENDPOINTS.filter(({ route }) => !route.includes("{")).map((endpoint) => [endpoint.route, endpoint]),
 );
 

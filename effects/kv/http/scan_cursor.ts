@@ -28,13 +28,13 @@ const CURSOR_PATTERN = /^~([\w-]+)\.([\w-]{43})$/;
 /** Formats the cursor for a key that is longer than {@linkcode PREFIX_BYTES}. */
 export function formatCursor(key: Bytes, encoding: Encoding): string {
   const prefix = Buffer.from(key.subarray(0, PREFIX_BYTES)).toString("base64url");
-  return `${markOf(encoding)}~${prefix}.${digestOfKey(key)}`;
+  return `${cursorMarker(encoding)}~${prefix}.${digestOfKey(key)}`;
 }
 
 /** Parses a decoded `start` parameter as a cursor. Returns undefined for an ordinary key. */
 export function parseCursor(start: Bytes, encoding: Encoding): ScanCursor | undefined {
   const text = ASCII.decode(start);
-  const mark = markOf(encoding);
+  const mark = cursorMarker(encoding);
   const match = text.startsWith(mark) ? CURSOR_PATTERN.exec(text.slice(mark.length)) : null;
   if (match === null || match[1].length % 4 === 1) return undefined;
   return { prefix: Buffer.from(match[1], "base64url"), digest: match[2] };
@@ -45,7 +45,7 @@ export function matchesCursor({ digest }: ScanCursor, key: Bytes): boolean {
   return key.length > PREFIX_BYTES && digestOfKey(key) === digest;
 }
 
-function markOf(encoding: Encoding): string {
+function cursorMarker(encoding: Encoding): string {
   return encoding === "utf8" ? "\0" : "";
 }
 

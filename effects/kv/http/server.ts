@@ -11,7 +11,7 @@ import type { Clock } from "../../runtime/clock/clock.ts";
 import { Admission } from "../../runtime/http/admission.ts";
 import { EventStreams } from "../../runtime/http/event_stream.ts";
 import { frontEnd } from "../../runtime/http/front_end.ts";
-import { INTERNAL } from "../../runtime/http/http_problem.ts";
+import { INTERNAL_ERROR } from "../../runtime/http/http_problem.ts";
 import { LargeReplies } from "../../runtime/http/large_replies.ts";
 import { isCaughtUp } from "../../runtime/http/readiness.ts";
 import { problemReply } from "../../runtime/http/reply.ts";
@@ -98,7 +98,7 @@ export function httpServer(options: HttpServerOptions): Either<Problem, HttpServ
     onListen: () => {},
     onError: (error: unknown) => {
       logger.log("error", "An HTTP request failed outside its handler.", { error: String(error) });
-      return problemReply(INTERNAL);
+      return problemReply(INTERNAL_ERROR);
     },
   };
   const handle = frontEnd({
@@ -228,7 +228,7 @@ class RunningServer implements HttpServer {
     if (this.#server === null) return; // a restart is already in progress
     const { port } = this.#server.addr;
     this.#end();
-    this.#listenAgain(port);
+    this.#rebind(port);
   }
 
   /** Restarts the listener if `server` fails. */
@@ -240,7 +240,7 @@ class RunningServer implements HttpServer {
       });
       if (this.#server !== server) return;
       this.#server = null;
-      this.#parts.clock.after(LISTEN_AGAIN_MS, () => this.#listenAgain(server.addr.port));
+      this.#parts.clock.after(BIND_RETRY_MS, () => this.#rebind(server.addr.port));
     });
   }
 
@@ -253,7 +253,7 @@ class RunningServer implements HttpServer {
   }
 
   /** Retries until the bind succeeds: the OS takes a moment to release the port. */
-  #listenAgain(port: number): void {
+  #rebind(port: number): void {
     if (this.#isClosed) return;
     const { clock, logger } = this.#parts;
     try {
@@ -262,12 +262,12 @@ class RunningServer implements HttpServer {
       if (!(error instanceof Error && "code" in error && error.code === "EADDRINUSE")) {
         logger.log("error", "The HTTP server cannot bind its port; retrying.", { error: String(error) });
       }
-      clock.after(LISTEN_AGAIN_MS, () => this.#listenAgain(port));
+      clock.after(BIND_RETRY_MS, () => this.#rebind(port));
     }
   }
 }
 
 /** The delay between bind attempts. */
-const LISTEN_AGAIN_MS = 5;
+const BIND_RETRY_MS = 5;
 
 const GRACE_MS = 5_000;

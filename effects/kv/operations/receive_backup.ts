@@ -20,7 +20,7 @@ import { openBackup } from "./backup_file.ts";
 const IDLE_TIMEOUT_MS = 60_000;
 
 /** The destination of a backup. */
-export interface BackupPlace {
+export interface BackupDestination {
   readonly disk: Disk;
   readonly folder: string;
   /** The file name, which must not exist yet. */
@@ -29,7 +29,7 @@ export interface BackupPlace {
 }
 
 /** The expected size of a download and its progress callback. */
-export interface Incoming {
+export interface DownloadOptions {
   readonly size: number;
   /** Called with the number of bytes received so far. */
   readonly progress: (received: number) => void | Promise<void>;
@@ -38,8 +38,8 @@ export interface Incoming {
 /** Writes `body` to a temporary file, syncs and verifies it, and renames it. On failure, no file is left. */
 export function receiveBackup(
   body: ReadableStream<Bytes>,
-  place: BackupPlace,
-  incoming: Incoming,
+  place: BackupDestination,
+  incoming: DownloadOptions,
 ): TaskEither<Problem, Snapshot> {
   const { disk, folder, name } = place;
   const path = folder === "" ? name : `${folder}/${name}`;
@@ -66,7 +66,7 @@ export function receiveBackup(
   );
 }
 
-export function hasFile({ disk, folder, name }: Pick<BackupPlace, "disk" | "folder" | "name">): boolean {
+export function hasFile({ disk, folder, name }: Pick<BackupDestination, "disk" | "folder" | "name">): boolean {
   return disk.list(folder).includes(name);
 }
 
@@ -85,8 +85,8 @@ function lock(disk: Disk, path: string): Either<Problem, () => void> {
 
 function receive(
   body: ReadableStream<Bytes>,
-  { clock, disk, part }: BackupPlace & { readonly part: string },
-  incoming: Incoming,
+  { clock, disk, part }: BackupDestination & { readonly part: string },
+  incoming: DownloadOptions,
 ): TaskEither<Problem, Snapshot> {
   const write = attempt(async () => {
     const file = disk.open(part, { create: true });
@@ -122,7 +122,7 @@ async function copy(
   body: ReadableStream<Bytes>,
   file: DiskFile,
   clock: Clock,
-  { size, progress }: Incoming,
+  { size, progress }: DownloadOptions,
 ): Promise<Either<Problem, void>> {
   const reader = body.getReader();
   const failed = (why: string): Either<Problem, never> => E.left(new BadInput(why));

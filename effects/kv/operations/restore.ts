@@ -90,7 +90,7 @@ async function restoreInto(
   system.setMembers(configuration, { addresses: members });
   const writer = storage.createSnapshot(snapshot);
   try {
-    await writeSnapshot(writer, system.records(), rest(chunks), new AbortController().signal);
+    await writeSnapshot(writer, system.records(), remainingChunks(chunks), new AbortController().signal);
   } catch (error) {
     writer.abandon(); // throws again if the storage has failed
     throw error;
@@ -124,6 +124,6 @@ async function readSystemState(chunks: AsyncIterator<Bytes>): Promise<SystemStat
   return system;
 }
 
-function rest(chunks: AsyncIterator<Bytes>): AsyncIterable<Bytes> {
+function remainingChunks(chunks: AsyncIterator<Bytes>): AsyncIterable<Bytes> {
   return { [Symbol.asyncIterator]: () => chunks };
 }

@@ -11,7 +11,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { systemClock } from "../../runtime/clock/clock.ts";
-import { makeDataFolder } from "../../runtime/input/data_folder.ts";
+import { createDataDir } from "../../runtime/input/data_folder.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Meters } from "../../runtime/node/meters.ts";
 import type { ClientAddresses } from "../../runtime/node/members/client_addresses.ts";
@@ -161,7 +161,7 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     pipe(part, TE.tapIO((opening) => () => opened.push(opening)));
   return pipe(
     TE.Do,
-    TE.tap(() => TE.fromEither(makeDataFolder(settings.data, "--data"))),
+    TE.tap(() => TE.fromEither(createDataDir(settings.data, "--data"))),
     TE.bindW("token", () => TE.fromEither(tokenOf(settings, logger))),
     TE.bindW("meters", () => TE.right(new NodeHistograms())),
     TE.bindW("store", () => keep(openStore(settings))),

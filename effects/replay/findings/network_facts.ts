@@ -7,8 +7,8 @@ import type { NodeId } from "../../../core/entry.ts";
 import { type Fact, fact } from "../../runtime/diagnosis/evidence.ts";
 import {
   coveredMs,
+  enclosingSpan,
   groupNearby,
-  hull,
   intersect,
   lengthOf,
   maxOf,
@@ -39,7 +39,7 @@ export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
       received[i] - at >= THRESHOLDS.slowMessageMs ? [{ from: at, to: at, ms: received[i] - at }] : []
     );
     for (const group of groupNearby(delayed, timeoutMs)) {
-      const span = hull(group);
+      const span = enclosingSpan(group);
       const isPersistent = group.length >= Math.max(THRESHOLDS.badMessages, MIN_SHARE * arrivalsOf(span).length);
       if (isPersistent && coveredMs(span, bothUp) >= 2 * timeoutMs) {
         yield fact({ type: "SlowMessages", ...ways, slowestMs: maxOf(group, ({ ms }) => ms) }, span);
@@ -51,7 +51,7 @@ export function* linkFacts(cluster: RecordedCluster): Iterable<Fact> {
         THRESHOLDS.recoveryTimeouts * timeoutMs,
       )
     ) {
-      const span = hull(group);
+      const span = enclosingSpan(group);
       const arrivals = arrivalsOf(span);
       const lost = arrivals.filter(Number.isNaN).length;
       const isLong = maxOf(group, lengthOf) >= (lost > 0 ? 1 : THRESHOLDS.recoveryTimeouts) * timeoutMs;

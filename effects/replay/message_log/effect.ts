@@ -6,7 +6,7 @@
 import * as t from "io-ts";
 import type { Tagged } from "../../../core/message.ts";
 import type * as core from "../../../core/outbox.ts";
-import { type Codec, REAL, type UnionCodec, WHOLE } from "../../runtime/wire/codec.ts";
+import { type Codec, FLOAT64, type UnionCodec, VARINT } from "../../runtime/wire/codec.ts";
 import { Enumeration } from "../../runtime/wire/enumeration.ts";
 import { REJECT_REASONS, ROLE_NAMES } from "../../runtime/wire/names.ts";
 import { FAULT_REASON, REFUSED_REASON, ROLE_CHANGE_REASON } from "../../runtime/wire/reasons.ts";
@@ -105,8 +105,8 @@ function reasonCodec<A extends Tagged<string>>({ variants }: UnionCodec<A>): Jso
 
 function numberOrEnumCodec(codec: Codec<unknown>): t.Mixed {
   if (codec instanceof Enumeration) return enumCodec(codec);
-  if (codec === WHOLE) return nonNegativeInteger;
-  if (codec === REAL) return anyNumber;
+  if (codec === VARINT) return nonNegativeInteger;
+  if (codec === FLOAT64) return anyNumber;
   throw new Error("Cannot write a reason as JSON: its fields must be numbers or enumerations.");
 }
 

@@ -5,7 +5,7 @@
  */
 import type { Bytes } from "../../../core/entry.ts";
 import { encodingOf } from "../../runtime/input/text_lines.ts";
-import { beginsWith, FORMATS } from "../../runtime/wire/version.ts";
+import { FORMATS, startsWithMagic } from "../../runtime/wire/version.ts";
 import { isEtcdHeader } from "../etcd/translate.ts";
 import { HEADER_FIELD } from "../recording/read_jsonl.ts";
 
@@ -17,7 +17,7 @@ export const HEAD_BYTES = 64;
 
 /** `head` is the decompressed start of a file. `firstLine` reads its first non-blank line, and is called only if needed. */
 export async function kindOfContent(head: Bytes, firstLine: () => Promise<string>): Promise<FileKind> {
-  if (beginsWith(head, FORMATS.recording.magic, 4)) return "segment";
+  if (startsWithMagic(head, FORMATS.recording.magic, 4)) return "segment";
   const text = new TextDecoder(encodingOf(head)).decode(head).trimStart();
   if (text.startsWith(`{"${HEADER_FIELD}":{`)) return "lines";
   if (text.includes("\0")) return "other";

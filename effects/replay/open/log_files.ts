@@ -7,7 +7,7 @@ import { createReadStream } from "node:fs";
 import { open, readdir, stat } from "node:fs/promises";
 import { createGunzip } from "node:zlib";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { fileCause } from "../../runtime/input/file_cause.ts";
+import { describeFileError } from "../../runtime/input/file_cause.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
 
@@ -25,7 +25,7 @@ export async function findLogs(paths: readonly string[]): Promise<readonly strin
   const found: string[] = [];
   for (const path of paths) {
     const info = await stat(path).catch((error) => {
-      throw new BadInput(`--logs: ${path}: ${fileCause(error)}.`);
+      throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
     });
     const inFolder = info.isDirectory() ? await logsIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH) : [path];
     if (inFolder.length === 0) {
@@ -47,7 +47,7 @@ export async function* readLogLines(path: string): AsyncGenerator<readonly strin
     for await (const chunk of compressed ? file.pipe(gunzip) : file) yield text.push(chunk);
   } catch (error) {
     // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
-    if (!compressed) throw new BadInput(`--logs: ${path}: ${fileCause(error)}.`);
+    if (!compressed) throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
   }
   yield text.end();
 }
@@ -71,7 +71,7 @@ async function isText(path: string): Promise<boolean> {
 
 async function readHead(path: string): Promise<Uint8Array> {
   const file = await open(path).catch((error) => {
-    throw new BadInput(`--logs: ${path}: ${fileCause(error)}.`);
+    throw new BadInput(`--logs: ${path}: ${describeFileError(error)}.`);
   });
   const { buffer, bytesRead } = await file.read(new Uint8Array(512)).finally(() => file.close());
   return buffer.subarray(0, bytesRead);

@@ -19,7 +19,7 @@ import {
 } from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { isPeerType, type Kind, membersOf, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
+import { fieldsOf, isPeerType, type Kind, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
 import { type Field, optional, recordedStruct, required, type struct } from "./json_struct.ts";
 import { anyNumber, bytes, type JsonCodec, nonNegativeInteger, option, payload, taggedUnion } from "./json_values.ts";
 
@@ -65,7 +65,7 @@ const DEFAULTS_BY_NAME: Readonly<Record<string, Field<number> | Field<boolean>>>
 export function messageCodecs(dialect: JsonDialect): MessageCodecs {
   const kinds = fieldsByKind(dialect);
   const variant = (type: MessageType): JsonCodec<Message> => {
-    const fields = Object.entries(membersOf(type)).map(([name, kind]) => [name, DEFAULTS_BY_NAME[name] ?? kinds[kind]]);
+    const fields = Object.entries(fieldsOf(type)).map(([name, kind]) => [name, DEFAULTS_BY_NAME[name] ?? kinds[kind]]);
     return dialect.struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, {
       type: required(t.literal(type)),
       ...(isPeerType(type) ? HEADER : {}),

@@ -15,8 +15,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
-import { withMembers } from "../../runtime/wire/message_members.ts";
-import { type Kind, membersOf, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
+import { buildMessage } from "../../runtime/wire/message_members.ts";
+import { fieldsOf, type Kind, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
 import { decode } from "../../runtime/wire/reader.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";
 import { WireError } from "../../runtime/wire/wire_error.ts";
@@ -70,7 +70,7 @@ export function payloadHash(data: Bytes, hasher: Hasher = new Hasher()): Hash {
 /** The types of messages that hold entries or proposals. */
 const TYPES_WITH_ENTRIES: ReadonlySet<MessageType> = new Set(
   MESSAGE_TYPES.names.filter((type) =>
-    Object.values(membersOf(type)).some((kind) => kind === "entries" || kind === "proposals")
+    Object.values(fieldsOf(type)).some((kind) => kind === "entries" || kind === "proposals")
   ),
 );
 
@@ -78,7 +78,7 @@ const TYPES_WITH_ENTRIES: ReadonlySet<MessageType> = new Set(
 function mapEntries(message: Message, change: <A extends Proposal>(entries: readonly A[]) => readonly A[]): Message {
   if (!TYPES_WITH_ENTRIES.has(message.type)) return message;
   const changes: { readonly [K in Kind]?: (value: Values[K]) => Values[K] } = { entries: change, proposals: change };
-  return withMembers(message, (kind, _, value) => changes[kind]?.(value) ?? value);
+  return buildMessage(message, (kind, _, value) => changes[kind]?.(value) ?? value);
 }
 
 /** Replaces a message's payloads with placeholders that keep their hashes. */

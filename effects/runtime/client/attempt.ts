@@ -128,7 +128,7 @@ function networkFailure(url: string, error: unknown): Failure {
   const cause = error instanceof Error ? error.cause ?? error : error; // the outer message is just "fetch failed"
   const code = String(Object(cause).code ?? "");
   const why = reasonOf(cause) || code;
-  return NOT_CONNECTED.test(`${code} ${why}`)
+  return CONNECT_ERROR_PATTERN.test(`${code} ${why}`)
     ? { reason: "Unreachable", message: `Cannot connect to ${url}: ${why}`, executed: "no", retry: "elsewhere" }
     : {
       reason: "Unreachable",
@@ -139,7 +139,7 @@ function networkFailure(url: string, error: unknown): Failure {
 }
 
 /** Matches the connect errors of Node, Deno and Bun. */
-const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
+const CONNECT_ERROR_PATTERN = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
 
 async function read(url: string, response: Response): Promise<Attempt> {
   const hints = readHints(response.headers);
@@ -164,7 +164,7 @@ async function bodyOf(response: Response): Promise<Option<Bytes>> {
 function failureOf(url: string, status: number, body: Bytes): Failure {
   const error = parseError(body);
   const { executed, message, reason, type } = error;
-  const retry = status === 429 ? "later" : RETRYABLE.has(status) ? "elsewhere" : "never";
+  const retry = status === 429 ? "later" : RETRYABLE_STATUSES.has(status) ? "elsewhere" : "never";
   if (typeof message !== "string") {
     return {
       reason: "NotServed",
@@ -174,7 +174,7 @@ function failureOf(url: string, status: number, body: Bytes): Failure {
     };
   }
   return {
-    reason: typeof reason === "string" ? reason as WhyNotServed : REASONS.get(String(type)) ?? "NotServed",
+    reason: typeof reason === "string" ? reason as WhyNotServed : REJECTION_REASONS.get(String(type)) ?? "NotServed",
     message: `${url}: ${message}${failureLocation(error)}`,
     // Nodes report a timed-out read as not executed, but callers must still see a timeout, not a rejection.
     executed: executed === "no" && type !== "Timeout" && type !== "Unknown" ? "no" : "perhaps",
@@ -190,10 +190,10 @@ function failureLocation({ at, index, node }: Readonly<Record<string, unknown>>)
 }
 
 /** Body timeout, not a member, overloaded, proxy error, no leader, outcome unknown. */
-const RETRYABLE: ReadonlySet<number> = new Set([408, 421, 429, 502, 503, 504]);
+const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([408, 421, 429, 502, 503, 504]);
 
 /** Rejection reasons for the errors that the HTTP layer raises before a request reaches the node. */
-const REASONS: ReadonlyMap<string, WhyNotServed> = new Map<string, WhyNotServed>([
+const REJECTION_REASONS: ReadonlyMap<string, WhyNotServed> = new Map<string, WhyNotServed>([
   ["BadRequest", "InvalidRequest"],
   ["BodyTooLarge", "TooLarge"],
   ["Forbidden", "Unauthorized"],

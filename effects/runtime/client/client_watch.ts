@@ -174,7 +174,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
         cancel(); // time spent in the consumer is not idle time
         urls.learn(url, raw.members ?? "");
         const decoded = decoder.decode(raw);
-        yield E.isLeft(decoded) ? { event: undecodable(decoded.left) } : { event: decoded.right, id: raw.id };
+        yield E.isLeft(decoded) ? { event: decodeError(decoded.left) } : { event: decoded.right, id: raw.id };
         cancel = clock.after(IDLE_TIMEOUT_MS, () => timeout.abort());
       }
     } finally {
@@ -183,7 +183,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
   }
 }
 
-function undecodable(why: string): ClientRejected {
+function decodeError(why: string): ClientRejected {
   const message = `Cannot decode a watch event: ${why}. The client and the nodes must use the same codec.`;
   return { type: "Rejected", reason: "NotServed", message };
 }

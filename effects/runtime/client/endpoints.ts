@@ -21,7 +21,7 @@ import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import type { Endpoint, HttpCall, HttpService } from "../http/front_end.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
 import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
-import { both, choice, type Parameters, parseQuery } from "../http/query_string.ts";
+import { both, enumParameter, type Parameters, parseQuery } from "../http/query_string.ts";
 import { readOptions, writeOptions } from "../http/request_options.ts";
 import type { ProposeError, RaftNode } from "../node/raft_node.ts";
 import type { Codec } from "../node/state_machine.ts";
@@ -102,7 +102,7 @@ function watch<Command, Reply, Query, Answer>(
   return pipe(
     parseQuery(query, ["after", "snapshot"]),
     E.flatMap((parameters) =>
-      both(choice(parameters, "snapshot", ["true", "false"]), resumePosition(request, parameters))
+      both(enumParameter(parameters, "snapshot", ["true", "false"]), resumePosition(request, parameters))
     ),
     E.flatMap(([snapshot, given]) => {
       const status = node.status();

@@ -8,9 +8,9 @@ import { BadInput } from "../input/bad_input.ts";
 import type { Random } from "../random/random.ts";
 
 /** Hints to a leader are ignored for this long after it failed. It may be reachable only by its peers, which forward. */
-const AVOID_MS = 30_000;
+const AVOID_FAILED_LEADER_MS = 30_000;
 
-const MAX_DISCOVERED = 64;
+const MAX_DISCOVERED_URLS = 64;
 
 /** The configured URLs, followed by the members that a node last reported. Shared by a client's requests and watches. */
 export class NodeUrls {
@@ -34,7 +34,7 @@ export class NodeUrls {
   learn(source: string, members: string): void {
     if (members === "" || members === this.#lastHint) return;
     this.#lastHint = members;
-    const discovered = members.split(",", MAX_DISCOVERED).map((host) => withHost(source, host));
+    const discovered = members.split(",", MAX_DISCOVERED_URLS).map((host) => withHost(source, host));
     this.#all = [...new Set([...this.configured, ...discovered])];
   }
 }
@@ -63,7 +63,7 @@ export class NodeSelector {
   follow(source: string, leader: string): void {
     if (leader === "") return;
     const url = withHost(source, leader);
-    if (this.#clock.now() - (this.#failedAt.get(url) ?? -Infinity) > AVOID_MS) this.#current = url;
+    if (this.#clock.now() - (this.#failedAt.get(url) ?? -Infinity) > AVOID_FAILED_LEADER_MS) this.#current = url;
   }
 
   markFailed(url: string): void {

@@ -9,14 +9,14 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../findings/finding.ts";
-import { diagnoseReports, type Silence } from "./report_evidence.ts";
+import { diagnoseReports, type NoReportReason } from "./report_evidence.ts";
 import { decodeReport, type NodeReport } from "./node_report.ts";
 import { readAtMost } from "../http/read_at_most.ts";
 import { reasonOf } from "../problem.ts";
 import type { Address } from "../storage/storage.ts";
 
 /** The network operations, replaceable in tests. */
-export interface AskingParts {
+export interface ReportTransport {
   /** Sends a `GET` request. */
   readonly ask: (url: string, signal: AbortSignal) => Promise<Response>;
   /** Whether a TCP connection to the address succeeds. */
@@ -26,20 +26,20 @@ export interface AskingParts {
 }
 
 /** An address that returned no report. */
-export interface Unanswered {
+export interface MissingReport {
   readonly address: Address;
   /** The member expected at the address, if known. */
   readonly id: NodeId | null;
   readonly why: string;
   /** Null if the failure says nothing about the node's health. */
-  readonly silence: Silence | null;
+  readonly silence: NoReportReason | null;
   /** Whether the token was missing or wrong. */
   readonly isRefused: boolean;
 }
 
-export interface Answers {
+export interface CollectedReports {
   readonly reports: readonly NodeReport[];
-  readonly unanswered: readonly Unanswered[];
+  readonly unanswered: readonly MissingReport[];
 }
 
 const TIMEOUT_MS = 3_000;
@@ -48,9 +48,9 @@ const TIMEOUT_MS = 3_000;
 const MAX_REPORT_BYTES = 4 << 20;
 
 /** Asks the nodes at `addresses`, and every member that they know of. */
-export async function askReports(addresses: readonly Address[], parts: AskingParts): Promise<Answers> {
+export async function fetchReports(addresses: readonly Address[], parts: ReportTransport): Promise<CollectedReports> {
   const reports = new Map<NodeId, NodeReport>();
-  const unanswered: Unanswered[] = [];
+  const unanswered: MissingReport[] = [];
   const asked = new Set<Address>();
   let next: readonly { readonly address: Address; readonly id: NodeId | null }[] = addresses.map((address) => ({
     address,
@@ -58,7 +58,7 @@ export async function askReports(addresses: readonly Address[], parts: AskingPar
   }));
   while (next.length > 0) {
     for (const { address } of next) asked.add(address);
-    const answers = await Promise.all(next.map(({ address, id }) => askOne(address, id, parts)));
+    const answers = await Promise.all(next.map(({ address, id }) => fetchReport(address, id, parts)));
     for (const answer of answers) {
       if (E.isLeft(answer)) unanswered.push(answer.left);
       else reports.set(answer.right.id, answer.right);
@@ -77,18 +77,18 @@ export async function askReports(addresses: readonly Address[], parts: AskingPar
 }
 
 /** Fills in the ids of nodes that were given only by address. */
-function withIds(unanswered: readonly Unanswered[], reports: readonly NodeReport[]): readonly Unanswered[] {
+function withIds(unanswered: readonly MissingReport[], reports: readonly NodeReport[]): readonly MissingReport[] {
   const ids = new Map(reports.flatMap(({ members }) => members).map(({ http, id }) => [http, id]));
   return unanswered.map((one) => ({ ...one, id: one.id ?? ids.get(one.address) ?? null }));
 }
 
-async function askOne(
+async function fetchReport(
   address: Address,
   id: NodeId | null,
-  { ask, listens, timeout }: AskingParts,
-): Promise<Either<Unanswered, NodeReport>> {
-  const because = (why: string): Unanswered => ({ address, id, why, silence: null, isRefused: false });
-  const failed = (why: string, more: Partial<Unanswered> = {}): Either<Unanswered, never> =>
+  { ask, listens, timeout }: ReportTransport,
+): Promise<Either<MissingReport, NodeReport>> {
+  const because = (why: string): MissingReport => ({ address, id, why, silence: null, isRefused: false });
+  const failed = (why: string, more: Partial<MissingReport> = {}): Either<MissingReport, never> =>
     E.left({ ...because(why), ...more });
   const signal = timeout(TIMEOUT_MS);
   try {
@@ -112,7 +112,7 @@ async function askOne(
 }
 
 /** Diagnoses the cluster from its members' answers. */
-export function diagnoseAnswers({ reports, unanswered }: Answers): readonly Finding[] {
+export function diagnoseCollected({ reports, unanswered }: CollectedReports): readonly Finding[] {
   return diagnoseReports(
     reports,
     new Map(unanswered.flatMap(({ id, silence }) => id === null || silence === null ? [] : [[id, silence]])),

@@ -13,24 +13,24 @@ import { type Incident, longestDelayMs, mergeFacts } from "./merge_facts.ts";
 import { coveredMs, lengthOf, maxOf, overlaps, type Span } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
-type Types = readonly Cause["type"][];
+type CauseTypes = readonly Cause["type"][];
 
 /** Problems that clients notice. */
-const SYMPTOMS: Types = ["WritesWaited", "FailedRequests", "NoLeader"];
+const SYMPTOMS: CauseTypes = ["WritesWaited", "FailedRequests", "NoLeader"];
 /** Faults that take a node out of the quorum. */
-const OUTAGES: Types = ["StoodStill", "Crashed", "Restarted", "Down", "Refused", "LostData"];
+const OUTAGES: CauseTypes = ["StoodStill", "Crashed", "Restarted", "Down", "Refused", "LostData"];
 /** How a node that is out looks to its peers. */
-const SILENCE: Types = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard"];
+const OUTAGE_SEEN_BY_PEERS: CauseTypes = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard"];
 
 /** The misleading facts that each fault produces. A fault that is not listed delays no request. */
-const SIDE_EFFECTS: Partial<Record<Cause["type"], Types>> = {
-  StoodStill: [...SILENCE, "SlowDisk", "HandedOver"],
-  Crashed: SILENCE,
-  Restarted: [...SILENCE, "HandedOver"],
-  Down: SILENCE,
-  Refused: [...SILENCE, "Down", "Crashed"],
-  LostData: [...SILENCE, "Restarted", "Crashed", "LockedOut"],
-  LockedOut: SILENCE,
+const SIDE_EFFECTS: Partial<Record<Cause["type"], CauseTypes>> = {
+  StoodStill: [...OUTAGE_SEEN_BY_PEERS, "SlowDisk", "HandedOver"],
+  Crashed: OUTAGE_SEEN_BY_PEERS,
+  Restarted: [...OUTAGE_SEEN_BY_PEERS, "HandedOver"],
+  Down: OUTAGE_SEEN_BY_PEERS,
+  Refused: [...OUTAGE_SEEN_BY_PEERS, "Down", "Crashed"],
+  LostData: [...OUTAGE_SEEN_BY_PEERS, "Restarted", "Crashed", "LockedOut"],
+  LockedOut: OUTAGE_SEEN_BY_PEERS,
   Cut: ["LostMessages", "SlowMessages", "Behind", "Unheard"],
   LostMessages: ["SlowMessages", "Behind"],
   SlowMessages: ["Behind"],
@@ -94,14 +94,14 @@ function isSignificant({ activeMs, cause, from, parts, to }: Incident, { end, ti
 }
 
 function isSideEffect(fault: Fact, candidates: readonly Incident[], evidence: Evidence): boolean {
-  const nodes = victimsOf(fault.cause);
+  const nodes = impairedNodes(fault.cause);
   // A fault explains a transfer to its node only if it was still present, having delayed that transfer.
   const isTransferee = (part: Fact): boolean =>
-    fault.cause.type === "HandedOver" && !victimsOf(part.cause).includes(fault.cause.from);
+    fault.cause.type === "HandedOver" && !impairedNodes(part.cause).includes(fault.cause.from);
   const sources = candidates.filter(({ cause }) => SIDE_EFFECTS[cause.type]?.includes(fault.cause.type))
     .flatMap(activeParts)
     .filter((part) => !isTransferee(part) || overlaps(part, fault, evidence.timeoutMs / 2))
-    .filter(({ cause }) => cause.type === "Overload" || victimsOf(cause).some((id) => nodes.includes(id)));
+    .filter(({ cause }) => cause.type === "Overload" || impairedNodes(cause).some((id) => nodes.includes(id)));
   return accountFor(sources, fault, evidence);
 }
 
@@ -122,7 +122,7 @@ function causeOfSymptom(symptom: Fact, roots: readonly Incident[], evidence: Evi
   const nearby = (root: Incident): readonly Fact[] =>
     activeParts(root).filter((part) => precedes(part, symptom, evidence));
   const present = roots.filter((root) => root.cause.type in SIDE_EFFECTS && precedes(root, symptom, evidence));
-  const victims = (root: Incident): readonly NodeId[] => nearby(root).flatMap(({ cause }) => victimsOf(cause));
+  const victims = (root: Incident): readonly NodeId[] => nearby(root).flatMap(({ cause }) => impairedNodes(cause));
   const needed = [evidence.leaderAt(symptom.from), ...nodesOf(symptom.cause)];
   const isQuorumAffected = breaksQuorum(present.flatMap(victims), evidence);
   const suspects = present.filter((root) => isQuorumAffected || victims(root).some((id) => needed.includes(id)));
@@ -138,7 +138,7 @@ function causeOfElection(election: Election, roots: readonly Incident[], evidenc
   // A leader that shuts down transfers leadership just before it exits.
   const span = { from: at, to: at + evidence.timeoutMs };
   const victims = (root: Incident): readonly NodeId[] =>
-    activeParts(root).filter((part) => precedes(part, span, evidence)).flatMap(({ cause }) => victimsOf(cause));
+    activeParts(root).filter((part) => precedes(part, span, evidence)).flatMap(({ cause }) => impairedNodes(cause));
   const transfer = roots.find((root) =>
     root.cause.type === "HandedOver" && root.cause.to === node &&
     overlaps(root, { from: at, to: at }, evidence.timeoutMs)
@@ -170,7 +170,7 @@ function activeParts(incident: Incident): readonly Fact[] {
 }
 
 /** The nodes that a fault impairs, without those that merely witness it. */
-function victimsOf(cause: Cause): readonly NodeId[] {
+function impairedNodes(cause: Cause): readonly NodeId[] {
   if (cause.type === "Unheard") return [cause.node];
   if (cause.type === "Refused" && !cause.stopped) return [];
   const isIsolated = "senders" in cause && cause.senders.length < cause.receivers.length;
@@ -199,7 +199,7 @@ function summarizeSymptoms(
     const out = outages.filter((outage) =>
       overlaps(outage, { from: at, to: at }) && longestDelayMs(outage) >= evidence.timeoutMs
     );
-    return evidence.voters.filter((id) => out.some(({ cause }) => victimsOf(cause).includes(id)));
+    return evidence.voters.filter((id) => out.some(({ cause }) => impairedNodes(cause).includes(id)));
   }).find((nodes) => breaksQuorum(nodes, evidence));
   const ms = maxOf(symptoms.filter(({ cause }) => cause.type === "WritesWaited"), longestDelayMs);
   const failures = symptoms.map(({ cause }) => cause).filter((cause) => cause.type === "FailedRequests");

@@ -16,7 +16,7 @@ const ONGOING_MS = 2_500;
 const LOG_AFTER_MS = 60_000;
 
 /** These conditions are polled on every tick, so even a short break separates two incidents. */
-const POLLED: readonly Noticed["type"][] = ["Unreachable", "NoLeader", "Stalled", "Starved", "SlowApply"];
+const POLLED_CONDITIONS: readonly Noticed["type"][] = ["Unreachable", "NoLeader", "Stalled", "Starved", "SlowApply"];
 
 const MAX_ENTRIES_PER_TYPE = 50;
 const RETENTION_MS = 12 * 3_600_000;
@@ -30,7 +30,7 @@ export interface JournalParts {
 }
 
 /** An entry that has not ended yet. */
-interface Open {
+interface OpenEntry {
   readonly noticed: Noticed;
   readonly from: number;
   readonly last: number;
@@ -43,7 +43,7 @@ export class Journal {
   /** The node's election timeout and heartbeat interval, against which its observations are interpreted. */
   timing?: { readonly electionMs: number; readonly heartbeatMs: number };
   readonly #parts: JournalParts;
-  readonly #open = new Map<string, Open>();
+  readonly #open = new Map<string, OpenEntry>();
   #closed: Observation[] = [];
   #since: number;
 
@@ -74,7 +74,7 @@ export class Journal {
     const subject = subjectOf(noticed);
     const last = dateOf(this.#parts.clock);
     const open = this.#open.get(subject);
-    if (open !== undefined && POLLED.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
+    if (open !== undefined && POLLED_CONDITIONS.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
       this.#end(subject, open);
     }
     const before = this.#open.get(subject);
@@ -120,7 +120,7 @@ export class Journal {
     return [...this.#closed, ...open].sort((a, b) => a.from - b.from);
   }
 
-  #end(subject: string, { activeMs, from, last, noticed }: Open): void {
+  #end(subject: string, { activeMs, from, last, noticed }: OpenEntry): void {
     this.#open.delete(subject);
     this.#close({ ...noticed, ...activeMs > 0 && { activeMs }, from, to: last });
   }

@@ -8,7 +8,7 @@ import { nodesOf } from "../findings/concerned.ts";
 import type { Cause, Ways } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
 import type { Evidence, Fact } from "./evidence.ts";
-import { coveredMs, groupNearby, hull, lengthOf, maxOf } from "./span.ts";
+import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /** Merged facts. The fault was present during `parts`, but not necessarily between them. */
@@ -20,7 +20,7 @@ export function mergeFacts(facts: readonly Fact[], { timeoutMs, end }: Evidence)
   const groups = [...groupBy(facts, ({ cause }) => subjectOf(cause)).values()]
     .flatMap((same) => groupNearby(same, maxGapMs(same[0].cause, timeoutMs)));
   // Faults of several nodes or links are one incident only if they coincide, as in a power failure or a partition.
-  const spans = groups.map((parts) => ({ ...hull(parts), cause: parts[0].cause }));
+  const spans = groups.map((parts) => ({ ...enclosingSpan(parts), cause: parts[0].cause }));
   const isNear = (a: number, b: number): boolean =>
     a === b || Math.abs(a - b) <= THRESHOLDS.recoveryTimeouts * timeoutMs;
   const simultaneous = groupBy(groups.keys(), (i) => {
@@ -34,7 +34,7 @@ export function mergeFacts(facts: readonly Fact[], { timeoutMs, end }: Evidence)
   return Array.from(simultaneous.values(), (indexes) => {
     const parts = indexes.flatMap((i) => groups[i]);
     const active = parts.map(({ from, to, activeMs }) => ({ from, to: activeMs === undefined ? to : from + activeMs }));
-    const span = hull(parts);
+    const span = enclosingSpan(parts);
     return { ...span, cause: mergeCauses(parts), activeMs: coveredMs({ ...span, to: end }, active), parts };
   });
 }

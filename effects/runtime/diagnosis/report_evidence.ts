@@ -10,18 +10,20 @@ import { diagnose } from "./diagnose.ts";
 import { type Evidence, type Fact, fact } from "./evidence.ts";
 import type { NodeReport } from "./node_report.ts";
 import { localCause, type Noticed } from "./observation.ts";
-import { hull, intersect, maxOf, overlaps } from "./span.ts";
+import { enclosingSpan, intersect, maxOf, overlaps } from "./span.ts";
 import { THRESHOLDS } from "./thresholds.ts";
 
 /** Why a member sent no report: its port refused the connection, it accepted but did not reply, or connecting timed out. */
-export type Silence = "refused" | "mute" | "lost";
+export type NoReportReason = "refused" | "mute" | "lost";
 
 /** An observation of the node `by`, with its times converted to the median clock. */
-type Entry<T = Noticed["type"]> = Extract<Noticed, { type: T }> & Omit<Fact, "cause"> & { readonly by: NodeId };
+type NodeObservation<T = Noticed["type"]> = Extract<Noticed, { type: T }> & Omit<Fact, "cause"> & {
+  readonly by: NodeId;
+};
 
 interface Context {
   readonly reports: readonly NodeReport[];
-  readonly entries: readonly Entry[];
+  readonly entries: readonly NodeObservation[];
   readonly leaderAt: Evidence["leaderAt"];
 }
 
@@ -33,12 +35,12 @@ const RECONNECT_MS = 5_000;
 /** Diagnoses a cluster from the reports of some or all of its nodes. Returns the oldest finding first. */
 export function diagnoseReports(
   reports: readonly NodeReport[],
-  silent: ReadonlyMap<NodeId, Silence> = new Map(),
+  silent: ReadonlyMap<NodeId, NoReportReason> = new Map(),
 ): readonly Finding[] {
   if (reports.length === 0) return [];
   const offsetOf = clockOffsets(reports[0]);
   const entries = reports.flatMap(({ id, observations }) =>
-    observations.map((one): Entry => ({
+    observations.map((one): NodeObservation => ({
       ...one,
       by: id,
       from: one.from - offsetOf(id),
@@ -57,17 +59,20 @@ export function diagnoseReports(
   const context = { reports, entries, leaderAt };
   const facts = [
     ...entries.flatMap((entry) => factsOf(entry, context)),
-    ...restarts(context),
-    ...[...silent].flatMap(([node, silence]) => silentMember(node, silence, context)),
-    ...wrongClocks(select(entries, "ClockDiffers")),
-    ...leaderless(voters, silent, context),
+    ...restartFacts(context),
+    ...[...silent].flatMap(([node, silence]) => silentMemberFacts(node, silence, context)),
+    ...wrongClockFacts(select(entries, "ClockDiffers")),
+    ...leaderlessFacts(voters, silent, context),
   ];
   const timeoutMs = maxOf(reports, ({ timing }) => timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
   return diagnose({ facts, elections, leaderAt, voters, timeoutMs, end }).toSorted((a, b) => a.from - b.from);
 }
 
-function select<T extends Noticed["type"]>(entries: readonly Entry[], type: T): readonly Entry<T>[] {
-  return entries.filter((entry): entry is Entry & Entry<T> => entry.type === type);
+function select<T extends Noticed["type"]>(
+  entries: readonly NodeObservation[],
+  type: T,
+): readonly NodeObservation<T>[] {
+  return entries.filter((entry): entry is NodeObservation & NodeObservation<T> => entry.type === type);
 }
 
 /** How far each node's clock is ahead of the median. */
@@ -81,7 +86,7 @@ function clockOffsets({ id, members }: NodeReport): (node: NodeId) => number {
   };
 }
 
-function factsOf(entry: Entry, { entries, leaderAt, reports }: Context): readonly Fact[] {
+function factsOf(entry: NodeObservation, { entries, leaderAt, reports }: Context): readonly Fact[] {
   const { by } = entry;
   const report = (cause: Cause | null, to = entry.to): readonly Fact[] =>
     cause === null ? [] : [fact(cause, { ...entry, to })];
@@ -120,7 +125,7 @@ function factsOf(entry: Entry, { entries, leaderAt, reports }: Context): readonl
       const missed = select(entries, "Unreachable").filter((one) =>
         one.peer === entry.peer && overlaps(one, entry, RECONNECT_MS)
       );
-      return report({ type: "LostData", node: entry.peer, entries: 0 }, hull([entry, ...missed]).to);
+      return report({ type: "LostData", node: entry.peer, entries: 0 }, enclosingSpan([entry, ...missed]).to);
     }
     case "Unreachable": {
       const { connected, peer, refusal } = entry;
@@ -152,7 +157,7 @@ function factsOf(entry: Entry, { entries, leaderAt, reports }: Context): readonl
 }
 
 /** A node knows whether it crashed, and its peers know since when it was gone. */
-function restarts({ entries, leaderAt }: Context): readonly Fact[] {
+function restartFacts({ entries, leaderAt }: Context): readonly Fact[] {
   const own = select(entries, "Started");
   const starts = [...own.map((one) => ({ ...one, peer: one.by })), ...select(entries, "PeerStarted")];
   return Array.from(groupBy(starts, ({ peer, start }) => `${peer} ${start}`).values(), ([started]) => {
@@ -160,7 +165,7 @@ function restarts({ entries, leaderAt }: Context): readonly Fact[] {
     const missed = select(entries, "Unreachable").filter((one) =>
       one.peer === node && one.from < to && one.to > to - DEFAULT_TIMEOUT_MS
     );
-    const { from } = started.from < to ? started : hull([started, ...missed]);
+    const { from } = started.from < to ? started : enclosingSpan([started, ...missed]);
     const leader = leaderAt(from) === node;
     const crashed = own.find(({ by }) => by === node)?.crashes.includes(start);
     if (crashed === undefined) return fact({ type: "Down", node, leader }, { from, to });
@@ -172,15 +177,19 @@ function restarts({ entries, leaderAt }: Context): readonly Fact[] {
 }
 
 /** A member that sent no report counts as down or stalled only if its peers miss it too. */
-function silentMember(node: NodeId, silence: Silence, { entries, leaderAt, reports }: Context): readonly Fact[] {
+function silentMemberFacts(
+  node: NodeId,
+  silence: NoReportReason,
+  { entries, leaderAt, reports }: Context,
+): readonly Fact[] {
   const missed = select(entries, "Unreachable").filter(({ peer, to }) => peer === node && to === Infinity);
   if (silence === "lost" || missed.length < (silence === "mute" ? 1 : reports.length)) return [];
-  const span = hull(missed);
+  const span = enclosingSpan(missed);
   return [fact({ type: silence === "mute" ? "StoodStill" : "Down", node, leader: leaderAt(span.from) === node }, span)];
 }
 
 /** Blames the clock that disagrees with the most others. Of two that differ only from each other, either may be wrong. */
-function wrongClocks(entries: readonly Entry<"ClockDiffers">[]): readonly Fact[] {
+function wrongClockFacts(entries: readonly NodeObservation<"ClockDiffers">[]): readonly Fact[] {
   const disagreements = (id: NodeId): number =>
     new Set(entries.flatMap(({ by, peer }) => by === id ? [peer] : peer === id ? [by] : [])).size;
   return entries.map((entry) => {
@@ -194,9 +203,9 @@ function wrongClocks(entries: readonly Entry<"ClockDiffers">[]): readonly Fact[]
 }
 
 /** The times when no reporting node knew a leader, unless the unknown voters could have formed a quorum. */
-function leaderless(
+function leaderlessFacts(
   voters: readonly NodeId[],
-  silent: ReadonlyMap<NodeId, Silence>,
+  silent: ReadonlyMap<NodeId, NoReportReason>,
   { entries, reports }: Context,
 ): readonly Fact[] {
   const unknown = voters.filter((voter) =>

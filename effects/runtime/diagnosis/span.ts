@@ -20,7 +20,7 @@ export function overlaps(a: Span, b: Span, gap = 0): boolean {
 }
 
 /** The shortest span that contains all of `spans`. */
-export function hull(spans: readonly Span[]): Span {
+export function enclosingSpan(spans: readonly Span[]): Span {
   return { from: -maxOf(spans, ({ from }) => -from), to: maxOf(spans, ({ to }) => to) };
 }
 
@@ -43,7 +43,7 @@ export function groupNearby<A extends Span>(spans: readonly A[], gap: number): r
 
 /** The number of milliseconds of `span` that lie within any of `others`. */
 export function coveredMs(span: Span, others: readonly Span[]): number {
-  const union = groupNearby(others.filter((other) => overlaps(span, other)), 0).map(hull);
+  const union = groupNearby(others.filter((other) => overlaps(span, other)), 0).map(enclosingSpan);
   return intersect([span], union).reduce((sum, part) => sum + lengthOf(part), 0);
 }
 

@@ -6,7 +6,7 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
-import { fileCause } from "../input/file_cause.ts";
+import { describeFileError } from "../input/file_cause.ts";
 import { type Disk, DiskError, type DiskFile } from "./disk.ts";
 import { fsyncDirectory } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";
@@ -162,7 +162,7 @@ function attempt<A>(path: string, operation: (path: string) => A): A {
 }
 
 function diskError(path: string, error: unknown): DiskError {
-  return new DiskError(kindOf(codeOf(error)), path, `${fileCause(error)} (${path})`);
+  return new DiskError(kindOf(codeOf(error)), path, `${describeFileError(error)} (${path})`);
 }
 
 function kindOf(code: unknown): DiskError["kind"] {

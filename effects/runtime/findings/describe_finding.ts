@@ -8,7 +8,7 @@ import { capital, nodesInWords } from "../words.ts";
 import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
 
 /** Larger times are Unix times; smaller ones count from the first step. */
-const EPOCH_TIMES = 1e11;
+const MIN_UNIX_TIME_MS = 1e11;
 
 /**
  * `Writes waited up to 2.3 s. Leader 2 stalled from 00:46:16.1 to 00:46:20.2 (4.0 s). Node 1 was elected at
@@ -22,13 +22,13 @@ export function describeFinding(finding: Finding): string {
   return [
     ...sentence(effects.filter((effect) => !isElection(effect))),
     describeFault(finding),
-    ...UNEXPLAINED.includes(cause.type) && !("isExplained" in cause) ? ["Cause unknown."] : [],
+    ...SYMPTOM_TYPES.includes(cause.type) && !("isExplained" in cause) ? ["Cause unknown."] : [],
     ...sentence(effects.filter(isElection)),
   ].join(" ");
 }
 
 /** These kinds become findings of their own only if no fault accounts for them. */
-const UNEXPLAINED: readonly Cause["type"][] = [
+const SYMPTOM_TYPES: readonly Cause["type"][] = [
   "WritesWaited",
   "FailedRequests",
   "NoLeader",
@@ -51,7 +51,7 @@ export function describeFault({ cause, from, to }: Omit<Finding, "effects">): st
 /** A time of day, `00:46:16.1`, or seconds since the first step, `12.3 s`. */
 export function timeInWords(at: number): string {
   const tenths = Math.round(at / 100) * 100;
-  return at > EPOCH_TIMES ? new Date(tenths).toISOString().slice(11, 21) : `${(tenths / 1000).toFixed(1)} s`;
+  return at > MIN_UNIX_TIME_MS ? new Date(tenths).toISOString().slice(11, 21) : `${(tenths / 1000).toFixed(1)} s`;
 }
 
 /** `350 ms`, `4.0 s`, `12 min`. */
@@ -64,20 +64,20 @@ export function durationInWords(ms: number): string {
 function describeCause(cause: Cause): string {
   switch (cause.type) {
     case "StoodStill":
-      return `${nodeOrLeader(cause)} stalled${timesOf(cause)}`;
+      return `${nodeOrLeader(cause)} stalled${repeatCountSuffix(cause)}`;
     case "SlowDisk":
       return `The disk of ${cause.leader ? "leader" : "node"} ${cause.node} was slow`;
     case "Cut":
       return cause.bothWays
-        ? `Connectivity ${ways(cause)} was lost`
+        ? `Connectivity ${describeLinks(cause)} was lost`
         : `No message from ${nodesInWords(cause.senders)} reached ${nodesInWords(cause.receivers)}`;
     case "LostMessages":
-      return `${cause.lost} of ${cause.of} messages ${ways(cause)} were lost`;
+      return `${cause.lost} of ${cause.of} messages ${describeLinks(cause)} were lost`;
     case "SlowMessages":
-      return `Messages ${ways(cause)} were slow`;
+      return `Messages ${describeLinks(cause)} were slow`;
     case "Unheard":
       return `${capital(nodesInWords(cause.by))} heard nothing from ${cause.leader ? "leader" : "node"} ${cause.node}${
-        timesOf(cause)
+        repeatCountSuffix(cause)
       }`;
     case "LostData":
       return `Node ${cause.node} ran on old data`;
@@ -109,7 +109,7 @@ function describeCause(cause: Cause): string {
     case "LockedOut":
       return cause.senders.length < cause.receivers.length
         ? `${capital(nodesInWords(cause.receivers))} locked out ${nodesInWords(cause.senders)}`
-        : `Connections ${ways(cause)} were refused`;
+        : `Connections ${describeLinks(cause)} were refused`;
     case "SlowApply":
       return `The state machine of node ${cause.node} was busy or hung`;
     case "Alert":
@@ -145,7 +145,7 @@ function inPresentPerfect(statement: string): string {
   );
 }
 
-function timesOf({ times }: { readonly times?: number }): string {
+function repeatCountSuffix({ times }: { readonly times?: number }): string {
   return times === undefined ? "" : ` ${times} times`;
 }
 
@@ -222,7 +222,7 @@ function nodeOrLeader({ leader, node }: { readonly leader: boolean; readonly nod
 }
 
 /** `between node 1 and nodes 2 and 3`, `from node 1 to node 2`. */
-function ways({ bothWays, receivers, senders }: Ways): string {
+function describeLinks({ bothWays, receivers, senders }: Ways): string {
   if (receivers.length === 0) return `between ${nodesInWords(senders)}`;
   return bothWays
     ? `between ${nodesInWords(senders)} and ${nodesInWords(receivers)}`

@@ -12,8 +12,8 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Apply, Effect, Outbox, Persist, RestoreSnapshot, Send } from "../../../core/outbox.ts";
 import { step } from "../../../core/step.ts";
-import { type DurableState, written } from "./durable_state.ts";
-import { advanced, type Machine, machineOf, type Work } from "./applied_state.ts";
+import { afterWrite, type DurableState } from "./durable_state.ts";
+import { applyEntry, type Machine, machineOf, type Work } from "./applied_state.ts";
 
 /** A node with its disk and its state machine. */
 export interface Host {
@@ -98,7 +98,9 @@ export function runEffects(host: Host, outbox: Outbox): HostStep {
 /** Makes the oldest write durable, and only then releases its `then` messages (2). */
 export function flush(host: Host): HostStep {
   const [write, ...queue] = host.queue;
-  return write === undefined ? [host, [], []] : [{ ...host, queue, disk: written(host.disk, write) }, write.then, []];
+  return write === undefined
+    ? [host, [], []]
+    : [{ ...host, queue, disk: afterWrite(host.disk, write) }, write.then, []];
 }
 
 /** Applies the oldest `count` entries or snapshots (4, 5), and returns the reports for the node. */
@@ -111,7 +113,7 @@ export function apply(host: Host, count: number = host.pending.length): HostStep
       machine = machineOf(work.snapshot);
       reports.push({ type: "SnapshotAvailable", ...work.snapshot });
     } else {
-      const [next, change] = advanced(machine, work.entry);
+      const [next, change] = applyEntry(machine, work.entry);
       machine = next;
       applied = next.index;
       if (change !== null) reports.push({ type: "ApplyConfChange", change });

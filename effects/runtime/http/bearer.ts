@@ -6,10 +6,10 @@
 
 /** Returns the `Authorization` header value for a token. */
 export function bearer(token: string): string {
-  return `Bearer ${asHeader(token)}`;
+  return `Bearer ${toHeaderValue(token)}`;
 }
 
 /** Encodes a token as UTF-8 with one character per byte, as header values require. */
-export function asHeader(token: string): string {
+export function toHeaderValue(token: string): string {
   return String.fromCharCode(...new TextEncoder().encode(token));
 }

@@ -15,7 +15,7 @@ import type { Span, Tracer } from "../telemetry/tracer.ts";
 import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
 import type { Admission } from "./admission.ts";
 import type { EventStreams } from "./event_stream.ts";
-import { badRequest, type HttpProblem, INTERNAL, problem, quote, withFailureLocation } from "./http_problem.ts";
+import { badRequest, type HttpProblem, INTERNAL_ERROR, problem, quote, withFailureLocation } from "./http_problem.ts";
 import type { LargeReplies } from "./large_replies.ts";
 import type { RequestLimits } from "./limits.ts";
 import { splitOnce } from "./query_string.ts";
@@ -104,7 +104,7 @@ export function frontEnd<Service extends HttpService>(
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown.stack ?? thrown.message : String(thrown);
       logger.log("error", "An HTTP request failed with an internal error.", { method, route, error });
-      result = E.left(INTERNAL);
+      result = E.left(INTERNAL_ERROR);
     }
     const response = E.isRight(result)
       ? result.right

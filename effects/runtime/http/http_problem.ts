@@ -136,7 +136,7 @@ export const RETRY_AFTER: Readonly<Record<string, string>> = { "retry-after": "1
 const NO_HEADERS: Readonly<Record<string, string>> = {};
 
 /** The response to an unexpected exception, which may have been thrown after the request took effect. */
-export const INTERNAL: HttpProblem = {
+export const INTERNAL_ERROR: HttpProblem = {
   status: 500,
   error: {
     type: "Internal",

@@ -30,7 +30,7 @@ export function nodeProblem(error: ProposeError, kind: RequestKind): HttpProblem
 }
 
 function rejected({ reason, leader, message: detail }: ProposalRejected): HttpProblem {
-  const { status, message, executed = "no" } = REJECTED[reason];
+  const { status, message, executed = "no" } = REJECTIONS[reason];
   return {
     status,
     error: {
@@ -38,7 +38,7 @@ function rejected({ reason, leader, message: detail }: ProposalRejected): HttpPr
       message: detail === undefined ? message : `${message} ${detail}`,
       executed,
       reason,
-      leader: hintOf(leader),
+      leader: leaderHintOf(leader),
     },
     headers: status === 429 || status === 503 ? RETRY_AFTER : undefined,
   };
@@ -53,7 +53,7 @@ function unknownOutcome(
   return { status: 504, error: { type, message, executed, ...index === undefined ? {} : { index } } };
 }
 
-function hintOf(leader: ProposalRejected["leader"]): LeaderHint | null {
+function leaderHintOf(leader: ProposalRejected["leader"]): LeaderHint | null {
   if (O.isNone(leader)) return null;
   const { address, clients, id } = leader.value;
   return { id, address: clients?.["http"] ?? O.toNullable(address) };
@@ -65,7 +65,7 @@ interface Rejection {
   readonly executed?: "perhaps";
 }
 
-const REJECTED: Readonly<Record<WhyRejected, Rejection>> = {
+const REJECTIONS: Readonly<Record<WhyRejected, Rejection>> = {
   TransfereeIsLearner: { status: 400, message: "Cannot transfer leadership to a learner. Promote it first." },
   TransfereeUnknown: { status: 400, message: "Cannot transfer leadership to a node that is not a member." },
   InvalidChange: { status: 400, message: "Invalid membership change." },

@@ -10,11 +10,11 @@ import { badRequest, type HttpProblem, quote } from "./http_problem.ts";
 /** Query parameters by name. Values are still percent-encoded, except that `+` has become a space. */
 export type Parameters = ReadonlyMap<string, string>;
 
-const NONE: Parameters = new Map();
+const NO_PARAMETERS: Parameters = new Map();
 
 /** Parses a query string. Unknown parameters are rejected, so that typos are not silently ignored. */
 export function parseQuery(query: string, known: readonly string[]): Either<HttpProblem, Parameters> {
-  if (query === "") return E.right(NONE);
+  if (query === "") return E.right(NO_PARAMETERS);
   const parameters = new Map<string, string>();
   for (const part of query.split("&")) {
     if (part === "") continue;
@@ -29,7 +29,7 @@ export function parseQuery(query: string, known: readonly string[]): Either<Http
 }
 
 /** Reads a parameter that must be one of `values`. The first value is the default. */
-export function choice<const A extends string>(
+export function enumParameter<const A extends string>(
   parameters: Parameters,
   name: string,
   values: readonly [A, ...A[]],
@@ -43,7 +43,11 @@ export function choice<const A extends string>(
 }
 
 /** Reads an optional parameter that must be an integer from 1 to `max`. */
-export function positive(parameters: Parameters, name: string, max: number): Either<HttpProblem, number | undefined> {
+export function positiveIntParameter(
+  parameters: Parameters,
+  name: string,
+  max: number,
+): Either<HttpProblem, number | undefined> {
   const given = parameters.get(name);
   if (given === undefined) return E.right(undefined);
   const value = /^\d{1,15}$/.test(given) ? Number(given) : 0;

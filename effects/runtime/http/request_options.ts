@@ -9,7 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { ReadOptions, RequestOptions } from "../node/raft_node.ts";
 import { badRequest, type HttpProblem } from "./http_problem.ts";
 import type { RequestLimits } from "./limits.ts";
-import { both, choice, type Parameters, positive } from "./query_string.ts";
+import { both, enumParameter, type Parameters, positiveIntParameter } from "./query_string.ts";
 
 /** A request with the server's limit on `timeoutMs`. */
 export interface LimitedRequest {
@@ -20,7 +20,7 @@ export interface LimitedRequest {
 /** The options of a read: `consistency` and `timeoutMs`. */
 export function readOptions(call: LimitedRequest, parameters: Parameters): Either<HttpProblem, ReadOptions> {
   return pipe(
-    both(choice(parameters, "consistency", ["linearizable", "stale"]), timeout(call, parameters)),
+    both(enumParameter(parameters, "consistency", ["linearizable", "stale"]), timeout(call, parameters)),
     E.map(([consistency, timeoutMs]) => ({ consistency, timeoutMs })),
   );
 }
@@ -34,7 +34,7 @@ export function writeOptions(call: LimitedRequest, parameters: Parameters): Eith
 }
 
 function timeout({ service }: LimitedRequest, parameters: Parameters): Either<HttpProblem, number | undefined> {
-  return positive(parameters, "timeoutMs", service.limits.maxTimeoutMs);
+  return positiveIntParameter(parameters, "timeoutMs", service.limits.maxTimeoutMs);
 }
 
 function idempotencyKey({ headers }: Request): Either<HttpProblem, string | undefined> {

@@ -6,7 +6,7 @@
 import { timingSafeEqual } from "node:crypto";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { asHeader } from "./bearer.ts";
+import { toHeaderValue } from "./bearer.ts";
 import { type HttpProblem, problem } from "./http_problem.ts";
 
 const ENCODER = new TextEncoder();
@@ -35,7 +35,7 @@ export function isSameSecret(given: string, secret: string): boolean {
  */
 export function isAuthorized(header: string | null, token: string): boolean {
   const match = header === null ? null : /^bearer +(.*?) *$/i.exec(header);
-  return match !== null && (isSameSecret(match[1], token) || isSameSecret(match[1], asHeader(token)));
+  return match !== null && (isSameSecret(match[1], token) || isSameSecret(match[1], toHeaderValue(token)));
 }
 
 /** Returns a 401 error if a token is required and the request lacks it. */

@@ -7,14 +7,14 @@ import { mkdirSync } from "node:fs";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { BadInput } from "./bad_input.ts";
-import { fileCause } from "./file_cause.ts";
+import { describeFileError } from "./file_cause.ts";
 
 /** Creates the directory if it does not exist. `option` names the flag in error messages. */
-export function makeDataFolder(path: string, option: string): Either<BadInput, void> {
+export function createDataDir(path: string, option: string): Either<BadInput, void> {
   // Usually an unset shell variable. It must not silently mean the current directory.
   if (path === "") return E.left(new BadInput(`${option} must be a directory path, got an empty string.`));
   return E.tryCatch(
     () => void mkdirSync(path, { recursive: true, mode: 0o700 }),
-    (error) => new BadInput(`Cannot use ${option}: ${path}: ${fileCause(error)}. Choose another directory.`),
+    (error) => new BadInput(`Cannot use ${option}: ${path}: ${describeFileError(error)}. Choose another directory.`),
   );
 }

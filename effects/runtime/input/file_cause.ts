@@ -5,7 +5,7 @@
  */
 import { reasonOf } from "../problem.ts";
 
-const CAUSES: ReadonlyMap<unknown, string> = new Map([
+const DESCRIPTIONS_BY_CODE: ReadonlyMap<unknown, string> = new Map([
   ["EACCES", "permission denied"],
   ["EPERM", "permission denied"],
   ["EROFS", "the file system is read-only"],
@@ -20,7 +20,7 @@ const CAUSES: ReadonlyMap<unknown, string> = new Map([
 ]);
 
 /** Describes a file system error by its code, falling back to its message. */
-export function fileCause(error: unknown): string {
+export function describeFileError(error: unknown): string {
   const code = error instanceof Error && "code" in error ? error.code : undefined;
-  return CAUSES.get(code) ?? reasonOf(error);
+  return DESCRIPTIONS_BY_CODE.get(code) ?? reasonOf(error);
 }

@@ -20,7 +20,7 @@ export async function* readLines(
   options: TextLinesOptions = {},
 ): AsyncGenerator<readonly string[]> {
   await checkFile(path);
-  const compressed = isGzip(await headOf(path));
+  const compressed = isGzip(await readFirstBytes(path));
   const text = new TextLines(options);
   let line = 0;
   const fail = (what: string): never => {
@@ -67,7 +67,7 @@ export async function checkFile(path: string): Promise<number> {
 }
 
 /** Reads up to two bytes from the start of the file. */
-async function headOf(path: string): Promise<Uint8Array> {
+async function readFirstBytes(path: string): Promise<Uint8Array> {
   const file = await open(path).catch((error) => {
     throw new BadInput(`${path}: this file cannot be read (${error.message}). Check its permissions.`);
   });

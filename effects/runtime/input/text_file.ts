@@ -9,7 +9,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { flow, pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { fileCause } from "./file_cause.ts";
+import { describeFileError } from "./file_cause.ts";
 import { encodingOf } from "./text_lines.ts";
 
 /** Reads a file with {@linkcode decodeText}. An error names the path and the cause. */
@@ -43,7 +43,7 @@ export function readPem(path: string): Either<string, string> {
 }
 
 function readBytes(path: string): Either<string, Bytes> {
-  return E.tryCatch(() => readFileSync(path), (error) => `Cannot read ${path}: ${fileCause(error)}.`);
+  return E.tryCatch(() => readFileSync(path), (error) => `Cannot read ${path}: ${describeFileError(error)}.`);
 }
 
 /** Decodes UTF-8 or UTF-16 and normalizes line endings to LF. */

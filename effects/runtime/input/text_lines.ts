@@ -31,7 +31,7 @@ export class TextLines {
     const lines: string[] = [];
     let from = 0;
     for (let to = text.indexOf("\n"); to >= 0; to = text.indexOf("\n", from)) {
-      lines.push(text.slice(from, text.charCodeAt(to - 1) === RETURN ? to - 1 : to));
+      lines.push(text.slice(from, text.charCodeAt(to - 1) === CARRIAGE_RETURN ? to - 1 : to));
       from = to + 1;
     }
     this.#rest = text.slice(from, from + longest);
@@ -45,12 +45,12 @@ export class TextLines {
   }
 }
 
-const RETURN = 0x0d;
-const BRACE = 0x7b;
+const CARRIAGE_RETURN = 0x0d;
+const OPEN_BRACE = 0x7b;
 
 /** Whether a line is only whitespace, with a fast path for lines that start a JSON object. */
 export function isBlank(line: string): boolean {
-  return line.charCodeAt(0) !== BRACE && line.trim() === "";
+  return line.charCodeAt(0) !== OPEN_BRACE && line.trim() === "";
 }
 
 /** Detects the encoding from the byte order mark, or from the zero bytes of ASCII text in UTF-16. */

@@ -19,7 +19,7 @@ export interface RepeatOptions {
 /** The number of distinct events to track. The least recently logged one is evicted first. */
 const MAX_KEYS = 1_000;
 
-interface Seen {
+interface LastLogged {
   at: number;
   repeats: number;
 }
@@ -30,7 +30,7 @@ interface Seen {
  */
 export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
   const { clock, everyMs, key = levelAndMessage } = options;
-  const seen = new Map<string, Seen>();
+  const seen = new Map<string, LastLogged>();
   return {
     log(level: LogLevel, message: string, fields?: LogFields): void {
       const name = key(level, message, fields);
@@ -41,7 +41,7 @@ export function limitRepeats(logger: Logger, options: RepeatOptions): Logger {
         return;
       }
       seen.delete(name); // reinsert, to keep the map in LRU order
-      if (seen.size >= MAX_KEYS) forgetOldest(seen);
+      if (seen.size >= MAX_KEYS) evictOldest(seen);
       seen.set(name, { at: now, repeats: 0 });
       logger.log(level, message, before?.repeats ? { ...fields, repeats: before.repeats } : fields);
     },
@@ -52,7 +52,7 @@ function levelAndMessage(level: LogLevel, message: string): string {
   return `${level} ${message}`;
 }
 
-function forgetOldest(seen: Map<string, Seen>): void {
+function evictOldest(seen: Map<string, LastLogged>): void {
   for (const name of seen.keys()) {
     seen.delete(name);
     return;

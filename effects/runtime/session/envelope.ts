@@ -140,7 +140,7 @@ function readOther(reader: Reader): Envelope {
 const SLAB = new Slab();
 
 function plain(command: Bytes): Bytes {
-  const data = SLAB.allot(command.length + 1);
+  const data = SLAB.allocate(command.length + 1);
   data.set(command, 1);
   return data;
 }

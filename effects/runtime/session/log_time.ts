@@ -12,7 +12,7 @@ import { Writer } from "../wire/writer.ts";
 import type { Stamp } from "./stamp.ts";
 import type { SystemRecord } from "./system_record.ts";
 
-const KEY = "time";
+const RECORD_KEY = "time";
 
 export class LogTime {
   #now = 0;
@@ -40,7 +40,7 @@ export class LogTime {
   /** Applies a timestamp. Only a reset moves time backward, and timestamps written before a reset cannot undo it. */
   advance({ time, rememberMs, replyBytes = this.#replyBytes, resets = 0 }: Stamp): void {
     if (resets < this.#resets) return;
-    if (this.#now > 0) this.#age += Math.min(Math.max(0, time - this.#now), stepOf(rememberMs));
+    if (this.#now > 0) this.#age += Math.min(Math.max(0, time - this.#now), maxAgeStep(rememberMs));
     this.#now = resets > this.#resets ? Math.max(1, time) : Math.max(this.#now, time);
     this.#resets = resets;
     this.#replyBytes = replyBytes;
@@ -61,7 +61,7 @@ export class LogTime {
   /** The log time of the next timestamp needed to age something last used at age `used`. */
   due(used: number): number {
     const left = Math.max(0, used + this.#rememberMs + 1 - this.#age);
-    return this.#now + Math.min(left, stepOf(this.#rememberMs));
+    return this.#now + Math.min(left, maxAgeStep(this.#rememberMs));
   }
 
   /** Returns the record if it changed since the last call. */
@@ -86,11 +86,11 @@ export class LogTime {
       writer.varint(this.#resets);
       writer.varint(this.#replyBytes);
     }
-    return [{ key: KEY, value: writer.copy() }];
+    return [{ key: RECORD_KEY, value: writer.copy() }];
   }
 
   restore(records: readonly SystemRecord[]): void {
-    const value = records.find(({ key }) => key === KEY)?.value;
+    const value = records.find(({ key }) => key === RECORD_KEY)?.value;
     const reader = value === undefined || value === null ? null : new Reader(value);
     [this.#now, this.#age, this.#rememberMs] = reader === null
       ? [0, 0, 0]
@@ -101,6 +101,6 @@ export class LogTime {
 }
 
 /** The most that one timestamp adds to the age. */
-function stepOf(rememberMs: number): number {
+function maxAgeStep(rememberMs: number): number {
   return Math.max(1, Math.floor(rememberMs / 10));
 }

@@ -13,10 +13,10 @@ import type { Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 import { ReplyBudget } from "./reply_budget.ts";
 import type { Retention } from "./stamp.ts";
-import { decodeSession, encodeSession, type KeptReply, type StoredSession } from "./stored_session.ts";
+import { type CachedReply, decodeSession, encodeSession, type StoredSession } from "./stored_session.ts";
 import type { SystemRecord } from "./system_record.ts";
 
-export type { KeptReply };
+export type { CachedReply };
 
 /** When sessions and idempotency keys expire. `entries`, `sessions` and `most` must be the same on every node. */
 export interface SessionLimits {
@@ -56,9 +56,9 @@ export function retentionOf(limits: SessionLimits | undefined, requestTimeoutMs:
 /** What the applier must do with an entry. */
 export type Verdict =
   /** Apply the command, and store its reply in `kept` unless that is null. */
-  | { readonly type: "Apply"; readonly command: Bytes; readonly kept: KeptReply | null }
+  | { readonly type: "Apply"; readonly command: Bytes; readonly kept: CachedReply | null }
   /** A duplicate. `kept` holds the original reply once the current batch has been applied. */
-  | { readonly type: "Repeat"; readonly kept: KeptReply }
+  | { readonly type: "Repeat"; readonly kept: CachedReply }
   | { readonly type: "Opened"; readonly session: number }
   | { readonly type: "Closed" }
   | { readonly type: "SessionExpired" }
@@ -229,7 +229,7 @@ export class Sessions {
     if (sequence <= session.acknowledged) return { type: "AlreadyAcknowledged" };
     const known = session.replies.get(sequence);
     if (known !== undefined) return { type: "Repeat", kept: known };
-    const kept: KeptReply = { name, sequence, reply: NO_BYTES };
+    const kept: CachedReply = { name, sequence, reply: NO_BYTES };
     session.replies.set(sequence, kept);
     if (session.replies.size > MAX_REPLIES) acknowledgeOldest(session);
     return { type: "Apply", command, kept };

@@ -41,8 +41,8 @@ export interface Stamped {
 /** The first minor version of the handshake that supports timestamps. */
 export const STAMPS_SINCE_MINOR = 1;
 
-const BASIC = 5;
-const EXTENDED = 6;
+const BASIC_KIND = 5;
+const EXTENDED_KIND = 6;
 
 /** Entries are freed in allocation order, so they can share buffers. */
 const SLAB = new Slab();
@@ -50,28 +50,28 @@ const SLAB = new Slab();
 /** Returns `data` prefixed with a timestamp. */
 export function writeStamp({ rememberMs, replyBytes, resets = 0, time }: Stamp, data: Bytes): Bytes {
   const writer = new Writer();
-  writer.u8(replyBytes === undefined ? BASIC : EXTENDED);
+  writer.u8(replyBytes === undefined ? BASIC_KIND : EXTENDED_KIND);
   writer.varint(time);
   writer.varint(rememberMs);
   if (replyBytes !== undefined) {
     writer.varint(resets);
     writer.varint(replyBytes);
   }
-  const stamped = SLAB.allot(writer.length + data.length);
+  const stamped = SLAB.allocate(writer.length + data.length);
   stamped.set(writer.view());
   stamped.set(data, writer.length);
   return stamped;
 }
 
 export function isStamped(data: Bytes): boolean {
-  return data.length > 0 && (data[0] === BASIC || data[0] === EXTENDED);
+  return data.length > 0 && (data[0] === BASIC_KIND || data[0] === EXTENDED_KIND);
 }
 
 /** Splits data for which `isStamped` is true. */
 export function readStamp(data: Bytes): Either<string, Stamped> {
   return pipe(
     decode(data, (reader): Stamped => {
-      const isExtended = reader.u8() === EXTENDED;
+      const isExtended = reader.u8() === EXTENDED_KIND;
       const basic = { time: reader.varint(), rememberMs: reader.varint() };
       const stamp = isExtended ? { ...basic, resets: reader.varint(), replyBytes: reader.varint() } : basic;
       return { stamp, data: reader.remaining() };

@@ -9,7 +9,7 @@ import { Slab } from "../wire/slab.ts";
 import { Writer } from "../wire/writer.ts";
 
 /** A cached reply. */
-export interface KeptReply {
+export interface CachedReply {
   readonly name: string;
   readonly sequence: number;
   /** The encoded reply, once there is one. */
@@ -24,7 +24,7 @@ export interface StoredSession {
   /** A hash of a key's command. It is 0 for sessions, and for keys stored by older releases. */
   readonly digest: number;
   acknowledged: number;
-  readonly replies: Map<number, KeptReply>;
+  readonly replies: Map<number, CachedReply>;
 }
 
 /** Shared, to avoid an allocation per session. */
@@ -50,7 +50,7 @@ export function encodeSession({ used, time, digest, acknowledged, replies }: Sto
 export function decodeSession(name: string, value: Bytes): StoredSession {
   const reader = new Reader(value);
   const [used, acknowledged, count] = [reader.varint(), reader.varint(), reader.varint()];
-  const replies = new Map<number, KeptReply>();
+  const replies = new Map<number, CachedReply>();
   for (let i = 0; i < count; i++) {
     const sequence = reader.varint();
     replies.set(sequence, { name, sequence, reply: reader.bytes().slice() });

@@ -4,7 +4,7 @@
  * @module
  */
 import * as t from "io-ts";
-import { type Answers, diagnoseAnswers } from "../diagnosis/ask_reports.ts";
+import { type CollectedReports, diagnoseCollected } from "../diagnosis/ask_reports.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
 import { RECORD_VERSION } from "../node/cluster/version.ts";
 import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";
@@ -39,7 +39,7 @@ type NodeView = t.TypeOf<typeof NodeView>;
 const MAX_SILENCE_MS = 3_000;
 
 /** Builds the overview. `answers` must include the report of the node `askedId`, with its status. */
-export function summarize(askedId: number, answers: Answers): ClusterStatus {
+export function summarize(askedId: number, answers: CollectedReports): ClusterStatus {
   const views = answers.reports.map((report): unknown => Object(report).status).filter(NodeView.is);
   const [asked] = views.filter(({ id }) => id === askedId);
   // A deposed leader may not know it yet, so the highest term wins.
@@ -63,7 +63,7 @@ export function summarize(askedId: number, answers: Answers): ClusterStatus {
     : leader === null
     ? [`Node ${observer.id} is not in contact with a leader.`]
     : [];
-  const ongoing = diagnoseAnswers(answers).filter(({ to }) => to === null);
+  const ongoing = diagnoseCollected(answers).filter(({ to }) => to === null);
   // The diagnosis waits for evidence, so it may not mention a member that has only just failed.
   const unexplained = members.filter(({ id, state }) =>
     state !== "up" && !ongoing.some(({ cause }) => "node" in cause && cause.node === id)
@@ -129,7 +129,10 @@ function relativeToMedianClock(members: readonly MemberOverview[]): readonly Mem
   );
 }
 
-function missingReports(members: readonly MemberOverview[], { reports, unanswered }: Answers): readonly string[] {
+function missingReports(
+  members: readonly MemberOverview[],
+  { reports, unanswered }: CollectedReports,
+): readonly string[] {
   const missing = members.filter(({ id, state }) =>
     state !== "unreachable" && !reports.some((report) => report.id === id)
   );

@@ -5,7 +5,7 @@
  */
 
 /** The default bucket bounds in seconds, from a local read to a request that waited for an election. */
-export const SECONDS: readonly number[] = [
+export const DEFAULT_BUCKETS: readonly number[] = [
   0.0001,
   0.00025,
   0.0005,
@@ -33,7 +33,7 @@ export class Histogram {
   #count = 0;
 
   /** Creates an empty histogram. */
-  constructor(bounds: readonly number[] = SECONDS) {
+  constructor(bounds: readonly number[] = DEFAULT_BUCKETS) {
     this.bounds = bounds;
     this.#counts = new Array(bounds.length).fill(0);
   }

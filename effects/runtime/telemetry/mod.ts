@@ -3,7 +3,7 @@
  *
  * @module
  */
-export { Histogram, SECONDS } from "./histogram.ts";
+export { DEFAULT_BUCKETS, Histogram } from "./histogram.ts";
 export {
   type Described,
   type Distribution,

@@ -12,22 +12,22 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { Reader } from "./reader.ts";
 import {
-  beginsWith,
   type Format,
   type FormatError,
   type FormatName,
   FORMATS,
-  isBefore,
-  otherFormat,
+  isOlder,
   readVersion,
+  startsWithMagic,
   type Version,
   writeFormat,
   writeVersion,
+  wrongFormatError,
 } from "./version.ts";
 import type { Writer } from "./writer.ts";
 
 /** The announcement size, in bytes. */
-export const ANNOUNCEMENT = 12;
+export const ANNOUNCEMENT_BYTES = 12;
 
 /** Writes which versions of `name` this program supports. */
 export function writeAnnouncement(writer: Writer, name: FormatName, format: Format = FORMATS[name]): void {
@@ -36,22 +36,22 @@ export function writeAnnouncement(writer: Writer, name: FormatName, format: Form
 }
 
 /** Reads a peer's announcement and returns the newest version that both sides support. */
-export function agreeOn(
+export function negotiateVersion(
   bytes: Bytes,
   name: FormatName,
   { magic, newest: ours, oldest }: Format = FORMATS[name],
 ): Either<FormatError, Version> {
-  if (!beginsWith(bytes, magic, ANNOUNCEMENT)) return E.left(otherFormat(name));
+  if (!startsWithMagic(bytes, magic, ANNOUNCEMENT_BYTES)) return E.left(wrongFormatError(name));
   const reader = new Reader(bytes, magic.length);
   const theirs = readVersion(reader);
   const theirOldest = readVersion(reader);
-  if (isBefore(ours, theirOldest)) {
+  if (isOlder(ours, theirOldest)) {
     return incompatible("NewerVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, ours);
   }
-  if (isBefore(theirs, oldest)) {
+  if (isOlder(theirs, oldest)) {
     return incompatible("OlderVersion", `the peer supports ${name} ${range(theirOldest, theirs)}`, oldest);
   }
-  return E.right(isBefore(theirs, ours) ? theirs : ours);
+  return E.right(isOlder(theirs, ours) ? theirs : ours);
 }
 
 function incompatible(

@@ -20,16 +20,16 @@ export interface Codec<A> {
 }
 
 /** A non-negative integer, as a varint. */
-export const WHOLE: Codec<number> = {
+export const VARINT: Codec<number> = {
   write: (writer, value) => writer.varint(value),
   read: (reader) => reader.varint(),
 };
 
 /** An optional non-negative integer. */
-export const OPTIONAL_WHOLE: Codec<Option<number>> = { write: writeOptionalNumber, read: readOptionalNumber };
+export const OPTIONAL_VARINT: Codec<Option<number>> = { write: writeOptionalNumber, read: readOptionalNumber };
 
 /** A 64-bit float. */
-export const REAL: Codec<number> = { write: (writer, value) => writer.f64(value), read: (reader) => reader.f64() };
+export const FLOAT64: Codec<number> = { write: (writer, value) => writer.f64(value), read: (reader) => reader.f64() };
 
 export const BOOLEAN: Codec<boolean> = {
   write: (writer, value) => writer.boolean(value),
@@ -56,13 +56,13 @@ export function list<A>(codec: Codec<A>): Codec<readonly A[]> {
 }
 
 /** A codec for each field of `A`, in encoding order. */
-export type Members<A> = { readonly [K in keyof A]: Codec<A[K]> };
+export type FieldCodecs<A> = { readonly [K in keyof A]: Codec<A[K]> };
 
 /** The codec of an object, which encodes its fields in order. */
-export function struct<A extends object>(members: Members<A>): Codec<A> {
+export function struct<A extends object>(fields: FieldCodecs<A>): Codec<A> {
   return {
-    write: (writer, value) => writeFields(writer, value, members),
-    read: (reader) => readFields(reader, {}, members),
+    write: (writer, value) => writeFields(writer, value, fields),
+    read: (reader) => readFields(reader, {}, fields),
   };
 }
 
@@ -74,7 +74,7 @@ export interface UnionCodec<A> extends Codec<A> {
 /** The codec of a tagged union: the tag, then that variant's fields. */
 export function union<A extends Tagged<string>>(
   types: Enumeration<A["type"]>,
-  variants: { readonly [T in A["type"]]: Members<Omit<Extract<A, Tagged<T>>, "type">> },
+  variants: { readonly [T in A["type"]]: FieldCodecs<Omit<Extract<A, Tagged<T>>, "type">> },
 ): UnionCodec<A> {
   const membersOf: Readonly<Record<string, Codecs>> = variants;
   return {

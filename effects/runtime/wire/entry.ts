@@ -29,25 +29,25 @@ import type { Writer } from "./writer.ts";
 
 const TYPES: readonly EntryType[] = ["normal", "confChange", "confChangeV2", "empty"];
 const TYPE_BITS = 3;
-const INDEX = 4;
-const TERM = 8;
-const SIZE = 16;
+const INDEX_FLAG = 4;
+const TERM_FLAG = 8;
+const SIZE_FLAG = 16;
 
 /** The minimum size of an encoded entry or proposal: the flags and the data length. */
-export const LEAST_ENTRY = 2;
+export const MIN_ENTRY_BYTES = 2;
 
 /** Writes `entry`, relative to the position `before`. */
 export function writeEntry(writer: Writer, entry: Entry, before: EntryId = ORIGIN): void {
   const { index, term, type, data, size } = entry;
   let flags = typeCode(type);
-  if (index !== before.index + 1) flags |= INDEX;
-  if (term !== before.term) flags |= TERM;
-  if (size !== entrySize(type, data, index, term)) flags |= SIZE;
+  if (index !== before.index + 1) flags |= INDEX_FLAG;
+  if (term !== before.term) flags |= TERM_FLAG;
+  if (size !== entrySize(type, data, index, term)) flags |= SIZE_FLAG;
   writer.u8(flags);
   if (flags > TYPE_BITS) {
-    if ((flags & INDEX) !== 0) writer.varint(index);
-    if ((flags & TERM) !== 0) writer.varint(term);
-    if ((flags & SIZE) !== 0) writer.varint(size);
+    if ((flags & INDEX_FLAG) !== 0) writer.varint(index);
+    if ((flags & TERM_FLAG) !== 0) writer.varint(term);
+    if ((flags & SIZE_FLAG) !== 0) writer.varint(size);
   }
   writer.bytes(data);
 }
@@ -75,7 +75,7 @@ export function writeEntries(writer: Writer, entries: readonly Entry[], before: 
 
 /** Reads a list of entries that follows `before`. Their data fields are views of the input. */
 export function readEntries(reader: Reader, before: EntryId = ORIGIN): readonly Entry[] {
-  const count = reader.count(LEAST_ENTRY);
+  const count = reader.count(MIN_ENTRY_BYTES);
   if (count === 0) return NO_ENTRIES;
   const entries = new Array<Entry>(count);
   let previous = before;
@@ -86,7 +86,7 @@ export function readEntries(reader: Reader, before: EntryId = ORIGIN): readonly 
 export function writeProposal(writer: Writer, proposal: Proposal): void {
   const { type, data, size } = proposal;
   const isComputedSize = size === proposalSize(type, data);
-  writer.u8(typeCode(type) | (isComputedSize ? 0 : SIZE));
+  writer.u8(typeCode(type) | (isComputedSize ? 0 : SIZE_FLAG));
   if (!isComputedSize) writer.varint(size);
   writer.bytes(data);
 }
@@ -94,8 +94,8 @@ export function writeProposal(writer: Writer, proposal: Proposal): void {
 /** Reads a proposal. Its data is a view of the input. */
 export function readProposal(reader: Reader): Proposal {
   const flags = reader.u8();
-  if ((flags & ~(SIZE | TYPE_BITS)) !== 0) throw reader.failure(`invalid proposal flags ${flags}`);
-  const given = (flags & SIZE) === 0 ? -1 : reader.varint();
+  if ((flags & ~(SIZE_FLAG | TYPE_BITS)) !== 0) throw reader.failure(`invalid proposal flags ${flags}`);
+  const given = (flags & SIZE_FLAG) === 0 ? -1 : reader.varint();
   const type = TYPES[flags & TYPE_BITS];
   const data = reader.bytes();
   const computedSize = proposalSize(type, data);
@@ -109,7 +109,7 @@ export function writeProposals(writer: Writer, proposals: readonly Proposal[]): 
 
 /** Reads a list of proposals. Their data fields are views of the input. */
 export function readProposals(reader: Reader): readonly Proposal[] {
-  return readList(reader, readProposal, LEAST_ENTRY);
+  return readList(reader, readProposal, MIN_ENTRY_BYTES);
 }
 
 export function writeEntryId(writer: Writer, id: EntryId): void {
@@ -137,15 +137,15 @@ export function typeCode(type: EntryType): number {
 
 // Redundant fields are rejected to keep the encoding canonical.
 function readExplicitEntry(reader: Reader, flags: number, before: EntryId): Entry {
-  if (flags >= 2 * SIZE) throw reader.failure(`invalid entry flags ${flags}`);
-  const index = (flags & INDEX) === 0 ? nextIndex(reader, before) : reader.varint();
-  const term = (flags & TERM) === 0 ? before.term : reader.varint();
-  const given = (flags & SIZE) === 0 ? -1 : reader.varint();
+  if (flags >= 2 * SIZE_FLAG) throw reader.failure(`invalid entry flags ${flags}`);
+  const index = (flags & INDEX_FLAG) === 0 ? nextIndex(reader, before) : reader.varint();
+  const term = (flags & TERM_FLAG) === 0 ? before.term : reader.varint();
+  const given = (flags & SIZE_FLAG) === 0 ? -1 : reader.varint();
   const type = TYPES[flags & TYPE_BITS];
   const data = reader.bytes();
   const computedSize = entrySize(type, data, index, term);
-  const isRedundant = ((flags & INDEX) !== 0 && index === before.index + 1) ||
-    ((flags & TERM) !== 0 && term === before.term) ||
+  const isRedundant = ((flags & INDEX_FLAG) !== 0 && index === before.index + 1) ||
+    ((flags & TERM_FLAG) !== 0 && term === before.term) ||
     given === computedSize;
   if (isRedundant) throw reader.failure("an entry has a redundant field");
   return { index, term, type, data, size: given < 0 ? computedSize : given };

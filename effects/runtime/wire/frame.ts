@@ -19,9 +19,9 @@ import type { Writer } from "./writer.ts";
 export const FRAME_HEADER = 9;
 
 /** The largest payload that the length field can express. Readers set much lower limits. */
-export const LONGEST_PAYLOAD = 0xffff_ffff;
+export const MAX_PAYLOAD_BYTES = 0xffff_ffff;
 
-const CHECK_AT = 4;
+const LENGTH_CHECK_OFFSET = 4;
 const CRC_AT = 5;
 
 /** Why a frame is invalid. */
@@ -66,7 +66,7 @@ export function endFrame(writer: Writer, at: number): void {
   const begin = at + FRAME_HEADER;
   const length = writer.length - begin;
   writer.setU32(at, length);
-  writer.setU8(at + CHECK_AT, lengthCheck(length));
+  writer.setU8(at + LENGTH_CHECK_OFFSET, lengthCheck(length));
   writer.setU32(at + CRC_AT, writer.checksum(begin));
 }
 
@@ -74,7 +74,7 @@ export function endFrame(writer: Writer, at: number): void {
 export function frameAt(bytes: Bytes, at: number, maximum: number): FrameAt {
   if (bytes.length - at < FRAME_HEADER) return CUT_SHORT;
   const length = u32(bytes, at);
-  const error = headerError(length, bytes[at + CHECK_AT], maximum);
+  const error = headerError(length, bytes[at + LENGTH_CHECK_OFFSET], maximum);
   if (error !== null) return error;
   const begin = at + FRAME_HEADER;
   const next = begin + length;
@@ -86,7 +86,7 @@ export function frameAt(bytes: Bytes, at: number, maximum: number): FrameAt {
 /** Validates a frame header and returns its payload length. */
 export function announcedLength(header: Bytes, maximum: number): number | FrameError {
   const length = u32(header, 0);
-  return headerError(length, header[CHECK_AT], maximum) ?? length;
+  return headerError(length, header[LENGTH_CHECK_OFFSET], maximum) ?? length;
 }
 
 const CUT_SHORT: FrameAt = { type: "CutShort" };

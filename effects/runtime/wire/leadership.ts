@@ -4,7 +4,7 @@
  * @module
  */
 import type { Leadership, PendingRead, ReadAck, ReadRequest, Reads, Transfer } from "../../../core/node.ts";
-import { type Codec, list, option, OPTIONAL_WHOLE, struct, WHOLE } from "./codec.ts";
+import { type Codec, list, option, OPTIONAL_VARINT, struct, VARINT } from "./codec.ts";
 import { readMessage, writeMessage } from "./message.ts";
 import { readProgress, writeProgress } from "./progress.ts";
 import type { Reader } from "./reader.ts";
@@ -13,14 +13,14 @@ import type { Reader } from "./reader.ts";
 export const READ_REQUEST: Codec<ReadRequest> = { write: writeMessage, read: readRequest };
 
 export const LEADERSHIP: Codec<Leadership> = struct<Leadership>({
-  heartbeatElapsed: WHOLE,
-  transfer: option(struct<Transfer>({ transferee: WHOLE, ticket: OPTIONAL_WHOLE })),
-  pendingConfIndex: WHOLE,
-  uncommittedSize: WHOLE,
+  heartbeatElapsed: VARINT,
+  transfer: option(struct<Transfer>({ transferee: VARINT, ticket: OPTIONAL_VARINT })),
+  pendingConfIndex: VARINT,
+  uncommittedSize: VARINT,
   reads: struct<Reads>({
-    confirmed: WHOLE,
-    pending: list(struct<PendingRead>({ index: WHOLE, request: READ_REQUEST })),
-    acks: list(struct<ReadAck>({ from: WHOLE, position: WHOLE })),
+    confirmed: VARINT,
+    pending: list(struct<PendingRead>({ index: VARINT, request: READ_REQUEST })),
+    acks: list(struct<ReadAck>({ from: VARINT, position: VARINT })),
   }),
   progress: list({ write: writeProgress, read: readProgress }),
 });

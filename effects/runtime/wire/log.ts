@@ -5,7 +5,7 @@
  */
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
-import { LEAST_ENTRY, readEntry, readEntryId, writeEntry, writeEntryId } from "./entry.ts";
+import { MIN_ENTRY_BYTES, readEntry, readEntryId, writeEntry, writeEntryId } from "./entry.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
@@ -27,7 +27,7 @@ export function writeLog(writer: Writer, log: Log): void {
 export function readLog(reader: Reader): Log {
   let before: EntryId = readEntryId(reader);
   let log = Log.after(before);
-  for (let left = reader.count(LEAST_ENTRY); left > 0; left -= BATCH_SIZE) {
+  for (let left = reader.count(MIN_ENTRY_BYTES); left > 0; left -= BATCH_SIZE) {
     const run = new Array<Entry>(Math.min(left, BATCH_SIZE));
     for (let i = 0; i < run.length; i++) before = run[i] = readNext(reader, before);
     log = log.append(run);

@@ -15,7 +15,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Header, HostMessage, Message, PeerMessage } from "../../../core/message.ts";
 import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, writeProposals } from "./entry.ts";
-import { eachMember, withMembers } from "./message_members.ts";
+import { buildMessage, forEachField } from "./message_members.ts";
 import { isPeerType, MESSAGE_TYPES } from "./message_table.ts";
 import { CODECS } from "./message_values.ts";
 import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "./option.ts";
@@ -82,7 +82,7 @@ export function writeMessage(writer: Writer, message: Message): void {
   }
   if ("from" in message) writeHeader(writer, MESSAGE_TYPES.code(message.type), message);
   else MESSAGE_TYPES.write(writer, message.type);
-  eachMember(message, (kind, value) => CODECS[kind].write(writer, value));
+  forEachField(message, (kind, value) => CODECS[kind].write(writer, value));
 }
 
 /** Reads a peer or host message. Byte fields are views of the input. */
@@ -115,7 +115,7 @@ export function readPeerMessage(reader: Reader): PeerMessage {
   }
   const type = MESSAGE_TYPES.name(tag);
   if (type === undefined || !isPeerType(type)) throw reader.failure(`unknown peer message type ${tag}`);
-  return withMembers({ type, from, to, term }, (kind) => CODECS[kind].read(reader));
+  return buildMessage({ type, from, to, term }, (kind) => CODECS[kind].read(reader));
 }
 
 /** Decodes one peer message and rejects host messages. Byte fields are views of `bytes`. */
@@ -140,7 +140,7 @@ function readHostMessage(reader: Reader): HostMessage {
   }
   const type = MESSAGE_TYPES.name(tag);
   if (type === undefined) throw reader.failure(`unknown host message type ${tag}`);
-  return withMembers({ type }, (kind) => CODECS[kind].read(reader));
+  return buildMessage({ type }, (kind) => CODECS[kind].read(reader));
 }
 
 function writeHeader(writer: Writer, tag: number, { from, to, term }: Header): void {

@@ -42,7 +42,7 @@ export type Kind = keyof Values;
 type KindOf<A> = { readonly [K in Kind]: [A, Values[K]] extends [Values[K], A] ? K : never }[Kind];
 
 /** The kind of each field of `M`, excluding `type` and `Known`. */
-type MembersOf<M, Known extends PropertyKey = never> = {
+type FieldsOf<M, Known extends PropertyKey = never> = {
   readonly [K in Exclude<keyof M, Known | "type">]: KindOf<M[K]>;
 };
 
@@ -81,8 +81,8 @@ export const MESSAGE_TYPES: Enumeration<MessageType> = new Enumeration("message 
 });
 
 /** The non-header fields of each peer message. */
-export const PEER_MEMBERS: {
-  readonly [T in PeerMessage["type"]]: MembersOf<Extract<PeerMessage, { readonly type: T }>, keyof Header>;
+export const PEER_FIELDS: {
+  readonly [T in PeerMessage["type"]]: FieldsOf<Extract<PeerMessage, { readonly type: T }>, keyof Header>;
 } = {
   Append: { prev: "position", entries: "entries", commit: "whole" },
   AppendResponse: { index: "whole", hint: "position?" },
@@ -101,8 +101,8 @@ export const PEER_MEMBERS: {
 };
 
 /** The fields of each host message. */
-export const HOST_MEMBERS: {
-  readonly [T in HostMessage["type"]]: MembersOf<Extract<HostMessage, { readonly type: T }>>;
+export const HOST_FIELDS: {
+  readonly [T in HostMessage["type"]]: FieldsOf<Extract<HostMessage, { readonly type: T }>>;
 } = {
   Tick: { random: "real" },
   Campaign: {},
@@ -122,14 +122,14 @@ export const HOST_MEMBERS: {
   Compact: { index: "whole" },
 };
 
-const MEMBERS: Readonly<Record<MessageType, Readonly<Record<string, Kind>>>> = { ...PEER_MEMBERS, ...HOST_MEMBERS };
+const FIELDS: Readonly<Record<MessageType, Readonly<Record<string, Kind>>>> = { ...PEER_FIELDS, ...HOST_FIELDS };
 
 /** The non-header fields of a message type with their kinds, in encoding order. */
-export function membersOf(type: MessageType): Readonly<Record<string, Kind>> {
-  return MEMBERS[type];
+export function fieldsOf(type: MessageType): Readonly<Record<string, Kind>> {
+  return FIELDS[type];
 }
 
 /** Whether nodes send each other messages of this type. */
 export function isPeerType(type: MessageType): type is PeerMessage["type"] {
-  return Object.hasOwn(PEER_MEMBERS, type);
+  return Object.hasOwn(PEER_FIELDS, type);
 }

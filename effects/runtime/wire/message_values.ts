@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { BOOLEAN, BYTES, type Codec, option, OPTIONAL_WHOLE, REAL, WHOLE } from "./codec.ts";
+import { BOOLEAN, BYTES, type Codec, FLOAT64, option, OPTIONAL_VARINT, VARINT } from "./codec.ts";
 import { readConfChange, writeConfChange } from "./conf_change.ts";
 import { readConfiguration, writeConfiguration } from "./configuration.ts";
 import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, writeProposals } from "./entry.ts";
@@ -12,9 +12,9 @@ import { readSnapshot, writeSnapshot } from "./snapshot.ts";
 
 /** The codec of each field kind. */
 export const CODECS: { readonly [K in Kind]: Codec<Values[K]> } = {
-  whole: WHOLE,
-  real: REAL,
-  node: WHOLE,
+  whole: VARINT,
+  real: FLOAT64,
+  node: VARINT,
   boolean: BOOLEAN,
   bytes: BYTES,
   position: { write: writeEntryId, read: readEntryId },
@@ -23,6 +23,6 @@ export const CODECS: { readonly [K in Kind]: Codec<Values[K]> } = {
   snapshot: { write: writeSnapshot, read: readSnapshot },
   configuration: { write: writeConfiguration, read: readConfiguration },
   confChange: { write: writeConfChange, read: readConfChange },
-  "whole?": OPTIONAL_WHOLE,
+  "whole?": OPTIONAL_VARINT,
   "position?": option({ write: writeEntryId, read: readEntryId }),
 };

@@ -7,7 +7,7 @@
  *
  * @module
  */
-export { agreeOn, ANNOUNCEMENT, writeAnnouncement } from "./announcement.ts";
+export { ANNOUNCEMENT_BYTES, negotiateVersion, writeAnnouncement } from "./announcement.ts";
 export { checksum } from "./checksum.ts";
 export * from "./conf_change.ts";
 export * from "./configuration.ts";
@@ -31,7 +31,7 @@ export {
   type FrameAt,
   frameAt,
   type FrameError,
-  LONGEST_PAYLOAD,
+  MAX_PAYLOAD_BYTES,
 } from "./frame.ts";
 export * from "./hard_state.ts";
 export * from "./list.ts";

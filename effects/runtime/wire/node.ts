@@ -7,7 +7,7 @@
 import { type Configuration, configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Common, Node, Vote } from "../../../core/node.ts";
-import { BOOLEAN, type Codec, list, option, OPTIONAL_WHOLE, struct, WHOLE } from "./codec.ts";
+import { BOOLEAN, type Codec, list, option, OPTIONAL_VARINT, struct, VARINT } from "./codec.ts";
 import { readConfiguration, writeConfiguration } from "./configuration.ts";
 import { LEADERSHIP, READ_REQUEST } from "./leadership.ts";
 import { readLog, writeLog } from "./log.ts";
@@ -20,24 +20,24 @@ import type { Writer } from "./writer.ts";
 const SNAPSHOT = option({ write: writeSnapshot, read: readSnapshot });
 
 const COMMON: Codec<Common> = struct<Common>({
-  id: WHOLE,
+  id: VARINT,
   options: { write: writeOptions, read: readOptions },
   configuration: { write: writeConfiguration, read: readCanonical },
   snapshot: SNAPSHOT,
-  term: WHOLE,
-  vote: OPTIONAL_WHOLE,
-  lead: OPTIONAL_WHOLE,
+  term: VARINT,
+  vote: OPTIONAL_VARINT,
+  lead: OPTIONAL_VARINT,
   log: { write: writeLog, read: readLog },
-  stable: WHOLE,
+  stable: VARINT,
   pendingSnapshot: SNAPSHOT,
-  commit: WHOLE,
-  applied: WHOLE,
-  electionElapsed: WHOLE,
-  timeout: OPTIONAL_WHOLE,
+  commit: VARINT,
+  applied: VARINT,
+  electionElapsed: VARINT,
+  timeout: OPTIONAL_VARINT,
   heldReads: list(READ_REQUEST),
 });
 
-const VOTES: Codec<readonly Vote[]> = list(struct<Vote>({ from: WHOLE, granted: BOOLEAN }));
+const VOTES: Codec<readonly Vote[]> = list(struct<Vote>({ from: VARINT, granted: BOOLEAN }));
 
 export function writeNode(writer: Writer, node: Node): void {
   ROLE_NAMES.write(writer, node.role);

@@ -12,8 +12,8 @@ import type { Writer } from "./writer.ts";
 const READ_ONLY_OPTIONS = new Enumeration<ReadOnlyOption>("read-only option", { safe: 0, leaseBased: 1 });
 
 /** Flags in the last byte. Older formats have only the lowest bit. */
-const STEP_DOWN = 1;
-const NOMINATE = 2;
+const STEP_DOWN_FLAG = 1;
+const NOMINATE_FLAG = 2;
 
 export function writeOptions(writer: Writer, options: Options): void {
   writer.varint(options.electionTick);
@@ -27,7 +27,9 @@ export function writeOptions(writer: Writer, options: Options): void {
   READ_ONLY_OPTIONS.write(writer, options.readOnlyOption);
   writer.boolean(options.disableProposalForwarding);
   writer.boolean(options.disableConfChangeValidation);
-  writer.u8((options.stepDownOnRemoval ? STEP_DOWN : 0) | (options.nominateSuccessor === true ? NOMINATE : 0));
+  writer.u8(
+    (options.stepDownOnRemoval ? STEP_DOWN_FLAG : 0) | (options.nominateSuccessor === true ? NOMINATE_FLAG : 0),
+  );
 }
 
 /** Reads and validates the options. */
@@ -46,13 +48,13 @@ export function readOptions(reader: Reader): Options {
     disableConfChangeValidation: reader.boolean(),
   };
   const rules = reader.u8();
-  if (rules > (STEP_DOWN | NOMINATE)) {
+  if (rules > (STEP_DOWN_FLAG | NOMINATE_FLAG)) {
     throw reader.failure(`unknown option flags ${rules}`);
   }
   const read = options({
     ...first,
-    stepDownOnRemoval: (rules & STEP_DOWN) !== 0,
-    nominateSuccessor: (rules & NOMINATE) !== 0,
+    stepDownOnRemoval: (rules & STEP_DOWN_FLAG) !== 0,
+    nominateSuccessor: (rules & NOMINATE_FLAG) !== 0,
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
   return read.right;

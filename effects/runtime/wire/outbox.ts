@@ -6,7 +6,7 @@
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Effect, Outbox } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { BOOLEAN, BYTES, type Codec, list, option, OPTIONAL_WHOLE, union, WHOLE } from "./codec.ts";
+import { BOOLEAN, BYTES, type Codec, list, option, OPTIONAL_VARINT, union, VARINT } from "./codec.ts";
 import { readEntries, writeEntries } from "./entry.ts";
 import { Enumeration } from "./enumeration.ts";
 import { readHardState, writeHardState } from "./hard_state.ts";
@@ -51,12 +51,12 @@ const EFFECT: Codec<Effect> = union<Effect>(
     Send: { message: { write: writeMessage, read: readPeerMessage } },
     Apply: { entries: ENTRIES },
     RestoreSnapshot: { snapshot: SNAPSHOT },
-    SnapshotWanted: { to: WHOLE },
-    ReadReady: { ticket: WHOLE, index: WHOLE },
-    ForwardedReadReady: { context: BYTES, index: WHOLE },
-    Appended: { ticket: WHOLE, first: WHOLE, count: WHOLE },
-    Rejected: { ticket: OPTIONAL_WHOLE, reason: REJECT_REASONS },
-    RoleChanged: { from: ROLE_NAMES, to: ROLE_NAMES, term: WHOLE, lead: OPTIONAL_WHOLE, reason: ROLE_CHANGE_REASON },
+    SnapshotWanted: { to: VARINT },
+    ReadReady: { ticket: VARINT, index: VARINT },
+    ForwardedReadReady: { context: BYTES, index: VARINT },
+    Appended: { ticket: VARINT, first: VARINT, count: VARINT },
+    Rejected: { ticket: OPTIONAL_VARINT, reason: REJECT_REASONS },
+    RoleChanged: { from: ROLE_NAMES, to: ROLE_NAMES, term: VARINT, lead: OPTIONAL_VARINT, reason: ROLE_CHANGE_REASON },
     Refused: { reason: REFUSED_REASON },
     Fault: { reason: FAULT_REASON },
   },

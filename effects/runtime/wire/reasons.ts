@@ -4,7 +4,7 @@
  * @module
  */
 import type { FaultReason, RefusedReason, RoleChangeReason } from "../../../core/outbox.ts";
-import { REAL, union, type UnionCodec, WHOLE } from "./codec.ts";
+import { FLOAT64, union, type UnionCodec, VARINT } from "./codec.ts";
 import { Enumeration } from "./enumeration.ts";
 import { MESSAGE_TYPES } from "./message_table.ts";
 import { CONF_CHANGE_ERRORS } from "./names.ts";
@@ -27,12 +27,12 @@ export const ROLE_CHANGE_REASON: UnionCodec<RoleChangeReason> = union<RoleChange
   {
     ElectionTimeout: {},
     CampaignRequested: {},
-    TransferRequested: { by: WHOLE },
+    TransferRequested: { by: VARINT },
     PreVoteWon: {},
     ElectionWon: {},
     ElectionLost: {},
-    HigherTerm: { from: WHOLE, message: MESSAGE_TYPES },
-    LeaderFound: { leader: WHOLE },
+    HigherTerm: { from: VARINT, message: MESSAGE_TYPES },
+    LeaderFound: { leader: VARINT },
     LeaderForgotten: {},
     QuorumInactive: {},
     RemovedFromConfiguration: {},
@@ -58,8 +58,8 @@ export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
     InvalidSnapshot: 13,
   }),
   {
-    CommitBeyondLog: { commit: REAL, last: REAL },
-    ConflictWithCommitted: { index: REAL },
+    CommitBeyondLog: { commit: FLOAT64, last: FLOAT64 },
+    ConflictWithCommitted: { index: FLOAT64 },
     NotAWholeNumber: {},
     RandomOutOfRange: {},
     EntriesOutOfOrder: {},
@@ -69,8 +69,8 @@ export const REFUSED_REASON: UnionCodec<RefusedReason> = union<RefusedReason>(
     TermOnForwarded: {},
     FromItself: {},
     NotAMember: {},
-    ReadNeverAsked: { position: REAL },
-    NothingToSend: { to: REAL },
+    ReadNeverAsked: { position: FLOAT64 },
+    NothingToSend: { to: FLOAT64 },
     InvalidSnapshot: { error: CONF_CHANGE_ERRORS },
   },
 );
@@ -86,11 +86,11 @@ export const FAULT_REASON: UnionCodec<FaultReason> = union<FaultReason>(
     ConfChangeNotApplicable: 5,
   }),
   {
-    CommitBeyondLog: { commit: REAL, last: REAL },
-    AppliedOutOfRange: { index: REAL, applied: REAL, commit: REAL },
-    PersistedFromTheFuture: { term: REAL },
-    CompactBeyondApplied: { index: REAL, applied: REAL },
-    CompactBeyondSnapshot: { index: REAL },
+    CommitBeyondLog: { commit: FLOAT64, last: FLOAT64 },
+    AppliedOutOfRange: { index: FLOAT64, applied: FLOAT64, commit: FLOAT64 },
+    PersistedFromTheFuture: { term: FLOAT64 },
+    CompactBeyondApplied: { index: FLOAT64, applied: FLOAT64 },
+    CompactBeyondSnapshot: { index: FLOAT64 },
     ConfChangeNotApplicable: { error: CONF_CHANGE_ERRORS },
   },
 );

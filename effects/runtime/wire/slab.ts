@@ -18,13 +18,13 @@ export class Slab {
 
   /** Copies `bytes` in the range [`from`, `to`). */
   copy(bytes: Bytes, from = 0, to: number = bytes.length): Bytes {
-    const copy = this.allot(to - from);
+    const copy = this.allocate(to - from);
     copy.set(to - from === bytes.length ? bytes : bytes.subarray(from, to));
     return copy;
   }
 
   /** Allocates `length` zeroed bytes. */
-  allot(length: number): Uint8Array<ArrayBuffer> {
+  allocate(length: number): Uint8Array<ArrayBuffer> {
     if (length > MAX_POOLED_BYTES) return new Uint8Array(length);
     if (this.#used + length > this.#slab.length) {
       this.#slab = new Uint8Array(SLAB_BYTES);

@@ -84,10 +84,10 @@ export function readFormat(
   name: FormatName,
   format: Format = FORMATS[name],
 ): Either<FormatError, Version> {
-  if (!beginsWith(bytes, format.magic, FORMAT_HEADER)) return E.left(otherFormat(name));
+  if (!startsWithMagic(bytes, format.magic, FORMAT_HEADER)) return E.left(wrongFormatError(name));
   const version = readVersion(new Reader(bytes, format.magic.length));
-  if (version.major > format.newest.major) return newer(name, version, format.newest);
-  return isBefore(version, format.oldest) ? older(name, version, format.oldest) : E.right(version);
+  if (version.major > format.newest.major) return tooNewError(name, version, format.newest);
+  return isOlder(version, format.oldest) ? tooOldError(name, version, format.oldest) : E.right(version);
 }
 
 export function writeVersion(writer: Writer, { major, minor }: Version): void {
@@ -100,29 +100,29 @@ export function readVersion(reader: Reader): Version {
 }
 
 /** Whether `bytes` has at least `size` bytes and starts with `magic`. */
-export function beginsWith(bytes: Bytes, magic: string, size: number): boolean {
+export function startsWithMagic(bytes: Bytes, magic: string, size: number): boolean {
   if (bytes.length < size) return false;
   for (let i = 0; i < magic.length; i++) if (bytes[i] !== magic.charCodeAt(i)) return false;
   return true;
 }
 
 /** Whether `a` is an older version than `b`. */
-export function isBefore(a: Version, b: Version): boolean {
+export function isOlder(a: Version, b: Version): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
 
 /** The error for data that is not in the format `name`. */
-export function otherFormat(name: FormatName): FormatError {
+export function wrongFormatError(name: FormatName): FormatError {
   return { type: "OtherFormat", message: `Cannot read: this is not a ${name}.` };
 }
 
-function newer(name: FormatName, { major, minor }: Version, newest: Version): Either<FormatError, Version> {
+function tooNewError(name: FormatName, { major, minor }: Version, newest: Version): Either<FormatError, Version> {
   const message =
     `Cannot read: ${name} format ${major}.${minor} is newer than ${newest.major}.x, which this version reads.`;
   return E.left({ type: "NewerVersion", message });
 }
 
-function older(name: FormatName, { major, minor }: Version, oldest: Version): Either<FormatError, Version> {
+function tooOldError(name: FormatName, { major, minor }: Version, oldest: Version): Either<FormatError, Version> {
   const known = `${oldest.major}.${oldest.minor}`;
   const message =
     `Cannot read: ${name} format ${major}.${minor} is older than ${known}, the oldest that this version reads.`;

@@ -15,7 +15,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Leadership, Node, ReadRequest } from "../../../core/node.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { withMembers } from "../../runtime/wire/message_members.ts";
+import { buildMessage } from "../../runtime/wire/message_members.ts";
 import type { Kind, Values } from "../../runtime/wire/message_table.ts";
 import type { Ghost } from "./ghost.ts";
 import type { DurableState } from "../../runtime/host/durable_state.ts";
@@ -41,7 +41,7 @@ export function permuteHost(names: Permutation, host: Host): Host {
 
 export function permuteMessage(names: Permutation, message: PeerMessage): PeerMessage {
   const renamed = { ...message, from: newIdOf(names, message.from), to: newIdOf(names, message.to) };
-  return withMembers(renamed, (kind, _, value) => FIELD_PERMUTERS[kind](names, value));
+  return buildMessage(renamed, (kind, _, value) => FIELD_PERMUTERS[kind](names, value));
 }
 
 /** How to permute each kind of message field. */

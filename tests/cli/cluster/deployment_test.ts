@@ -4,12 +4,12 @@ import { describe, it } from "@std/testing/bdd";
 import { Command } from "commander";
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { errorIn } from "../../../effects/cli/cluster/child_node.ts";
+import { extractError } from "../../../effects/cli/cluster/child_node.ts";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { serveOptions } from "../../../effects/cli/cluster/serve_options.ts";
 import { settingsOf } from "../../../effects/cli/cluster/serve_settings.ts";
 import { command } from "../../../effects/cli/command.ts";
-import { dashed, variableOf, withEnvironment } from "../../../effects/cli/parameter.ts";
+import { envVariableOf, kebabCase, withEnvironment } from "../../../effects/cli/parameter.ts";
 import { SimulatedClock } from "../../../effects/runtime/clock/simulated_clock.ts";
 import { silentLogger } from "../../../effects/runtime/logging/logger.ts";
 import { listenWhenResolved } from "../../../effects/runtime/transport/tcp/listen_address.ts";
@@ -31,7 +31,7 @@ describe("RAFTFOLD_* variables", () => {
     let parsed = {};
     const program = new Command();
     command({
-      ...{ name: "serve", summary: "", description: "", examples: [], takes: serveOptions },
+      ...{ name: "serve", summary: "", description: "", examples: [], parameters: serveOptions },
       environment: (name) => variables[name],
       load: () => Promise.resolve((options) => TE.fromIO(() => (parsed = options, 0))),
     }).addTo(program, new CapturedOutput(), () => {});
@@ -110,8 +110,8 @@ describe("a child's error", () => {
       "    at open (worker.ts:30:5)",
       "",
     ];
-    assertEquals(errorIn(stderr), "error: Uncaught TypeError: bad URL");
-    assertEquals(errorIn(["starting", "out of memory", "    at run (node.ts:1:1)"]), "out of memory");
+    assertEquals(extractError(stderr), "error: Uncaught TypeError: bad URL");
+    assertEquals(extractError(["starting", "out of memory", "    at run (node.ts:1:1)"]), "out of memory");
   });
 });
 
@@ -123,7 +123,7 @@ describe("docs/reference/serve-options.md", { ignore: !isGranted("read") }, () =
       rows.map((row) => row.replace(/[`\\]/g, "").split("|").slice(1, -1).map((cell) => cell.trim())),
       Object.entries(serveOptions).map((
         [name, option],
-      ) => [option.usage(dashed(name)), variableOf(name), option.default ?? "", option.help]),
+      ) => [option.usage(kebabCase(name)), envVariableOf(name), option.default ?? "", option.help]),
     );
   });
 });

@@ -26,7 +26,7 @@ export type Event =
   | "requests rejected";
 
 /** A count of events. */
-export type Census = Map<Event, number>;
+export type EventCounts = Map<Event, number>;
 
 /** Every event that is counted. */
 export const EVENTS: readonly Event[] = [
@@ -48,9 +48,9 @@ export const EVENTS: readonly Event[] = [
   "requests rejected",
 ];
 
-/** An observer that counts events into `census`. */
-export function counting(census: Census): Check {
-  const count = (event: Event, times = 1): void => void census.set(event, (census.get(event) ?? 0) + times);
+/** An observer that counts events into `counts`. */
+export function countEvents(counts: EventCounts): Check {
+  const count = (event: Event, times = 1): void => void counts.set(event, (counts.get(event) ?? 0) + times);
   const transferred = new Set<number>();
   return {
     name: "census",
@@ -109,7 +109,7 @@ export function counting(census: Census): Check {
 }
 
 /** Fails if any kind of event never occurred. */
-export function assertEverythingHappened(census: Census): void {
-  const missing = EVENTS.filter((event) => (census.get(event) ?? 0) === 0);
+export function assertEverythingHappened(counts: EventCounts): void {
+  const missing = EVENTS.filter((event) => (counts.get(event) ?? 0) === 0);
   if (missing.length > 0) violated("Census", `the schedules had no ${missing.join(", no ")}`);
 }

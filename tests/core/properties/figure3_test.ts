@@ -8,22 +8,22 @@
  * @module
  */
 import { describe, it } from "@std/testing/bdd";
-import { assertEverythingHappened, type Census, counting } from "./census.ts";
+import { assertEverythingHappened, countEvents, type EventCounts } from "./census.ts";
 import { assertHolds, budget } from "./run.ts";
 import { PROFILES, schedules } from "./schedule.ts";
 
 describe("The properties of Figure 3 and all other invariants hold after every step", () => {
-  const census: Census = new Map();
+  const counts: EventCounts = new Map();
   for (const profile of PROFILES) {
     it(`in schedules of ${profile.name}`, () => {
-      assertHolds(schedules(profile, 120), budget(1000, 50), [counting(census)]);
+      assertHolds(schedules(profile, 120), budget(1000, 50), [countEvents(counts)]);
     });
   }
 
   it(
     "in schedules that together exercise every counted event",
     () => {
-      assertEverythingHappened(census);
+      assertEverythingHappened(counts);
     },
   );
 });

@@ -1,6 +1,6 @@
 /** Diagnoses faults in a simulated cluster from its nodes' reports. */
 import { assertEquals, assertMatch } from "@std/assert";
-import type { Silence } from "../../../effects/runtime/diagnosis/report_evidence.ts";
+import type { NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { longTest } from "../../long.ts";
 import { FaultyCluster } from "./faulty_cluster.ts";
@@ -9,7 +9,7 @@ import { FaultyCluster } from "./faulty_cluster.ts";
 type Incident = (
   world: FaultyCluster,
   nodes: { readonly leader: number; readonly follower: number },
-) => Promise<Readonly<Record<number, Silence>> | void>;
+) => Promise<Readonly<Record<number, NoReportReason>> | void>;
 
 const TIME = String.raw`[\d:]+\.\d`;
 

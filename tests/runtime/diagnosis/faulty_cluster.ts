@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { wait } from "../../../effects/runtime/clock/wait.ts";
-import { diagnoseReports, type Silence } from "../../../effects/runtime/diagnosis/report_evidence.ts";
+import { diagnoseReports, type NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
 import { decodeReport, type NodeReport, reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { type MemoryDisk, memoryDisk, type MemoryDiskOptions } from "../../../effects/runtime/disk/memory_disk.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
@@ -120,7 +120,7 @@ export class FaultyCluster {
   }
 
   /** The formatted findings. */
-  findings(silent: ReadonlyMap<number, Silence> = new Map()): readonly string[] {
+  findings(silent: ReadonlyMap<number, NoReportReason> = new Map()): readonly string[] {
     return diagnoseReports(this.reports(), silent).map(describeFinding);
   }
 

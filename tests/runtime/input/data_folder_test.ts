@@ -1,5 +1,5 @@
 import { assertStringIncludes } from "@std/assert";
-import { makeDataFolder } from "../../../effects/runtime/input/data_folder.ts";
+import { createDataDir } from "../../../effects/runtime/input/data_folder.ts";
 import { left } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 
@@ -14,7 +14,7 @@ testsThatNeed("read", "write")("an unusable data directory is reported with its 
       [`${folder}/link`, "a dangling symlink"],
       [`${folder}/file/1`, "part of the path is a file"],
     ];
-    for (const [path, cause] of refused) assertStringIncludes(left(makeDataFolder(path, "--data")).message, cause);
+    for (const [path, cause] of refused) assertStringIncludes(left(createDataDir(path, "--data")).message, cause);
   } finally {
     Deno.removeSync(folder, { recursive: true });
   }

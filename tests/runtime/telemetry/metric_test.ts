@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { Histogram, type Metric, metricsText, SECONDS } from "../../../effects/runtime/telemetry/mod.ts";
+import { DEFAULT_BUCKETS, Histogram, type Metric, metricsText } from "../../../effects/runtime/telemetry/mod.ts";
 import { parseMetrics } from "./prometheus.ts";
 
 Deno.test("a histogram counts in the bucket of the smallest bound that is not exceeded", () => {
@@ -9,8 +9,8 @@ Deno.test("a histogram counts in the bucket of the smallest bound that is not ex
 });
 
 Deno.test("the bounds of durations ascend", () => {
-  assertEquals([...SECONDS].sort((a, b) => a - b), [...SECONDS]);
-  assertEquals(new Histogram().bounds, SECONDS);
+  assertEquals([...DEFAULT_BUCKETS].sort((a, b) => a - b), [...DEFAULT_BUCKETS]);
+  assertEquals(new Histogram().bounds, DEFAULT_BUCKETS);
 });
 
 Deno.test("metricsText() writes counters, gauges and histograms", () => {

@@ -12,7 +12,7 @@ import {
   FRAME_HEADER,
   frameAt,
   type FrameError,
-  LONGEST_PAYLOAD,
+  MAX_PAYLOAD_BYTES,
   Writer,
 } from "../../../effects/runtime/wire/mod.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
@@ -74,11 +74,11 @@ Deno.test("A frame", async (t) => {
       for (let bit = 0; bit < 8 * bytes.length; bit++) {
         const expected = bit < 40 ? "BadHeader" : "BadChecksum";
         const damaged = flipped(bytes, bit);
-        assertEquals(frameAt(damaged, 0, LONGEST_PAYLOAD).type, expected, `length ${length}, bit ${bit}`);
-        assertEquals(errorOf(new FrameCollector(LONGEST_PAYLOAD).push(damaged)).type, expected);
+        assertEquals(frameAt(damaged, 0, MAX_PAYLOAD_BYTES).type, expected, `length ${length}, bit ${bit}`);
+        assertEquals(errorOf(new FrameCollector(MAX_PAYLOAD_BYTES).push(damaged)).type, expected);
         // Also when enough data follows to satisfy the corrupt length.
         const more = Uint8Array.of(...damaged, ...new Uint8Array(600));
-        assertEquals(frameAt(more, 0, LONGEST_PAYLOAD).type, expected, `length ${length}, bit ${bit}, and more`);
+        assertEquals(frameAt(more, 0, MAX_PAYLOAD_BYTES).type, expected, `length ${length}, bit ${bit}, and more`);
       }
     }
   });
@@ -93,10 +93,10 @@ Deno.test("A frame", async (t) => {
           for (let c = b; c < 40; c++) {
             // Flipping a bit twice restores it, so one or three bits end up flipped.
             const damaged = flipped(flipped(flipped(header, a), b), c);
-            if (a === b && b === c) assertEquals(frameAt(damaged, 0, LONGEST_PAYLOAD).type, "BadHeader");
-            else if (a !== b && b !== c) assertEquals(frameAt(damaged, 0, LONGEST_PAYLOAD).type, "BadHeader");
+            if (a === b && b === c) assertEquals(frameAt(damaged, 0, MAX_PAYLOAD_BYTES).type, "BadHeader");
+            else if (a !== b && b !== c) assertEquals(frameAt(damaged, 0, MAX_PAYLOAD_BYTES).type, "BadHeader");
           }
-          if (a !== b) assertEquals(frameAt(flipped(flipped(header, a), b), 0, LONGEST_PAYLOAD).type, "BadHeader");
+          if (a !== b) assertEquals(frameAt(flipped(flipped(header, a), b), 0, MAX_PAYLOAD_BYTES).type, "BadHeader");
         }
       }
     }
@@ -104,7 +104,7 @@ Deno.test("A frame", async (t) => {
 
   await t.step("cannot be all zeros or all ones", () => {
     assertEquals(frameAt(new Uint8Array(100), 0, MAXIMUM).type, "BadHeader");
-    assertEquals(frameAt(new Uint8Array(100).fill(255), 0, LONGEST_PAYLOAD).type, "BadHeader");
+    assertEquals(frameAt(new Uint8Array(100).fill(255), 0, MAX_PAYLOAD_BYTES).type, "BadHeader");
   });
 
   await t.step("is refused above the limit before its payload arrives", () => {
@@ -218,8 +218,8 @@ Deno.test("FrameStream", async (t) => {
   });
 
   await t.step("does not allocate for an announced length", () => {
-    const header = Uint8Array.of(...framedHeader(LONGEST_PAYLOAD - 1), 0, 0, 0, 0);
-    const readers = Array.from({ length: 4000 }, () => new FrameCollector(LONGEST_PAYLOAD));
+    const header = Uint8Array.of(...framedHeader(MAX_PAYLOAD_BYTES - 1), 0, 0, 0, 0);
+    const readers = Array.from({ length: 4000 }, () => new FrameCollector(MAX_PAYLOAD_BYTES));
     // Allocating these lengths would take 16 TB.
     for (const reader of readers) {
       assertEquals(reader.push(header.slice()).error, O.none);

@@ -10,12 +10,12 @@ import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import type { Effect, Entry, Message, Node, Outbox, Proposal } from "../../../core/mod.ts";
 import {
-  agreeOn,
   beginFrame,
   decode,
   endFrame,
   type FormatName,
   frameAt,
+  negotiateVersion,
   readConfChange,
   readConfiguration,
   readEntries,
@@ -86,7 +86,7 @@ function readHeaders(reader: Reader): FormatName {
   const bytes = reader.remaining();
   const found = formats.filter((name) => E.isRight(readFormat(bytes, name)));
   assertEquals(found.length, 1);
-  assertEquals(agreeOn(bytes.subarray(8), found[0]), readFormat(bytes, found[0]));
+  assertEquals(negotiateVersion(bytes.subarray(8), found[0]), readFormat(bytes, found[0]));
   return found[0];
 }
 

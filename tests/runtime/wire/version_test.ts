@@ -6,13 +6,13 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import {
-  agreeOn,
-  ANNOUNCEMENT,
+  ANNOUNCEMENT_BYTES,
   type Format,
   FORMAT_HEADER,
   type FormatError,
   type FormatName,
   FORMATS,
+  negotiateVersion,
   readFormat,
   type Version,
   writeAnnouncement,
@@ -97,12 +97,12 @@ Deno.test("Two programs", async (t) => {
 
   await t.step("reject data that is not an announcement", () => {
     const bytes = announcement(version(1, 0), version(1, 0));
-    assertEquals(bytes.length, ANNOUNCEMENT);
+    assertEquals(bytes.length, ANNOUNCEMENT_BYTES);
     for (let length = 0; length < bytes.length; length++) {
-      assertEquals(typeOf(agreeOn(bytes.subarray(0, length), "handshake")), "OtherFormat");
+      assertEquals(typeOf(negotiateVersion(bytes.subarray(0, length), "handshake")), "OtherFormat");
     }
-    assertEquals(typeOf(agreeOn(new Uint8Array(20), "handshake")), "OtherFormat");
-    assertEquals(agreeOn(bytes, "handshake"), E.right(version(1, 0)));
+    assertEquals(typeOf(negotiateVersion(new Uint8Array(20), "handshake")), "OtherFormat");
+    assertEquals(negotiateVersion(bytes, "handshake"), E.right(version(1, 0)));
   });
 });
 
@@ -127,7 +127,7 @@ function announcement(newest: Version, oldest: Version): Uint8Array {
 }
 
 function agreed(bytes: Uint8Array, newest: Version, oldest: Version): E.Either<FormatError, Version> {
-  return agreeOn(bytes, "handshake", { magic: "RFhs", newest, oldest });
+  return negotiateVersion(bytes, "handshake", { magic: "RFhs", newest, oldest });
 }
 
 function typeOf(result: E.Either<FormatError, Version>): string {

@@ -7,7 +7,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
-import { incidents, type Witness } from "../../../effects/cli/testing/incidents.ts";
+import { type IncidentRunner, incidents } from "../../../effects/cli/testing/incidents.ts";
 import { incidentsCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { Cause, Finding } from "../../../effects/runtime/findings/finding.ts";
@@ -120,7 +120,7 @@ function said(change: Partial<Finding>): string {
 const test = testsThatNeed("read", "write");
 
 /** A fake run without a fault that returns `explanation`. */
-function hearing(explanation: string): Witness {
+function hearing(explanation: string): IncidentRunner {
   return () => TE.right({ truth: [], explanation });
 }
 
@@ -141,7 +141,7 @@ test("an unknown incident exits with 2", async () => {
 
 async function run(
   given: Parameters<typeof incidentsCommand.run>[0],
-  witness: Witness,
+  witness: IncidentRunner,
 ): Promise<{ readonly code: number; readonly lines: readonly string[]; readonly text: string }> {
   const output = new CapturedOutput();
   const code = await exitCode(output)(incidents(right(incidentsCommand.parse(given)), output, witness));

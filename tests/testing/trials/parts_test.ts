@@ -11,7 +11,7 @@ import type { RespOutcome } from "../../../effects/testing/processes/resp_client
 import { type Reply, ReplyError } from "../../../effects/testing/processes/resp_reply.ts";
 import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { CapturedOutput } from "../../../effects/cli/terminal/output.ts";
-import { clusterOptions, repeatLine, trialSettings } from "../../../effects/cli/testing/torture.ts";
+import { clusterOptions, reproCommand, trialSettings } from "../../../effects/cli/testing/torture.ts";
 import { tortureCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { describeReport } from "../../../effects/cli/testing/torture_report.ts";
 import { CLUSTER_FAULTS, emptyFaultCounts } from "../../../effects/testing/trials/faults.ts";
@@ -148,7 +148,7 @@ Deno.test("options have defaults, and the repeat command includes the random see
   const { nodes, electionMs, heartbeatMs } = clusterOptions(options);
   assertEquals([nodes, electionMs, heartbeatMs, clients, totalMs, recoveryMs], [3, 1000, 100, 8, 60_000, 20_000]);
   assertEquals(faults, CLUSTER_FAULTS);
-  assertEquals(repeatLine(options, seed), `deno task torture --seed ${seed}`);
+  assertEquals(reproCommand(options, seed), `deno task torture --seed ${seed}`);
 });
 
 Deno.test("options are passed to the trial and the nodes", () => {
@@ -161,14 +161,14 @@ Deno.test("options are passed to the trial and the nodes", () => {
   assertStringIncludes(flags?.join(" ") ?? "", "--store memory");
   const words =
     "--minutes 0.5 --seed 9 --nodes 5 --clients 2 --faults crashes,slowLinks --election-ms 300 --recovery-ms 5000";
-  assertEquals(repeatLine(options, seed), `deno task torture ${words} --store memory`);
+  assertEquals(reproCommand(options, seed), `deno task torture ${words} --store memory`);
 });
 
 Deno.test("lease reads are tested under all faults, including partitions", () => {
   const faultsOf = (faults: string | undefined): readonly string[] => {
     const options = optionsFrom({ leaseReads: true, faults, seed: "1" });
     assertStringIncludes(clusterOptions(options).flags?.join(" ") ?? "", "--lease-reads");
-    assertStringIncludes(repeatLine(options, 1), "--lease-reads");
+    assertStringIncludes(reproCommand(options, 1), "--lease-reads");
     return trialSettings(options, seededRandom(1)).faults;
   };
   assertEquals(faultsOf(undefined), CLUSTER_FAULTS);

@@ -13,7 +13,7 @@ import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { streamReply } from "../../../runtime/http/reply.ts";
 import { readOptions } from "../../../runtime/http/request_options.ts";
 import type { SnapshotFile } from "../../../runtime/storage/storage.ts";
-import { askNode } from "../ask_node.ts";
+import { callNode } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 
 const CHUNK_BYTES = 262_144;
@@ -25,7 +25,7 @@ export function getBackup(call: Call): HttpResult {
     E.match(TE.left, ({ timeoutMs }) =>
       call.request.method === "HEAD" // skip the snapshot, so HEAD has no Content-Length
         ? TE.right(streamReply(new ReadableStream({ start: (controller) => controller.close() }), {}))
-        : askNode(call, "read", (node) => node.backup({ timeoutMs }), (file) => E.right(fileReply(file)))),
+        : callNode(call, "read", (node) => node.backup({ timeoutMs }), (file) => E.right(fileReply(file)))),
   );
 }
 

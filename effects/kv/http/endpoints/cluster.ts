@@ -9,7 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { askReports } from "../../../runtime/diagnosis/ask_reports.ts";
+import { fetchReports } from "../../../runtime/diagnosis/ask_reports.ts";
 import { bearer } from "../../../runtime/http/bearer.ts";
 import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
@@ -42,7 +42,7 @@ export async function collectOverview(
 ): Promise<ClusterStatus> {
   const own = reportJson(service);
   const headers: HeadersInit = O.isSome(token) ? { authorization: bearer(token.value) } : {};
-  const { reports, unanswered } = await askReports([SELF], {
+  const { reports, unanswered } = await fetchReports([SELF], {
     ask(url, signal) {
       if (url.startsWith(`http://${SELF}/`)) return Promise.resolve(jsonReply(own));
       // Reports can name further addresses, but only those from the peer transport may receive the token.

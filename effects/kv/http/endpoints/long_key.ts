@@ -11,7 +11,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import { badRequest, problem } from "../../../runtime/http/http_problem.ts";
-import { choice, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
+import { enumParameter, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
 import { readOptions, writeOptions } from "../../../runtime/http/request_options.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { familyOf } from "../column_family.ts";
@@ -28,7 +28,7 @@ export function postRaw(call: Call): HttpResult {
     parseQuery(call.query, ["action", ...LIST_PARAMETERS]),
     E.flatMap((parameters) =>
       pipe(
-        choice(parameters, "action", ["get", "delete", "list"]),
+        enumParameter(parameters, "action", ["get", "delete", "list"]),
         E.flatMap((name) => ACTIONS[name](call, parameters)),
       )
     ),

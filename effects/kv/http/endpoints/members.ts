@@ -10,13 +10,13 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import * as t from "io-ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../../../runtime/http/http_problem.ts";
-import { both, choice, parseQuery } from "../../../runtime/http/query_string.ts";
+import { both, enumParameter, parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";
 import { exactly } from "../../../runtime/input/json.ts";
 import type { MemberChanges, RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import { parseAddress } from "../../../runtime/transport/address.ts";
-import { askNode } from "../ask_node.ts";
+import { callNode } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { optionsOf, withJson } from "../json_body.ts";
 import { MAX_JSON_SIZE } from "../limits.ts";
@@ -51,7 +51,7 @@ export function deleteMember(call: Call): HttpResult {
 
 export function postTransfer(call: Call): HttpResult {
   return withJson(call, TransferBody, MAX_JSON_SIZE, ({ to }, options) =>
-    askNode(
+    callNode(
       call,
       "write",
       (node) => node.transferLeadership(to, options),
@@ -66,7 +66,7 @@ export function postTimeReset(call: Call): HttpResult {
     optionsOf(call),
     E.match(
       TE.left,
-      (options) => askNode(call, "write", () => resetTime(options), (time) => E.right(jsonReply({ time }))),
+      (options) => callNode(call, "write", () => resetTime(options), (time) => E.right(jsonReply({ time }))),
     ),
   );
 }
@@ -74,10 +74,10 @@ export function postTimeReset(call: Call): HttpResult {
 function changeMembers(call: Call, changes: MemberChanges, options: RequestOptions): HttpResult {
   const force = pipe(
     parseQuery(call.query, ["timeoutMs", "force"]),
-    E.flatMap((parameters) => choice(parameters, "force", ["false", "true"])),
+    E.flatMap((parameters) => enumParameter(parameters, "force", ["false", "true"])),
   );
   if (E.isLeft(force)) return TE.left(force.left);
-  return askNode(
+  return callNode(
     call,
     "write",
     (node) => node.changeMembers(force.right === "true" ? { ...changes, force: true } : changes, options),

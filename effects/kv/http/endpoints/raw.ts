@@ -11,7 +11,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { HttpProblem } from "../../../runtime/http/http_problem.ts";
-import { both, choice, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
+import { both, enumParameter, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
 import { readOptions, writeOptions } from "../../../runtime/http/request_options.ts";
 import type { Lifetime } from "../../machine/command.ts";
 import type { Call, HttpResult } from "../call.ts";
@@ -60,7 +60,7 @@ function keyWithExpiry(
 }
 
 function keyOf({ parts: [family, key] }: Call, parameters: Parameters): Either<HttpProblem, ValueKey> {
-  const encoding = choice(parameters, "encoding", ["utf8", "base64"]);
+  const encoding = enumParameter(parameters, "encoding", ["utf8", "base64"]);
   return pipe(
     both(familyOf(family), pipe(encoding, E.match(E.left, (encoding) => bytesOf(key, encoding)))),
     E.map(([cf, key]) => ({ cf, key })),

@@ -13,12 +13,18 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Awaitable, HttpProblem } from "../../../runtime/http/http_problem.ts";
-import { both, choice, type Parameters, parseQuery, positive } from "../../../runtime/http/query_string.ts";
+import {
+  both,
+  enumParameter,
+  type Parameters,
+  parseQuery,
+  positiveIntParameter,
+} from "../../../runtime/http/query_string.ts";
 import { readOptions } from "../../../runtime/http/request_options.ts";
 import type { ReadOptions } from "../../../runtime/node/raft_node.ts";
 import type { Scan, ScannedPairs } from "../../machine/query.ts";
 import type { ColumnFamily, Pairs } from "../../store/pair.ts";
-import { read, unexpected } from "../ask_node.ts";
+import { read, throwUnexpectedReply } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { familyOf } from "../column_family.ts";
 import { bytesOf, type Encoding, stringOf } from "../encoding.ts";
@@ -52,7 +58,7 @@ const DEFAULT_SCAN = 100;
 export function parseScanParameters(call: Call, parameters: Parameters): Either<HttpProblem, ScanParameters> {
   const { maxScan } = call.service.limits;
   return pipe(
-    both(familyOf(call.parts[0]), positive(parameters, "limit", maxScan)),
+    both(familyOf(call.parts[0]), positiveIntParameter(parameters, "limit", maxScan)),
     (first) => both(first, both(encodingOf(parameters), readOptions(call, parameters))),
     E.map(([[cf, limit = Math.min(DEFAULT_SCAN, maxScan)], [encoding, options]]) => ({ cf, limit, encoding, options })),
   );
@@ -67,7 +73,7 @@ export function listFrom(call: Call, { cf, limit, encoding, options }: ScanParam
 }
 
 function encodingOf(parameters: Parameters): Either<HttpProblem, Encoding> {
-  return choice(parameters, "encoding", ["base64", "utf8"]);
+  return enumParameter(parameters, "encoding", ["base64", "utf8"]);
 }
 
 function startOf(parameters: Parameters): Either<HttpProblem, Bytes | ScanCursor> {
@@ -89,7 +95,7 @@ function resolveCursor(call: Call, listing: ScanParameters, position: ScanCursor
   const { cf, options } = listing;
   const { prefix } = position;
   return async () => {
-    for (let start: Option<Bytes> = O.some(prefix); O.isSome(start) && beginsWith(start.value, prefix);) {
+    for (let start: Option<Bytes> = O.some(prefix); O.isSome(start) && startsWith(start.value, prefix);) {
       const query: Scan = { type: "Scan", cf, start: start.value, limit: call.service.limits.maxScan };
       const page: Either<HttpProblem, Pairs> = await scan(call, query, options, E.right)();
       if (E.isLeft(page)) return page;
@@ -101,7 +107,7 @@ function resolveCursor(call: Call, listing: ScanParameters, position: ScanCursor
   };
 }
 
-function beginsWith(key: Bytes, prefix: Bytes): boolean {
+function startsWith(key: Bytes, prefix: Bytes): boolean {
   return key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
 }
 
@@ -111,7 +117,7 @@ function scan<A>(
   options: ReadOptions,
   use: (found: ScannedPairs) => Awaitable<Either<HttpProblem, A>>,
 ): TaskEither<HttpProblem, A> {
-  return read(call, query, options, (answer) => answer.type === "Pairs" ? use(answer) : unexpected(answer));
+  return read(call, query, options, (answer) => answer.type === "Pairs" ? use(answer) : throwUnexpectedReply(answer));
 }
 
 interface ScannedPair {

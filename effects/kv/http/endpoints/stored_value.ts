@@ -13,7 +13,7 @@ import { emptyReply, jsonReply } from "../../../runtime/http/reply.ts";
 import type { ReadOptions, RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";
-import { propose, proposeIfSupported, read, unexpected } from "../ask_node.ts";
+import { propose, proposeIfSupported, read, throwUnexpectedReply } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { checkPrecondition, CONDITION_FAILED, conditionOf } from "../conditions.ts";
 import { EXPIRES_HEADER } from "../expiry.ts";
@@ -31,7 +31,7 @@ export function readValue(
   reply: (value: Bytes, expires?: number) => Awaitable<Either<HttpProblem, Response>>,
 ): HttpResult {
   return read(call, { type: "Get", cf, keys: [key], withDeadline: true }, options, (answer) => {
-    if (answer.type !== "Values") return unexpected(answer);
+    if (answer.type !== "Values") return throwUnexpectedReply(answer);
     if (answer.wrongType) return E.left(WRONG_TYPE);
     const { deadline, values: [value] } = answer;
     if (O.isNone(value)) return E.left(KEY_NOT_FOUND);
@@ -61,7 +61,7 @@ export function storeValue(
   const condition = conditionOf(call.request);
   if (condition === "never") return TE.left(CONDITION_FAILED);
   const use = (reply: KvReply): Either<HttpProblem, Response> => {
-    if (reply.type !== "Written") return unexpected(reply);
+    if (reply.type !== "Written") return throwUnexpectedReply(reply);
     return reply.written ? E.right(emptyReply(condition === "ifAbsent" ? 201 : 204)) : E.left(CONDITION_FAILED);
   };
   const set = { key, value, condition, returnOld: false };
@@ -76,7 +76,7 @@ export function removeValue(call: Call, { cf, key }: ValueKey, options: RequestO
   if (condition === "never") return TE.left(CONDITION_FAILED);
   if (condition === "ifAbsent") return deleteIfAbsent(call, { cf, key }, options);
   return propose(call, { type: "Delete", cf, keys: [key] }, options, (reply) => {
-    if (reply.type !== "Count") return unexpected(reply);
+    if (reply.type !== "Count") return throwUnexpectedReply(reply);
     const deleted = reply.count > 0;
     return deleted || condition === "always" ? E.right(jsonReply({ deleted })) : E.left(CONDITION_FAILED);
   });
@@ -85,7 +85,7 @@ export function removeValue(call: Call, { cf, key }: ValueKey, options: RequestO
 /** A delete with `If-None-Match: *` can never remove anything, so a read is enough. */
 function deleteIfAbsent(call: Call, { cf, key }: ValueKey, { timeoutMs }: RequestOptions): HttpResult {
   return read(call, { type: "Get", cf, keys: [key] }, { timeoutMs }, (answer) => {
-    if (answer.type !== "Values") return unexpected(answer);
+    if (answer.type !== "Values") return throwUnexpectedReply(answer);
     return answer.wrongType || O.isSome(answer.values[0])
       ? E.left(CONDITION_FAILED)
       : E.right(jsonReply({ deleted: false }));

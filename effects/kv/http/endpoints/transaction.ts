@@ -24,7 +24,7 @@ import { both } from "../../../runtime/http/query_string.ts";
 import { exactly } from "../../../runtime/input/json.ts";
 import type { RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { Executed, Expectation } from "../../machine/command.ts";
-import { proposeIfSupported, unexpected } from "../ask_node.ts";
+import { proposeIfSupported, throwUnexpectedReply } from "../ask_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { withJson } from "../json_body.ts";
 import { type CompiledOperation, compileOperation, Condition, expectationOf, Operation } from "../operations.ts";
@@ -69,7 +69,7 @@ function execute(
   const steps = parts.flatMap(({ steps }) => steps);
   const transaction = { type: "Transaction", cf: "default", expected, steps, allOrNothing: true } as const;
   return proposeIfSupported(call, transaction, options, (reply) => {
-    if (reply.type !== "Executed") return unexpected(reply);
+    if (reply.type !== "Executed") return throwUnexpectedReply(reply);
     return reply.executed ? resultsReply(call, parts, reply) : E.left(abortReason(reply, parts));
   });
 }

@@ -14,7 +14,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { type EventId, formatEventId, parseEventId } from "../../../runtime/http/event_id.ts";
 import type { ServerEvent } from "../../../runtime/http/event_stream.ts";
 import { badRequest, type HttpProblem, quote } from "../../../runtime/http/http_problem.ts";
-import { both, choice, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
+import { both, enumParameter, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
 import { type AllDeleted, type KeyChange, keyChanges } from "../../machine/key_changes.ts";
 import type { ColumnFamily } from "../../store/pair.ts";
 import type { Call, HttpResult, KvNode } from "../call.ts";
@@ -46,7 +46,7 @@ interface WatchFilter {
 function parseFilter({ service }: Call, parameters: Parameters): Either<HttpProblem, WatchFilter> {
   const { maxWatchedSize: maxValue } = service.limits;
   return pipe(
-    both(familyOf(parameters.get("cf") ?? "default"), choice(parameters, "encoding", ["utf8", "base64"])),
+    both(familyOf(parameters.get("cf") ?? "default"), enumParameter(parameters, "encoding", ["utf8", "base64"])),
     E.flatMap(([cf, encoding]) =>
       pipe(
         bytesOf(parameters.get("prefix") ?? "", encoding),

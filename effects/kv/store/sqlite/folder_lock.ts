@@ -4,7 +4,7 @@
  * @module
  */
 import { DatabaseSync } from "node:sqlite";
-import { fileCause } from "../../../runtime/input/file_cause.ts";
+import { describeFileError } from "../../../runtime/input/file_cause.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { checkWritable, createFile, makeFolder } from "./database_files.ts";
@@ -23,7 +23,7 @@ export function lockFolder(folder: string): DatabaseSync {
     checkWritable(folder);
     createFile(`${folder}/lock`);
   } catch (error) {
-    throw refused(fileCause(error));
+    throw refused(describeFileError(error));
   }
   const lock = new DatabaseSync(`${folder}/lock`);
   try {

@@ -8,7 +8,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { type Bytes, type Entry, type EntryId, NO_BYTES } from "../../../../core/entry.ts";
 import { reasonOf } from "../../problem.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
-import type { KeptReply, Verdict } from "../../session/sessions.ts";
+import type { CachedReply, Verdict } from "../../session/sessions.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import { StorageFailure } from "../../storage/storage.ts";
 import type { EntryOutcome } from "./entry_outcome.ts";
@@ -18,7 +18,7 @@ import type { SystemState } from "./system_state.ts";
 /** How to determine an entry's outcome once the batch has been applied. */
 type Plan =
   | { readonly type: "Reply"; readonly position: number }
-  | { readonly type: "Repeat"; readonly kept: KeptReply }
+  | { readonly type: "Repeat"; readonly kept: CachedReply }
   | { readonly type: "Settled"; readonly outcome: EntryOutcome<never> };
 
 const NOTHING: Plan = { type: "Settled", outcome: { type: "Nothing" } };
@@ -29,7 +29,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   readonly #skip: readonly number[];
   readonly #entries: Entry[] = [];
   readonly #plans: Plan[] = [];
-  readonly #kept: { readonly kept: KeptReply; readonly position: number }[] = [];
+  readonly #kept: { readonly kept: CachedReply; readonly position: number }[] = [];
   readonly #commands: Command[] = [];
   readonly #unchanged: number[] = [];
   #bytes = 0;

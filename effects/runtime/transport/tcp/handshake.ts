@@ -16,11 +16,11 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import {
-  agreeOn,
-  ANNOUNCEMENT,
+  ANNOUNCEMENT_BYTES,
   Enumeration,
   type Format,
   FORMATS,
+  negotiateVersion,
   type Reader,
   readOption,
   type Version,
@@ -90,7 +90,7 @@ export function writeIntroduction(
 
 /** Reads an introduction, skipping any fields added by later minor versions. */
 export function readIntroduction(reader: Reader, format: Format = FORMATS.handshake): Introduction | UnknownVersion {
-  const agreed = agreeOn(reader.raw(ANNOUNCEMENT), "handshake", format);
+  const agreed = negotiateVersion(reader.raw(ANNOUNCEMENT_BYTES), "handshake", format);
   if (E.isLeft(agreed) && agreed.left.type === "OtherFormat") throw reader.failure("not the raftfold peer protocol");
   const introduction = E.isLeft(agreed) ? { unknownVersion: agreed.left.message } : readRest(reader, agreed.right);
   reader.remaining();
