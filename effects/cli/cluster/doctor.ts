@@ -24,7 +24,7 @@ import {
   fetchReports,
   type MissingReport,
   type ReportTransport,
-} from "../../runtime/diagnosis/ask_reports.ts";
+} from "../../runtime/diagnosis/fetch_reports.ts";
 import { authorizationHeaders, clientToken, TOKEN_ADVICE, TOKEN_VARIABLE } from "./client_token.ts";
 import type { DoctorOptions } from "./doctor_options.ts";
 

@@ -10,7 +10,7 @@ import { fileRecorder } from "../../replay/recording/file_recorder.ts";
 import { systemClock } from "../../runtime/clock/clock.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { createDataDir } from "../../runtime/input/data_folder.ts";
+import { createDataDir } from "../../runtime/input/data_dir.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Recorder } from "../../runtime/node/recorder.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";

@@ -15,7 +15,7 @@ import { systemClock } from "../../runtime/clock/clock.ts";
 import { wait } from "../../runtime/clock/wait.ts";
 import { systemDisk } from "../../runtime/disk/system_disk.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { createDataDir } from "../../runtime/input/data_folder.ts";
+import { createDataDir } from "../../runtime/input/data_dir.ts";
 import { type Problem, reasonOf } from "../../runtime/problem.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";

@@ -13,7 +13,7 @@ import type { KnownElsewhere } from "../../replay/findings/explain_findings.ts";
 import { findLogs, readLogLines } from "../../replay/open/log_files.ts";
 import { many } from "../../replay/timeline/describe.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { nodesOf } from "../../runtime/findings/concerned.ts";
+import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";

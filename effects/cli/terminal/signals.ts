@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { watchSupervisor } from "./starter.ts";
+import { watchSupervisor } from "./watch_supervisor.ts";
 
 export interface Signals {
   /** Resolves with the first signal. */

@@ -11,7 +11,7 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { bundledWorkloads, touchYoungHeap, TUNED_V8_FLAGS } from "../../testing/bench/bundled.ts";
 import { measure, type Stopwatch, WORKLOADS } from "../../testing/bench/workloads.ts";
-import { isBundled, selfCommand } from "../../testing/processes/own_program.ts";
+import { isBundled, selfCommand } from "../../testing/processes/self_command.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { BenchOptions } from "./bench_options.ts";

@@ -12,7 +12,7 @@ import { withEtcd } from "../../testing/bench/etcd_target.ts";
 import { libraryTarget } from "../../testing/bench/library_target.ts";
 import { combineRounds, LOAD_NAMES, namedLoads } from "../../testing/bench/loads.ts";
 import { raftKvTarget } from "../../testing/bench/raftkv_target.ts";
-import { selfCommand } from "../../testing/processes/own_program.ts";
+import { selfCommand } from "../../testing/processes/self_command.ts";
 import { BadInput } from "../../runtime/input/bad_input.ts";
 import { measureCatchUp } from "../../testing/bench/follower_load.ts";
 import { ProcessCluster } from "../../testing/processes/cluster.ts";

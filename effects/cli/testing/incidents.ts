@@ -12,16 +12,16 @@ import type { Problem } from "../../runtime/problem.ts";
 import { systemRandom } from "../../runtime/random/random.ts";
 import type { Incident } from "../../testing/incidents/incident.ts";
 import { INCIDENTS } from "../../testing/incidents/incidents.ts";
-import { checkScreen, firstScreen } from "../../testing/incidents/judge.ts";
+import { checkScreen, firstScreen } from "../../testing/incidents/check_report.ts";
 import { runIncident, type RunOptions } from "../../testing/incidents/run_incident.ts";
-import { describeExpectedFinding, type ExpectedFinding } from "../../testing/incidents/truth.ts";
-import { selfCommand } from "../../testing/processes/own_program.ts";
+import { describeExpectedFinding, type ExpectedFinding } from "../../testing/incidents/expected_finding.ts";
+import { selfCommand } from "../../testing/processes/self_command.ts";
 import { MAX_SEED } from "../../testing/sim/plan/seeds.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { IncidentsOptions } from "./incidents_options.ts";
-import { commandLine } from "./repeat.ts";
+import { commandLine } from "./repro_command.ts";
 import { table } from "./table.ts";
 
 /** The injected faults and the output of `explain`. */

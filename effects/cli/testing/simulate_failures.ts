@@ -4,12 +4,12 @@
  * @module
  */
 import type { Subject } from "../../testing/sim/batch/subject.ts";
-import { investigateFailure } from "../../testing/sim/examine.ts";
+import { investigateFailure } from "../../testing/sim/investigate_failure.ts";
 import type { FailedRun } from "../../testing/sim/observe/describe.ts";
 import type { FailedOutcome } from "../../testing/sim/observe/outcome.ts";
 import type { Output } from "../terminal/output.ts";
 import { Progress } from "../terminal/progress.ts";
-import { commandLine } from "./repeat.ts";
+import { commandLine } from "./repro_command.ts";
 import type { SimulateCommandOptions } from "./simulate_options.ts";
 
 /** The number of failures that are recorded, shrunk and reported in full. The rest get a summary. */

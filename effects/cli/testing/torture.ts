@@ -19,7 +19,7 @@ import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { commandLine, unlessDefault } from "./repeat.ts";
+import { commandLine, unlessDefault } from "./repro_command.ts";
 import { describeReport } from "./torture_report.ts";
 import { LEGACY_FAULT_NAMES, type TortureOptions } from "./torture_options.ts";
 

@@ -12,7 +12,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { badRequest, type HttpProblem } from "../../runtime/http/http_problem.ts";
 import { exactly, integerBetween } from "../../runtime/input/json.ts";
 import type { Executed, Expectation, TransactionStep } from "../machine/command.ts";
-import { throwUnexpectedReply } from "./ask_node.ts";
+import { throwUnexpectedReply } from "./call_node.ts";
 import { JsonBytes, jsonOf } from "./json_bytes.ts";
 import { expiryOf, MAX_EXPIRY_TIME, MAX_TTL_SECONDS } from "./expiry.ts";
 

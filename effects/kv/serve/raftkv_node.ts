@@ -11,7 +11,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { systemClock } from "../../runtime/clock/clock.ts";
-import { createDataDir } from "../../runtime/input/data_folder.ts";
+import { createDataDir } from "../../runtime/input/data_dir.ts";
 import type { Logger } from "../../runtime/logging/logger.ts";
 import type { Meters } from "../../runtime/node/meters.ts";
 import type { ClientAddresses } from "../../runtime/node/members/client_addresses.ts";

@@ -7,7 +7,7 @@ import { createReadStream } from "node:fs";
 import { open, readdir, stat } from "node:fs/promises";
 import { createGunzip } from "node:zlib";
 import { BadInput } from "../../runtime/input/bad_input.ts";
-import { describeFileError } from "../../runtime/input/file_cause.ts";
+import { describeFileError } from "../../runtime/input/file_error.ts";
 import { isGzip } from "../../runtime/input/gzip.ts";
 import { encodingOf, TextLines } from "../../runtime/input/text_lines.ts";
 

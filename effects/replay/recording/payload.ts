@@ -15,7 +15,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
-import { buildMessage } from "../../runtime/wire/message_members.ts";
+import { buildMessage } from "../../runtime/wire/message_fields.ts";
 import { fieldsOf, type Kind, MESSAGE_TYPES, type Values } from "../../runtime/wire/message_table.ts";
 import { decode } from "../../runtime/wire/reader.ts";
 import type { Reader } from "../../runtime/wire/reader.ts";

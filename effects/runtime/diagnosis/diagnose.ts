@@ -5,7 +5,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import { nodesOf } from "../findings/concerned.ts";
+import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Consequence, Finding } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
 import type { Election, Evidence, Fact } from "./evidence.ts";

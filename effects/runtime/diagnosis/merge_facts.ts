@@ -4,7 +4,7 @@
  * @module
  */
 import type { NodeId } from "../../../core/entry.ts";
-import { nodesOf } from "../findings/concerned.ts";
+import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Ways } from "../findings/finding.ts";
 import { groupBy } from "../group_by.ts";
 import type { Evidence, Fact } from "./evidence.ts";

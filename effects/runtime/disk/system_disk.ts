@@ -6,7 +6,7 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../../core/entry.ts";
-import { describeFileError } from "../input/file_cause.ts";
+import { describeFileError } from "../input/file_error.ts";
 import { type Disk, DiskError, type DiskFile } from "./disk.ts";
 import { fsyncDirectory } from "../platform/fsync.ts";
 import { lockFile } from "../platform/lock_file.ts";

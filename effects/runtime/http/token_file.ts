@@ -11,7 +11,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Clock } from "../clock/clock.ts";
 import { BadInput } from "../input/bad_input.ts";
-import { describeFileError } from "../input/file_cause.ts";
+import { describeFileError } from "../input/file_error.ts";
 import { readText } from "../input/text_file.ts";
 import type { Logger } from "../logging/logger.ts";
 import type { Problem } from "../problem.ts";

@@ -9,7 +9,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { flow, pipe } from "fp-ts/lib/function.js";
 import type { Bytes } from "../../../core/entry.ts";
-import { describeFileError } from "./file_cause.ts";
+import { describeFileError } from "./file_error.ts";
 import { encodingOf } from "./text_lines.ts";
 
 /** Reads a file with {@linkcode decodeText}. An error names the path and the cause. */

@@ -4,7 +4,7 @@
  * @module
  */
 import * as t from "io-ts";
-import { type CollectedReports, diagnoseCollected } from "../diagnosis/ask_reports.ts";
+import { type CollectedReports, diagnoseCollected } from "../diagnosis/fetch_reports.ts";
 import { describeFinding } from "../findings/describe_finding.ts";
 import { RECORD_VERSION } from "../node/cluster/version.ts";
 import { type ClusterStatus, type MemberOverview, NumberOrNull, StringOrNull } from "./cluster_status.ts";

@@ -15,7 +15,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Header, HostMessage, Message, PeerMessage } from "../../../core/message.ts";
 import { readEntries, readEntryId, readProposals, writeEntries, writeEntryId, writeProposals } from "./entry.ts";
-import { buildMessage, forEachField } from "./message_members.ts";
+import { buildMessage, forEachField } from "./message_fields.ts";
 import { isPeerType, MESSAGE_TYPES } from "./message_table.ts";
 import { CODECS } from "./message_values.ts";
 import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "./option.ts";

@@ -15,7 +15,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Leadership, Node, ReadRequest } from "../../../core/node.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import { buildMessage } from "../../runtime/wire/message_members.ts";
+import { buildMessage } from "../../runtime/wire/message_fields.ts";
 import type { Kind, Values } from "../../runtime/wire/message_table.ts";
 import type { Ghost } from "./ghost.ts";
 import type { DurableState } from "../../runtime/host/durable_state.ts";

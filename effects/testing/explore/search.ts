@@ -5,7 +5,7 @@
  */
 import { proposal } from "../../../core/entry.ts";
 import { Violation } from "../../replay/check.ts";
-import { ApplyGraph } from "./applications.ts";
+import { ApplyGraph } from "./apply_graph.ts";
 import { decodeAction, encodeWithInput } from "./action.ts";
 import type { Limits } from "./bounds.ts";
 import type { ExploreOptions } from "./options.ts";

@@ -9,7 +9,7 @@
  * @module
  */
 import { after, byteLength, isBlindWrite, isReadOnly, observedValue, type Value } from "./model.ts";
-import { LookAhead } from "./needs.ts";
+import { LookAhead } from "./look_ahead.ts";
 import { OpenOperations, type TargetValues } from "./open_operations.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
 import { VisitedSet } from "./visited.ts";

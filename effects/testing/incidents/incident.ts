@@ -5,8 +5,8 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { MachineFaults } from "./machine_faults.ts";
-import type { IncidentContext } from "./stage.ts";
-import type { ExpectedFinding } from "./truth.ts";
+import type { IncidentContext } from "./incident_context.ts";
+import type { ExpectedFinding } from "./expected_finding.ts";
 
 export interface Incident {
   /** The name for `--only`. */
@@ -19,5 +19,5 @@ export interface Incident {
   /** Faults that are present from startup. */
   readonly machines?: Readonly<Record<NodeId, Partial<MachineFaults>>>;
   /** Injects the fault and returns the expected findings. */
-  readonly inject: (stage: IncidentContext) => Promise<readonly ExpectedFinding[]>;
+  readonly inject: (context: IncidentContext) => Promise<readonly ExpectedFinding[]>;
 }

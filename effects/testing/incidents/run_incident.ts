@@ -8,13 +8,13 @@ import { BadInput } from "../../runtime/input/bad_input.ts";
 import { attempt, type Problem } from "../../runtime/problem.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { ProcessCluster } from "../processes/cluster.ts";
-import { selfCommand } from "../processes/own_program.ts";
-import { randomStream } from "../trials/chance.ts";
+import { selfCommand } from "../processes/self_command.ts";
+import { randomStream } from "../trials/random_stream.ts";
 import { KvClient } from "../trials/kv_client.ts";
 import { RequestGenerator } from "../trials/request_generator.ts";
 import type { Incident } from "./incident.ts";
-import { IncidentContext } from "./stage.ts";
-import type { ExpectedFinding } from "./truth.ts";
+import { IncidentContext } from "./incident_context.ts";
+import type { ExpectedFinding } from "./expected_finding.ts";
 
 const ELECTION_MS = 1_000;
 /** The fault-free time before and after the incident. */
@@ -72,16 +72,16 @@ async function run(
   cluster: ProcessCluster,
   seed: number,
 ): Promise<readonly ExpectedFinding[]> {
-  const stage = new IncidentContext(cluster, randomStream(seed, name));
-  for (const id of cluster.ids) if (Object.hasOwn(machines, id)) stage.injectMachineFault(id, machines[id]);
-  await Promise.all(cluster.ids.map((id) => stage.start(id)));
-  await stage.leader();
+  const context = new IncidentContext(cluster, randomStream(seed, name));
+  for (const id of cluster.ids) if (Object.hasOwn(machines, id)) context.injectMachineFault(id, machines[id]);
+  await Promise.all(cluster.ids.map((id) => context.start(id)));
+  await context.leader();
   const stop = new AbortController();
   const working = runClients(cluster, { clients, seed, signal: stop.signal });
   try {
-    await stage.sleep(QUIET_PERIOD_MS);
-    const truth = await inject(stage);
-    await stage.sleep(QUIET_PERIOD_MS);
+    await context.sleep(QUIET_PERIOD_MS);
+    const truth = await inject(context);
+    await context.sleep(QUIET_PERIOD_MS);
     return truth;
   } finally {
     stop.abort();

@@ -9,7 +9,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import { type IdentifySender, identifySender } from "./caller.ts";
+import { type IdentifySender, identifySender } from "./identify_sender.ts";
 import { Links } from "../trials/links.ts";
 import { Tunnel, type TunnelContext } from "./tunnel.ts";
 

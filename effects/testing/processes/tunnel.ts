@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../runtime/clock/clock.ts";
-import type { IdentifySender } from "./caller.ts";
+import type { IdentifySender } from "./identify_sender.ts";
 import type { Link, Links } from "../trials/links.ts";
 
 export interface TunnelContext {

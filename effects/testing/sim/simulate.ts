@@ -18,7 +18,7 @@
 import type { Check } from "../../replay/check.ts";
 import type { App } from "./app.ts";
 import { clientWorkload } from "./clients/workload.ts";
-import { investigateFailure, type PlanRunner } from "./examine.ts";
+import { investigateFailure, type PlanRunner } from "./investigate_failure.ts";
 import { CALM, type Faults } from "../trials/faults.ts";
 import { makePlan, type PlanOptions } from "./plan/make_plan.ts";
 import type { FailedOutcome, RunOutcome, Tally } from "./observe/outcome.ts";

@@ -16,7 +16,7 @@ import { type MemoryNetwork, memoryNetwork } from "../../runtime/transport/memor
 import { describeEventAsSentence } from "../trials/describe_event.ts";
 import type { PlannedEvent } from "../trials/events.ts";
 import type { App } from "./app.ts";
-import { randomStream } from "../trials/chance.ts";
+import { randomStream } from "../trials/random_stream.ts";
 import { Trace } from "./observe/trace.ts";
 import { type Link, Links } from "../trials/links.ts";
 import type { FaultName } from "../trials/faults.ts";

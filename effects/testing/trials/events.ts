@@ -4,7 +4,7 @@
  * @module
  */
 import type { Random } from "../../runtime/random/random.ts";
-import { randomStream } from "./chance.ts";
+import { randomStream } from "./random_stream.ts";
 import { FAULT_NAMES, type FaultName } from "./faults.ts";
 
 /** A node ID, or the node that is the leader when the event fires. */

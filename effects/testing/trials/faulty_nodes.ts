@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Random } from "../../runtime/random/random.ts";
-import { randomStream } from "./chance.ts";
+import { randomStream } from "./random_stream.ts";
 import type { Cluster } from "./cluster.ts";
 import { emptyFaultCounts, type FaultName } from "./faults.ts";
 import type { Links } from "./links.ts";

@@ -7,7 +7,7 @@ import { groupBy } from "../../runtime/group_by.ts";
 import { HistoryRecorder } from "../history/history.ts";
 import { checkLinearizable, type Verdict } from "../history/linearizable.ts";
 import type { Operation } from "../history/operation.ts";
-import { randomStream } from "./chance.ts";
+import { randomStream } from "./random_stream.ts";
 import type { Cluster } from "./cluster.ts";
 import { missingWrites } from "./durability.ts";
 import { generateEvents } from "./events.ts";

@@ -8,7 +8,7 @@
  * @module
  */
 import { describe, it } from "@std/testing/bdd";
-import { assertEverythingHappened, countEvents, type EventCounts } from "./census.ts";
+import { assertEverythingHappened, countEvents, type EventCounts } from "./event_counts.ts";
 import { assertHolds, budget } from "./run.ts";
 import { PROFILES, schedules } from "./schedule.ts";
 

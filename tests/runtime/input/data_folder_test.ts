@@ -1,5 +1,5 @@
 import { assertStringIncludes } from "@std/assert";
-import { createDataDir } from "../../../effects/runtime/input/data_folder.ts";
+import { createDataDir } from "../../../effects/runtime/input/data_dir.ts";
 import { left } from "../../either.ts";
 import { testsThatNeed } from "../../permissions.ts";
 

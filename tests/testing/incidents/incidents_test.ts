@@ -11,8 +11,8 @@ import { type IncidentRunner, incidents } from "../../../effects/cli/testing/inc
 import { incidentsCommand } from "../../../effects/cli/testing/testing_commands.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { Cause, Finding } from "../../../effects/runtime/findings/finding.ts";
-import { checkScreen } from "../../../effects/testing/incidents/judge.ts";
-import type { ExpectedFinding } from "../../../effects/testing/incidents/truth.ts";
+import { checkScreen } from "../../../effects/testing/incidents/check_report.ts";
+import type { ExpectedFinding } from "../../../effects/testing/incidents/expected_finding.ts";
 import { right } from "../../either.ts";
 import { longTest } from "../../long.ts";
 import { testsThatNeed } from "../../permissions.ts";

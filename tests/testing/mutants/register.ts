@@ -7,7 +7,7 @@ import { assert, assertEquals } from "@std/assert";
 import { isGranted, testsThatNeed } from "../../permissions.ts";
 import { SourceCopy } from "./copy.ts";
 import type { Found } from "./detector.ts";
-import { detectMutant, runControl } from "./hunts.ts";
+import { detectMutant, runControl } from "./detector_processes.ts";
 import type { Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 import { isThorough } from "../../long.ts";

@@ -13,7 +13,7 @@ import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { streamReply } from "../../../runtime/http/reply.ts";
 import { readOptions } from "../../../runtime/http/request_options.ts";
 import type { SnapshotFile } from "../../../runtime/storage/storage.ts";
-import { callNode } from "../ask_node.ts";
+import { callNode } from "../call_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 
 const CHUNK_BYTES = 262_144;

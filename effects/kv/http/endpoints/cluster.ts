@@ -9,7 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { fetchReports } from "../../../runtime/diagnosis/ask_reports.ts";
+import { fetchReports } from "../../../runtime/diagnosis/fetch_reports.ts";
 import { bearer } from "../../../runtime/http/bearer.ts";
 import { parseQuery } from "../../../runtime/http/query_string.ts";
 import { jsonReply } from "../../../runtime/http/reply.ts";

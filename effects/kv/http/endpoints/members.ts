@@ -16,7 +16,7 @@ import { exactly } from "../../../runtime/input/json.ts";
 import type { MemberChanges, RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { Address } from "../../../runtime/storage/storage.ts";
 import { parseAddress } from "../../../runtime/transport/address.ts";
-import { callNode } from "../ask_node.ts";
+import { callNode } from "../call_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { optionsOf, withJson } from "../json_body.ts";
 import { MAX_JSON_SIZE } from "../limits.ts";

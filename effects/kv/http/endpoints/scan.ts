@@ -24,7 +24,7 @@ import { readOptions } from "../../../runtime/http/request_options.ts";
 import type { ReadOptions } from "../../../runtime/node/raft_node.ts";
 import type { Scan, ScannedPairs } from "../../machine/query.ts";
 import type { ColumnFamily, Pairs } from "../../store/pair.ts";
-import { read, throwUnexpectedReply } from "../ask_node.ts";
+import { read, throwUnexpectedReply } from "../call_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { familyOf } from "../column_family.ts";
 import { bytesOf, type Encoding, stringOf } from "../encoding.ts";

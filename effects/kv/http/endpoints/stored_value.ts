@@ -13,7 +13,7 @@ import { emptyReply, jsonReply } from "../../../runtime/http/reply.ts";
 import type { ReadOptions, RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";
 import type { ColumnFamily, Pair } from "../../store/pair.ts";
-import { propose, proposeIfSupported, read, throwUnexpectedReply } from "../ask_node.ts";
+import { propose, proposeIfSupported, read, throwUnexpectedReply } from "../call_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { checkPrecondition, CONDITION_FAILED, conditionOf } from "../conditions.ts";
 import { EXPIRES_HEADER } from "../expiry.ts";

@@ -24,7 +24,7 @@ import { both } from "../../../runtime/http/query_string.ts";
 import { exactly } from "../../../runtime/input/json.ts";
 import type { RequestOptions } from "../../../runtime/node/raft_node.ts";
 import type { Executed, Expectation } from "../../machine/command.ts";
-import { proposeIfSupported, throwUnexpectedReply } from "../ask_node.ts";
+import { proposeIfSupported, throwUnexpectedReply } from "../call_node.ts";
 import type { Call, HttpResult } from "../call.ts";
 import { withJson } from "../json_body.ts";
 import { type CompiledOperation, compileOperation, Condition, expectationOf, Operation } from "../operations.ts";

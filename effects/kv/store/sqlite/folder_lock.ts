@@ -4,7 +4,7 @@
  * @module
  */
 import { DatabaseSync } from "node:sqlite";
-import { describeFileError } from "../../../runtime/input/file_cause.ts";
+import { describeFileError } from "../../../runtime/input/file_error.ts";
 import { reasonOf } from "../../../runtime/problem.ts";
 import { StoreFailure } from "../store.ts";
 import { checkWritable, createFile, makeFolder } from "./database_files.ts";

@@ -6,7 +6,7 @@
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { signal } from "@preact/signals";
-import { nodesOf } from "../../../runtime/findings/concerned.ts";
+import { nodesOf } from "../../../runtime/findings/affected_nodes.ts";
 import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import { useCanvas } from "./canvas.ts";
 import { Gestures } from "./gestures.ts";

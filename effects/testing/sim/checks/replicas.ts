@@ -11,7 +11,7 @@ import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../runtime/node/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
-import { tagCommand, untagCommand } from "./numbered.ts";
+import { tagCommand, untagCommand } from "./tagged_command.ts";
 import { tryClone } from "./values.ts";
 import { Sequence } from "./sequence.ts";
 

@@ -6,7 +6,7 @@
 import type { WatchEvent } from "../../../runtime/node/watch/watch_event.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";
-import { untagCommand } from "./numbered.ts";
+import { untagCommand } from "./tagged_command.ts";
 import type { Sequence } from "./sequence.ts";
 
 /** The longest stay on one node during the fault phase, in election timeouts. */

@@ -15,7 +15,7 @@ import { wait } from "../../../runtime/clock/wait.ts";
 import { DiskAudit } from "./disk_audit.ts";
 import { Gate } from "./gate.ts";
 import { ComponentFaults, faultyMachine } from "./component_faults.ts";
-import { type ByteLocation, haveSameFiles } from "./damage.ts";
+import { type ByteLocation, haveSameFiles } from "./corruption.ts";
 import { HostClock } from "./host_clock.ts";
 import { Process } from "./process.ts";
 import type { HostEnvironment } from "./environment.ts";

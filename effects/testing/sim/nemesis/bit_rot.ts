@@ -6,7 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
-import { firstAlteredIndex, pickByte, pickLogTailByte, pickSnapshotByte } from "../host/damage.ts";
+import { firstAlteredIndex, pickByte, pickLogTailByte, pickSnapshotByte } from "../host/corruption.ts";
 import { inspectDisk } from "../host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import type { MembershipFaults } from "./membership_faults.ts";

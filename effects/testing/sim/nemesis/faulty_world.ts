@@ -13,7 +13,7 @@ import type { MemoryNetwork } from "../../../runtime/transport/memory/memory_net
 import type { PlannedEvent } from "../../trials/events.ts";
 import type { FaultyCluster, FaultyHost } from "../../trials/nemesis.ts";
 import type { ComponentFaults } from "../host/component_faults.ts";
-import type { ByteLocation } from "../host/damage.ts";
+import type { ByteLocation } from "../host/corruption.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { DiskFault } from "../host/host.ts";
 

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { randomStream } from "../../trials/chance.ts";
+import { randomStream } from "../../trials/random_stream.ts";
 import { generateEvents } from "../../trials/events.ts";
 import type { Plan } from "./plan.ts";
 import { checkPlanOptions, type PlanOptions } from "./plan_options.ts";

@@ -19,7 +19,7 @@ import type {
 } from "../../../../effects/runtime/node/raft_node.ts";
 import type { StateMachine } from "../../../../effects/runtime/node/state_machine.ts";
 import type { Random } from "../../../../effects/runtime/random/random.ts";
-import { randomStream } from "../../../../effects/testing/trials/chance.ts";
+import { randomStream } from "../../../../effects/testing/trials/random_stream.ts";
 import { Clients, type ClientWorkload } from "../../../../effects/testing/sim/clients/workload.ts";
 import { CALM } from "../../../../effects/testing/trials/faults.ts";
 import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";

@@ -7,9 +7,9 @@ import { SimulatedClock } from "../../../../effects/runtime/clock/simulated_cloc
 import { memoryDisk } from "../../../../effects/runtime/disk/memory_disk.ts";
 import { seededRandom } from "../../../../effects/runtime/random/random.ts";
 import { KnownMembers } from "../../../../effects/testing/sim/host/known_members.ts";
-import { randomStream } from "../../../../effects/testing/trials/chance.ts";
+import { randomStream } from "../../../../effects/testing/trials/random_stream.ts";
 import { Trace } from "../../../../effects/testing/sim/observe/trace.ts";
-import { firstAlteredIndex, pickByte } from "../../../../effects/testing/sim/host/damage.ts";
+import { firstAlteredIndex, pickByte } from "../../../../effects/testing/sim/host/corruption.ts";
 import { Gate } from "../../../../effects/testing/sim/host/gate.ts";
 import { HostClock } from "../../../../effects/testing/sim/host/host_clock.ts";
 import type { Found } from "../../../../effects/runtime/storage/storage.ts";

@@ -43,5 +43,5 @@ export function selfCommandFor(
 }
 
 function isBundle(moduleUrl: string): boolean {
-  return !moduleUrl.endsWith("/processes/own_program.ts");
+  return !moduleUrl.endsWith("/processes/self_command.ts");
 }

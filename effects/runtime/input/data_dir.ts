@@ -7,7 +7,7 @@ import { mkdirSync } from "node:fs";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { BadInput } from "./bad_input.ts";
-import { describeFileError } from "./file_cause.ts";
+import { describeFileError } from "./file_error.ts";
 
 /** Creates the directory if it does not exist. `option` names the flag in error messages. */
 export function createDataDir(path: string, option: string): Either<BadInput, void> {

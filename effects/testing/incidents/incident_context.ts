@@ -16,7 +16,7 @@ import { KvClient } from "../trials/kv_client.ts";
 import type { LinkFault } from "../trials/links.ts";
 import { deadline, poll } from "../trials/poll.ts";
 import { faultsFilePath, type MachineFaults, NO_FAULTS } from "./machine_faults.ts";
-import type { ExpectedFinding } from "./truth.ts";
+import type { ExpectedFinding } from "./expected_finding.ts";
 
 /** The timeout for an election or a write. */
 const TIMEOUT_MS = 60_000;

@@ -6,12 +6,12 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { bundle } from "../../../effects/replay/viewer/bundle.ts";
-import { selfCommandFor } from "../../../effects/testing/processes/own_program.ts";
+import { selfCommandFor } from "../../../effects/testing/processes/self_command.ts";
 import { longTest } from "../../long.ts";
 
 describe("programOf", () => {
   const root = "https://jsr.io/@raftfold/raftfold/0.1.0/effects";
-  const moduleUrl = `${root}/testing/processes/own_program.ts`;
+  const moduleUrl = `${root}/testing/processes/self_command.ts`;
   const launch = { execPath: "/bin/app", moduleUrl, standalone: false, args: ["start"] };
 
   it("runs the CLI of the same JSR version", () => assertEquals(selfCommandFor(launch).at(-1), `${root}/cli.ts`));

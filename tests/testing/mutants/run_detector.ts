@@ -7,6 +7,6 @@ import type { Detector, Found } from "./detector.ts";
 
 const detector: Detector = JSON.parse(Deno.args[0] ?? "{}");
 const found: Found = detector.by === "simulator"
-  ? await (await import("./hunt_simulator.ts")).runDetector(detector)
-  : await (await import("./hunt_explorer.ts")).runDetector(detector);
+  ? await (await import("./simulator_detector.ts")).runDetector(detector)
+  : await (await import("./explorer_detector.ts")).runDetector(detector);
 console.log(JSON.stringify(found));

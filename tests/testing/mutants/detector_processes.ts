@@ -31,7 +31,7 @@ async function runDetector(detector: Detector, copy: SourceCopy): Promise<Found>
       "-A",
       "--no-check",
       "--cached-only",
-      copy.at("tests/testing/mutants/hunt.ts"),
+      copy.at("tests/testing/mutants/run_detector.ts"),
       JSON.stringify(detector),
     ],
     cwd: copy.folder,

@@ -6,7 +6,7 @@
  */
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
-import type { ExpectedFinding } from "./truth.ts";
+import type { ExpectedFinding } from "./expected_finding.ts";
 
 /** The allowed error of a reported time. */
 const TOLERANCE_MS = 500;
