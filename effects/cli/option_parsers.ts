@@ -12,7 +12,7 @@ import { parseAddress } from "../runtime/transport/address.ts";
 /** Parses a string, or returns an error such as `"x" is not an integer`. */
 export type Parser<A> = (text: string) => Either<string, A>;
 
-/** Inclusive bounds of a number. */
+/** Inclusive bounds for a numeric option. */
 export interface Range {
   /** The minimum. Default: 0. */
   readonly min?: number;

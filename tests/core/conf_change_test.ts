@@ -75,7 +75,7 @@ describe("A change through a joint configuration", () => {
     assertEquals([after.members, after.incoming, after.outgoing], [[1, 2, 3, 4], [1, 2, 3], [0, 1, 2]]);
   });
 
-  it("is left by the leader itself unless it was entered explicitly", () => {
+  it("is left automatically unless it was entered explicitly", () => {
     const leavesAlone = (transition: Transition): boolean =>
       apply(ofVoters(1), { transition, changes: [{ type: "addNode", id: 2 }], context: NO_BYTES }).autoLeave;
     assertEquals([leavesAlone("jointImplicit"), leavesAlone("jointExplicit")], [true, false]);
@@ -210,7 +210,7 @@ describe("After any sequence of changes", () => {
     });
   });
 
-  it("the configuration that is reached can be restored from its five lists", () => {
+  it("the resulting configuration can be restored from its five lists", () => {
     always(histories, (_, after) => assertEquals(restoreConfiguration(after), E.right(after)));
   });
 

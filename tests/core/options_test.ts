@@ -42,7 +42,7 @@ describe("options()", () => {
     });
   }
 
-  it("accepts 0 as a size: one entry a message, one proposal at a time", () => {
+  it("accepts 0 as a size: one entry per message, one proposal at a time", () => {
     right(options({ maxSizePerMsg: 0, maxInflightBytes: 0, maxUncommittedSize: 0 }));
   });
 

@@ -29,7 +29,7 @@ export function processOutput(): Output {
   };
 }
 
-/** Streams that keep what is written, for tests. */
+/** Captures output in memory, for tests. */
 export class CapturedOutput implements Output {
   readonly lines: string[] = [];
   readonly errors: string[] = [];

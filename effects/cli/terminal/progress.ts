@@ -1,5 +1,5 @@
 /**
- * A progress bar for work that takes a while.
+ * A progress bar for long-running work.
  *
  * @module
  */
@@ -72,7 +72,7 @@ export class Progress {
     if (this.#bar !== undefined) this.#drawing.clear();
   }
 
-  /** Removes the bar for good. */
+  /** Removes the bar permanently. */
   stop(): void {
     this.#over = true;
     this.#bar?.stop();

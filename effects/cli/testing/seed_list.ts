@@ -9,7 +9,7 @@ import type { Parser } from "../option_parsers.ts";
 
 const MAX_SEEDS = 100_000_000;
 
-/** Reads seeds like 17, 1..1000 or 1..10,17. */
+/** Parses seed lists such as 17, 1..1000 or 1..10,17. */
 export const seedList: Parser<readonly SeedRange[]> = (text) => {
   const ranges: SeedRange[] = [];
   for (const part of text.split(",")) {

@@ -1,5 +1,5 @@
 /**
- * The results of many runs, as data and as a table.
+ * Formats the results of a batch of simulations as JSON or as a table.
  *
  * @module
  */

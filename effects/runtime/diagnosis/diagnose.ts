@@ -19,7 +19,7 @@ type CauseTypes = readonly Cause["type"][];
 const SYMPTOMS: CauseTypes = ["WritesWaited", "FailedRequests", "NoLeader"];
 /** Faults that take a node out of the quorum. */
 const OUTAGES: CauseTypes = ["StoodStill", "Crashed", "Restarted", "Down", "Refused", "LostData"];
-/** How a node that is out looks to its peers. */
+/** The symptoms that an unavailable node causes on its peers. */
 const OUTAGE_SEEN_BY_PEERS: CauseTypes = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard"];
 
 /** The misleading facts that each fault produces. A fault that is not listed delays no request. */
@@ -169,7 +169,7 @@ function activeParts(incident: Incident): readonly Fact[] {
   return ["Crashed", "Restarted", "Unheard"].includes(incident.cause.type) ? incident.parts : [incident];
 }
 
-/** The nodes that a fault impairs, without those that merely witness it. */
+/** The nodes that a fault impairs, excluding those that only observe it. */
 function impairedNodes(cause: Cause): readonly NodeId[] {
   if (cause.type === "Unheard") return [cause.node];
   if (cause.type === "Refused" && !cause.stopped) return [];

@@ -47,7 +47,7 @@ const TIMEOUT_MS = 3_000;
 /** Ample for a report, which has at most a few hundred observations. */
 const MAX_REPORT_BYTES = 4 << 20;
 
-/** Asks the nodes at `addresses`, and every member that they know of. */
+/** Fetches reports from the nodes at `addresses` and from every member that they list. */
 export async function fetchReports(addresses: readonly Address[], parts: ReportTransport): Promise<CollectedReports> {
   const reports = new Map<NodeId, NodeReport>();
   const unanswered: MissingReport[] = [];

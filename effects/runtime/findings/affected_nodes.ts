@@ -1,5 +1,5 @@
 /**
- * Selects the nodes whose lanes and logs belong to a finding.
+ * Selects the nodes whose timelines and logs are relevant to a finding.
  *
  * @module
  */

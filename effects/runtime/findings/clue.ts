@@ -32,7 +32,7 @@ export function clueInWords({ at, index, node }: Clue): string {
 
 /** Extracts a clue from an error message or a JSON error body. */
 export function clueIn(error: string): Partial<Clue> {
-  // The sentence before may name nodes, too.
+  // The preceding sentence may also mention nodes.
   const last = (pattern: RegExp): string | undefined => [...error.matchAll(pattern)].at(-1)?.[1];
   const node = last(/\bnode"?[ :]+(\d+)/g);
   const index = last(/\bindex"?[ :]+(\d+)/g);

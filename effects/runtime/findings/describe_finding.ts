@@ -11,8 +11,8 @@ import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
 const MIN_UNIX_TIME_MS = 1e11;
 
 /**
- * `Writes waited up to 2.3 s. Leader 2 stalled from 00:46:16.1 to 00:46:20.2 (4.0 s). Node 1 was elected at
- * 00:46:18.4.`
+ * Formats a finding, for example: `Writes waited up to 2.3 s. Leader 2 stalled from 00:46:16.1 to 00:46:20.2 (4.0 s).
+ * Node 1 was elected at 00:46:18.4.`
  */
 export function describeFinding(finding: Finding): string {
   const { cause, effects } = finding;
@@ -48,13 +48,13 @@ export function describeFault({ cause, from, to }: Omit<Finding, "effects">): st
   return `${statement} ${extent}${detailsOf(cause)}.`;
 }
 
-/** A time of day, `00:46:16.1`, or seconds since the first step, `12.3 s`. */
+/** Formats a time of day (`00:46:16.1`) or the seconds since the first step (`12.3 s`). */
 export function timeInWords(at: number): string {
   const tenths = Math.round(at / 100) * 100;
   return at > MIN_UNIX_TIME_MS ? new Date(tenths).toISOString().slice(11, 21) : `${(tenths / 1000).toFixed(1)} s`;
 }
 
-/** `350 ms`, `4.0 s`, `12 min`. */
+/** Formats a duration: `350 ms`, `4.0 s`, `12 min`. */
 export function durationInWords(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`;
   if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`;
@@ -221,7 +221,7 @@ function nodeOrLeader({ leader, node }: { readonly leader: boolean; readonly nod
   return `${leader ? "Leader" : "Node"} ${node}`;
 }
 
-/** `between node 1 and nodes 2 and 3`, `from node 1 to node 2`. */
+/** Formats links: `between node 1 and nodes 2 and 3`, `from node 1 to node 2`. */
 function describeLinks({ bothWays, receivers, senders }: Ways): string {
   if (receivers.length === 0) return `between ${nodesInWords(senders)}`;
   return bothWays

@@ -100,7 +100,7 @@ export class LogTime {
   }
 }
 
-/** The most that one timestamp adds to the age. */
+/** The maximum amount by which one timestamp advances the age. */
 function maxAgeStep(rememberMs: number): number {
   return Math.max(1, Math.floor(rememberMs / 10));
 }

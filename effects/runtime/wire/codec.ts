@@ -19,7 +19,7 @@ export interface Codec<A> {
   read(reader: Reader): A;
 }
 
-/** A non-negative integer, as a varint. */
+/** A non-negative integer. */
 export const VARINT: Codec<number> = {
   write: (writer, value) => writer.varint(value),
   read: (reader) => reader.varint(),

@@ -37,7 +37,7 @@ export const REJECT_REASON_CODES: { readonly [K in RejectReason]: number } = {
 /** Why a request was rejected. */
 export const REJECT_REASONS: Enumeration<RejectReason> = new Enumeration("rejection reason", REJECT_REASON_CODES);
 
-/** Why a change of the configuration cannot be applied. */
+/** Why a configuration change cannot be applied. */
 export const CONF_CHANGE_ERRORS: Enumeration<ConfChangeError> = new Enumeration("configuration change error", {
   AlreadyJoint: 0,
   NotJoint: 1,

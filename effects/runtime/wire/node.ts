@@ -71,7 +71,7 @@ export function readNode(reader: Reader): Node {
   }
 }
 
-// Positions in the other lists of the node depend on the order of the members.
+// The node's other lists are indexed by member position, so the members must be sorted.
 function readCanonical(reader: Reader): Configuration {
   const ids = readConfiguration(reader);
   for (const list of [ids.voters, ids.votersOutgoing, ids.learners, ids.learnersNext]) {

@@ -39,7 +39,7 @@ export class Reader {
     return this.#at;
   }
 
-  /** How many bytes are left. */
+  /** The number of unread bytes. */
   get rest(): number {
     return this.#limit - this.#at;
   }

@@ -31,7 +31,7 @@ export function decodeAction(code: number): ActionCode {
   return { input: code & 0x3ffffff, node: (code >>> 26) & 15, mode: MODES[code >>> 30] };
 }
 
-/** Encodes an action with a different input. */
+/** Encodes the same action with its input replaced, as after a permutation of node IDs. */
 export function encodeWithInput({ node, mode }: Omit<ActionCode, "input">, input: number): number {
   switch (mode) {
     case "plain":

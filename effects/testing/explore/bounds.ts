@@ -21,13 +21,13 @@ export interface Bounds {
   readonly timeouts?: number;
   /** Client proposals. Default: 1. */
   readonly proposals?: number;
-  /** Messages that arrive a second time. */
+  /** Duplicated messages. */
   readonly duplicates?: number;
-  /** Crashes, each with a restart from what is durable. */
+  /** Crashes, each followed by a restart from durable state. */
   readonly crashes?: number;
   /** Rounds of heartbeats. */
   readonly beats?: number;
-  /** Proposals of configuration changes, each of them one of `alphabet`. */
+  /** Proposed configuration changes, each chosen from `alphabet`. */
   readonly changes?: number;
   /** Snapshots, each followed by log compaction. */
   readonly snapshots?: number;
@@ -35,9 +35,9 @@ export interface Bounds {
   readonly reads?: number;
   /** Leadership transfer requests. */
   readonly transfers?: number;
-  /** Quorum checks of a leader. */
+  /** Leader quorum checks (CheckQuorum). */
   readonly checks?: number;
-  /** Reports of the transport that a peer cannot be reached. */
+  /** Transport reports that a peer is unreachable. */
   readonly unreachable?: number;
   /** Explicit message drops. Any message may also stay undelivered, so this does not affect safety properties. */
   readonly drops?: number;

@@ -16,7 +16,7 @@ export interface EnabledInput {
   readonly left: number;
   /** Whether the input applies only to leaders. */
   readonly leadersOnly: boolean;
-  /** The number of the read that begins; 0 if none does. */
+  /** The sequence number of the read that this input starts, or 0 if it starts none. */
   readonly read: number;
 }
 
@@ -29,7 +29,7 @@ export class Budgets {
   readonly #proposals: readonly Proposal[];
   readonly #numberOf: (input: Input) => number;
 
-  /** `numberOf` interns inputs. Clients propose `proposals` in order. */
+  /** `numberOf` interns an input. Clients propose `proposals` in order. */
   constructor(
     limits: Limits,
     proposals: readonly Proposal[],

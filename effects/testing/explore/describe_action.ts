@@ -60,7 +60,7 @@ function describeInput(id: number, input: Input): string {
   }
 }
 
-/** A message in a few words. */
+/** Describes a message in a few words. */
 export function describeMessage(message: PeerMessage): string {
   const { from, term } = message;
   switch (message.type) {

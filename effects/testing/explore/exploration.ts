@@ -28,7 +28,7 @@ export interface Trace {
 
 /** A shortest path to an invariant violation. */
 export interface Counterexample extends Trace {
-  /** The property that does not hold. */
+  /** The name of the violated invariant. */
   readonly check: string;
   /** A description of the violation. */
   readonly sentence: string;
@@ -44,7 +44,7 @@ export interface ReachedGoal {
 
 /** The result of an exploration. */
 export interface Exploration {
-  /** The bounds. */
+  /** The bounds, with defaults filled in. */
   readonly limits: Limits;
   /** The number of distinct states. With `symmetry`, states that differ only in node IDs count once. */
   readonly states: number;
@@ -58,7 +58,7 @@ export interface Exploration {
   readonly computed: number;
   /** The number of distinct host states. */
   readonly hosts: number;
-  /** Distinct messages and other inputs. */
+  /** The number of distinct messages and other inputs. */
   readonly inputs: number;
   /** The number of host combinations checked for recovery; 0 without `recovery`. */
   readonly recoveries: number;

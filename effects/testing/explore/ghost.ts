@@ -17,11 +17,11 @@ import { memoizedCanonical } from "./canonical.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 
-/** A position that was committed. */
+/** A committed log entry. */
 export interface CommittedEntry {
   /** The entry, or only its index and term if it arrived in a snapshot. */
   readonly entry: Entry | EntryId;
-  /** The term of the node that committed it first. */
+  /** The term in which the entry was first committed, which may be later than the entry's own term. */
   readonly term: number;
 }
 

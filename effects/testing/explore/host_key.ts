@@ -14,7 +14,7 @@ import type { Progress } from "../../../core/progress.ts";
 import type { Host } from "../../runtime/host/host.ts";
 import { canonical, memoizedCanonical } from "./canonical.ts";
 
-/** The first configuration: voters 1 to `nodes`. */
+/** The initial configuration: voters 1 to `nodes`. */
 export function initialConfiguration(nodes: number): ConfigurationIds {
   return { ...NO_MEMBERS, voters: Array.from({ length: nodes }, (_, i) => i + 1) };
 }

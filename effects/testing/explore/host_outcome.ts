@@ -25,15 +25,15 @@ export interface Reducer {
 /** The production reducer. */
 export const PRODUCTION_REDUCER: Reducer = { step: production, start: startNode };
 
-/** How hosts behave. */
+/** The reducer, settings and I/O behavior of the explored hosts. */
 export interface HostRules extends Reducer {
-  /** The first voters are 1 to `nodes`. */
+  /** The number of initial voters, with IDs 1 to `nodes`. */
   readonly nodes: number;
   /** The settings of each node. */
   readonly settings: readonly Options[];
-  /** Writes wait for a `flush`. */
+  /** Whether writes become durable only on a `flush` input. */
   readonly delayedWrites: boolean;
-  /** Committed entries wait for an `apply` input. */
+  /** Whether committed entries are applied only on an `apply` input. */
   readonly delayedApplies: boolean;
   /** Keeps tick counters instead of normalizing them. Used for traces, where states are not compared. */
   readonly keepsCounters?: boolean;
@@ -49,13 +49,13 @@ export interface ReadAnswer {
 
 /** Entries that a node committed in one step. */
 export interface Committed {
-  /** The term of the node. */
+  /** The node's current term. */
   readonly term: number;
   /** The entries, or only index and term for those that a snapshot covers. */
   readonly entries: readonly (Entry | EntryId)[];
   /** The applied configuration of the node. */
   readonly configuration: ConfigurationIds;
-  /** Whether the node leads. */
+  /** Whether the node is the leader. */
   readonly leads: boolean;
 }
 
@@ -68,7 +68,7 @@ export type MachineOperation =
 export interface HostOutcome {
   readonly host: Host;
   readonly sent: readonly PeerMessage[];
-  /** The term in which the node was elected meanwhile; 0 if it was not. */
+  /** The term in which the node became leader during this transition, or 0 if it did not. */
   readonly elected: number;
   readonly committed: readonly Committed[];
   readonly reads: readonly ReadAnswer[];

@@ -1,6 +1,6 @@
 /**
- * Symmetry: nodes and messages with the node ids permuted. The protocol uses ids only as names, so that permuted states have
- * permuted futures, and one of them is enough.
+ * Permutes the node IDs in hosts and messages, for symmetry reduction. The protocol treats IDs as opaque, so permuted
+ * states behave alike and only one of them needs to be explored.
  *
  * @module
  */
@@ -137,7 +137,7 @@ function permuteLeadership(
   { configuration: { members }, own }: Extract<Node, { role: "leader" }>,
 ): Leadership {
   const { transfer, reads, progress } = own;
-  // Progress is kept by position, in ascending order of the members.
+  // Progress is indexed by position in the sorted member list, so it must be reordered.
   const sorted = members.map((id, i) => ({ id: newIdOf(names, id), progress: progress[i] })).sort((a, b) =>
     a.id - b.id
   );

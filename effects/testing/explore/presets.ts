@@ -11,9 +11,9 @@ import type { Bounds } from "./bounds.ts";
 export interface Preset {
   /** A description of what the preset covers. */
   readonly purpose: string;
-  /** The bounds. */
+  /** The bounds to explore. */
   readonly bounds: Bounds;
-  /** The number of distinct states. */
+  /** The expected number of distinct states. */
   readonly states: number;
 }
 

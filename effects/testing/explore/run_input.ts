@@ -40,7 +40,7 @@ export function runInput(host: Host, input: Input, rules: HostRules, more: {
   return run.outcome();
 }
 
-/** The checks of single steps do not look at other nodes. */
+/** Per-step checks do not inspect other nodes. */
 const EMPTY_CLUSTER: ClusterView = { hosts: [] };
 
 /** Accumulates the effects of one input. */

@@ -26,7 +26,7 @@ import { type TracedAction, traceOf } from "./trace.ts";
 import { Transitions } from "./transitions.ts";
 import { viewOf } from "./view.ts";
 
-/** The name of the `invariant` in the options. */
+/** The name under which the `invariant` option is reported. */
 const CUSTOM_INVARIANT = "The given invariant";
 
 /** The invariant that the option `recovery` adds. */
@@ -112,7 +112,7 @@ export class Search {
     return this.#exploration(!this.#isOver(), (this.options.now?.() ?? 0) - began);
   }
 
-  /** The options to explore with again because the reducer breaks what the reductions rely on; null if it does not. */
+  /** The options for a second exploration if the reducer violates an assumption of the reductions, otherwise null. */
   unsound(): Partial<ExploreOptions> | null {
     const { keepUseless = false, symmetry = true } = this.options;
     if (!keepUseless && whyDiscardIsUnsound(this.#transitions) !== null) return { keepUseless: true };
@@ -141,7 +141,7 @@ export class Search {
     return at + 1 + length;
   }
 
-  // `space.next` is a state that was reached from `parent` by `action`.
+  // Visits `space.next`, the state reached from `parent` by `action`.
   #visit(parent: number, action: number): void {
     const space = this.#space;
     if (space.violation === null) {

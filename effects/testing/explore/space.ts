@@ -20,10 +20,12 @@ import { PairTable, UNKNOWN } from "./pair_table.ts";
 import type { Permutation } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
 
-/** Is called for each successor: `space.next` and `space.length` are the state, `action` has led to it. */
+/**
+ * Called for each successor. `space.next` and `space.length` hold the state, and `action` is the action that led to it.
+ */
 export type SuccessorVisitor = (action: number) => void;
 
-/** States and their successors. */
+/** Generates the successors of encoded states. */
 export class StateSpace {
   /** The number of hosts. */
   readonly nodes: number;
@@ -35,7 +37,7 @@ export class StateSpace {
   length = 0;
   /** The index of the host that changed. */
   changed = 0;
-  /** The violation on the way to the successor, or null. */
+  /** The violation found in the transition to the successor, or null. */
   violation: Violation | null = null;
   readonly #free: readonly number[];
   readonly #timeout: number;
@@ -136,7 +138,7 @@ export class StateSpace {
     return !leadersOnly || this.transitions.leads.items[host] === 1;
   }
 
-  // Makes `next` the successor; returns false if nothing changes or a bound is exceeded.
+  // Writes the successor to `next`. Returns false if nothing changes or a bound is exceeded.
   #buildSuccessor(
     words: Int32Array,
     length: number,
@@ -150,7 +152,7 @@ export class StateSpace {
     const { transitions, nodes, next } = this;
     const host = words[node];
     const transition = transitions.of(host, input, interrupted);
-    // With `inFlight`, the arrival of a message that changes nothing makes room for the next one.
+    // With an `inFlight` limit, delivering a message that has no effect still frees a slot on its link.
     const makesRoom = without >= 0 && this.limits.inFlight !== Infinity;
     if (!makesRoom && (transitions.isIdle(transition) || (interrupted && !transitions.hasVisibleEffect(transition)))) {
       return false;
@@ -177,7 +179,7 @@ export class StateSpace {
     this.length = length - 1;
   }
 
-  // Merges the messages in flight, except the one at `without`, with those that were sent, and drops useless ones.
+  // Merges the newly sent messages with those in flight, omitting the one at index `without` and any stale ones.
   #merge(words: Int32Array, length: number, without: number, node: number, after: number, transition: number): number {
     const { transitions, next, nodes } = this;
     const sent = transitions.sent.items;
@@ -197,7 +199,7 @@ export class StateSpace {
     return out;
   }
 
-  // Inserts a message into the sorted messages in flight, unless it is useless or there is no room.
+  // Inserts a message into the sorted in-flight messages, unless it is stale or its link is full.
   #put(out: number, message: number): number {
     const { transitions, next, nodes, limits: { inFlight } } = this;
     const to = transitions.to.items[message];

@@ -18,9 +18,9 @@ import { runInput } from "./run_input.ts";
 export class Transitions {
   readonly hosts = new Interner<Host>(hostKey);
   readonly inputs = new Interner<Input>(inputKey);
-  /** For each transition, the host afterwards. */
+  /** For each transition, the ID of the resulting host. */
   readonly next = new IntList();
-  /** For each transition, where its messages begin in `sent`; they end where those of the next one begin. */
+  /** For each transition, the offset of its first message in `sent`. The next transition's offset marks the end. */
   readonly sentFrom = new IntList();
   /** The interned outgoing messages, in send order. */
   readonly sent = new IntList();
@@ -33,13 +33,13 @@ export class Transitions {
   readonly term = new IntList();
   /** For each host, the term of its node. */
   readonly nodeTerm = new IntList();
-  /** For each host, whether it is a candidate of that term (1), or not (0). */
+  /** For each host, 1 if it is a candidate in its current term, otherwise 0. */
   readonly campaigns = new IntList();
-  /** For each host, whether it leads (1), or not (0). */
+  /** For each host, 1 if it is the leader, otherwise 0. */
   readonly leads = new IntList();
   /** For each host, its interned log. */
   readonly log = new IntList();
-  /** For each input, the position of the receiver of a message; -1 for other inputs. */
+  /** For each input, the index of the receiving host, or -1 if the input is not a message. */
   readonly to = new IntList();
   /** For each message, its sender and receiver packed into one integer. */
   readonly link = new IntList();

@@ -23,7 +23,7 @@ export interface OperationInfo {
   readonly ok: boolean | null;
 }
 
-/** A command. */
+/** A client's write operation. */
 export interface Write<Command, Reply> extends OperationInfo {
   /** The kind of operation. */
   readonly type: "Write";
@@ -39,19 +39,19 @@ export interface Write<Command, Reply> extends OperationInfo {
 
 /** A reply that a client received. */
 export interface ReceivedReply<Reply> {
-  /** The node that has answered. */
+  /** The node that replied. */
   readonly node: NodeId;
-  /** The reply. */
+  /** The decoded reply. */
   readonly reply: Reply;
-  /** The reply as bytes. */
+  /** The encoded reply. */
   readonly bytes: Bytes;
 }
 
-/** A query. */
+/** A client's read operation. */
 export interface Read<Query, Answer> extends OperationInfo {
   /** The kind of operation. */
   readonly type: "Read";
-  /** The node that was asked. */
+  /** The node that received the read. */
   readonly node: NodeId;
   /** The query. */
   readonly query: Query;
@@ -61,7 +61,7 @@ export interface Read<Query, Answer> extends OperationInfo {
 
 /** A query's answer and the number of commands applied when it was computed. */
 export interface ObservedAnswer<Answer> {
-  /** The answer. */
+  /** The query's result. */
   readonly answer: Answer;
   /** The number of commands fully applied when the query started. */
   readonly from: number;

@@ -10,7 +10,7 @@ import { explainConflict } from "./explain_conflict.ts";
 
 /** Why a history of one key is not linearizable. */
 export interface Counterexample {
-  /** The key. */
+  /** The key whose history is not linearizable. */
   readonly key: string;
   /** The conflicting operations and the writes that they observed, in invocation order. */
   readonly operations: readonly Operation[];
@@ -89,7 +89,7 @@ class HistoryShrinker {
     for (let round = 0; round < 2; round++) this.#relax(this.core().filter((operation) => operation !== this.#last));
   }
 
-  /** The operations whose answers and times still count. */
+  /** The operations whose responses have not been discarded. */
   core(): readonly Operation[] {
     return this.#operations.filter((operation) => !this.#relaxed.has(operation));
   }

@@ -6,16 +6,16 @@
 import type { Value } from "./model.ts";
 import { isDone, type Operation } from "./operation.ts";
 
-/** The operations on one key that no order explains. */
+/** A set of operations on one key that cannot be linearized. */
 export interface Conflict {
   readonly key: string;
-  /** The operations, in the order of their calls. */
+  /** The operations, in invocation order. */
   readonly operations: readonly Operation[];
-  /** The operation whose answer no order explains. */
+  /** The operation whose response rules out every order. */
   readonly last: Operation;
   /** The possible values of the key at that point. */
   readonly values: readonly Value[];
-  /** How many operations are left out. */
+  /** The number of other operations on the key. */
   readonly others: number;
 }
 

@@ -38,7 +38,7 @@ export class HistoryRecorder {
       ok === true ? call.answered({ node: 0, reply: output, bytes: EMPTY_BYTES }) : call.over(ok);
   }
 
-  /** How many requests were made. */
+  /** The number of recorded requests. */
   get size(): number {
     return this.#log.operations.length;
   }
@@ -62,7 +62,7 @@ export function toOperation(
   return { client, op, key, value, expect, call, return: ok === null ? null : end, ok, output };
 }
 
-/** The history as JSON Lines: one operation a line. */
+/** Encodes a history as JSON Lines, one operation per line. */
 export function encodeHistory(operations: readonly Operation[]): string {
   return operations.map((operation) => `${JSON.stringify(toLine(operation))}\n`).join("");
 }

@@ -16,7 +16,7 @@ export type Verdict = Linearizable | NotLinearizable | GaveUp;
 export interface Linearizable {
   /** The name of the verdict. */
   readonly type: "Linearizable";
-  /** How many operations were checked. */
+  /** The number of operations checked. */
   readonly operations: number;
   /** The number of distinct keys. */
   readonly keys: number;

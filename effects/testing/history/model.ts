@@ -60,7 +60,7 @@ export function isCounter(value: Value): boolean {
   return value === null || /^-?\d+$/.test(value);
 }
 
-/** How many bytes `text` has in UTF-8. */
+/** The UTF-8 length of `text` in bytes. */
 export function byteLength(text: string): number {
   let length = text.length;
   for (let i = 0; i < text.length; i++) {

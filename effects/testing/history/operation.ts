@@ -14,7 +14,7 @@ export const OPERATION_NAMES: readonly OperationName[] = ["get", "put", "append"
 export interface OperationRequest {
   /** The kind of operation. */
   readonly op: OperationName;
-  /** The key. */
+  /** The key that the request reads or writes. */
   readonly key: string;
   /** The operand of `put`, `cas`, `append` or `incr` (where null means 1). Null for other operations. */
   readonly value: string | null;

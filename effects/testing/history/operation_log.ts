@@ -32,7 +32,7 @@ export interface OperationListener<Command, Reply, Query, Answer> {
   answered(operation: ClientOperation<Command, Reply, Query, Answer>, first: boolean): void;
 }
 
-/** The operations of a run, in the order in which they were called. */
+/** The operations of a run, in invocation order. */
 export class OperationLog<Command, Reply, Query, Answer> {
   readonly #now: () => number;
   readonly #operations: ClientOperation<Command, Reply, Query, Answer>[] = [];
@@ -59,7 +59,7 @@ export class OperationLog<Command, Reply, Query, Answer> {
     return counts;
   }
 
-  /** A client proposes `command`. */
+  /** Records that a client proposes `command`. */
   write({ client, manner, session }: WriteOptions, command: Command): PendingWrite<Reply> {
     const replies: ReceivedReply<Reply>[] = [];
     const [number, call] = [this.#operations.length + 1, this.#now()];
@@ -79,7 +79,7 @@ export class OperationLog<Command, Reply, Query, Answer> {
     };
   }
 
-  /** A client reads on `node`. */
+  /** Records that a client reads from `node`. */
   read(client: number, node: NodeId, query: Query): PendingRead<Answer> {
     const [number, call] = [this.#operations.length + 1, this.#now()];
     const asked = { type: "Read", number, client, node, query, call } as const;

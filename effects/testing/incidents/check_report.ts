@@ -49,7 +49,7 @@ interface Claim {
   readonly sentence: string;
 }
 
-/** The first paragraph. */
+/** Returns the first paragraph of the output of `explain`. */
 export function firstScreen(explained: string): string {
   return explained.trimStart().split("\n\n", 1)[0];
 }
@@ -139,7 +139,7 @@ function parseTimes(sentence: string): readonly number[] {
   );
 }
 
-/** `node 2`, `leader 2`, `nodes 1, 2 and 3`. */
+/** Extracts node IDs from phrases such as `node 2`, `leader 2` and `nodes 1, 2 and 3`. */
 function parseNodeIds(sentence: string): readonly NodeId[] {
   const lists = sentence.matchAll(/\b(?:node|leader)s? (\d+(?:(?:, | and )\d+)*)/gi);
   return Array.from(lists, ([, list]) => list.split(/, | and /).map(Number)).flat();

@@ -23,7 +23,7 @@ export interface ExpectedFinding {
   readonly isMinor?: true;
 }
 
-/** `StoodStill, node 3, from 19:29:07.147 to 19:29:10.925` */
+/** Formats a finding, for example `StoodStill, node 3, from 19:29:07.147 to 19:29:10.925`. */
 export function describeExpectedFinding({ cause, from, nodes, to }: ExpectedFinding): string {
   const time = to === null
     ? `since ${timeOfDay(from)}`

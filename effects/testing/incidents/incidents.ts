@@ -1,5 +1,5 @@
 /**
- * The incidents that `explain` has to name on its first screen.
+ * The incidents that `explain` must diagnose in its first paragraph.
  *
  * @module
  */

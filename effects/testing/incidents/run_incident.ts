@@ -90,7 +90,7 @@ async function run(
   }
 }
 
-/** Clients write and read until `signal` aborts. */
+/** Runs clients that write and read until `signal` aborts. */
 async function runClients(
   cluster: ProcessCluster,
   { clients, seed, signal }: { readonly clients: number; readonly seed: number; readonly signal: AbortSignal },

@@ -1,5 +1,5 @@
 /**
- * A cluster of node processes on this machine, with proxies between them that can cut and slow down every link.
+ * A cluster of local node processes, with proxies that can partition or delay every link.
  *
  * @module
  */
@@ -40,7 +40,7 @@ export interface ProcessClusterOptions {
   readonly clock?: Clock;
 }
 
-/** Where a node listens, and where its data is. */
+/** A node's addresses, data directory and log file. */
 export interface NodeLocation {
   /** The peer address that the node listens on, behind any proxy. */
   readonly peer: Address;
@@ -59,16 +59,16 @@ export class ProcessCluster implements Cluster {
   readonly clock: Clock;
   /** The proxies between the nodes, if enabled. */
   readonly network: Option<ProxiedNetwork>;
-  /** Faults of links have no effect if there are no proxies. */
+  /** Controls the faults on each link. Has no effect without proxies. */
   readonly links: Links;
   readonly #options: ProcessClusterOptions;
   readonly #locations: ReadonlyMap<NodeId, NodeLocation>;
   readonly #processes = new Map<NodeId, NodeProcess>();
   readonly #paused = new Set<NodeId>();
-  /** The connections of clients, by client and node. */
+  /** Client connections, by client and node. */
   readonly #clients = new Map<string, RespClient>();
 
-  /** Chooses the addresses. Nothing runs yet. */
+  /** Allocates the nodes' addresses without starting them. */
   constructor(options: ProcessClusterOptions) {
     this.#options = options;
     this.clock = options.clock ?? systemClock;
@@ -91,13 +91,13 @@ export class ProcessCluster implements Cluster {
     return place;
   }
 
-  /** The process of a node; none if it does not run. */
+  /** A node's process, or none if it is not running. */
   process(id: NodeId): Option<NodeProcess> {
     const process = this.#processes.get(id);
     return process?.isRunning ? O.some(process) : O.none;
   }
 
-  /** The nodes whose processes run, paused ones too. */
+  /** The running nodes, including paused ones. */
   running(): readonly NodeId[] {
     return this.ids.filter((id) => O.isSome(this.process(id)));
   }
@@ -112,7 +112,7 @@ export class ProcessCluster implements Cluster {
     return ended.map((id) => `Node ${id} exited unexpectedly. Its output is in ${this.locationOf(id).log}.`);
   }
 
-  /** Starts a node, with the data that it had before, and waits until it is ready. */
+  /** Starts a node on its existing data and waits until it is ready. */
   async start(id: NodeId): Promise<Either<string, ReadyLine>> {
     const running = this.process(id);
     if (O.isSome(running)) return await running.value.ready;
@@ -131,7 +131,7 @@ export class ProcessCluster implements Cluster {
     await this.#each(ids, (process) => process.kill());
   }
 
-  /** Stops nodes (SIGTERM), and waits until they have ended. */
+  /** Sends SIGTERM to the nodes and waits for them to exit. */
   async stop(...ids: readonly NodeId[]): Promise<void> {
     this.resume(...ids); // a paused process cannot stop
     await this.#each(ids, (process) => process.stop());
@@ -176,7 +176,7 @@ export class ProcessCluster implements Cluster {
     });
   }
 
-  /** Ends all connections, kills what still runs, and closes the network. */
+  /** Closes all connections, kills the remaining processes and stops the proxies. */
   async close(): Promise<void> {
     await Promise.all([...this.#clients.values()].map((client) => client.close()));
     await this.kill(...this.ids);

@@ -16,7 +16,7 @@ export type IdentifySender = (bytes: Bytes) => NodeId | undefined;
 /** The maximum size of a handshake in bytes. */
 const MAX_HANDSHAKE_BYTES = 4_096;
 
-/** Reads the first frame of the transport over TCP without TLS. */
+/** Reads the sender's ID from the TCP transport's handshake frame. TLS is not supported. */
 export function identifySender(bytes: Bytes): NodeId | undefined {
   const frame = frameAt(bytes, 0, MAX_HANDSHAKE_BYTES);
   if (frame.type === "CutShort") return undefined;

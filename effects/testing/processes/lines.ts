@@ -1,5 +1,5 @@
 /**
- * Lines of a stream of text.
+ * Splits a text stream into lines.
  *
  * @module
  */

@@ -30,7 +30,7 @@ export interface NodeProcessOptions {
 export interface ExitStatus {
   /** The exit code, or 128 plus the signal number. */
   readonly code: number;
-  /** The signal that ended it. */
+  /** The signal that terminated the process. */
   readonly signal: string | null;
 }
 

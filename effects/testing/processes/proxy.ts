@@ -14,14 +14,14 @@ import { Links } from "../trials/links.ts";
 import { Tunnel, type TunnelContext } from "./tunnel.ts";
 
 export interface NetworkOptions {
-  /** Where each node really listens. */
+  /** The real listen address of each node. */
   readonly targets: ReadonlyMap<NodeId, Address>;
   readonly clock: Clock;
   /** Identifies the sender of a connection. Default: parse the TCP transport's handshake. */
   readonly identify?: IdentifySender;
 }
 
-/** The network between the nodes of a cluster on this machine. */
+/** The proxies between the nodes of a local cluster. */
 export class ProxiedNetwork {
   readonly #listeners = new Map<NodeId, Deno.TcpListener>();
   readonly #accepting: Promise<void>[] = [];
@@ -46,7 +46,7 @@ export class ProxiedNetwork {
     }
   }
 
-  /** Where the peers of a node reach it. */
+  /** The address of a node's proxy, which its peers dial. */
   addressOf(id: NodeId): Address {
     const listener = this.#listeners.get(id);
     if (listener === undefined) throw new Error(`Cannot find node ${id}: the network has no proxy for it.`);
@@ -58,17 +58,17 @@ export class ProxiedNetwork {
     return this.#links;
   }
 
-  /** How many bytes were lost so far. */
+  /** The number of bytes dropped so far. */
   get lostBytes(): number {
     return this.#lostBytes;
   }
 
-  /** Breaks the connections between two nodes; they may connect again at once. */
+  /** Closes the connections between two nodes. The nodes may reconnect immediately. */
   disconnect(a: NodeId, b: NodeId): void {
     for (const tunnel of this.#between(a, b)) tunnel.close();
   }
 
-  /** Breaks every connection and stops listening. */
+  /** Closes every connection and stops listening. */
   close(): Promise<void> {
     return this.#closed ??= this.#close();
   }

@@ -24,7 +24,7 @@ interface PendingRequest {
   readonly cancel: Cancel;
 }
 
-/** A connection to a server. */
+/** A connection to a RESP server. */
 export class RespClient {
   readonly #connection: Socket;
   readonly #clock: Clock;

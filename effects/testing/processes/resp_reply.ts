@@ -15,7 +15,7 @@ export class ReplyError {
     this.message = message;
   }
 
-  /** The kind of error: its first word. */
+  /** The error code: the first word of the message. */
   get kind(): string {
     return this.message.split(" ", 1)[0];
   }
@@ -29,7 +29,7 @@ interface Parsed {
 
 const CR = 13;
 
-/** Collects bytes until there are replies in them. */
+/** Buffers bytes and parses complete replies from them. */
 export class ReplyReader {
   #bytes: Uint8Array<ArrayBuffer> = new Uint8Array(0);
 
@@ -49,7 +49,7 @@ export class ReplyReader {
   }
 }
 
-/** The reply that begins at `at`; undefined if it is not complete. */
+/** Parses the reply at offset `at`. Returns undefined if it is incomplete. */
 function parse(bytes: Uint8Array, at: number): Parsed | undefined {
   const end = bytes.indexOf(CR, at);
   if (end < 0 || end + 1 >= bytes.length) return undefined;

@@ -12,7 +12,7 @@ import type { ClientOperation } from "../history/client_operation.ts";
 export interface MachineContext {
   /** The clock of this host. */
   readonly clock: Clock;
-  /** The randomness of this host, determined by the seed. */
+  /** This host's random source, derived from the seed. */
   readonly random: Random;
 }
 

@@ -32,7 +32,7 @@ const STEP_LIMIT = 200_000;
 
 /** Creates the RaftKV application, backed by the in-memory store. */
 export function kvApp({ durable = false, stepLimit = STEP_LIMIT }: KvAppOptions = {}): KvApp {
-  // After a crash there is a new state machine, on what is left of the store.
+  // After a crash, a new state machine starts on the store's durable state.
   const stores = new WeakMap<StateMachine<KvCommand, KvReply, KvQuery, KvAnswer>, MemoryStore>();
   const on = (store: MemoryStore): StateMachine<KvCommand, KvReply, KvQuery, KvAnswer> => {
     const machine = kvStateMachine(store);

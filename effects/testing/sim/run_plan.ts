@@ -35,7 +35,7 @@ export function runPlan<Command, Reply, Query = unknown, Answer = unknown>(
   return runWorld(new World(app, plan, hooks), (world) => simulatePlan(world, hooks), limitMs);
 }
 
-/** Lets simulated time pass until `work` is done, something has failed, or `limitMs` are over; then closes all nodes. */
+/** Advances simulated time until `work` finishes, a check fails or `limitMs` has passed. Then closes all nodes. */
 export async function runWorld<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
   work: (world: World<Command, Reply, Query, Answer>) => Promise<void>,
@@ -119,7 +119,7 @@ function failRecovery<Command, Reply, Query, Answer>(world: World<Command, Reply
   world.fail("The cluster recovers", `timed out waiting for ${what}; voters: ${voters}; running: ${nodes.join(", ")}`);
 }
 
-/** The members of the leader's configuration, if all of them run. */
+/** The members of the leader's configuration, if all of them are running. */
 function membersIfAllRunning<Command, Reply, Query, Answer>(
   { hosts, leader }: World<Command, Reply, Query, Answer>,
 ): World<Command, Reply, Query, Answer>["hosts"] {

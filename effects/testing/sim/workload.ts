@@ -42,7 +42,7 @@ export interface SimWorld<Command, Reply, Query, Answer> extends ClusterView {
   readonly running: readonly RaftNode<Command, Reply, Query, Answer>[];
   /** The running leader with the highest term. */
   readonly leader: SimHost<Command, Reply, Query, Answer> | null;
-  /** A source of randomness that depends on nothing but the seed and `name`. */
+  /** An independent random stream, determined by the seed and `name`. */
   chance(name: string): Random;
   /** Waits for `ms` simulated milliseconds. */
   sleep(ms: number): Promise<void>;
@@ -77,7 +77,7 @@ export interface Workload<Command, Reply, Query, Answer> {
   ): StateMachine<Command, Reply, Query, Answer>;
 }
 
-/** Makes the workload of a run, before any node is started. */
+/** Creates the workload of a run. Called before any node starts. */
 export type WorkloadMaker<Command, Reply, Query, Answer> = (
   world: SimWorld<Command, Reply, Query, Answer>,
 ) => Workload<Command, Reply, Query, Answer>;

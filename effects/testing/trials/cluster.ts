@@ -22,13 +22,13 @@ export interface Cluster {
   start(id: NodeId): Promise<Either<string, unknown>>;
   /** Kills nodes without a graceful shutdown. */
   kill(...ids: readonly NodeId[]): Promise<void>;
-  /** Keeps nodes from running until `resume`. Their connections stay open. */
+  /** Pauses nodes until `resume` is called. Their connections stay open. */
   pause(...ids: readonly NodeId[]): void;
   /** Resumes paused nodes. */
   resume(...ids: readonly NodeId[]): void;
   /** Waits until one of the nodes in `among` (default: all) reports that it is the leader. */
   leader(options: { readonly timeoutMs: number; readonly among?: readonly NodeId[] }): Promise<Option<NodeId>>;
-  /** The connection of client number `client` to a node; none if the node cannot be reached. */
+  /** The connection from `client` to a node, or none if the node is unreachable. */
   connect(id: NodeId, client: number): Promise<Option<Connection>>;
   /** One message for each node that exited without being killed. */
   unexpectedExits(): readonly string[];

@@ -108,12 +108,12 @@ export function describeEventAsSentence(event: PlannedEvent, nodes: number): str
   return `${text[0].toUpperCase()}${text.slice(1)}.`;
 }
 
-/** The group that `mask` puts a node into. */
+/** The side of the partition that `mask` assigns to a node. */
 export function groupOf(mask: number, id: NodeId): number {
   return mask >>> ((id - 1) & 31) & 1;
 }
 
-/** Milliseconds as seconds: "3.2 s". */
+/** Formats milliseconds as seconds: "3.2 s". */
 export function formatSeconds(ms: number): string {
   return `${Number((ms / 1000).toFixed(3))} s`;
 }

@@ -13,7 +13,7 @@ export type Target = number | "leader";
 /** A scheduled fault. `forMs` is its duration in milliseconds. */
 export type PlannedEvent =
   & {
-    /** When, in milliseconds after the start. */
+    /** The event's start time, in milliseconds after the start of the run. */
     readonly at: number;
   }
   & (
@@ -64,7 +64,7 @@ export interface ScheduleOptions {
   readonly electionMs: number;
 }
 
-/** No fault begins in the last tenth of a run, so that the effects of the earlier ones show. */
+/** No fault begins in the last tenth of a run, which leaves time for earlier faults to take effect. */
 const ACTIVE_FRACTION = 0.9;
 
 /** Five minutes, a day and a year. */
@@ -83,7 +83,7 @@ const UNSCHEDULED_FAULTS: ReadonlySet<FaultName> = new Set<Exclude<FaultName, Ev
 /** The names of all scheduled faults. */
 export const EVENTS: readonly EventName[] = FAULT_NAMES.filter(isEvent);
 
-/** The events that `seed` determines, in order. */
+/** Generates the events for `seed`, in time order. */
 export function generateEvents(seed: number, frame: ScheduleOptions): readonly PlannedEvent[] {
   // Each kind has its own random stream, so changing one rate does not move the other events.
   const all = EVENTS.flatMap((name) => {

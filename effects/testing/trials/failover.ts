@@ -1,5 +1,5 @@
 /**
- * How long clients wait when the leader is killed: from `kill -9` to the first write that is acknowledged.
+ * Measures failover time: from `kill -9` of the leader to the first acknowledged write.
  *
  * @module
  */
@@ -16,7 +16,7 @@ export interface FailoverOptions {
   /** A running cluster. */
   readonly cluster: Cluster;
   readonly electionMs: number;
-  /** How often to kill the leader. */
+  /** The number of times to kill the leader. */
   readonly times: number;
   /** The timeout in milliseconds of each wait: for a leader, for a write, and for the killed node to rejoin. */
   readonly boundMs: number;
@@ -57,7 +57,7 @@ async function failOver(options: FailoverOptions, key: string): Promise<Either<s
   const { clock } = cluster;
   const leader = await cluster.leader({ timeoutMs: boundMs });
   if (O.isNone(leader)) return E.left(`There was no leader within ${boundMs} ms.`);
-  // A first write shows that the leader works, and every follower has heard of it.
+  // A first write proves that the leader works and lets every follower learn of it.
   if (await timeOfFirstWrite(options, cluster.ids, `${key}-before`) === undefined) {
     return E.left("No write succeeded before the failover.");
   }

@@ -82,7 +82,7 @@ export interface Faults extends ClusterFaults {
   readonly recoveries?: number;
 }
 
-/** The name of a fault that every cluster can have. */
+/** The name of a fault that applies to both simulated nodes and processes. */
 export type ClusterFault = keyof ClusterFaults;
 
 /** The name of a fault counter. A crash that loses or tears a write also counts as `lostWrites`. */

@@ -18,7 +18,7 @@ import { wait } from "../../runtime/clock/wait.ts";
 export class FaultyNodes implements FaultyCluster {
   readonly hosts: readonly FaultyNode[];
   readonly links: Links;
-  /** How often each fault happened. */
+  /** The number of injected faults of each kind. */
   readonly counts: Record<FaultName, number> = emptyFaultCounts();
   readonly #cluster: Cluster;
   readonly #seed: number;

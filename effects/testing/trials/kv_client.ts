@@ -20,7 +20,7 @@ export interface KvClientOptions {
   readonly among?: readonly NodeId[];
   /** The request timeout in milliseconds. */
   readonly timeoutMs: number;
-  /** Milliseconds between two requests, on average. */
+  /** The mean pause between two requests, in milliseconds. */
   readonly thinkMs: number;
   readonly random: Random;
   readonly history: HistoryRecorder;

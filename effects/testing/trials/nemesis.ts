@@ -50,10 +50,10 @@ export interface FaultyCluster<Host extends FaultyHost = FaultyHost> {
   tell(line: string): void;
 }
 
-/** An event that every cluster can have. */
+/** An event that applies to both simulated nodes and processes. */
 export type ClusterEvent = Extract<PlannedEvent, { readonly type: ClusterFault }>;
 
-/** Whether every cluster can have this event. */
+/** Whether the event applies to both simulated nodes and processes. */
 export function isClusterEvent(event: PlannedEvent): event is ClusterEvent {
   return CLUSTER_FAULTS.some((name) => name === event.type);
 }

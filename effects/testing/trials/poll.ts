@@ -22,7 +22,7 @@ export async function poll<A>(
   }
 }
 
-/** A signal that aborts after `ms` milliseconds; call `clear` when it is not needed any more. */
+/** Returns a signal that aborts after `ms` milliseconds. Call `clear` to cancel its timer. */
 export function deadline(clock: Clock, ms: number): { readonly signal: AbortSignal; readonly clear: () => void } {
   const controller = new AbortController();
   const clear = clock.after(ms, () => controller.abort());

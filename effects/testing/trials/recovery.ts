@@ -12,18 +12,18 @@ import { wait } from "../../runtime/clock/wait.ts";
 import { deadline } from "./poll.ts";
 
 export interface RecoveryOptions {
-  /** The cluster, on which all faults have ended. */
+  /** The healed cluster. */
   readonly cluster: Cluster;
-  /** Milliseconds that each step may take. */
+  /** The timeout of each step, in milliseconds. */
   readonly boundMs: number;
-  /** Reads the keys, and keeps the history. */
+  /** The client that reads the keys and records its reads in the history. */
   readonly reader: KvClient;
   /** The keys to read. */
   readonly keys: readonly string[];
 }
 
 export interface RecoveryResult {
-  /** Milliseconds until there was a leader. */
+  /** The time until a leader was elected, in milliseconds. */
   readonly leaderAfterMs: number;
   /** The final value of each key. */
   readonly values: ReadonlyMap<string, string | null>;
@@ -31,12 +31,12 @@ export interface RecoveryResult {
   readonly failures: readonly string[];
 }
 
-/** Milliseconds between two comparisons of the nodes. */
+/** The interval between two comparisons of the nodes' values. */
 const COMPARE_EVERY_MS = 50;
 /** The client ID used for the comparison. */
 const LOCAL_READER_ID = -1;
 
-/** Waits for a leader, reads every key, and waits until every node has applied the same. */
+/** Waits for a leader, reads every key, and waits until all nodes have the same values. */
 export async function checkRecovery(options: RecoveryOptions): Promise<RecoveryResult> {
   const { cluster, boundMs, keys } = options;
   const started = cluster.clock.now();

@@ -19,17 +19,17 @@ export interface TrialReport {
   readonly seed: number;
   readonly nodes: number;
   readonly clients: number;
-  /** How many rounds of faults and recovery were completed. */
+  /** The number of completed rounds of faults and recovery. */
   readonly rounds: number;
   readonly elapsedMs: number;
-  /** How often each fault happened. */
+  /** The number of injected faults of each kind. */
   readonly faults: Readonly<Record<FaultName, number>>;
   readonly operations: Readonly<Record<OperationName, OutcomeCounts>>;
   /** The longest time from healing to an elected leader, in milliseconds. */
   readonly leaderAfterMs: number;
   /** The linearizability verdict of the last round. */
   readonly verdict: Verdict["type"];
-  /** How many histories of a single key were checked. */
+  /** The number of single-key histories checked. */
   readonly keys: number;
   /** The number of acknowledged writes checked for durability. */
   readonly acknowledged: number;

@@ -27,7 +27,7 @@ const STRING_OPERATIONS: readonly OperationName[] = [
 ];
 const COUNTER_OPERATIONS: readonly OperationName[] = ["get", "get", "incr", "incr", "incr", "incr", "incr", "delete"];
 
-/** Draws requests, for all clients of one round. */
+/** Generates the requests of all clients in one round. */
 export class RequestGenerator {
   readonly #prefix: string;
   // The last known value of each key: a cas that expects a random one would never succeed.

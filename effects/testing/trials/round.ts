@@ -24,11 +24,11 @@ export interface RoundOptions {
   readonly cluster: Cluster;
   readonly electionMs: number;
   readonly clients: number;
-  /** The faults that may happen. */
+  /** The kinds of fault to inject. */
   readonly faults: readonly ClusterFault[];
-  /** Milliseconds that a client thinks between two requests, on average. */
+  /** A client's mean pause between two requests, in milliseconds. */
   readonly thinkMs: number;
-  /** Milliseconds that each step of the recovery may take. */
+  /** The timeout of each recovery step, in milliseconds. */
   readonly recoveryMs: number;
   /** The seed for faults and requests. */
   readonly seed: number;
@@ -47,7 +47,7 @@ export interface RoundParameters {
 
 export interface RoundResult {
   readonly history: readonly Operation[];
-  /** How often each fault happened. */
+  /** The number of injected faults of each kind. */
   readonly faults: Readonly<Record<FaultName, number>>;
   readonly recovery: RecoveryResult;
   /** Whether the history is linearizable. */
@@ -56,7 +56,6 @@ export interface RoundResult {
   readonly failures: readonly string[];
 }
 
-/** Milliseconds between two reports of progress. */
 const PROGRESS_INTERVAL_MS = 500;
 /** The minimum number of successful operations per second. A cluster that did nothing would pass every other check. */
 const MIN_OPS_PER_SECOND = 1;

@@ -80,13 +80,13 @@ export function describeAction(action: Action): string {
     case "tick":
       return `${name(action.node)} ticks ${action.count} times, random ${action.random}`;
     case "campaign":
-      return `${name(action.node)} is told to campaign`;
+      return `${name(action.node)} starts a campaign`;
     case "beat":
-      return `${name(action.node)} is told to send heartbeats`;
+      return `${name(action.node)} sends heartbeats`;
     case "checkQuorum":
-      return `${name(action.node)} is told to check its quorum`;
+      return `${name(action.node)} checks its quorum`;
     case "forgetLeader":
-      return `${name(action.node)} is told to forget its leader`;
+      return `${name(action.node)} forgets its leader`;
     case "propose":
       return `${name(action.node)} is asked to append ${action.count} commands`;
     case "proposeConfChange":

@@ -20,11 +20,11 @@ export interface Stepped extends SteppedNode {
 export interface Check {
   readonly name: string;
   acting?(action: Action, world: World): void;
-  /** A node has started from its disk. */
+  /** Called when a node has started from its disk. */
   started?(host: Host, node: Node, outbox: Outbox, world: World): void;
   /** Called after a step, before its outbox is executed. */
   stepped?(step: Stepped, world: World): void;
-  /** A message leaves its node, at once or because its write is durable. */
+  /** Called when a node sends a message, either immediately or after its write is durable. */
   released?(message: PeerMessage, host: Host, world: World): void;
   /** Called when entries or a snapshot are queued for a state machine. */
   handed?(work: readonly Entry[] | Snapshot, host: Host, world: World): void;

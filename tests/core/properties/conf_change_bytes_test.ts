@@ -112,7 +112,7 @@ describe("An encoded configuration change", () => {
   }
 });
 
-/** A change of transition "auto"; without changes, the one that leaves a joint configuration. */
+/** A change with the "auto" transition. Without changes, it leaves a joint configuration. */
 function simple(...changes: readonly (readonly [ChangeType, NodeId])[]): ConfChange {
   return { transition: "auto", changes: changes.map(([type, id]) => ({ type, id })), context: NO_BYTES };
 }

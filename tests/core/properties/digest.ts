@@ -17,7 +17,7 @@ export function digestOf({ data }: { readonly data: Bytes }): number {
   return new DataView(data.buffer, data.byteOffset).getUint32(0);
 }
 
-/** A digest in bytes: what a snapshot carries. */
+/** Encodes a digest as snapshot data. */
 export function bytesOf(digest: number): Uint8Array {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, digest);

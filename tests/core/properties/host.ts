@@ -72,7 +72,7 @@ export class Host {
     }
   }
 
-  /** The node; null while the machine is down. */
+  /** The node, or null while the host is down. */
   get node(): Node | null {
     return this.#state === null ? null : this.#state.node;
   }
@@ -100,12 +100,12 @@ export class Host {
     return this.writes === 0 && this.#lazy === null;
   }
 
-  /** The log of the node; while it is down, what its disk holds. */
+  /** The node's log, or the log on disk while the node is down. */
   log(): Log {
     return this.node === null ? this.disk.log : this.node.log;
   }
 
-  /** Starts the node from what is durable. */
+  /** Starts the node from its durable state. */
   start(): Step {
     const started = startHost({ id: this.id, options: this.options }, this.#disk, this.#durable.machine);
     if (E.isLeft(started)) {

@@ -47,7 +47,7 @@ function anyOf(number: fc.Arbitrary<number>): fc.Arbitrary<Message> {
   return fc.oneof(...Object.values(arbitraries(number)));
 }
 
-/** One arbitrary for each type of message; the compiler sees that none is missing. */
+/** One generator per message type. The compiler checks that none is missing. */
 export function arbitraries(number: fc.Arbitrary<number>): Arbitraries {
   const header = { from: number, to: number, term: number };
   const entryId: fc.Arbitrary<EntryId> = record({ index: number, term: number });
@@ -154,7 +154,7 @@ function constants<T extends object>(values: T): { [K in keyof T]: fc.Arbitrary<
   return Object.fromEntries(entries) as { [K in keyof T]: fc.Arbitrary<T[K]> };
 }
 
-// Without the null prototype that fast-check gives its records: no message has one.
+// Avoids the null prototype that fast-check gives its records, because no real message has one.
 function record<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> {
   return fc.record<T>(model, { noNullPrototype: true }).map((value): T => ({ ...value }));
 }

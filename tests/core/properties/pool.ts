@@ -27,7 +27,7 @@ function collected(): ReadonlyMap<RoleName, readonly Node[]> {
   const collect = {
     name: "pool",
     stepped({ after }: { after: Node }) {
-      // Every seventh node, so that they differ in more than the last message.
+      // Samples every seventh state, so that samples differ by more than one message.
       if (++steps % 7 === 0) pools.get(after.role)?.push(after);
     },
   };

@@ -1,5 +1,5 @@
 /**
- * Runs schedules, and explains the one that fails.
+ * Runs schedules and reports the failing one.
  *
  * @module
  */

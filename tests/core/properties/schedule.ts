@@ -14,7 +14,7 @@ type Kind = Action["type"];
 /** A kind of schedule. */
 export interface Profile {
   readonly name: string;
-  /** How likely each action is, relative to the others; 0 where it is not named. */
+  /** The relative probability of each action. Omitted actions never occur. */
   readonly weights: Readonly<Partial<Record<Kind, number>>>;
 }
 
@@ -76,7 +76,7 @@ const change: fc.Arbitrary<Change> = fc.record({
   id,
 });
 
-/** A change of the configuration: a simple one, one through a joint configuration, or the end of one. */
+/** Generates a simple configuration change, or one that enters or leaves joint consensus. */
 const changes: fc.Arbitrary<ConfChange> = fc.oneof(
   { weight: 3, arbitrary: fc.tuple(change).map((changes) => confChange("auto", changes)) },
   {

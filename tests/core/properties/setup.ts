@@ -7,16 +7,16 @@ import type { Entry, Options } from "../../../core/mod.ts";
 
 /** A cluster's size, options and host behavior. */
 export interface Setup {
-  /** Nodes 1 to `voters` are the first voters. */
+  /** The number of initial voters, with IDs 1 to `voters`. */
   readonly voters: number;
   /** The number of extra nodes that can be added later. */
   readonly spare: number;
   readonly options: Partial<Options>;
-  /** The first voters begin with a snapshot at this index, so that others need one; 0 begins with an empty log. */
+  /** The index of the initial voters' snapshot, which new nodes then need. 0 means an empty log without a snapshot. */
   readonly genesis: number;
-  /** A write that need not be synced waits for the next one that has to be. */
+  /** Whether a write that needs no fsync is deferred until the next synced write. */
   readonly lazyCommit: boolean;
-  /** A state machine loses nothing that it has applied; otherwise it goes back to its last snapshot. */
+  /** Whether applied state survives a crash. Otherwise the state machine reverts to its last snapshot. */
   readonly durableApplies: boolean;
   /** Whether a batch of writes delivers only its last `Persisted`. */
   readonly groupCommit: boolean;

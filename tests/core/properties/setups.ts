@@ -1,5 +1,5 @@
 /**
- * Random clusters.
+ * Generators for random cluster setups.
  *
  * @module
  */

@@ -204,7 +204,7 @@ export class World {
     for (const message of host.run(outbox)) this.#deliver(host, message);
   }
 
-  // A message leaves for the network, or reaches the node itself.
+  // Sends a message over the network, or delivers it directly if it is self-addressed.
   #deliver(host: Host, message: Message): void {
     if ("to" in message) { for (const check of this.checks) check.released?.(message, host, this); }
     if (isForPeer(message, host.id)) this.network.send(message);

@@ -41,7 +41,7 @@ export function replay(transcript: string, run: Run): string {
   return lines.join("\n");
 }
 
-/** The comment with which the transcript begins. */
+/** The transcript's leading comment. */
 export function introduction(transcript: string): string {
   const lines = transcript.split("\n");
   const end = lines.findIndex((line) => !line.startsWith("#"));

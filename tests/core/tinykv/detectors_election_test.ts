@@ -83,7 +83,7 @@ describe("TinyKV gaps: elections", () => {
   });
 
   // TinyKV expects a rejection. As in etcd, there is no response: the candidate learns the term from the leader.
-  it("a request for a vote in an older term is not granted", () => {
+  it("a vote request from an older term is not granted", () => {
     const member = new Member(1, { members: THREE });
     becomeFollower(member, 5, 0);
     member.step(requestVote({ from: 2, to: 1, term: 3 }, at(9, 3)));

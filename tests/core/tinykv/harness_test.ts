@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { append, assertRole, entries, heartbeat, logOf, Member, propose } from "./harness.ts";
 
 describe("TinyKV test harness", () => {
-  it("a member makes what it writes durable before its next input", () => {
+  it("a member's writes are durable before its next input", () => {
     const member = new Member(1, { members: [1] });
     member.step({ type: "Campaign" });
     member.step(propose("x"));
@@ -16,7 +16,7 @@ describe("TinyKV test harness", () => {
     assertEquals(member.node.applied, 2);
   });
 
-  it("a member that starts from its disk knows its vote and its log", () => {
+  it("a member recovers its vote and log from its disk", () => {
     const before = new Member(1, { members: [1, 2] });
     before.step(append({ from: 2, to: 1, term: 3 }, { entries: entries("1:3 x"), commit: 1 }));
     const { hardState, log } = before.disk;

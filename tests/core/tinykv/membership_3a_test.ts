@@ -31,8 +31,8 @@ describe("TinyKV 3A: membership changes", () => {
     assertEquals(member.node.configuration.members, [1, 2]);
   });
 
-  // TinyKV's second row empties the configuration; here, as in etcd, the last voter cannot be removed: nobody could ever
-  // commit anything again.
+  // TinyKV's second row empties the configuration. Here, as in etcd, the last voter cannot be removed, because nothing
+  // could be committed afterwards.
   it("TestRemoveNode3A", () => {
     const member = new Member(1, { members: [1, 2] });
     member.step({ type: "ApplyConfChange", change: removeNode(2) });
@@ -53,7 +53,7 @@ describe("TinyKV 3A: membership changes", () => {
     const committed = member.nextEntries();
     assertEquals(committed.map(({ type }) => type), ["normal", "confChangeV2"]);
     assertEquals(committed.map(({ data }) => data.length > 0), [false, true]);
-    // With one voter less, the leader alone is a majority.
+    // With one voter fewer, the leader alone is a majority.
     member.step({ type: "ApplyConfChange", change: removeNode(2) });
     assertEquals(member.nextEntries(), entries("3:1 hello"));
   });
@@ -111,7 +111,7 @@ describe("TinyKV 3A: membership changes", () => {
   });
 });
 
-/** The leader that the soft state of the batch names. */
+/** The leader according to the batch's soft state. */
 function leadIn(rawNode: RawNode): O.Option<NodeId> {
   const { softState } = rawNode.ready();
   return O.isSome(softState) ? softState.value.lead : O.none;

@@ -236,7 +236,7 @@ describe("TestVoter2AB (formerly in 2AA)", () => {
     { log: ["1:2", "2:1"], last: at(1, 1), refused: true },
   ];
   for (const { log, last, refused } of rows) {
-    it(`[${log}] is asked by a candidate at ${last.index}:${last.term}`, () => {
+    it(`voter with log [${log}], candidate at ${last.index}:${last.term}`, () => {
       const member = new Member(1, { members: [1, 2], log: entries(...log) });
       member.step(requestVote({ from: 2, to: 1, term: 3 }, last));
       assertEquals(member.readOutbox(), [voteResponse({ from: 1, to: 2, term: 3 }, !refused)]);

@@ -1,5 +1,5 @@
 /**
- * TinyKV's part 3A: leadership transfers (thesis §3.10) between three live nodes of which the first one leads.
+ * TinyKV's part 3A: leadership transfer (thesis §3.10) among three running nodes, with node 1 as the leader.
  *
  * @module
  */
@@ -71,14 +71,14 @@ describe("TinyKV 3A: leadership transfer", () => {
   });
 
   describe("TestLeaderTransferRemoveNode3A", () => {
-    it("the target is removed before", () => {
+    it("the target is removed before the transfer", () => {
       let cluster = createCluster(3).elect(1);
       cluster = cluster.step(1, { type: "ApplyConfChange", change: removeNode(3) }).settle();
       cluster = transfer(cluster, 1, 3);
       assertEquals(rejections(cluster), ["TransfereeUnknown"]);
       check(cluster, "leader", 1);
     });
-    it("the target is removed meanwhile, as in etcd's test", () => {
+    it("the target is removed during the transfer, as in etcd's test", () => {
       let cluster = createCluster(3).elect(1);
       cluster = cluster.step(1, transferTo(3)).drop({ type: "TimeoutNow" });
       assertPending(cluster, 3);
@@ -111,7 +111,7 @@ function transfer(cluster: TestCluster, at: NodeId, transferee: NodeId): TestClu
   return cluster.step(at, transferTo(transferee)).settle();
 }
 
-/** Asserts the role of node 1, whom it follows, and that no transfer is in progress. */
+/** Asserts node 1's role and leader, and that no transfer is in progress. */
 function check(cluster: TestCluster, role: RoleName, lead: NodeId): void {
   const node = cluster.node(1);
   assertEquals(node.role, role);

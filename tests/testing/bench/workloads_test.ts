@@ -23,12 +23,12 @@ const CHECKSUMS = {
 const stopped: Stopwatch = { cpu: () => 0, wall: () => 0 };
 
 for (const [name, checksum] of Object.entries(CHECKSUMS)) {
-  Deno.test(`${name} arrives at the checksum of other Raft cores`, () => {
+  Deno.test(`${name} produces the same checksum as other Raft implementations`, () => {
     assertEquals(measure(name, 128, stopped, 128).checksum, checksum, `the checksum of ${name}`);
   });
 }
 
-testsThatNeed("read", "run")("bundled workloads are the same ones", async () => {
+testsThatNeed("read", "run")("bundled workloads give the same results", async () => {
   const { measure } = right(await bundledWorkloads());
   assertEquals(measure("W5", 128, stopped, 128).checksum, CHECKSUMS.W5, "the checksum of W5");
 });

@@ -110,7 +110,7 @@ describe("test cluster", () => {
     }
   });
 
-  it("explains misuse", () => {
+  it("reports misuse with a clear error", () => {
     const cluster = createCluster(3);
     const cases: [() => unknown, string][] = [
       [() => createCluster(0), "cluster size must be an integer of at least 1, got 0"],

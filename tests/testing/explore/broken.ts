@@ -1,5 +1,5 @@
 /**
- * Reducers with a fault, which the explorer has to find.
+ * Buggy reducers that the model checker must catch.
  *
  * @module
  */
@@ -46,7 +46,7 @@ export function replacesItsLog(before: Node, message: Message): Step {
   }, outbox];
 }
 
-/** Votes for candidates whose logs lack entries of its own. */
+/** Votes for candidates whose logs are less up to date than its own. */
 export function votesForShorterLogs(before: Node, message: Message): Step {
   if (message.type !== "RequestVote") return step(before, message);
   return step(before, { ...message, last: { index: 99, term: 99 } });

@@ -96,7 +96,7 @@ Deno.test("explore rejects invalid options with exit code 2", async () => {
   }
 });
 
-Deno.test("a goal that is never reached is a failure of the command", async () => {
+Deno.test("explore fails if a goal is never reached", async () => {
   const output = new CapturedOutput();
   assertEquals(await exploreCommand.run({ terms: "1", proposals: "1", timeouts: "0" }, output), 1);
   assertMatch(output.lines.at(-1) ?? "", /^Goals not reached: a leader is elected in term 1/);

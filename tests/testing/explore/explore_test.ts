@@ -81,7 +81,7 @@ Deno.test("goals get a shortest path, and an unreached goal is a failure", async
   assertThrows(() => assertExplored(exploration), ExplorationFailure, "Goals not reached: pigs fly.");
 });
 
-longTest("an exploration that stops early says so", async () => {
+longTest("an exploration that stops early is reported as incomplete", async () => {
   const seen: ExploreProgress[] = [];
   const exploration = await explore({ proposals: 2 }, { maxStates: 100_000, progress: (now) => void seen.push(now) });
   assertEquals([exploration.exhausted, exploration.counterexample], [false, null]);
@@ -115,7 +115,7 @@ longTest("a state takes at most 200 bytes, and collisions are improbable", async
   assertEquals(collisionProbability, states ** 2 / 2 ** 65);
 });
 
-Deno.test("impossible bounds are an error", async () => {
+Deno.test("invalid bounds are an error", async () => {
   await assertRejects(() => explore({ nodes: 0 }), RangeError, "choose 1 to 9");
   await assertRejects(() => explore({ terms: 0 }), RangeError, "at least 1");
   await assertRejects(() => explore({ crashes: -1 }), RangeError, "crashes must be an integer");

@@ -10,7 +10,7 @@ import { Store } from "./store.ts";
 export interface Shape {
   /** The number of sequential clients. */
   readonly clients: number;
-  /** How many operations. */
+  /** The number of operations. */
   readonly operations: number;
   /** The number of keys. */
   readonly keys: number;

@@ -288,7 +288,7 @@ Deno.test("a non-linearizable key takes precedence over an undecided one", () =>
   assertEquals(checkLinearizable([...unclear, ...bad], { stepLimit: 10 }).type, "NotLinearizable");
 });
 
-Deno.test("the order in which a history is written down does not matter", () => {
+Deno.test("the verdict does not depend on the order of the input", () => {
   const history = generate({ clients: 4, operations: 300, keys: 2, names: ALL, unknown: 0.1 }, seededRandom(7));
   assertEquals(checkLinearizable(history.toReversed()).type, "Linearizable");
 });
@@ -311,7 +311,7 @@ function notLinearizable(verdict: Verdict): NotLinearizable {
   return verdict;
 }
 
-/** Changes some answers, which may or may not make the history impossible. */
+/** Alters some responses, which may or may not make the history non-linearizable. */
 function mutate(
   history: readonly Operation[],
   mutations: number,

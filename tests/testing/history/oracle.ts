@@ -6,7 +6,7 @@
 import type { Operation } from "../../../effects/testing/history/mod.ts";
 import { Store } from "./store.ts";
 
-/** Whether `operations`, on any keys, can be put into an order. */
+/** Whether `operations`, on any keys, have a linearization. */
 export function canBeOrdered(operations: readonly Operation[]): boolean {
   return shouldContinue(operations.filter(({ ok }) => ok !== false), new Store());
 }

@@ -50,7 +50,7 @@ async function* sourcesIn(folder: string): AsyncGenerator<string> {
   }
 }
 
-test("the page has every check of the simulator", async () => {
+test("the verification page lists every check of the simulator", async () => {
   const own: string[] = [];
   for await (const text of sourcesIn("effects/testing/sim")) {
     own.push(...[...text.matchAll(/\bfail\(\s*"([A-Z][^"]+)"/g)].map(([, name]) => name));
@@ -62,18 +62,18 @@ test("the page has every check of the simulator", async () => {
   assertEquals(await namesBy("S"), invariants.allChecks().map(({ name }) => name).sort());
 });
 
-test("the page has every property of the model checker", async () => {
+test("the verification page lists every property of the model checker", async () => {
   const app = { machine: counter, command: () => 1 };
   const bounds = { nodes: 1, terms: 1, proposals: 1 };
   const explored = await explore(bounds, { app, invariant: () => null, recovery: true });
   assertEquals(await namesBy("E"), [...explored.invariants].sort());
 });
 
-test("the page has every check of the random schedules", async () => {
+test("the verification page lists every check of the random schedules", async () => {
   assertEquals(await namesBy("P"), allChecks().map(({ name }) => name).sort());
 });
 
-test("the invariants that guard a section of the paper are there", async () => {
+test("every invariant cited for a section of the paper exists", async () => {
   const core = await textOf("docs/reference/reducer.md");
   const table = core.slice(core.indexOf("## Where the paper lives"), core.indexOf("## Glossary"));
   const guards = [...table.matchAll(/`([a-z]\w+)`/g)].map(([, name]) => name).filter((name) => name !== "core");

@@ -18,7 +18,7 @@ describe("Election Safety", () => {
     );
   });
 
-  it("reports a leader that comes back from a crash and leads the same term again", () => {
+  it("reports a leader that restarts after a crash and leads the same term again", () => {
     const history = new History(electionSafety()).step(leader(1, { term: 2 })).lose(1, "power");
     history.start(follower(1, { term: 2 }));
     assertViolation(

@@ -75,7 +75,7 @@ describe("Log Matching", () => {
 describe("Leader Completeness", () => {
   const committed = leader(1, { term: 1, log: logOf([1, 1]), commit: 2 });
 
-  it("accepts a leader that has what is committed, or a snapshot of it", () => {
+  it("accepts a leader that has all committed entries in its log or snapshot", () => {
     const history = new History(leaderCompleteness()).step(committed).step(
       leader(2, { term: 2, log: logOf([1, 1, 2]) }),
     );
@@ -118,14 +118,14 @@ describe("A leader counts only entries of its own term", () => {
 });
 
 describe("One configuration change at a time", () => {
-  it("accepts a change that follows one that is applied", () => {
+  it("accepts a change after the previous one is applied", () => {
     const one = logOf([1]).append([change(2, 1)]);
     const two = one.append([change(3, 1)]);
     const history = new History(oneChangeAtATime()).step(leader(1, { term: 1, log: one, commit: 2 }));
     history.step(leader(1, { term: 1, log: two, commit: 2, applied: 2 })).step(follower(2, { log: two }));
   });
 
-  it("reports a change before the last one is applied", () => {
+  it("reports a change before the previous one is applied", () => {
     const one = logOf([1]).append([change(2, 1)]);
     const history = new History(oneChangeAtATime()).step(leader(1, { term: 1, log: one, commit: 2, applied: 1 }));
     assertViolation(
@@ -162,7 +162,7 @@ describe("A commit has a majority of acknowledgements", () => {
     );
   });
 
-  it("reports acknowledgements to another leader, and to refusals", () => {
+  it("does not count rejections or acknowledgements to another leader", () => {
     const history = new History(commitsHaveMajorities()).step(leader(1, { term: 2, log }), ack(1, 1, 2, 3));
     const refusal = { _tag: "Some", value: { index: 1, term: 1 } } as const;
     history.release(ack(2, 1, 1, 3), { type: "AppendResponse", from: 3, to: 1, term: 2, index: 3, hint: refusal });

@@ -59,7 +59,7 @@ export const NETWORK_OF_THREE: Simulation = {
   limit: 120,
 };
 
-/** Elections all the time: messages take as long as an election timeout. */
+/** Constant elections: message latency is as long as an election timeout. */
 export const ELECTIONS_ALL_THE_TIME: Simulation = {
   by: "simulator",
   profile: "network",
@@ -102,7 +102,7 @@ export const NO_CLIENTS: Simulation = {
   limit: 120,
 };
 
-/** The membership changes all the time. */
+/** Frequent membership changes. */
 export const MEMBERS: Simulation = {
   by: "simulator",
   profile: "members",
@@ -161,7 +161,7 @@ export const DURABLE_MACHINES: Simulation = {
   limit: 120,
 };
 
-/** One of three nodes after the other is cut off, for about three election timeouts each. */
+/** Each of three nodes is partitioned in turn, for about three election timeouts. */
 const CUTS: readonly PlannedEvent[] = [1, 2, 4, 2, 1, 4, 4, 1, 2, 1, 4, 2, 1, 2].map((mask, i) => {
   return { type: "partitions", at: 1_500 + 2_000 * i, mask, forMs: 1_400 };
 });
@@ -219,7 +219,7 @@ export const TORN_WRITES: Simulation = {
   limit: 120,
 };
 
-/** The membership and the leaders change all the time, on slow disks. */
+/** Frequent membership and leader changes, on slow disks. */
 export const MEMBERS_WHILE_LEADERS_CHANGE: Simulation = {
   by: "simulator",
   profile: "members",
@@ -228,7 +228,7 @@ export const MEMBERS_WHILE_LEADERS_CHANGE: Simulation = {
   limit: 120,
 };
 
-/** The membership changes all the time, and messages are lost. */
+/** Frequent membership changes with message loss. */
 export const MEMBERS_ON_A_BAD_NETWORK: Simulation = {
   by: "simulator",
   profile: "members",
@@ -299,14 +299,14 @@ export const DISKS_BEHIND: Exploration = {
   limit: 1_000_000,
 };
 
-/** Two nodes leave one after the other, and a proposal. */
+/** Two nodes are removed one after the other, with one proposal. */
 export const TWO_LEAVE: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 1, changes: 2, inFlight: 1, alphabet: [removing(2), removing(3)] },
   limit: 1_000_000,
 };
 
-/** Two of three nodes leave together. */
+/** Two of three nodes are removed in one change. */
 export const TWO_LEAVE_TOGETHER: Exploration = {
   by: "model checker",
   bounds: { terms: 2, proposals: 0, changes: 1, alphabet: [removing(2, 3)] },

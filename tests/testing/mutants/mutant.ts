@@ -7,7 +7,7 @@ import type { Detector } from "./detector.ts";
 
 /** A text replacement in one source file. */
 export interface Patch {
-  /** The file, from the root of the project. */
+  /** The file's path, relative to the project root. */
   readonly file: string;
   /** The text to replace. It must occur exactly once, so that a stale patch fails. */
   readonly find: string;
@@ -29,7 +29,7 @@ export interface Mutant extends Patch {
   readonly expected: readonly string[];
 }
 
-/** All places that a mutant changes. */
+/** All patches of a mutant. */
 export function patchesOf({ also = [], preconditions = [], file, find, replace }: Mutant): readonly Patch[] {
   return [{ file, find, replace }, ...also, ...preconditions];
 }

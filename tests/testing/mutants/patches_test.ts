@@ -1,5 +1,5 @@
 /**
- * The mutants stay in step with the source.
+ * Checks that the mutants' patches still match the source.
  *
  * @module
  */
@@ -11,7 +11,7 @@ import { MUTANTS } from "./mutants.ts";
 
 const test = testsThatNeed("read");
 
-test("every patch fits the sources exactly once, and changes them", () => {
+test("every patch matches the source exactly once and changes it", () => {
   for (const mutant of MUTANTS) {
     for (const { file, find, replace } of patchesOf(mutant)) {
       const text = Deno.readTextFileSync(new URL(`../../../${file}`, import.meta.url));
@@ -20,7 +20,7 @@ test("every patch fits the sources exactly once, and changes them", () => {
   }
 });
 
-test("a patch that does not fit, or fits twice, is an error", () => {
+test("a patch that matches never or twice is an error", () => {
   assertThrows(() => applied("a b a", "file.ts", "a", "c"), Error, "2 times");
   assertThrows(() => applied("a b a", "file.ts", "d", "c"), Error, "0 times");
   assertEquals(applied("a b a", "file.ts", "b", "c"), "a c a");

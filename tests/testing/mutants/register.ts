@@ -12,7 +12,7 @@ import type { Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 import { isThorough } from "../../long.ts";
 
-/** The mutants that `RAFTFOLD_MUTANTS` names in the environment; undefined if it names none. */
+/** The mutants named in `RAFTFOLD_MUTANTS`, or undefined if it names none. */
 const NAMED: readonly string[] | undefined = isGranted("env")
   ? Deno.env.get("RAFTFOLD_MUTANTS")?.split(",")
   : undefined;
@@ -22,7 +22,7 @@ export function registerTests(area: Mutant["area"]): void {
   const test = isThorough || NAMED !== undefined ? testsThatNeed("read", "write", "run", "env") : Deno.test.ignore;
   const mutants = MUTANTS.filter((mutant) => mutant.area === area && (NAMED?.includes(mutant.name) ?? true));
   if (mutants.length === 0) return;
-  // For each detector the mutant that it took longest to find.
+  // For each detector, the mutant that took it the longest to catch.
   const needed = new Map<string, readonly [Mutant, number]>();
   let copy: SourceCopy | null = null;
   for (const mutant of mutants) {

@@ -33,7 +33,7 @@ test("a cluster starts, reports its leader and closes", () =>
     assertEquals(again, ready, "a node that runs is not started twice");
   }));
 
-test("when the leader is killed, another node leads, and the killed one comes back with its data", () =>
+test("when the leader is killed, another node takes over, and the killed node restarts with its data", () =>
   withCluster({}, async (cluster, folder) => {
     await cluster.startAll();
     const first = some(await cluster.leader({ timeoutMs: LONG }));

@@ -26,7 +26,7 @@ export class Store {
   /** Executes a command on the latest state and returns the reply. */
   run(command: Request): string {
     if (this.#bug === "refuse") return "-REJECTED injected failure\r\n";
-    // A stale node does not look at the file for reads.
+    // With the "stale" bug, reads do not reload the file.
     if (this.#bug === "stale" && command.name === "GET") return this.#apply(command);
     this.#file.lockSync(true);
     try {

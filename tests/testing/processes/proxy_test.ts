@@ -123,7 +123,7 @@ test("closing the network discards delayed bytes", () => {
   }, clock);
 });
 
-test("connections between two nodes can be broken; others stay", () =>
+test("disconnecting two nodes leaves other connections open", () =>
   withNetwork(async (network, nodes) => {
     const [near, far] = await connect(network, nodes, [1, 2]);
     const [back] = await connect(network, nodes, [2, 1]);
@@ -134,7 +134,7 @@ test("connections between two nodes can be broken; others stay", () =>
     assertEquals(await end.hear(1), "x");
   }));
 
-test("a node that does not run cannot be reached through its proxy either", () =>
+test("a stopped node is unreachable through its proxy", () =>
   withNetwork(async (network, nodes) => {
     nodes.stop(2);
     const near = await Side.dial(network.addressOf(2));
@@ -208,7 +208,7 @@ class Side {
     await this.#connection.write(new TextEncoder().encode(text));
   }
 
-  /** The next `length` bytes; nothing if the connection ends. */
+  /** Reads the next `length` bytes, or nothing if the connection closes. */
   async hear(length: number): Promise<string> {
     const bytes = new Uint8Array(length);
     try {

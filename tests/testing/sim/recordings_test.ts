@@ -24,7 +24,7 @@ async function totalOf(folder: string): Promise<{ readonly runs: number; readonl
   return { runs, steps };
 }
 
-test("a simulation that fails says where the recordings of its nodes are, and they replay", () =>
+test("a failed simulation reports the path of its recordings, which can be replayed", () =>
   inFolder(async (folder) => {
     const told = (await messageOf({ ...OPTIONS, recordings: folder })).split("\n");
     assertEquals(told[2], `The recording: deno task replay ${folder}/seed-3 --unfinished`);

@@ -113,7 +113,7 @@ Deno.test("a failed snapshot is a failure unless the node stops or has a disk fa
   assertEquals(await seen([{ type: "snapshots", at: 2_500, node: 2 }, crash]), "");
 });
 
-Deno.test("a run counts what happened in it", async () => {
+Deno.test("a run's tally counts its events", async () => {
   const { failure, tally } = await run();
   assertEquals(failure, null);
   assertEquals([tally.runs, tally.elections], [1, 1]);
@@ -187,7 +187,7 @@ Deno.test("a workload that throws, reports a violation or never settles is a fai
   assertStringIncludes(sentenceOf(never), "timed out waiting for every request to be answered");
 });
 
-Deno.test("a workload wraps the machine of each start of each node", async () => {
+Deno.test("a workload wraps the state machine at every node start", async () => {
   const wrapped: number[] = [];
   const plan = planOf([{ type: "crashes", at: 1_500, node: 2, forMs: 200 }], { seconds: 3 });
   const { failure } = await runPlan(counterApp, plan, {
@@ -197,7 +197,7 @@ Deno.test("a workload wraps the machine of each start of each node", async () =>
   assertEquals(wrapped, [1, 2, 3, 2]);
 });
 
-Deno.test("a recorder takes the inputs of the node that it is for, and is closed", async () => {
+Deno.test("a recorder receives its own node's inputs and is closed", async () => {
   const seen = { begun: 0, folded: 0, closed: 0 };
   const recorder: Recorder = {
     begin: () => void seen.begun++,

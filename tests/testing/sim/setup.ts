@@ -12,7 +12,7 @@ import { counter } from "../../examples/counter.ts";
 /** The counter. */
 export const counterApp: App<number, number, null, number> = { machine: counter, command: () => 1, query: () => null };
 
-/** A plan in which nothing happens but `events`. */
+/** A plan whose only faults are `events`. */
 export function planOf(
   events: readonly PlannedEvent[],
   { seed = 1, seconds = 10, nodes = 3, clockDrift = 0 } = {},

@@ -32,7 +32,7 @@ export type KvNode = RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>;
 
 type KvWorld = World<KvCommand, KvReply, KvQuery, KvAnswer>;
 
-/** Simulated milliseconds that a script may take. */
+/** A script's time limit, in simulated milliseconds. */
 const LIMIT_MS = 600_000;
 
 /**
@@ -91,12 +91,12 @@ export class SimulatedCluster implements Cluster {
     return this.#world.running;
   }
 
-  /** The node, if it runs. */
+  /** The node, if it is running. */
   node(id: NodeId): Option<KvNode> {
     return O.fromNullable(this.#host(id).raft);
   }
 
-  /** The node that leads in the newest term. */
+  /** The leader with the highest term. */
   get currentLeader(): Option<NodeId> {
     return pipe(O.fromNullable(this.#world.leader), O.map(({ id }) => id));
   }

@@ -19,7 +19,7 @@ import { HEARTBEAT_MS } from "./setup.ts";
 
 /** The page size of a scan. */
 const PAGE = 10_000;
-/** Milliseconds that a client waits for the answer of a node. */
+/** A client's request timeout in milliseconds. */
 const TRY_MS = 1_000;
 /** The retry delays after an unknown outcome and after a rejection. */
 const PAUSE_MS = 100;
@@ -32,7 +32,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export class Client implements StoreClient {
-  /** How many of its commands were acknowledged. */
+  /** The number of this client's acknowledged commands. */
   acknowledged = 0;
   readonly #cluster: SimulatedCluster;
   readonly #id: number;

@@ -11,7 +11,7 @@ import { ELECTION_MS, seeds, withCluster } from "./setup.ts";
 import { longTest } from "../../long.ts";
 
 export interface Scenario {
-  /** How many clients. */
+  /** The number of clients. */
   readonly clients: number;
   /** Whether the network drops messages. Unlike TinyKV's, it also duplicates and reorders them. */
   readonly unreliable?: boolean;
@@ -25,7 +25,7 @@ export interface Scenario {
 
 /** Counters that show that a test exercised its scenario. */
 export interface Happened {
-  /** Commands that were acknowledged. */
+  /** The number of acknowledged commands. */
   readonly commands: number;
   /** Elections won. */
   readonly leaders: number;
@@ -33,10 +33,10 @@ export interface Happened {
   readonly snapshotsRestored: number;
 }
 
-/** Milliseconds of a round of clients, and how many rounds there are. */
+/** The duration of a round in milliseconds, and the number of rounds. */
 const ROUND_MS = 5_000;
 const ROUNDS = 3;
-/** How probable it is that a message is lost, where the network is unreliable. */
+/** The probability of message loss on an unreliable network. */
 const LOSS = 101 / 1_000;
 
 /** Tests `scenario`. Scenarios with crashes run on both durable and volatile stores. */

@@ -9,11 +9,14 @@ import { onePartition } from "./scripts.ts";
 import { seeds, withCluster } from "./setup.ts";
 import { times } from "../../long.ts";
 
-testGeneric("TestBasic2B: one client reads what it has written", { clients: 1 });
+testGeneric("TestBasic2B: one client reads its own writes", { clients: 1 });
 
-testGeneric("TestConcurrent2B: five clients read what they have written", { clients: 5 });
+testGeneric("TestConcurrent2B: five clients read their own writes", { clients: 5 });
 
-testGeneric("TestUnreliable2B: so they do where messages get lost", { clients: 5, unreliable: true });
+testGeneric("TestUnreliable2B: five clients read their own writes despite message loss", {
+  clients: 5,
+  unreliable: true,
+});
 
 Deno.test("TestOnePartition2B: a minority neither writes nor reads, and catches up when the partition heals", async () => {
   for (const seed of seeds(times(3, 1))) {
@@ -22,40 +25,40 @@ Deno.test("TestOnePartition2B: a minority neither writes nor reads, and catches 
 });
 
 testGeneric(
-  "TestManyPartitionsOneClient2B: one client, and a cluster that is cut in two again and again",
+  "TestManyPartitionsOneClient2B: one client with repeated partitions",
   { clients: 1, partitions: true },
   { leaders: 6 },
 );
 
 testGeneric(
-  "TestManyPartitionsManyClients2B: five clients, and a cluster that is cut in two again and again",
+  "TestManyPartitionsManyClients2B: five clients with repeated partitions",
   { clients: 5, partitions: true },
   { leaders: 6 },
 );
 
 testGeneric(
-  "TestPersistOneClient2B: what one client has written is there when all machines have crashed",
+  "TestPersistOneClient2B: one client's writes survive a crash of all nodes",
   { clients: 1, crash: true },
 );
 
 testGeneric(
-  "TestPersistConcurrent2B: what five clients have written is there when all machines have crashed",
+  "TestPersistConcurrent2B: five clients' writes survive a crash of all nodes",
   { clients: 5, crash: true },
 );
 
 testGeneric(
-  "TestPersistConcurrentUnreliable2B: so it is where messages get lost",
+  "TestPersistConcurrentUnreliable2B: writes survive crashes and message loss",
   { clients: 5, unreliable: true, crash: true },
 );
 
 testGeneric(
-  "TestPersistPartition2B: so it is where the cluster is cut in two again and again",
+  "TestPersistPartition2B: writes survive crashes and repeated partitions",
   { clients: 5, crash: true, partitions: true },
   { leaders: 12 },
 );
 
 testGeneric(
-  "TestPersistPartitionUnreliable2B: so it is with all of that together",
+  "TestPersistPartitionUnreliable2B: writes survive crashes, partitions and message loss",
   { clients: 5, unreliable: true, crash: true, partitions: true },
   { leaders: 12 },
 );

@@ -24,12 +24,12 @@ Deno.test("TestOneSnapshot2C: a partitioned node installs a snapshot that replac
 });
 
 testGeneric(
-  "TestSnapshotRecover2C: one client, short logs, and crashes of all machines",
+  "TestSnapshotRecover2C: one client, short logs, and crashes of all nodes",
   { clients: 1, crash: true, maxLog: 100 },
 );
 
 testGeneric(
-  "TestSnapshotRecoverManyClients2C: twenty clients, short logs, and crashes of all machines",
+  "TestSnapshotRecoverManyClients2C: twenty clients, short logs, and crashes of all nodes",
   { clients: 20, crash: true, maxLog: 100 },
 );
 
@@ -39,12 +39,12 @@ testGeneric(
 );
 
 testGeneric(
-  "TestSnapshotUnreliableRecover2C: five clients, short logs, lost messages, and crashes of all machines",
+  "TestSnapshotUnreliableRecover2C: five clients, short logs, lost messages, and crashes of all nodes",
   { clients: 5, unreliable: true, crash: true, maxLog: 100 },
 );
 
 testGeneric(
-  "TestSnapshotUnreliableRecoverConcurrentPartition2C: all of that, and a cluster that is cut in two again and again",
+  "TestSnapshotUnreliableRecoverConcurrentPartition2C: short logs, lost messages, crashes and repeated partitions",
   { clients: 5, unreliable: true, crash: true, partitions: true, maxLog: 100 },
   { leaders: 12, snapshotsRestored: 6 },
 );

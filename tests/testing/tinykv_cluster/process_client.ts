@@ -23,7 +23,7 @@ const PAUSE_MS = 50;
 
 export class ProcessClient implements StoreClient {
   readonly #cluster: ProcessCluster;
-  /** The node that has answered last. */
+  /** The node that responded last. */
   #at = 0;
 
   constructor(cluster: ProcessCluster) {

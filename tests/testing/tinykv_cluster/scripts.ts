@@ -65,8 +65,8 @@ export async function onePartition(cluster: Cluster, client: StoreClient): Promi
 }
 
 /**
- * TestOneSnapshot2C, with three nodes that keep one entry and make a snapshot after ten: a node that was cut off gets a
- * snapshot, which replaces what it had.
+ * TestOneSnapshot2C, with three nodes that snapshot every ten entries and retain one: a partitioned node receives a
+ * snapshot that replaces its state.
  */
 export async function oneSnapshot(cluster: Cluster, client: StoreClient): Promise<void> {
   const cf = "lock";
@@ -122,7 +122,7 @@ function partition(cluster: Cluster, side: readonly NodeId[], other: readonly No
   }
 }
 
-/** Waits until a node's own store has `value` under a key, or, with null, does not have the key. */
+/** Waits until a node's local store has `value` under a key, or lacks the key if `value` is null. */
 async function mustHave(
   cluster: Cluster,
   client: StoreClient,

@@ -14,9 +14,9 @@ import type { Plan } from "../../../effects/testing/sim/plan/plan.ts";
 import { runScript, type SimulatedCluster } from "../sim/simulated_cluster.ts";
 import { budget } from "../../core/properties/run.ts";
 
-/** Milliseconds of the shortest election timeout. */
+/** The minimum election timeout in milliseconds. */
 export const ELECTION_MS = 500;
-/** Milliseconds between two heartbeats. */
+/** The heartbeat interval in milliseconds. */
 export const HEARTBEAT_MS = 100;
 /** The range of network and fsync latency in milliseconds. */
 export const DELAYS = { delayMs: [5, 35], syncMs: [5, 30] } as const;
@@ -24,7 +24,7 @@ export const DELAYS = { delayMs: [5, 35], syncMs: [5, 30] } as const;
 export interface Setup {
   readonly nodes: number;
   readonly seed: number;
-  /** Whether stores survive a crash; others begin with the newest snapshot and the log. */
+  /** Whether stores survive a crash. Otherwise they recover from the latest snapshot and the log. */
   readonly durable?: boolean;
   readonly compaction?: Plan["compaction"];
   readonly leaseReads?: boolean;
@@ -45,7 +45,7 @@ export async function withCluster(
   return outcome;
 }
 
-/** Fails if anything was violated in a run. */
+/** Fails if a run violated any check. */
 export function assertGood({ failure, plan: { seed } }: RunOutcome): void {
   const { check, sentence, at, story } = failure ?? { check: "", sentence: "", at: 0, story: [] };
   assert(failure === null, `seed ${seed} at ${at} ms: ${check}: ${sentence}\n${story.slice(-20).join("\n")}`);

@@ -1,6 +1,6 @@
 /**
- * What TinyKV's cluster tests leave out: clients that share keys, crashes in the middle of everything, doubled and late
- * messages, leases, sessions, transfers.
+ * Scenarios that TinyKV's cluster tests omit: shared keys, crashes during requests, duplicated and delayed messages,
+ * leases, sessions and leadership transfers.
  *
  * @module
  */
@@ -25,7 +25,7 @@ const FAULTS: Faults = {
   ...{ partitions: 12, oneWayCuts: 3, bridges: 3, crashes: 10, blackouts: 2, transfers: 7, snapshots: 4 },
 };
 
-longTest("clients that share keys have a linearizable history, whatever happens to the cluster", async () => {
+longTest("clients that share keys have a linearizable history under faults", async () => {
   let tally = emptyTally();
   for (const seed of seeds(24)) {
     const sizes = {
@@ -69,7 +69,7 @@ Deno.test("a partitioned leader serves no stale read, with or without a lease", 
   }
 });
 
-/** Writes the key on one of `nodes`, as soon as one of them leads. */
+/** Writes the key through one of `nodes`, as soon as one of them is the leader. */
 async function writeOn(nodes: readonly KvNode[]): Promise<void> {
   const [key, value] = [new TextEncoder().encode("k"), new TextEncoder().encode("new")];
   for (;;) {

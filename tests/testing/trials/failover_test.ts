@@ -1,5 +1,5 @@
 /**
- * The time without a leader is measured, from the kill to the first acknowledged write.
+ * Measures failover time, from killing the leader to the first acknowledged write.
  *
  * @module
  */
@@ -20,13 +20,13 @@ import { longTest } from "../../long.ts";
 
 const test = testsThatNeed("read", "write", "run", "net", "env");
 
-Deno.test("the median is the value in the middle", () => {
+Deno.test("median() returns the middle value", () => {
   assertEquals(median([3]), 3);
   assertEquals(median([10, 1, 2]), 2);
   assertEquals(median([10, 1, 2, 4]), 3);
 });
 
-test("after each kill a write is acknowledged, and the killed node comes back", () =>
+test("after each kill a write is acknowledged, and the killed node rejoins", () =>
   withCluster([], async (options) => {
     const { waits, medianMs, median } = right(await measureFailover({ ...options, times: 3 }));
     assertEquals(waits.length, 3);
@@ -41,7 +41,7 @@ test("a cluster without a leader is an error, not a measurement", () =>
     assertEquals(await measureFailover({ ...options, boundMs: 10 }), E.left("There was no leader within 10 ms."));
   }));
 
-test("a cluster that takes no writes is an error", () =>
+test("a cluster that accepts no writes is an error", () =>
   withCluster(["--bug", "refuse"], async (options) => {
     assertEquals(
       await measureFailover({ ...options, boundMs: 100 }),
@@ -63,7 +63,7 @@ test("the command writes one object with --json", async () => {
   assertEquals([good, waits.length], [true, 1]);
 });
 
-longTest("a cluster that cannot be measured is a failure of the command", async () => {
+longTest("failover fails if the cluster cannot be measured", async () => {
   for (const flags of [["--fails", "always"], ["--bug", "refuse"]]) {
     const output = new CapturedOutput();
     assertEquals(await run({ times: "1", electionMs: "100" }, output, flags), 1);

@@ -18,7 +18,7 @@ function linksOf(ids: number[]): { readonly links: Links; readonly wrong: () => 
 
 const slow = (id: number, delayMs: number): LinkFault => (a, b) => a === id || b === id ? { delayMs } : {};
 
-Deno.test("cuts add up, and end one by one", () => {
+Deno.test("overlapping partitions combine and end independently", () => {
   const ids = [1, 2];
   const { links, wrong } = linksOf(ids);
   const end = links.begin((a) => a === 1 ? { isCut: true } : {});

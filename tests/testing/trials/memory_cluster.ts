@@ -64,7 +64,7 @@ export class MemoryCluster implements OwnedCluster {
     }]));
   }
 
-  /** The nodes that run. */
+  /** The running nodes. */
   get running(): readonly NodeId[] {
     return this.ids.filter((id) => this.#node(id).isUp);
   }
@@ -171,7 +171,7 @@ export class MemoryCluster implements OwnedCluster {
   }
 }
 
-/** Lets simulated time pass until `work`, which may also use files of this machine, is done. */
+/** Advances simulated time until `work` finishes. `work` may also use the real file system. */
 export async function onSimulatedTime<A>(clock: SimulatedClock, work: Promise<A>): Promise<A> {
   let isDone = false;
   const done = (): void => void (isDone = true);

@@ -195,7 +195,7 @@ for (
   });
 }
 
-Deno.test("a report is good only if the histories are linearizable and nothing else failed", () => {
+Deno.test("a trial passes only if the histories are linearizable and nothing else failed", () => {
   assertEquals(hasPassed(REPORT), true);
   for (const bad of [{ failures: ["something"] }, { verdict: "GaveUp" }, { verdict: "NotLinearizable" }] as const) {
     assertEquals(hasPassed({ ...REPORT, ...bad }), false, JSON.stringify(bad));

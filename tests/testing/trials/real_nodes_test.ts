@@ -1,5 +1,5 @@
 /**
- * A few seconds of torture with real nodes; `deno task torture` does more of it.
+ * Runs `torture` on real nodes for a few seconds. `deno task torture` runs it for longer.
  *
  * @module
  */

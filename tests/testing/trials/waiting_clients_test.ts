@@ -38,7 +38,7 @@ async function waitOf(cluster: SimulatedCluster, node: NodeId, key: string): Pro
 }
 
 for (const [name, begin] of Object.entries(FAULTS)) {
-  Deno.test(`when a leader ${name}, no client of the others waits for more than two and a half election timeouts`, async () => {
+  Deno.test(`when a leader ${name}, clients of the other nodes wait at most 2.5 election timeouts`, async () => {
     const plan = makePlan(1, { faults: CALM, nodes: 3, clients: 100, electionMs: ELECTION_MS });
     let longest = 0;
     const { failure } = await runScript(plan, async (cluster) => {

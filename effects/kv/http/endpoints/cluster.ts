@@ -51,7 +51,7 @@ export async function collectOverview(
       }
       return fetch(url.replace("http", scheme), { headers, signal, redirect: "error" });
     },
-    // Telling a frozen process from a lost host is left to `doctor`.
+    // Distinguishing a paused process from a lost host is left to `doctor`.
     listens: () => Promise.resolve(false),
     timeout: (ms) => AbortSignal.timeout(ms),
   });

@@ -1,5 +1,5 @@
 /**
- * The messages between the command and its workers.
+ * The messages between the `simulate` command and its workers.
  *
  * @module
  */
@@ -22,7 +22,7 @@ export interface SeedResult {
   readonly history: string;
 }
 
-/** A worker's answer to a seed. */
+/** A worker's result for one seed. */
 export type WorkerReply =
   | { readonly type: "Ran"; readonly result: SeedResult }
   | { readonly type: "Broken"; readonly message: string };

@@ -17,7 +17,7 @@ export interface SeedBatch {
   readonly seeds: Iterator<number>;
   /** Receives the results in seed order, regardless of which worker finishes first. */
   readonly take: (result: SeedResult) => Promise<void>;
-  /** Whether another seed may begin. */
+  /** Whether to start another seed. */
   readonly shouldContinue: () => boolean;
 }
 

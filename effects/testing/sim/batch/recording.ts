@@ -28,7 +28,7 @@ export class RunRecording {
     this.#now = () => clock.now();
   }
 
-  /** Hooks for a run that record every node; `workload` makes the clients. */
+  /** Returns run hooks that record every node. `workload` creates the clients. */
   hooks<Command, Reply, Query, Answer>(
     workload: WorkloadMaker<Command, Reply, Query, Answer>,
   ): Pick<RunHooks<Command, Reply, Query, Answer>, "workload" | "recorder"> {
@@ -126,7 +126,7 @@ class SimulationRecorder implements Recorder {
     this.#inner.folded(...step);
   }
 
-  /** Writes everything that was recorded so far. */
+  /** Flushes all buffered steps. */
   write(): void {
     this.#clock.run();
   }
@@ -157,7 +157,7 @@ class ManualClock implements Clock {
     this.#callbacks.push(callback);
   }
 
-  /** Runs all callbacks, also those that they add. */
+  /** Runs all pending callbacks, including those scheduled meanwhile. */
   run(): void {
     for (let next = this.#callbacks.shift(); next !== undefined; next = this.#callbacks.shift()) next();
   }

@@ -14,7 +14,7 @@ export class BatchTotals {
   readonly failed: FailedOutcome[] = [];
   readonly #ranges: SeedRange[] = [];
 
-  /** Which seeds were run. */
+  /** The seeds that were run. */
   get ranges(): readonly SeedRange[] {
     return this.#ranges;
   }

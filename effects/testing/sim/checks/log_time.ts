@@ -9,7 +9,7 @@ import { eventually } from "./eventually.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { PendingRead } from "./replicas.ts";
 
-/** The allowed error of log time: well above the usual offsets of wall clocks, and well below that of a wrong clock. */
+/** The allowed error of log time: well above normal clock offsets, and well below an injected clock error. */
 const TOLERANCE_MS = 10_000;
 
 /** Deadlines further away than this are not waited for. */

@@ -1,5 +1,5 @@
 /**
- * Checks real-time order: an operation that was answered before another one was called comes before it in the log.
+ * Checks real-time order: an operation that completed before another was invoked must precede it in the log.
  *
  * @module
  */

@@ -1,5 +1,6 @@
 /**
- * Applies all commands to a single state machine, one by one: the cluster must have given the same replies and answers.
+ * Applies all commands to a single reference state machine, which must give the same replies and query results as the
+ * cluster.
  *
  * @module
  */
@@ -71,7 +72,7 @@ async function applyAndCompare<C, R, Q, A>(
   report("Same as One Machine", sentence);
 }
 
-/** Compares reads with the present state; returns those that may have seen a later one. */
+/** Compares reads with the current state, and returns the reads that may have seen a later state. */
 async function compareReads<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   reads: readonly CompletedRead<Q, A>[],

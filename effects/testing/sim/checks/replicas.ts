@@ -17,7 +17,7 @@ import { Sequence } from "./sequence.ts";
 
 /** A read in flight, with the state machine's answer once there is one. */
 export interface PendingRead<Query, Answer> {
-  /** The node that was asked. */
+  /** The node that received the read. */
   readonly node: NodeId;
   /** Identifies the read, so a node must not have two reads in flight with the same query. */
   readonly query: Query;
@@ -44,7 +44,7 @@ export interface InstrumentedMachine<Command, Reply, Query, Answer> {
   index: number;
 }
 
-/** All state machines of a cluster. */
+/** The instrumented state machines of all nodes. */
 export class Replicas<Command, Reply, Query, Answer> {
   readonly sequence: Sequence<Command>;
   readonly #report: ReportViolation;
@@ -90,7 +90,7 @@ export class Replicas<Command, Reply, Query, Answer> {
     }
   }
 
-  /** The bytes of a reply of `node`. */
+  /** Encodes a reply with the codec of `node`. */
   encodeReply(node: NodeId, reply: Reply): Bytes {
     return this.#newest.get(node)?.machine.codec.reply.encode(reply) ?? new Uint8Array();
   }

@@ -13,7 +13,7 @@ export interface AppliedCommand<Command> {
   /** The operation number, or 0 if no tracked client proposed the command. */
   readonly operation: number;
   readonly command: Command;
-  /** The reply, as bytes. */
+  /** The encoded reply. */
   readonly reply: Bytes;
   /** The command's log time. */
   readonly time: number;
@@ -28,7 +28,7 @@ export interface TimeAdvance {
   readonly time: number;
 }
 
-/** The sequence, which grows when one of the replicas is the first to apply a command. */
+/** The global command sequence. It grows whenever a replica is the first to apply a command. */
 export class Sequence<Command> {
   readonly #report: ReportViolation;
   readonly #applied: AppliedCommand<Command>[] = [];

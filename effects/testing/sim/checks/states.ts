@@ -1,6 +1,6 @@
 /**
- * Checks that all nodes have the same state in the end, also in their snapshots. States are compared by the answers to queries
- * and by the replies to further commands.
+ * Checks that all nodes and their snapshots have the same final state, by comparing their query results and their
+ * replies to further commands.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
- * Carries an operation number with a decoded command, through the node to `apply` or `watch`. Commands may be primitives, so the
- * number cannot be kept in a `WeakMap`.
+ * Carries an operation number with a decoded command, through the node to `apply` or `watch`. Commands may be
+ * primitives, so the number cannot be kept in a `WeakMap`.
  *
  * @module
  */

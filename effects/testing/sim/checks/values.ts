@@ -1,5 +1,5 @@
 /**
- * Compares, copies and shows values of any type: the answers of state machines can be anything.
+ * Compares, clones and formats values of any type, since a state machine's query results can be anything.
  *
  * @module
  */
@@ -50,7 +50,7 @@ function hasSameFields(a: object, b: object): boolean {
     ours.every(([key, value]) => theirs.has(key) && deepEqual(value, theirs.get(key)));
 }
 
-/** "[object Map]" and the like. */
+/** Returns a type tag such as "[object Map]". */
 function typeTag(value: object): string {
   return Object.prototype.toString.call(value);
 }

@@ -9,7 +9,7 @@ import { eventually } from "./eventually.ts";
 import { untagCommand } from "./tagged_command.ts";
 import type { Sequence } from "./sequence.ts";
 
-/** The longest stay on one node during the fault phase, in election timeouts. */
+/** The longest time spent watching one node during the fault phase, in election timeouts. */
 const MAX_STAY_TIMEOUTS = 20;
 
 export class Watcher<C, R, Q, A> {

@@ -38,7 +38,7 @@ interface PendingRequest<Node> {
 export class DeadlineCheck<Command, Reply, Query, Answer> {
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
   readonly #report: ReportViolation;
-  /** How much later than its deadline an answer may come. */
+  /** The grace period after a request's deadline, in milliseconds. */
   readonly #slackMs: number;
   readonly #waiting = new Set<PendingRequest<RaftNode<Command, Reply, Query, Answer>>>();
   #closed = false;

@@ -133,14 +133,14 @@ function readOf(query: KvQuery): OperationRequest | null {
   return { op: "get", key: text(query.keys[0]), value: null, expect: null };
 }
 
-/** The value that an answer to `queryOf` holds; null if there is none. */
+/** Extracts the value from the result of `queryOf`, or null if the key does not exist. */
 export function valueFromAnswer(answer: KvAnswer): string | null {
   if (answer.type !== "Values") return null;
   const [value] = answer.values;
   return O.isSome(value) ? text(value.value) : null;
 }
 
-/** The `output` that a reply has in a history. */
+/** Converts a reply to the `output` field of a history. */
 export function outputOf(request: OperationRequest, reply: KvReply): string | null {
   const { op } = request;
   switch (reply.type) {

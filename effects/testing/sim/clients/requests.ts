@@ -38,7 +38,7 @@ export interface RequestParts<Command, Reply, Query, Answer> {
   readonly report: ReportViolation;
 }
 
-/** Makes requests, for all clients of a run. */
+/** Sends the requests of all clients in a run. */
 export class Requests<Command, Reply, Query, Answer> {
   readonly #parts: RequestParts<Command, Reply, Query, Answer>;
   readonly #deadlines: DeadlineCheck<Command, Reply, Query, Answer>;

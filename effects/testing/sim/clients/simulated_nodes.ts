@@ -140,7 +140,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     return this.#context.requests.propose({ client: this.#id, node, command, call, timeoutMs, ask });
   }
 
-  /** Whether a request is sent a second time. */
+  /** Randomly decides whether to send a request a second time. */
   #isRepeated(probability: number = this.#context.world.plan.faults.clientRetries): boolean {
     return this.#context.world.plan.faults.clientRetries > 0 && this.#random.next() < probability;
   }
@@ -168,7 +168,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
     return false;
   }
 
-  /** The session that is open, or a new one on `node`. */
+  /** Returns the open session, or opens one on `node`. */
   async #openSession(
     node: Node<Command, Reply, Query, Answer>,
   ): Promise<Option<OpenSession<Command, Reply, Query, Answer>>> {

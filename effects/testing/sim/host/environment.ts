@@ -41,7 +41,7 @@ export interface HostEnvironment<Command, Reply, Query, Answer> {
   readonly tell: (line: string) => void;
 }
 
-/** Where a node listens. */
+/** The simulated network address of a node. */
 export function addressOf(id: NodeId): Address {
   return `node-${id}:7000`;
 }

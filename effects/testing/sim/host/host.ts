@@ -272,7 +272,7 @@ export class Host<Command, Reply, Query, Answer> implements SimHost<Command, Rep
     this.#stoppedByDiskFault();
   }
 
-  /** A disk fault has stopped the node. */
+  /** Handles a node that stopped because of a disk fault. */
   #stoppedByDiskFault(): void {
     for (const diskFaults of ["failedSyncs", "fullDisks"] as const) {
       if (this.diskFaults.has(diskFaults)) this.#environment.observer.fault(diskFaults);

@@ -63,9 +63,9 @@ export interface FaultyWorld extends FaultyCluster<SimulatedHost> {
   readonly network: MemoryNetwork;
   /** The leader with the highest term. */
   readonly leader: SimulatedHost | null;
-  /** The newest configuration that is committed, as far as running nodes know. */
+  /** The latest committed configuration known to any running node. */
   readonly configuration: Configuration | null;
-  /** Whether the run is over because something failed. */
+  /** Whether the run has failed. */
   readonly failed: boolean;
   /** Fails the run if the background task rejects. */
   watch(work: Promise<unknown>): void;

@@ -8,7 +8,7 @@ import type { MemberChanges } from "../../../runtime/node/raft_node.ts";
 import type { Random } from "../../../runtime/random/random.ts";
 import type { FaultyWorld } from "./faulty_world.ts";
 
-/** A change of the membership. */
+/** A requested membership change. */
 export interface MembershipJob {
   /** A description for the trace. */
   readonly name: string;

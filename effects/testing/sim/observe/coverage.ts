@@ -18,7 +18,7 @@ interface Exemption {
   readonly reason: string;
 }
 
-/** The roles in which a message is unusual. */
+/** The roles in which a message is exempt from required coverage. */
 type ExemptRoles = Readonly<Partial<Record<RoleName, Exemption>>>;
 
 /** Marks a message as unreachable in every role. */
@@ -84,7 +84,7 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
   Compact: rare(LATE_WORK, "preCandidate", "candidate"),
 };
 
-/** All messages, those of peers first. */
+/** All message types, peer messages first. */
 export const MESSAGE_TYPES: readonly MessageType[] = TAGS.names;
 
 /** Why a node in `role` never handles a message of `type`, or null if it can. */

@@ -13,7 +13,7 @@ export interface Smallest {
   readonly plan: Plan;
   /** The failure of that plan. */
   readonly failure: Failure;
-  /** How many runs the search took. */
+  /** The number of runs spent shrinking. */
   readonly runs: number;
 }
 

@@ -13,21 +13,21 @@ export type Pair = `${Message["type"]} ${RoleName}`;
 
 /** Counters for one or more runs. */
 export interface Tally {
-  /** How many runs. */
+  /** The number of runs. */
   readonly runs: number;
-  /** Simulated milliseconds. */
+  /** The simulated time in milliseconds. */
   readonly simulatedMs: number;
-  /** Calls of the reducer. */
+  /** The number of reducer steps. */
   readonly steps: number;
-  /** Leaders that were elected. */
+  /** The number of leaders elected. */
   readonly elections: number;
-  /** Entries that were committed. */
+  /** The number of entries committed. */
   readonly commits: number;
-  /** Snapshots installed from a leader. */
+  /** The number of snapshots installed from a leader. */
   readonly snapshotsRestored: number;
   /** Client requests by outcome. */
   readonly requests: { readonly answered: number; readonly rejected: number; readonly unknown: number };
-  /** How often each fault happened. */
+  /** The number of injected faults of each kind. */
   readonly faults: Readonly<Record<FaultName, number>>;
   /** The number of messages handled, by type and role. */
   readonly coverage: Readonly<Partial<Record<Pair, number>>>;
@@ -39,7 +39,7 @@ export interface Failure {
   readonly check: string;
   /** A description of the violation. */
   readonly sentence: string;
-  /** When, in simulated milliseconds. */
+  /** The time of the violation, in simulated milliseconds. */
   readonly at: number;
   /** The last lines of the trace: faults, elections, crashes and client responses. */
   readonly story: readonly string[];

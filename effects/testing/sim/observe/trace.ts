@@ -1,5 +1,5 @@
 /**
- * The trace of a run: its last lines, and a hash of everything that has happened.
+ * The trace of a run: its last lines and a hash of all its events.
  *
  * @module
  */
@@ -13,7 +13,6 @@ import { stateHash } from "../../../replay/recording/state_hash.ts";
 import { writeMessage } from "../../../runtime/wire/message.ts";
 import { Writer } from "../../../runtime/wire/writer.ts";
 
-/** How many lines are kept. */
 const MAX_LINES = 200;
 
 /** Records a run. */

@@ -18,7 +18,7 @@ export interface Plan {
   readonly ms: number;
   /** The election timeout in milliseconds. */
   readonly electionMs: number;
-  /** Milliseconds between two heartbeats. */
+  /** The heartbeat interval in milliseconds. */
   readonly heartbeatMs: number;
   /** Whether lease reads are enabled. */
   readonly leaseReads: boolean;

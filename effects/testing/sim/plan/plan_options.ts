@@ -28,7 +28,7 @@ interface Limits {
   readonly max: number;
 }
 
-/** How large a run may be. */
+/** The allowed ranges of the plan options. */
 export const PLAN_LIMITS = {
   nodes: { min: 1, max: 9 },
   clients: { min: 1, max: 100 },

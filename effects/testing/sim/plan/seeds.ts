@@ -1,5 +1,5 @@
 /**
- * Seeds, one for each run.
+ * Validates, enumerates and formats seeds. Each seed determines one run.
  *
  * @module
  */
@@ -15,7 +15,6 @@ export interface SeedRange {
 /** A count (seeds 1 to n), a list or a range of seeds. */
 export type Seeds = number | readonly number[] | SeedRange;
 
-/** The greatest seed. */
 export const MAX_SEED = 0xffff_ffff;
 
 /** Converts seeds to ranges. Throws a `RangeError` if there are none or one is invalid. */
@@ -42,7 +41,7 @@ export function countSeeds(ranges: readonly SeedRange[]): number {
   return ranges.reduce((sum, { from, to }) => sum + to - from + 1, 0);
 }
 
-/** The seeds as they are written on a command line: "1..1000", "3,17". */
+/** Formats seeds in command-line syntax: "1..1000", "3,17". */
 export function describeSeeds(ranges: readonly SeedRange[]): string {
   return ranges.map(({ from, to }) => from === to ? `${from}` : `${from}..${to}`).join(",");
 }

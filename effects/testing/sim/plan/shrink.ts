@@ -9,7 +9,7 @@ import type { Faults } from "../../trials/faults.ts";
 import type { PlannedEvent } from "../../trials/events.ts";
 import type { Plan } from "./plan.ts";
 
-/** Whether a plan fails in the same way as the first one. */
+/** Whether a candidate plan fails in the same way as the original plan. */
 export type Fails = (plan: Plan) => Promise<boolean>;
 
 /** The limits of shrinking. */
@@ -20,11 +20,11 @@ export interface ShrinkBudget {
   readonly failedAt?: number;
 }
 
-/** The result of a search. */
+/** The result of shrinking. */
 export interface Shrunk {
   /** The smallest plan that was found. */
   readonly plan: Plan;
-  /** How many plans were run. */
+  /** The number of plans that were run. */
   readonly runs: number;
   /** Whether shrinking reached a local minimum within the budget. */
   readonly minimal: boolean;
@@ -63,7 +63,7 @@ export async function shrinkPlan(plan: Plan, fails: Fails, budget: ShrinkBudget)
 class PlanShrinker {
   plan: Plan;
   runs = 0;
-  /** Whether something was not tried because the budget was used up. */
+  /** Whether the budget ran out before all candidates were tried. */
   spent = false;
   readonly #fails: Fails;
   readonly #maxRuns: number;
@@ -122,11 +122,10 @@ async function shorten(search: PlanShrinker): Promise<void> {
 /** Returns a simpler plan, or null if the simplification does not apply. */
 type Simplification = (plan: Plan) => Plan | null;
 
-/** The continuous faults. */
 const CONTINUOUS_FAULTS = ["loss", "duplication", "reordering", "clientRetries", "clockDrift"] as const;
 const NO_CONTINUOUS_FAULTS = { loss: 0, duplication: 0, reordering: 0, clientRetries: 0, clockDrift: 0 };
 
-/** Further simplifications, the greatest gain first. */
+/** Further simplifications, the most effective first. */
 const SIMPLIFICATIONS: readonly Simplification[] = [
   (plan) => plan.clients > 1 ? { ...plan, clients: 1 } : null,
   (plan) => plan.clients > 1 ? { ...plan, clients: Math.ceil(plan.clients / 2) } : null,

@@ -25,10 +25,7 @@ export function statesAgree(): Check {
   };
 }
 
-/**
- * Committed entries are handed to the state machine once, in order, when they are durable, and never across a missing
- * snapshot.
- */
+/** Committed entries reach the state machine once, in order, only when durable, and never across a missing snapshot. */
 export function appliesAreContiguous(): Check {
   const name = "Entries are handed over once, in order, and durable";
   return {

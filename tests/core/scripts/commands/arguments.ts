@@ -1,5 +1,5 @@
 /**
- * The words of a command: `tick 1 random=0.5 times=10` has the name `tick`, the word `1` and two settings.
+ * Parses a command's arguments: `tick 1 random=0.5 times=10` has the name `tick`, one positional word and two settings.
  *
  * @module
  */
@@ -23,7 +23,7 @@ export class Arguments {
     );
   }
 
-  /** Whether a word is left. */
+  /** Whether any positional word remains. */
   get hasMore(): boolean {
     return this.#next < this.#words.length;
   }
@@ -33,7 +33,7 @@ export class Arguments {
     return this.#words[this.#next++];
   }
 
-  /** The next word, a number. */
+  /** Reads the next word as a number. */
   number(): number {
     return toNumber(this.word());
   }
@@ -46,7 +46,7 @@ export class Arguments {
     return ids;
   }
 
-  /** The words that are left. */
+  /** The remaining words. */
   rest(): readonly string[] {
     const rest = this.#words.slice(this.#next);
     this.#next = this.#words.length;
@@ -59,13 +59,13 @@ export class Arguments {
     return this.#settings.get(name);
   }
 
-  /** A setting that is a number. */
+  /** Reads a numeric setting. */
   numberSetting<Default extends number | undefined>(name: string, otherwise: Default): number | Default {
     const text = this.setting(name);
     return text === undefined ? otherwise : toNumber(text);
   }
 
-  /** A setting that is a list of ids. */
+  /** Reads a setting as a list of node IDs. */
   idsSetting(name: string): readonly NodeId[] {
     const text = this.setting(name);
     return text === undefined ? [] : text.split(",").map(toNumber);

@@ -1,5 +1,5 @@
 /**
- * Changes of the configuration as words: `add 4 remove 1 explicit`, `learner 5`, `update 2`, `leave`.
+ * Parses configuration changes: `add 4 remove 1 explicit`, `learner 5`, `update 2`, `leave`.
  *
  * @module
  */
@@ -18,7 +18,7 @@ const TRANSITIONS: ReadonlyMap<string, Transition> = new Map([
   ["explicit", "jointExplicit"],
 ]);
 
-/** The change that the rest of the words describe. */
+/** Parses the remaining words as a configuration change. */
 export function readConfChange(args: Arguments): ConfChange {
   const changes: Change[] = [];
   let transition: Transition = "auto";

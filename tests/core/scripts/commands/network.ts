@@ -10,7 +10,7 @@ import { peerMessageText } from "../text/message.ts";
 import type { Arguments } from "./arguments.ts";
 import type { Commands } from "./command.ts";
 
-// More rounds than any scenario needs, so that nodes which never stop talking are noticed.
+// Exceeds the rounds that any scenario needs, so that an endless message exchange is detected.
 const MAX_ROUNDS = 100;
 
 /** `deliver`, `stabilize`, `network`, `drop`, `double`, `reverse`, `cut`, `heal`. */
@@ -54,7 +54,7 @@ export const NETWORK_COMMANDS: Commands = {
     }
   },
 
-  // The selected messages change places, so that the last one arrives first.
+  // Reverses the order of the selected messages.
   reverse(cluster, args) {
     for (const message of cluster.network.reverse(readSelection(args))) {
       cluster.trace.print(`reordered: ${routeText(message)}`);

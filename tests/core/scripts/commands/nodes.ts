@@ -1,5 +1,5 @@
 /**
- * Commands that make, stop and start nodes, and decide when their disks and state machines do their work.
+ * Commands that create, crash and restart nodes, and control when their writes and applies complete.
  *
  * @module
  */

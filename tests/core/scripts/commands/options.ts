@@ -1,5 +1,5 @@
 /**
- * The options of a node as settings of a command: `pre_vote=true election_tick=20`.
+ * Parses reducer options from a command's settings: `pre_vote=true election_tick=20`.
  *
  * @module
  */

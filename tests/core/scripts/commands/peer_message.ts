@@ -8,7 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type AppendResponse, entryAt, type EntryId, type PeerMessage, proposal } from "../../../../core/mod.ts";
 import type { Arguments } from "./arguments.ts";
 
-/** The message for node `to` that the rest of the command describes. */
+/** Parses the rest of the command as a message to node `to`. */
 export function readPeerMessage(to: number, args: Arguments): PeerMessage {
   const type = args.word();
   const header = { from: args.numberSetting("from", 0), to, term: args.numberSetting("term", 0) };

@@ -13,7 +13,7 @@ export interface Proposed {
   readonly ticket: Ticket;
   /** The index of its last entry. */
   readonly index: number;
-  /** The term in which it was appended: an entry of another term at this index is not this proposal. */
+  /** The term in which the proposal was appended. An entry of another term at this index has overwritten it. */
   readonly term: number;
 }
 

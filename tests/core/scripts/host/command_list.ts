@@ -47,7 +47,7 @@ export class CommandList {
     this.#versions = [{ machine: machineOf(snapshot), commands: text === "" ? [] : text.split(" ") }];
   }
 
-  /** The commands as the bytes of a snapshot. */
+  /** Encodes the commands as snapshot data. */
   save(): Bytes {
     return new TextEncoder().encode(this.commands.join(" "));
   }

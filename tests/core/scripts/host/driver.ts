@@ -119,7 +119,7 @@ export class Driver {
         continue;
       }
       const lost = this.network.send(message) ? "" : " is lost";
-      // An instant disk has nothing to add to the line of its `Persist`, unless the message is lost.
+      // With an instant disk, completing a write prints nothing unless the message is lost.
       if (slowDisk || lost !== "") this.trace.print(`${id} → ${message.to} ${peerMessageText(message)}${lost}`);
     }
   }

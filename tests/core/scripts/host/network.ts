@@ -44,7 +44,7 @@ export class Network {
     return copies;
   }
 
-  /** The selected messages arrive in the opposite order. */
+  /** Reverses the order of the selected messages. */
   reverse(selection: Selection): readonly PeerMessage[] {
     const reversed = this.#waiting.filter((message) => isSelected(message, selection)).reverse();
     let next = 0;

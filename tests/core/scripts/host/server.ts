@@ -29,17 +29,17 @@ export class Server implements HostView {
   slowDisk = false;
   /** Whether committed entries wait for the command `apply`. */
   slowMachine = false;
-  /** Whether the node runs; a fault or a crash ends that. */
+  /** Whether the node is running. A fault or a crash stops it. */
   running = true;
   /** Self-addressed messages awaiting delivery. */
   own: readonly Message[] = [];
-  /** Proposals that are in its log. */
+  /** Proposals that have been appended to the node's log. */
   proposed: readonly Proposed[] = [];
   /** The tickets of pending reads, by context. */
   asked: ReadonlyMap<string, Ticket> = new Map();
   /** Reads that wait for the state machine. */
   reads: readonly ReadyRead[] = [];
-  /** How often the node was started. */
+  /** The number of times the node has started. */
   incarnation = 1;
 
   /** Starts node `id` with an empty disk, in `configuration`. */

@@ -1,5 +1,5 @@
 /**
- * Entries, changes and configurations as a transcript shows them: `3@1 foo` is the entry at index 3 of term 1.
+ * Formats entries, changes and configurations for transcripts: `3@1 foo` is the entry at index 3 of term 1.
  *
  * @module
  */
@@ -53,7 +53,7 @@ export function entriesText(entries: readonly Entry[]): string {
   return `[${entries.map(entryText).join(", ")}]`;
 }
 
-/** A change as the command `conf` takes it. */
+/** Formats a change in the syntax of the `conf` command. */
 export function confChangeText(change: ConfChange): string {
   if (leavesJoint(change)) return "leave";
   const words = change.changes.filter(({ id }) => id !== 0).map(({ type, id }) => `${WORD_OF_CHANGE[type]} ${id}`);
@@ -80,7 +80,7 @@ export function configurationText(ids: ConfigurationIds): string {
   return parts.join(" ");
 }
 
-/** A snapshot: its position, its configuration and the state that it holds. */
+/** Formats a snapshot's position, configuration and state. */
 export function snapshotText(snapshot: Snapshot): string {
   const state = new TextDecoder().decode(snapshot.data);
   return `${idText(snapshot)} ${configurationText(snapshot.configuration)} state=[${state}]`;

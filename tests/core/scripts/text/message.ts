@@ -1,5 +1,5 @@
 /**
- * Messages as a transcript shows them, without sender and receiver.
+ * Formats messages for transcripts, without sender and receiver.
  *
  * @module
  */

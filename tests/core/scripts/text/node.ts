@@ -1,5 +1,5 @@
 /**
- * The state of a node as the commands `status`, `timers`, `log`, `members` and `progress` show it.
+ * Formats a node's state for the `status`, `timers`, `log`, `members` and `progress` commands.
  *
  * @module
  */

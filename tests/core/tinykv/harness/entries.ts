@@ -8,7 +8,7 @@ import { bytes } from "../../../bytes.ts";
 
 const NOTATION = /^(\d+):(\d+)(?: (.+))?$/;
 
-/** The entries that `notations` describe. */
+/** Parses entries from their short notation. */
 export function entries(...notations: readonly string[]): readonly Entry[] {
   return notations.map((notation) => {
     const match = NOTATION.exec(notation);

@@ -63,12 +63,12 @@ export function heartbeatResponse(header: Header): HeartbeatResponse {
   return { type: "HeartbeatResponse", ...header, read: O.none };
 }
 
-/** The request of a candidate whose log ends at `last`. */
+/** A vote request from a candidate whose log ends at `last`. */
 export function requestVote(header: Header, last: EntryId = ORIGIN): RequestVote {
   return { type: "RequestVote", ...header, last: { index: last.index, term: last.term }, transfer: false };
 }
 
-/** A vote, or its refusal. */
+/** A vote response, granted or refused. */
 export function voteResponse(header: Header, granted: boolean): RequestVoteResponse {
   return { type: "RequestVoteResponse", ...header, granted };
 }

@@ -36,7 +36,7 @@ export function messagesIn(outbox: Outbox): readonly PeerMessage[] {
   return messages;
 }
 
-/** Why requests of the host were rejected in `outbox`. */
+/** The reasons of the request rejections in `outbox`. */
 export function rejectionsIn(outbox: Outbox): readonly RejectReason[] {
   return outbox.flatMap((effect) => effect.type === "Rejected" ? [effect.reason] : []);
 }

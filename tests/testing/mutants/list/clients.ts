@@ -1,12 +1,11 @@
 /**
- * Mutants of the shell: clients: proposals, sessions, reads, leases.
+ * Mutants of the shell's client handling: proposals, sessions, reads and leases.
  *
  * @module
  */
 import type { Mutant } from "../mutant.ts";
 import { NETWORK, PARTITIONS, PARTITIONS_WITH_LEASES, SCRIPTS, SLOW_LEADERS, SNAPSHOTS } from "../detectors.ts";
 
-/** Mutants of client handling. */
 export const CLIENTS: readonly Mutant[] = [
   {
     name: "lease-without-a-quorum",

@@ -15,7 +15,6 @@ import {
   TORN_WRITES,
 } from "../detectors.ts";
 
-/** Mutants of storage. */
 export const DURABILITY: readonly Mutant[] = [
   {
     name: "acknowledges-before-the-sync",

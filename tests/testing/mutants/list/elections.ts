@@ -17,7 +17,6 @@ import {
   TWO_TERMS,
 } from "../detectors.ts";
 
-/** Mutants of elections. */
 export const ELECTIONS: readonly Mutant[] = [
   {
     name: "obeys-stale-leaders",

@@ -17,7 +17,6 @@ import {
   TWO_READS,
 } from "../detectors.ts";
 
-/** Mutants of leader-only features. */
 export const LEADERSHIP: readonly Mutant[] = [
   {
     name: "two-changes-at-a-time",

@@ -19,7 +19,6 @@ import {
   THREE_TERMS,
 } from "../detectors.ts";
 
-/** Mutants of replication. */
 export const REPLICATION: readonly Mutant[] = [
   {
     name: "heartbeats-unanswered",

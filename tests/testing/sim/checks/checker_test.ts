@@ -85,7 +85,7 @@ Deno.test("operations that overlap may be in any order", () => {
   assertEquals(order(overlapping, 2, 1), []);
 });
 
-Deno.test("a command that was answered comes before those that were called later", () => {
+Deno.test("an acknowledged command precedes commands invoked later", () => {
   const [[check, sentence]] = order([write(1, [0, 10], 3), write(2, [20, 30], 2)], 2, 1);
   assertEquals(check, "Real-Time Order");
   assertEquals(
@@ -102,7 +102,7 @@ Deno.test("an unacknowledged command does not constrain later ones", () => {
   assertEquals(order([write(1, [0, null], null), write(2, [20, 30], 2)], 2, 1), []);
 });
 
-Deno.test("a read sees what was answered before it was called", () => {
+Deno.test("a read sees all writes acknowledged before it was invoked", () => {
   const [[check, sentence]] = order([write(1, [0, 10], 1), read(2, [20, 30], 0, 0)], 1);
   assertEquals(check, "Real-Time Order");
   assertStringIncludes(sentence, "saw only 0 commands");

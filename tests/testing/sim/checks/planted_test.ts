@@ -1,5 +1,5 @@
 /**
- * Bugs of applications, found in simulated clusters.
+ * The simulator finds bugs planted in applications.
  *
  * @module
  */
@@ -45,6 +45,6 @@ for (const bug of Object.keys(PLANTED).filter((name): name is Bug => name in PLA
   });
 }
 
-longTest("the counter without a bug survives", async () => {
+longTest("a correct counter passes", async () => {
   assertEquals(await firstFailure(counterApp(), 3), null);
 });

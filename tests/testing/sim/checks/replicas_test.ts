@@ -27,7 +27,7 @@ async function apply(machine: Counter, index: number, ...entries: readonly Uint8
   return await machine.apply({ commands, index, records: () => [] });
 }
 
-Deno.test("the number of an operation travels with its command, on whatever node it is applied", async () => {
+Deno.test("a command carries its operation number to every node that applies it", async () => {
   const { replicas, violations } = watching();
   const [one, two] = [replicas.watch(1, counter()), replicas.watch(2, counter())];
   assert(replicas.propose(1, 5, 17), "the first operation");

@@ -47,7 +47,7 @@ const UNLIKE: readonly (readonly [unknown, unknown])[] = [
   [new Date(5), new Date(6)],
 ];
 
-Deno.test("values with the same structure are the same", () => {
+Deno.test("values with the same structure are equal", () => {
   for (const [a, b] of ALIKE) assert(deepEqual(a, b) && deepEqual(b, a), `${show(a)} is not the same as ${show(b)}`);
 });
 

@@ -1,5 +1,5 @@
 /**
- * A counter with a mistake, for the command `simulate` to find.
+ * A buggy counter that the `simulate` command must catch.
  *
  * @module
  */

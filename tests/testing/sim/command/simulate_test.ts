@@ -21,7 +21,7 @@ const test = testsThatNeed("read", "write");
 
 type Given = Parameters<typeof simulateCommand.parse>[0];
 
-/** Runs that take little time. */
+/** Options for short runs. */
 const QUICK: Given = { seconds: "3", nodes: "3", clients: "4", profile: "crash", workers: "1" };
 /** An application with a planted bug. */
 const PLANTED = { subject: new URL("./planted_subject.ts", import.meta.url).href };
@@ -147,7 +147,7 @@ longTest(
     }),
 );
 
-longTest("however many workers there are, the result is the same", async () => {
+longTest("the result does not depend on the number of workers", async () => {
   const [one, two] = await Promise.all(["1", "2"].map(async (workers) => {
     const { text } = await run({ ...QUICK, seeds: "1..6", workers, json: true }, PLANTED);
     const { tally, failures } = JSON.parse(text);
@@ -221,7 +221,7 @@ longTest("--export porcupine prints the history instead of the table", async () 
   assertEquals(history.filter(({ op }) => op === "incr"), []);
 });
 
-longTest("--history names the file for one run, and the folder for several", () =>
+longTest("--history names the file for one run, and the directory for several", () =>
   inFolder(async (folder) => {
     const flags = { ...QUICK, export: "porcupine" };
     assertEquals((await run({ ...flags, seeds: "1", history: `${folder}/one.jsonl` })).code, 0);

@@ -119,7 +119,7 @@ Deno.test("different names give independent random streams", () => {
   assertEquals(new Set(all.map(String)).size, all.length);
 });
 
-Deno.test("a trace keeps the last lines, and the hash of all", async () => {
+Deno.test("a trace keeps its last lines and a hash of all lines", async () => {
   const clock = new SimulatedClock();
   const trace = new Trace(clock, false);
   const empty = trace.hash;

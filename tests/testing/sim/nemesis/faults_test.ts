@@ -77,7 +77,7 @@ Deno.test("a paused node handles nothing, then catches up", async () => {
   assertExists(afterwards.find(({ type }) => type === "Tick"));
 });
 
-Deno.test("a leader that is frozen is deposed", async () => {
+Deno.test("a paused leader is deposed", async () => {
   const seen = await see([{ type: "freezes", at: 3_000, node: "leader", forMs: 2_500 }]);
   assertEquals(seen.outcome.tally.elections, 2);
 });
@@ -146,7 +146,7 @@ Deno.test("no more than a minority of the voters loses its disk at the same time
   assertEquals(counted(await see([1, 2, 3, 4, 5].map(wipe), { nodes: 5 }), "wipedDisks"), 2);
 });
 
-Deno.test("members leave, become learners, come back and are exchanged", async () => {
+Deno.test("members are removed, demoted, added and replaced", async () => {
   const seen = await see([
     { type: "memberChanges", at: 3_000, node: 4, change: "demote" },
     { type: "memberChanges", at: 5_000, node: 4, change: "add" },
@@ -199,7 +199,7 @@ Deno.test("an event for a removed node is redirected or skipped", async () => {
   assertEquals([crashed.length, crashed.includes(2)], [2, false]);
 });
 
-/** The longest time between `from` and `to` in which node 2 takes no message of one of these types. */
+/** The longest interval between `from` and `to` in which node 2 handles no message of these types. */
 async function silenceOf(
   types: readonly string[],
   { events, from, to }: { readonly events: readonly PlannedEvent[]; readonly from: number; readonly to: number },

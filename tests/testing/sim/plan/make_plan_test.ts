@@ -46,7 +46,7 @@ Deno.test("every fault of a profile is planned, at its rate, and no other", () =
   }
 });
 
-Deno.test("the profile chaos has every fault", () => {
+Deno.test("the chaos profile has every fault", () => {
   for (const name of EVENTS) assert((PROFILES.chaos[name] ?? 0) > 0, name);
 });
 
