@@ -75,7 +75,7 @@ export const CLIENTS: readonly Mutant[] = [
     replace: "        const position = this.#commands.unshift(decoded.right) - 1;",
     description: "The commands of a batch are applied out of log order, so replicas diverge.",
     detector: PARTITIONS,
-    expected: ["Complete Watches", "Equal Replicas"],
+    expected: ["Complete Watches", "Equal Replicas", "Right Replies"],
   },
   {
     name: "request-carried-out-twice",
