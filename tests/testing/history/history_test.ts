@@ -83,7 +83,7 @@ Deno.test("decoding accepts numbers, booleans and missing fields", () => {
 });
 
 const WRONG: readonly (readonly [line: string, message: string])[] = [
-  ["{", "not JSON"],
+  ["{", "not valid JSON"],
   ["[]", "Invalid value"],
   ['{"client":1,"op":"push","key":"k","call":1}', '"push"'],
   ['{"client":"a","op":"get","key":"k","call":1}', '"a"'],

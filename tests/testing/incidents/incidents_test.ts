@@ -81,7 +81,7 @@ const WRONG: readonly (readonly [what: string, screen: string, truth: readonly E
     ],
     ["a beginning 0.6 s too late", said({ from: FROM + 600 }), [PAUSE], /begins [56]\d\d ms too late/],
     ["an end 0.7 s too early", said({ to: TO - 700 }), [PAUSE], /ends [67]\d\d ms too early/],
-    ["no end", said({ to: null }), [PAUSE], /does not say when it ends/],
+    ["no end", said({ to: null }), [PAUSE], /does not say when the fault ends/],
     ["a second cause", `${said({})}\n${said({ cause: CAUSES.SlowDisk[0] })}`, [PAUSE], /names another cause: The disk/],
     ["a cause where nothing was wrong", said({}), [], /names another cause: Leader 2/],
     ["nothing", "Node 1 was elected.", [], /does not say that nothing was wrong/],
@@ -130,7 +130,7 @@ test("the command prints the fault beside the report and exits with 1 on a misma
     assertEquals([good.code, good.lines[0]], [0, "calm: right"], good.text);
     const bad = await run({ out, only: "calm", seed: "7" }, hearing(said({})));
     assertEquals(bad.code, 1, bad.text);
-    assertMatch(bad.text, /happened +nothing\n +explain +Leader 2 stalled .*\n +wrong +It does not say/);
+    assertMatch(bad.text, /happened +nothing\n +explain +Leader 2 stalled .*\n +wrong +The report does not say/);
     assertStringIncludes(bad.text, "To repeat them: deno task incidents --only calm --seed 7");
   }));
 
