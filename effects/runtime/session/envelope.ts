@@ -102,7 +102,7 @@ export function entryTagger(id: NodeId, random: Random): (envelope: Bytes) => By
   let count = 0;
   return (envelope) => {
     view.setUint32(9, ++count, true);
-    const data = SLAB.allot(prefix.length + envelope.length);
+    const data = SLAB.allocate(prefix.length + envelope.length);
     data.set(prefix);
     data.set(envelope, prefix.length);
     return data;

@@ -17,7 +17,6 @@ import { RequestHandler, type Waiting } from "../../../effects/kv/redis/request_
 import { Subscriptions } from "../../../effects/kv/redis/subscriptions.ts";
 import type { Clock } from "../../../effects/runtime/clock/clock.ts";
 import { type LogFields, type Logger, silentLogger } from "../../../effects/runtime/logging/logger.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { FakeNode } from "./fake_node.ts";
 
 /** The suffix of an error that the cluster caused. */
@@ -60,7 +59,7 @@ export class TestClient {
     const password = options.password ?? (() => O.none);
     const clients = new Map<number, Client>();
     const access = { ...options, node: this.node, clock: this.clock };
-    const backend = new Backend(access, limits, seededRandom(1));
+    const backend = new Backend(access, limits);
     this.server = {
       node: this.node,
       limits,
