@@ -52,6 +52,8 @@ export interface EntryHistory {
   readonly sends: EntryMessage[];
   /** The responses that acknowledged the entry. */
   readonly acks: EntryMessage[];
+  /** The nodes whose acknowledgement a leader received, even if the input lacks the step that sent it. */
+  readonly acknowledgedBy: Set<NodeId>;
 }
 
 /** The history of all entries at one index. */
@@ -102,6 +104,7 @@ class HistoryCollector implements IndexHistory {
     if (had !== null && (has === null || has.term !== had.term) && !this.#isCompacted(after)) this.#replace(step, had);
     if (has !== null && (had === null || had.term !== has.term)) this.#write(step, has, before);
     if (has !== null) this.#progress(step, has, before, after);
+    if (has !== null && after.role === "leader") this.#noteAcknowledgement(step.message, has, after.term);
     if (
       has === null && had === null && after.log.snapshot.index >= this.#index && before.log.snapshot.index < this.#index
     ) {
@@ -125,8 +128,9 @@ class HistoryCollector implements IndexHistory {
 
   #add(entry: Entry, copy: EntryCopy, appended: EntryHistory["appended"]): void {
     const known = this.#of(entry);
-    if (known === null) this.entries.push({ entry, appended, copies: [copy], sends: [], acks: [] });
-    else known.copies.push(copy);
+    if (known === null) {
+      this.entries.push({ entry, appended, copies: [copy], sends: [], acks: [], acknowledgedBy: new Set() });
+    } else known.copies.push(copy);
   }
 
   #replace({ node, number }: TimelineStep, entry: Entry): void {
@@ -149,6 +153,11 @@ class HistoryCollector implements IndexHistory {
     for (const effect of outbox) {
       if (effect.type === "Apply" && effect.entries.some((one) => one.index === index)) copy.handed ??= number;
     }
+  }
+
+  #noteAcknowledgement(message: Message, entry: Entry, term: number): void {
+    if (message.type !== "AppendResponse" || message.term !== term || O.isSome(message.hint)) return;
+    if (message.index >= this.#index) this.#of(entry)?.acknowledgedBy.add(message.from);
   }
 
   #messages(step: TimelineStep, before: Node): void {

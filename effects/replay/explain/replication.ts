@@ -22,6 +22,8 @@ export function narrateReplication(timeline: Timeline, history: EntryHistory, na
       const heard = acks.filter(({ from }) => from === id);
       const known = heard.length > 0 ? "" : `; its recording is missing`;
       narrator.say(1, `Node ${id} was sent the entry in ${formatSteps(mine.map(({ sent }) => sent))}${known}.`);
+    } else if (history.acknowledgedBy.has(id)) {
+      narrator.say(1, `Node ${id} acknowledged the entry, but the input does not show how it received it.`);
     } else if (mine.length === 0) {
       if (appended !== null) {
         narrator.say(

@@ -78,6 +78,14 @@ test("replay prints only the first and last events of a long log", async () => {
   });
 });
 
+test("explain does not deny an entry to a node whose acknowledgement is in the log", async () => {
+  await inFolder(async (_, log) => {
+    const { out } = await run("explain", log, "--ticket", "7");
+    assertStringIncludes(out, "Node 2 acknowledged the entry, but the input does not show how it received it.");
+    assertEquals(out.includes("Node 2 does not have"), false);
+  });
+});
+
 test("explain, diff, fork, shrink and export take a message log", async () => {
   await inFolder(async (folder, log) => {
     const explained = await run("explain", log);
