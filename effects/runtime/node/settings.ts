@@ -86,7 +86,10 @@ export interface NodeSettings<Command, Reply, Query, Answer> {
    * limit, or `Infinity` outside a container.
    */
   readonly memoryBytes?: number;
-  /** When the log is compacted. Default: at 100,000 entries or 256 MiB, keeping 10,000 entries. */
+  /**
+   * When the log is compacted. Default: at 100,000 entries or 256 MiB, keeping 10,000 entries. Unless `keep` or a larger
+   * size is given, a node with a durable state machine keeps only 16 MiB of the entries that every member has applied.
+   */
   readonly compaction?: Partial<CompactionLimits>;
   /** When sessions and idempotency keys expire. Must be the same on every node. Default: `SESSION_LIMITS`. */
   readonly sessions?: SessionLimits;
@@ -126,6 +129,8 @@ export interface CompleteSettings<Command, Reply, Query, Answer> extends
   readonly maxQueuedBytes: number;
   /** See `MemoryShares.backlog`. */
   readonly maxBacklogBytes: number;
+  /** See `CompactionParts.historyBytes`. */
+  readonly historyBytes: number;
 }
 
 const NO_CLIENTS: ClientAddresses = {};
@@ -139,6 +144,7 @@ export function completeSettings<Command, Reply, Query, Answer>(
   return {
     maxQueuedBytes: Math.max(shares.queued, 2 * (settings.mostCommandBytes ?? 0)),
     maxBacklogBytes: shares.backlog,
+    historyBytes: wantsLongLog(settings.compaction) ? Infinity : HISTORY_BYTES,
 
     ...settings,
     // An explicit `undefined` also selects the default.
@@ -170,6 +176,13 @@ export function completeSettings<Command, Reply, Query, Answer>(
     tickMs: heartbeatMs,
     electionTick: Math.round(electionMs / heartbeatMs),
   };
+}
+
+/** Enough for a watcher to resume after a short disconnect. */
+const HISTORY_BYTES = 16 * 1024 * 1024;
+
+function wantsLongLog({ bytes = 0, keep }: Partial<CompactionLimits> = {}): boolean {
+  return keep !== undefined || bytes > COMPACTION_LIMITS.bytes;
 }
 
 /** Caps `keep` at half of `entries`; otherwise compaction would free little and run constantly. */

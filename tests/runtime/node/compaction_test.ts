@@ -124,3 +124,29 @@ Deno.test("a node keeps running while snapshots fail, and compacts once they suc
     await cluster.close();
   }
 });
+
+Deno.test("a durable state machine's log is short while all members keep up, and long while one lags", async () => {
+  for (const [compaction, isShort] of [[{}, true], [{ keep: 1_000 }, false]] as const) {
+    const cluster = new Cluster(3);
+    for (const id of [1, 2, 3]) {
+      const command = { encode: () => new Uint8Array(2 ** 20), decode: () => E.right(1) };
+      const stateMachine = durableCounter({ index: 0, records: new Map() });
+      await cluster.start(id, {
+        compaction,
+        memoryBytes: Infinity,
+        stateMachine: Object.assign(stateMachine, { codec: { ...stateMachine.codec, command } }),
+      });
+    }
+    const [leader, follower] = [await cluster.leader(), await cluster.follower()];
+    const writeFiftyMib = async (): Promise<number> => {
+      await write(cluster, leader, 50);
+      await cluster.clock.advance(2_000);
+      return lengthOfLog(leader);
+    };
+    const length = await writeFiftyMib();
+    assert(isShort ? length >= 16 && length < 34 : length > 50, `${length} entries`);
+    await cluster.stop(follower.id);
+    assert(await writeFiftyMib() > 50, "the stopped follower would need a snapshot");
+    await cluster.close();
+  }
+});

@@ -2,7 +2,8 @@
  * Decides when to compact the log, and how far (§7).
  *
  * An in-memory state machine is snapshotted first. A durable state machine needs no snapshot: the log is compacted up
- * to its durable index.
+ * to its durable index. That is cheap, so with the default limits it also happens early, for entries that every member
+ * has applied.
  *
  * @module
  */
@@ -37,6 +38,10 @@ export interface CompactionParts<Command, Reply, Query, Answer> {
   readonly isSuspended: () => boolean;
   readonly snapshots: MachineSnapshots<Command, Reply, Query, Answer>;
   readonly limits: CompactionLimits;
+  /** The bytes to retain for watchers when compacting early. `Infinity` disables early compaction. */
+  readonly historyBytes: number;
+  /** Returns the lowest applied index that the other members have reported. */
+  readonly appliedByPeers: () => number;
   readonly emit: (event: NodeEvent) => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -65,7 +70,7 @@ export class Compaction<Command, Reply, Query, Answer> {
   /** Call after each batch with the size of its entries. */
   appliedMore(bytes: number): void {
     this.#bytes += bytes;
-    this.cutIfDue();
+    this.compactIfDue();
   }
 
   /** Call when a leader's snapshot has replaced the log. */
@@ -76,10 +81,10 @@ export class Compaction<Command, Reply, Query, Answer> {
   /**
    * Compacts if a threshold is reached. Also call it periodically, because a snapshot transfer can postpone compaction.
    */
-  cutIfDue(): void {
+  compactIfDue(): void {
     const { applied, engine, limits, machine, snapshots } = this.#parts;
     const index = Math.max(engine.node.log.snapshot.index, this.#compacted);
-    if (applied() - index < limits.entries && this.#bytes < limits.bytes) return;
+    if (applied() - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
     if (this.#parts.isSuspended() || this.#compactableIndex(applied()) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (snapshots.isReady) this.compact().catch((error) => snapshots.failed(error));
@@ -103,6 +108,16 @@ export class Compaction<Command, Reply, Query, Answer> {
     return covered;
   }
 
+  /** The log is held in memory, so it should fill its limit only while a member lags. */
+  #compactEarly(compacted: number): void {
+    const { applied, appliedByPeers, engine, historyBytes, isSuspended, machine: { durability } } = this.#parts;
+    if (durability === undefined || this.#bytes < 2 * historyBytes || isSuspended()) return;
+    const retained = Math.ceil((applied() - compacted) * historyBytes / this.#bytes);
+    const covered = Math.min(durability.durable(), engine.node.applied);
+    const to = Math.min(covered, appliedByPeers(), applied() - retained);
+    if (to - compacted >= retained) this.#discard(to, covered);
+  }
+
   #compactDurable(durable: number): void {
     const { applied, limits, logger, machine } = this.#parts;
     this.#compactTo(durable);
@@ -124,11 +139,16 @@ export class Compaction<Command, Reply, Query, Answer> {
 
   /** Compacts up to the durable index `covered`, minus the entries retained for followers. */
   #compactTo(covered: number): void {
-    const { emit, engine, snapshots } = this.#parts;
-    const { log, applied, configuration } = engine.node;
+    const { log, applied } = this.#parts.engine.node;
     const to = this.#compactableIndex(Math.min(covered, applied));
-    if (to <= Math.max(log.snapshot.index, this.#compacted)) return;
-    const id = log.idAt(Math.min(covered, applied));
+    if (to > Math.max(log.snapshot.index, this.#compacted)) this.#discard(to, Math.min(covered, applied));
+  }
+
+  /** Discards the entries up to `to`. The state is durable up to `covered`. */
+  #discard(to: number, covered: number): void {
+    const { emit, engine, snapshots } = this.#parts;
+    const { log, configuration } = engine.node;
+    const id = log.idAt(covered);
     // The reducer compacts only up to a snapshot, so report the durable state as one, although it cannot be sent.
     engine.deliver({ type: "SnapshotAvailable", index: id.index, term: id.term, configuration, data: NO_BYTES });
     engine.deliver({ type: "Compact", index: to });

@@ -66,6 +66,11 @@ export function machineParts<Command, Reply, Query, Answer>(
     snapshots,
     isSuspended: () => applier.corruption !== null,
     limits: settings.compaction,
+    historyBytes: settings.historyBytes,
+    appliedByPeers: () => {
+      const peers = engine.node.configuration.members.filter((id) => id !== engine.node.id);
+      return Math.min(...peers.map((id) => node().clocks.reportOf(id)?.applied ?? 0));
+    },
     emit,
     clock,
     logger,

@@ -25,7 +25,7 @@ export function tickComponents<Command, Reply, Query, Answer>(parts: NodeParts<C
   parts.stamping.tick();
   parts.expiry.poll();
   parts.succession.tick();
-  parts.compaction.cutIfDue();
+  parts.compaction.compactIfDue();
   parts.integrity.tick();
 
   parts.clients.tick();
