@@ -5,6 +5,8 @@
  */
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
+import type { Clock } from "../../runtime/clock/clock.ts";
+import { turnTime } from "../../runtime/clock/turn_time.ts";
 import { RECORD_VERSION } from "../../runtime/node/cluster/version.ts";
 import { UNKNOWN_CURSOR } from "../commands/scan.ts";
 import { loadRequest, NO_SCRIPT } from "../commands/scripts.ts";
@@ -48,6 +50,7 @@ export class Backend {
   readonly #limits: RespLimits;
   readonly #callLimits: CallLimits | undefined;
   readonly #fallback: Fallback;
+  readonly #time: Pick<Clock, "now">;
 
   constructor(access: NodeAccess, limits: RespLimits) {
     const names = Object.keys(DEFAULT_CALL_LIMITS) as (keyof CallLimits)[];
@@ -55,6 +58,7 @@ export class Backend {
     this.#limits = limits;
     this.#callLimits = names.every((name) => limits[name] === DEFAULT_CALL_LIMITS[name]) ? undefined : limits;
     this.#fallback = new Fallback(access);
+    this.#time = turnTime({ now: () => clusterTime(access) });
   }
 
   /** A call with this server's limits. */
@@ -119,7 +123,7 @@ export class Backend {
       cf,
       calls,
       maxBytes: this.#limits.maxUnwrittenBytes,
-      now: clusterTime(this.#access),
+      now: this.#time.now(),
     };
     const result = await this.#access.node.read(query, stale ? STALE : LINEARIZABLE);
     if (E.isLeft(result) || result.right.type !== "Replies") {

@@ -118,8 +118,12 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
   KeyReused: 25,
 });
 
+/** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */
+const WRITER = new Writer();
+
 export function encodeRequest({ run, counter }: RequestId, request: LeaderRequest): Bytes {
-  const writer = new Writer();
+  const writer = request.type === "Propose" ? new Writer() : WRITER;
+  writer.reset();
   writer.string(run);
   writer.varint(counter);
   switch (request.type) {
@@ -179,7 +183,8 @@ export function decodeRequest(bytes: Bytes): Either<string, readonly [RequestId,
 }
 
 export function encodeResponse(response: Either<WhyRejected, LeaderResponse>): Bytes {
-  const writer = new Writer();
+  const writer = WRITER;
+  writer.reset();
   if (E.isLeft(response)) {
     writer.u8(0);
     REASONS.write(writer, response.left);
