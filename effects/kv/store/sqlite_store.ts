@@ -42,7 +42,7 @@ export interface SqliteStoreOptions {
   readonly memoryBytes?: number;
   /** The memtable size in bytes that triggers a flush. Default: a twelfth of `memoryBytes`. */
   readonly layerBytes?: number;
-  /** The WAL size in bytes that triggers a checkpoint. Default: 64 MiB. */
+  /** The WAL size in bytes that triggers a checkpoint. Default: 24 MiB. */
   readonly logBytes?: number;
   /**
    * Whether to rename a database that is too corrupt to open to `corrupt.db` and start empty, so that the node rebuilds
@@ -101,7 +101,7 @@ class Sqlite implements SqliteStore {
     this.#worker = worker;
     this.#memtables = new Memtables((options.random ?? systemRandom).next() * 0x1_0000_0000);
     this.#queue = new WriteQueue(this.#memtables, options.layerBytes ?? share, (memtable) => this.#flush(memtable));
-    this.#logBytes = options.logBytes ?? 64 << 20;
+    this.#logBytes = options.logBytes ?? 24 << 20;
     this.#cacheBytes = 2 * share;
     this.#reader = new ReadingConnection(path, this.#cacheBytes);
     this.#status = status;

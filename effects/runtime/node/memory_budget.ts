@@ -35,7 +35,7 @@ export function memoryShares(budget: number): MemoryShares {
     log: share(1 / 6, 16, 256),
     queued: share(1 / 8, 16, 256),
     backlog: share(1 / 8, 16, 1024),
-    store: share(1 / 4, 24, 96),
+    store: share(1 / 4, 24, 48),
     unreadReplies: share(1 / 8, 16, Infinity),
   };
 }
