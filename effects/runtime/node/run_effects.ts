@@ -30,8 +30,8 @@ export class EffectRunner<Command, Reply, Query, Answer> implements EffectHandle
   }
 
   hasRequests(): boolean {
-    const { proposalQueue, readRounds, reads } = this.#parts;
-    return !proposalQueue.isEmpty || reads.hasQueued || readRounds.hasQueued;
+    const { proposals, readRounds, reads } = this.#parts;
+    return proposals.hasQueued || reads.hasQueued || readRounds.hasQueued;
   }
 
   accepts(message: PeerMessage): boolean {

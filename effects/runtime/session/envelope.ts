@@ -18,7 +18,6 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
-import type { Random } from "../random/random.ts";
 import { decode, type Reader } from "../wire/reader.ts";
 import { Slab } from "../wire/slab.ts";
 import { Writer } from "../wire/writer.ts";
@@ -92,13 +91,16 @@ export const MAX_ENTRY_KIND = TAG;
 /** The sender's node id, the name of its process and a counter: four bytes each. */
 const TAG_BYTES = 12;
 
-/** Returns a function that prefixes an encoded envelope with a unique tag. Tags need cluster version 3. */
-export function entryTagger(id: NodeId, random: Random): (envelope: Bytes) => Bytes {
+/**
+ * Returns a function that prefixes an encoded envelope with a unique tag. `run` is the random hexadecimal name of this
+ * process. Tags need cluster version 3.
+ */
+export function entryTagger(id: NodeId, run: string): (envelope: Bytes) => Bytes {
   const prefix = new Uint8Array(1 + TAG_BYTES);
   const view = new DataView(prefix.buffer);
   prefix[0] = TAG;
   view.setUint32(1, id, true);
-  prefix.set(random.bytes(4), 5);
+  view.setUint32(5, parseInt(run.slice(0, 8), 16), true);
   let count = 0;
   return (envelope) => {
     view.setUint32(9, ++count, true);

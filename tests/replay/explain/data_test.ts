@@ -10,7 +10,6 @@ import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
 import { LeftOut } from "../../../effects/replay/recording/payload.ts";
 import { encodeEnvelope, entryTagger } from "../../../effects/runtime/session/envelope.ts";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { writeStamp } from "../../../effects/runtime/session/stamp.ts";
 import { bytes } from "../../bytes.ts";
 import { singleNodeTimeline, singleNodeWith } from "../stories/single_node.ts";
@@ -65,7 +64,7 @@ Deno.test("a command is recognized after a leader timestamp", () => {
 
 Deno.test("a command is recognized after an extended timestamp and a follower's tag", () => {
   const stamp = { time: 1_700_000_000_000, rememberMs: 50_000, resets: 0, replyBytes: 1_000 };
-  const tagged = entryTagger(2, seededRandom(1))(inSession(7, 3));
+  const tagged = entryTagger(2, "0a1b2c3d")(inSession(7, 3));
   for (const data of [writeStamp(stamp, inSession(7, 3)), tagged, writeStamp(stamp, tagged)]) {
     assertEquals(describeKvData(data), 'put "a" = "1" for session 7, request 3');
   }

@@ -5,7 +5,6 @@ import { writeStamp } from "../../../effects/runtime/session/stamp.ts";
 import { Waiter } from "../../../effects/runtime/node/clients/waiter.ts";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { seededRandom } from "../../../effects/runtime/random/random.ts";
 import { entryTagger } from "../../../effects/runtime/session/envelope.ts";
 
 const DATA = Uint8Array.of(1, 2, 3);
@@ -46,7 +45,7 @@ Deno.test("an untagged batch that may be in the earlier leader's log is not retr
 });
 
 Deno.test("an unanswered batch is located by its tag, not by another client's equal command", () => {
-  const [tag, othersTag] = [2, 3].map((id) => entryTagger(id, seededRandom(1)));
+  const [tag, othersTag] = [2, 3].map((id) => entryTagger(id, "0a1b2c3d"));
   const [earlier, tagged] = [tag(DATA), tag(DATA)];
   const { forwarded, batch } = batchInFlight(tagged);
   assertEquals(forwarded.unanswered(batch, 0), []);
@@ -56,7 +55,7 @@ Deno.test("an unanswered batch is located by its tag, not by another client's eq
 });
 
 Deno.test("an unanswered batch has an unknown outcome if its leader stays in office", () => {
-  const { forwarded, batch } = batchInFlight(entryTagger(2, seededRandom(1))(DATA));
+  const { forwarded, batch } = batchInFlight(entryTagger(2, "0a1b2c3d")(DATA));
   assertEquals(forwarded.abandoned(() => true), [], "the response may still arrive");
   forwarded.unanswered(batch, 50);
   assertEquals(forwarded.abandoned(() => false), []);

@@ -23,7 +23,10 @@ async function duringFsync(syncMs: number): Promise<Cluster> {
 
 describe("forwarded writes", () => {
   it("share the leader's next batch, and each gets its own reply", async () => {
-    const cluster = await duringFsync(4);
+    const cluster = await ledByNode1();
+    cluster.network.set({ leastDelayMs: 2, mostDelayMs: 2 });
+    void cluster.node(1).propose(0);
+    await cluster.clock.advance(0);
     const sizes: number[] = [];
     cluster.network.setFilter((_from, to, parcel) => {
       if (to === 2 && parcel.type === "Message" && parcel.message.type === "Append") {
@@ -34,6 +37,23 @@ describe("forwarded writes", () => {
     const replies = await cluster.waitFor(Promise.all([1, 2, 2, 3].map((id) => cluster.node(id).propose(1))));
     assertEquals(replies.map(right).sort(), [1, 2, 3, 4]);
     assertEquals(sizes.filter((size) => size > 0), [4]);
+    await cluster.close();
+  });
+
+  it("wait at most 5 ms for the previous batch to commit", async () => {
+    const cluster = await ledByNode1();
+    cluster.network.set({ leastDelayMs: 1, mostDelayMs: 1 });
+    cluster.network.set({ leastDelayMs: 50, mostDelayMs: 50 }, { from: 1 });
+    const leader = cluster.node(1);
+    void leader.propose(1);
+    await cluster.clock.advance(0);
+    const { last } = leader.status();
+    const write = cluster.node(2).propose(1);
+    await cluster.clock.advance(4);
+    assertEquals(leader.status().last, last);
+    await cluster.clock.advance(1);
+    assertEquals(leader.status().last, last + 1);
+    assertEquals(right(await cluster.waitFor(write)), 2);
     await cluster.close();
   });
 

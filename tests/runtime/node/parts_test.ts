@@ -103,7 +103,6 @@ Deno.test("a proposal that a later one has overtaken is rejected, not retried ou
     ticket: () => ++tickets,
     stamping: { stamp: (entries) => entries, rejected: () => {} },
     rejected,
-    holdBackFollowers: () => false,
     holdBack: () => false,
   });
   const settled: string[] = [];

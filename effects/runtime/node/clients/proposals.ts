@@ -1,7 +1,7 @@
 /**
- * Submits queued proposals. This is the only place where writes are batched. While one batch is in flight (being fsynced on
- * a leader, or forwarded by a follower) the next one accumulates, so batches grow with the load and no timer delays
- * them.
+ * Submits queued proposals. This is the only place where writes are batched. While one batch is in flight (uncommitted on
+ * a leader, or forwarded by a follower) the next one accumulates, so batches grow with the load and a lone write never
+ * waits.
  *
  * A proposal is first queued, where it can still be rejected safely, then submitted, then appended
  * (`appended_proposals.ts`).
@@ -23,6 +23,7 @@ import type { Stamping } from "../leader/stamping.ts";
 import type { EntryOutcome } from "../machine/entry_outcome.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../raft_node.ts";
 import { AppendedProposals, type AppendResult, type PendingProposal } from "./appended_proposals.ts";
+import { BatchWindow } from "./batch_window.ts";
 import { type Batch, ForwardedProposals } from "./forwarded_proposals.ts";
 import type { ProposalQueue, ReplyOf } from "./proposal_queue.ts";
 
@@ -35,15 +36,13 @@ export interface ProposalParts<Reply> {
   readonly tag: (data: Bytes) => Bytes | null;
   /** Whether `leader` was still heard well after `time`, which rules out a crash at that time. */
   readonly hasOutlived: (leader: NodeId, time: number) => boolean;
-  readonly clock: Pick<Clock, "now">;
+  readonly clock: Pick<Clock, "after" | "now">;
   readonly ticket: () => Ticket;
   readonly stamping: Pick<Stamping, "stamp" | "rejected">;
   readonly rejected: (reason: WhyRejected) => ProposalRejected;
 
-  /** Whether this leader should keep accumulating proposals for now. */
+  /** Whether this leader should keep accumulating its own clients' proposals for now. */
   readonly holdBack: () => boolean;
-  /** The same for followers' batches. */
-  readonly holdBackFollowers: () => boolean;
 
   readonly tracer?: NodeTracer;
 }
@@ -59,6 +58,7 @@ interface Submission {
 export class Proposals<Reply> {
   readonly #parts: ProposalParts<Reply>;
   readonly #appended: AppendedProposals<Reply>;
+  readonly #window: BatchWindow;
 
   /** Followers' batches that wait to join this leader's next one. */
   readonly #received: Submission[] = [];
@@ -75,6 +75,7 @@ export class Proposals<Reply> {
 
   constructor(parts: ProposalParts<Reply>) {
     this.#parts = parts;
+    this.#window = new BatchWindow(parts.engine, parts.clock);
     this.#appended = new AppendedProposals((replaced) => {
       this.#scheduleRetry(replaced, "Replaced");
       this.requeueRetries();
@@ -83,6 +84,11 @@ export class Proposals<Reply> {
 
   get size(): number {
     return this.#parts.queue.pendingCount;
+  }
+
+  /** Whether anything waits to be submitted. */
+  get hasQueued(): boolean {
+    return !this.#parts.queue.isEmpty || this.#received.length > 0;
   }
 
   /** Proposes one normal entry. */
@@ -108,9 +114,10 @@ export class Proposals<Reply> {
 
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
-    const { engine: { node }, holdBack, holdBackFollowers, queue } = this.#parts;
-    if (queue.isEmpty && this.#received.length === 0) return;
-    const submissions = holdBackFollowers() ? [] : this.#received.splice(0);
+    const { engine: { node }, holdBack, queue } = this.#parts;
+    if (!this.hasQueued) return;
+    if (node.role === "leader" && this.#window.isClosed()) return;
+    const submissions = this.#received.splice(0);
     const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
     if (leader !== null && leader !== node.id) {
       // Only one batch is in flight, so that batches cannot be reordered.
@@ -127,6 +134,7 @@ export class Proposals<Reply> {
 
   /** Handles the reducer's `Appended` effect. */
   appended({ ticket, first }: Appended): void {
+    this.#window.appended();
     this.#report(ticket, E.right({ index: first, term: this.#parts.engine.node.term }));
   }
 
@@ -139,6 +147,7 @@ export class Proposals<Reply> {
   committed(entries: readonly Entry[]): void {
     if (this.#parts.tracer !== undefined) this.#appended.committed(entries);
     this.#settleFromLog(this.#forwarded.committed(entries));
+    if (this.hasQueued && this.#parts.engine.node.role === "leader") this.#parts.engine.wake();
   }
 
   /** Call when a snapshot is about to replace entries that this node has not seen. */
@@ -186,6 +195,7 @@ export class Proposals<Reply> {
   /** Rejects queued proposals, and fails submitted ones with an unknown outcome. */
   close(message: string): void {
     this.#closed = true;
+    this.#window.stop();
     this.requeueRetries();
     this.#parts.queue.close();
     for (const { report } of this.#received.splice(0)) report(E.left("SteppedDown"));

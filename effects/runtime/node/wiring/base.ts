@@ -41,6 +41,7 @@ export function baseParts<Command, Reply, Query, Answer>(
   });
   const transport = () => network.transport;
   let tickets = 0;
+  const run = randomName(random);
   return {
     ...parts,
     events: new Events(),
@@ -49,7 +50,8 @@ export function baseParts<Command, Reply, Query, Answer>(
     pauseDetector,
     persistence,
     network,
-    leaderClient: new LeaderClient({ run: randomName(random), clock, timeoutMs, transport, signal: stopping.signal }),
+    run,
+    leaderClient: new LeaderClient({ run, clock, timeoutMs, transport, signal: stopping.signal }),
     replies: new ClientReplies<Reply>(engine, system, { about: (id) => node().clients.about(id) }),
     ticket: () => ++tickets,
   };

@@ -73,6 +73,8 @@ export interface BaseParts<Command, Reply, Query, Answer> extends StartedNode<Co
   readonly pauseDetector: PauseDetector;
   readonly persistence: Persistence;
   readonly network: PeerNetwork;
+  /** A random hexadecimal name for this process. */
+  readonly run: string;
   readonly leaderClient: LeaderClient;
   readonly replies: ClientReplies<Reply>;
   /** Returns a fresh ticket, which matches a request to the reducer's answer. */

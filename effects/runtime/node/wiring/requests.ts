@@ -21,9 +21,6 @@ import { ReadRounds } from "../leader/read_rounds.ts";
 import type { ProposeError } from "../raft_node.ts";
 import type { BaseParts, LeadershipParts, MachineParts, NodeParts, RequestParts, TimeParts } from "./parts.ts";
 
-/** Followers' writes stop waiting for an fsync of the leader that takes longer, since they can commit without it. */
-const MAX_SHARED_SYNC_MS = 5;
-
 export function requestParts<Command, Reply, Query, Answer>(
   parts:
     & BaseParts<Command, Reply, Query, Answer>
@@ -58,7 +55,7 @@ export function requestParts<Command, Reply, Query, Answer>(
     tracer,
     maxBytes: settings.maxQueuedBytes,
   });
-  const tag = entryTagger(engine.node.id, random);
+  const tag = entryTagger(engine.node.id, parts.run);
   const proposals = new Proposals<Reply>({
     engine,
     queue: proposalQueue,
@@ -67,7 +64,6 @@ export function requestParts<Command, Reply, Query, Answer>(
     hasOutlived: (leader, time) => node().cluster.heardAt(leader) > time + electionMs,
     clock,
     holdBack: () => persistence.busy || !stamping.knowsTime,
-    holdBackFollowers: () => persistence.busy && persistence.syncingMs < MAX_SHARED_SYNC_MS,
     stamping,
     ticket,
     rejected,
